@@ -80,7 +80,7 @@ async function backup(
   const { out, timeout: timeoutMs } = options;
   const { cluster } = findTarget(options, terminal.env);
   await withClient(connect, options, terminal.env, async (client) => {
-    const ensembles = wanted.length > 0 ? wanted : await client.ensembles({ timeoutMs });
+    const ensembles = wanted.length > 0 ? [...new Set(wanted)] : await client.ensembles({ timeoutMs });
     const lines = await writeBackup(out, cluster, linesOf(client, ensembles, timeoutMs));
     tell(terminal, options, { file: out, ensembles, entries: lines - ensembles.length });
   });
@@ -121,8 +121,10 @@ async function restore(file: string, options: RestoreOptions, terminal: Terminal
   const unknown = Object.keys(names).find((name) => !found.some(({ ensemble }) => ensemble === name));
   if (unknown !== undefined) throw new UsageError(`${file} has no ensemble ${unknown}`);
   await withClient(connect, options, terminal.env, async (client) => {
-    const nameOf = (ensemble: string): string => names[ensemble] ?? ensemble;
+    const nameOf = (ensemble: string): string => new Map(Object.entries(names)).get(ensemble) ?? ensemble;
     const targets = found.map(({ ensemble }) => nameOf(ensemble));
+    const twice = targets.find((name, at) => targets.indexOf(name) !== at);
+    if (twice !== undefined) throw new UsageError(`two ensembles would get the name ${twice}: nothing was written`);
     const present = await client.ensembles({ timeoutMs });
     const existing = targets.filter((name) => present.includes(name));
     if (options.continue === true) await checkUnfinished(client, existing, file, sha256, timeoutMs);

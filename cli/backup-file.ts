@@ -71,7 +71,8 @@ async function writeLines(file: FileHandle, cluster: string, lines: AsyncIterabl
   let block = "";
   const flush = async (): Promise<void> => {
     hash.update(block);
-    await file.write(block);
+    // Not `write`: on a full disk it writes a part, and reports no error.
+    await file.appendFile(block);
     block = "";
   };
   const head: Head = { quorate: "backup", format, cluster, time: new Date().toISOString() };
@@ -82,7 +83,7 @@ async function writeLines(file: FileHandle, cluster: string, lines: AsyncIterabl
     if (block.length >= blockLength) await flush();
   }
   await flush();
-  await file.write(lineOf({ sha256: hash.digest("hex") }));
+  await file.appendFile(lineOf({ sha256: hash.digest("hex") }));
   return count;
 }
 

@@ -1,6 +1,6 @@
 /** `quorate lock` and `quorate elect`: run another command only while this machine holds a lock, or leads. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { hostname } from "node:os";
+import { constants, hostname } from "node:os";
 import process from "node:process";
 import type { Command } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
@@ -8,6 +8,7 @@ import { isPassing } from "#services/client/call-errors";
 import type { EnsembleClient, Lock, Term } from "#services/client/public-types";
 import { CommandEnded, type Terminal, UsageError } from "./output.ts";
 import { jsonOrText, wholeNumber } from "./parse.ts";
+import { endTree } from "./process-tree.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "./target.ts";
 
 interface LockFlags extends TargetOptions {
@@ -27,7 +28,7 @@ const retryMs = 1000;
 
 const lockHelp = `
 The command runs while the lock is held. Its number is in QUORATE_FENCING_TOKEN, and grows each time. If the lock is lost, the command gets
-SIGTERM, and SIGKILL 10 seconds later. The exit code is that of the command.
+SIGTERM, and SIGKILL 10 seconds later. On Linux, so does all that it has started. The exit code is that of the command.
 
 Examples:
   quorate lock nightly -- node report.js
@@ -150,10 +151,9 @@ async function runWhile(lock: Lock, [file = "", ...args]: readonly string[]): Pr
     stdio: "inherit",
     env: { ...process.env, QUORATE_FENCING_TOKEN: lock.fencingToken.toString() },
   });
-  let isLost = false;
+  let ending: Promise<void> | undefined;
   const end = (): void => {
-    isLost = true;
-    endSoon(child);
+    if (child.pid !== undefined) ending = endTree(child.pid, patienceMs);
   };
   const pass = (signal: NodeJS.Signals): void => void child.kill(signal);
   // A terminal sends Ctrl-C to both.
@@ -162,28 +162,17 @@ async function runWhile(lock: Lock, [file = "", ...args]: readonly string[]): Pr
   process.on("SIGTERM", pass).on("SIGHUP", pass).on("SIGINT", interrupt);
   try {
     const code = await exitOf(child, file);
-    return isLost ? null : code;
+    await ending;
+    return ending === undefined ? code : null;
   } finally {
     lock.signal.removeEventListener("abort", end);
     process.off("SIGTERM", pass).off("SIGHUP", pass).off("SIGINT", interrupt);
   }
 }
 
-function endSoon(child: ChildProcess): void {
-  child.kill("SIGTERM");
-  setTimeout(() => child.kill("SIGKILL"), patienceMs).unref();
-}
-
-const signalNumbers: Readonly<Partial<Record<NodeJS.Signals, number>>> = {
-  SIGHUP: 1,
-  SIGINT: 2,
-  SIGKILL: 9,
-  SIGTERM: 15,
-};
-
 /** As a shell says it. */
 function codeOf(signal: NodeJS.Signals | null): number {
-  return 128 + (signal === null ? 0 : (signalNumbers[signal] ?? 0));
+  return 128 + (signal === null ? 0 : constants.signals[signal]);
 }
 
 function exitOf(child: ChildProcess, file: string): Promise<number> {

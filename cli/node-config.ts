@@ -1,6 +1,6 @@
 /** What the command line does not say of a node comes from the environment, or else from the configuration file. */
 import { resolve } from "node:path";
-import { type Command, CommanderError } from "commander";
+import { type Command, CommanderError, InvalidArgumentError } from "commander";
 import { type Environment, readConfiguration } from "./nats-target.ts";
 import { UsageError } from "./output.ts";
 
@@ -52,13 +52,19 @@ function take(command: Command, textsFor: (name: string) => readonly string[], n
     let value: unknown;
     try {
       for (const text of textsFor(name))
-        value = option.parseArg?.(text, value as never) ?? (option.isBoolean() || text);
+        value = option.isBoolean() ? switchedOn(text) : (option.parseArg?.(text, value as never) ?? text);
     } catch (error) {
       if (!(error instanceof CommanderError)) throw error;
       throw new UsageError(`${nameIn(name)}: ${error.message}`);
     }
     if (value !== undefined) command.setOptionValueWithSource(name, value, "config");
   }
+}
+
+/** `QUORATE_ENABLE=0` must not make a cluster. */
+function switchedOn(text: string): true {
+  if (text === "true" || text === "1") return true;
+  throw new InvalidArgumentError("It takes true or false.");
 }
 
 /** `logLevel` is QUORATE_LOG_LEVEL. */

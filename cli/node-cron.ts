@@ -15,6 +15,7 @@ export interface RunCoordinator {
 
 /** An instance whose clock is late by less than this finds out that the tick has been run. */
 const rememberedMs = 24 * 3600 * 1000;
+const mostAttempts = 3;
 
 /** The first instance that claims a tick runs it. If that instance is killed meanwhile, nobody runs this tick again. */
 export function runCoordinator(ensemble: EnsembleClient): RunCoordinator {
@@ -22,14 +23,19 @@ export function runCoordinator(ensemble: EnsembleClient): RunCoordinator {
     shouldRun: async (key, ttlMs) => {
       const name = `node-cron/${key}`;
       const claim = randomUUID();
-      try {
-        await ensemble.create(name, claim, { ttlMs: Math.max(ttlMs, rememberedMs) });
-        return true;
-      } catch (error) {
-        if (!(error instanceof QuorateError)) throw error;
-        if (error.code === "PRECONDITION_FAILED") return false;
-        if (error.code !== "UNKNOWN_OUTCOME") throw error;
-        return (await ensemble.settle(name))?.value === claim;
+      for (let attempt = 1; ; attempt += 1) {
+        try {
+          await ensemble.create(name, claim, { ttlMs: Math.max(ttlMs, rememberedMs) });
+          return true;
+        } catch (error) {
+          if (!(error instanceof QuorateError)) throw error;
+          if (error.code === "PRECONDITION_FAILED") return false;
+          if (error.code !== "UNKNOWN_OUTCOME") throw error;
+          const entry = await ensemble.settle(name);
+          if (entry !== undefined) return entry.value === claim;
+          // The claims of all instances may have been lost with a leader.
+          if (attempt === mostAttempts) throw error;
+        }
       }
     },
   };

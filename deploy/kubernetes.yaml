@@ -7,6 +7,8 @@ metadata:
 spec:
   # Nodes talk over NATS. This is for Prometheus only.
   clusterIP: None
+  # The metrics of a node matter most while it is not ready.
+  publishNotReadyAddresses: true
   selector: { app: quorate }
   ports:
     - { name: metrics, port: 9464 }

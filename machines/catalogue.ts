@@ -1,5 +1,6 @@
 /** Every machine of Quorate, by the name that traces call it. */
 import type { AnyStateMachine } from "xstate";
+import { candidateMachine } from "./candidate.ts";
 import { exchangeMachine } from "./exchange/machine.ts";
 import { leaseMachine } from "./lease.ts";
 import { livenessMachine } from "./liveness.ts";
@@ -20,4 +21,5 @@ export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   request: requestMachine,
   session: sessionMachine,
   lock: lockMachine,
+  candidate: candidateMachine,
 };

@@ -2,6 +2,7 @@
  * What an event means in a state that has no transition for it, for every machine of the catalogue. What a chart handles is
  * read from the chart; only the meaning of its empty cells is written down, in a table beside each (STYLE habit 6).
  */
+import { candidateEmptyCells } from "./candidate-cells.ts";
 import type { EmptyCells } from "./empty-cells.ts";
 import { exchangeEmptyCells } from "./exchange/cells.ts";
 import { leaseEmptyCells } from "./lease-cells.ts";
@@ -24,6 +25,7 @@ export const emptyCells: Readonly<Record<string, Readonly<Record<string, readonl
   request: requestEmptyCells,
   session: sessionEmptyCells,
   lock: lockEmptyCells,
+  candidate: candidateEmptyCells,
 };
 
 /** Events whose transitions are all guarded, or all but the last: what it means that no guard holds. */

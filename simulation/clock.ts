@@ -212,6 +212,7 @@ export class ProcessClock implements Clock {
   #baseMs: number;
   #baseUs: number;
   #wallOffsetMs: number;
+  #wallRate = 1;
   #alive = true;
   #pausedAtUs: number | null = null;
   #how: "pause" | "suspend" | "standstill" = "pause";
@@ -240,7 +241,7 @@ export class ProcessClock implements Clock {
   }
 
   wall(): number {
-    return Math.floor(wallEpochMs + this.#time.nowUs / 1000 + this.#wallOffsetMs);
+    return Math.floor(wallEpochMs + (this.#time.nowUs * this.#wallRate) / 1000 + this.#wallOffsetMs);
   }
 
   setTimer(callback: () => void, delayMs: number): Timer {
@@ -320,6 +321,12 @@ export class ProcessClock implements Clock {
     this.#baseUs = this.#time.nowUs;
     this.#rate = rate;
     this.#rearm();
+  }
+
+  /** Both clocks run at this rate: nobody corrects the wall clock. Before the process reads them. */
+  drift(rate: number): void {
+    this.setRate(rate);
+    this.#wallRate = rate;
   }
 
   /** The wall clock jumps; the monotonic one does not. */

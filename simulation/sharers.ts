@@ -2,6 +2,7 @@
  * Clients that share work: they take a lock in turns, write under it, list all keys and watch them. Now and then one stands still, or loses its
  * network. What they are told of locks and watches has judges of its own; a page of a list is judged like reads of all its keys.
  */
+import { defaultSettings } from "#machines/protocol/settings";
 import type { Entry, Lock, Session } from "#services/client/public-types";
 import type { Cluster, SimulatedClient } from "./cluster.ts";
 import { LockJudge } from "./judges/locks.ts";
@@ -22,6 +23,8 @@ const entryTtlsMs = [400, 1500, 3000];
 const surely = 0.97;
 /** Longer than a session lives: what a client has asked for is sent when others have its lock. */
 const longCutMs = ttlMs + 1500;
+/** How long a holder waits for its write. */
+const writeMs = 4 * ttlMs;
 
 export interface SharersOptions {
   readonly seed: string | number;
@@ -45,6 +48,8 @@ export class Sharers {
   #pages = 0;
   /** Whose entry has gone since the cluster was healed. */
   readonly #expired = new Set<SimulatedClient>();
+  /** Who has had the lock since then. */
+  readonly #served = new Set<SimulatedClient>();
   #expirations = 0;
   #isHealed = false;
 
@@ -54,6 +59,9 @@ export class Sharers {
     this.#options = options;
     this.#keys = options.keys.filter((key) => key.startsWith(prefix)).toSorted();
     this.#clients = Array.from({ length: options.count }, (_, index) => cluster.client(`s${index + 1}`));
+    // At the edge of what is allowed. A slow clock is the dangerous one.
+    for (const [index, { clock }] of this.#clients.entries())
+      clock.drift(1 + (index === 1 ? 0.999 : -0.999) * defaultSettings.clockDrift);
     this.#locks = new LockJudge((what) => this.#found("locks", what));
   }
 
@@ -77,7 +85,6 @@ export class Sharers {
   async judge(): Promise<void> {
     this.#isHealed = true;
     const { withinMs } = this.#options;
-    const { turns } = this.#locks;
     const reader = this.#cluster.client("reader");
     let entries: ReadonlyMap<string, string> | undefined;
     this.#run(reader, async () => {
@@ -89,7 +96,7 @@ export class Sharers {
     });
     const missing = (): string => {
       if (entries === undefined) return "nobody can list the keys";
-      if (this.#locks.turns <= turns) return "nobody gets the lock";
+      if (this.#served.size === 0) return "nobody gets the lock";
       const { length } = this.#watches;
       if (length < this.#clients.length) return "a watch never began";
       if (this.#expired.size < this.#clients.length) return "an entry did not expire";
@@ -103,6 +110,10 @@ export class Sharers {
     const what = missing();
     const judge = what.includes("lock") ? "locks" : what.includes("expire") ? "expiry" : "watches";
     if (what !== "") this.#found(judge, `${withinMs} ms after healing: ${what}`);
+    // A client whose write was lost waits for it before it asks again.
+    const allServed = (): boolean => this.#served.size === this.#clients.length;
+    if (what === "") await this.#cluster.runUntil(this.#cluster.nowMs + writeMs + withinMs, allServed);
+    if (what === "" && !allServed()) this.#found("locks", "after healing, a client never gets the lock");
     this.#locks.end();
     for (const { key, version, kind, outcome } of this.#workload.operations) {
       if (outcome !== "ok" || kind === "get" || version === "") continue;
@@ -117,7 +128,9 @@ export class Sharers {
     let session: Session | undefined;
     for (;;) {
       if (session?.signal.aborted !== false) session = await client.ensemble.session({ ttlMs }).catch(() => undefined);
-      const lock = session && (await client.ensemble.acquire("turn", { session }).catch(() => undefined));
+      // Some give up while their question or their grant is on its way.
+      const patience = !this.#isHealed && random.chance(0.25) ? { timeoutMs: random.pick([2, 50, 500]) } : {};
+      const lock = session && (await client.ensemble.acquire("turn", { session, ...patience }).catch(() => undefined));
       // It can be lost before its client hears of it.
       if (lock?.isHeld === true) await this.#work(client, lock, random);
       await pause(client, 20 + random.below(300));
@@ -126,6 +139,7 @@ export class Sharers {
 
   async #work(client: SimulatedClient, lock: Lock, random: SeededRandom): Promise<void> {
     this.#locks.granted(lock);
+    if (this.#isHealed) this.#served.add(client);
     const { fencingToken: token } = lock;
     const happens = this.#isHealed
       ? "nothing"
@@ -134,9 +148,9 @@ export class Sharers {
       client.bus.setConnected(false);
       this.#cluster.time.after(random.pick([300, longCutMs, longCutMs]) * 1000, () => client.bus.setConnected(true));
     }
-    const written = client.ensemble.put(turnsKey, String(token), { guard: lock, timeoutMs: 4 * ttlMs }).then(
+    const written = client.ensemble.put(turnsKey, String(token), { guard: lock, timeoutMs: writeMs }).then(
       ({ version }) => this.#locks.wrote(token, version),
-      () => undefined,
+      ({ code }: { readonly code?: string }) => code === "LOCK_LOST" && this.#locks.refused(lock),
     );
     if (happens === "pause") {
       client.clock.pause(random.pick(["pause", "suspend"]));

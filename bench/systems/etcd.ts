@@ -31,7 +31,7 @@ const eager = {
   },
 } as unknown as Omit<IOptions, "hosts">;
 
-async function startMembers(dir: string): Promise<{ readonly members: Member[]; readonly hosts: string[] }> {
+export async function startMembers(dir: string): Promise<{ readonly members: Member[]; readonly hosts: string[] }> {
   const bin = (await findProgram("etcd", "ETCD_BIN")) ?? "etcd";
   const ports = await freePorts(6);
   const url = (index: number) => `http://127.0.0.1:${ports[index]}`;

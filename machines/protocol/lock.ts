@@ -99,11 +99,21 @@ export interface LockGranted {
   readonly seq: number;
 }
 
+export interface ShownHolder {
+  readonly token: Token;
+  readonly weight: number;
+  readonly value: string;
+}
+
 /** Who holds it now. */
 export interface LockHolders {
   readonly permits: number;
-  readonly holders: readonly { readonly token: Token; readonly weight: number; readonly value: string }[];
+  readonly holders: readonly ShownHolder[];
   readonly waiting: number;
+  /** An observer of an election sends it with its next question, as the version. Older nodes send none. */
+  readonly cursor?: string;
+  /** Who has led since the cursor of the question, oldest first; null for nobody. */
+  readonly missed?: readonly (ShownHolder | null)[];
 }
 
 /** What a client says of its session with each renewal; 0 ends it. */

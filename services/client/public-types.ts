@@ -285,6 +285,7 @@ export interface Lock extends AsyncDisposable {
   readonly name: string;
   /** Grows with every grant of this lock, for ever. Fits a signed column of 64 bits. */
   readonly fencingToken: bigint;
+  /** Aborts when the lock is lost or released, before another client can get it. */
   readonly signal: AbortSignal;
   /** Read from the clocks at each use. */
   readonly isHeld: boolean;
@@ -307,7 +308,7 @@ export interface Leader {
 export interface Election {
   /** Resolves when this candidate is elected. */
   campaign(options?: LockOptions & { readonly value?: unknown }): Promise<Term>;
-  /** Campaigns, runs `work` while elected, and campaigns again, until `signal` aborts. */
+  /** Campaigns, runs `work` while elected, and campaigns again, until `signal` aborts. That also aborts `term.signal`. */
   run(work: (term: Term) => Promise<void>, options?: LockOptions & { readonly value?: unknown }): Promise<void>;
   leader(options?: CallOptions): Promise<Leader | undefined>;
   /** The present leader, then each change. Never an older term after a newer one. */

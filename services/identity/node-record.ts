@@ -27,6 +27,8 @@ export const mostStarts = 32;
 /** Other directories that are remembered. */
 const mostOthers = 4096;
 const format = 2;
+/** Of a cluster that uses features. Versions that do not know the list of features refuse this format. */
+const formatWithFeatures = 3;
 const encoder = new TextEncoder();
 
 /** Whether a directory with these starts has seen that one too. One from before the first that it remembers counts as seen. */
@@ -122,14 +124,15 @@ function emptyContent(instance: string): Content {
 }
 
 function encode({ others, manager, ...content }: Content): Uint8Array {
-  const record = { format, ...content, others: [...others], manager: manager && orderedRecord(manager) };
+  const used = (manager?.state.features.length ?? 0) > 0 ? formatWithFeatures : format;
+  const record = { format: used, ...content, others: [...others], manager: manager && orderedRecord(manager) };
   return encoder.encode(JSON.stringify(record));
 }
 
 function decode(bytes: Uint8Array): Content {
   const found = (parseJson(bytes) ?? {}) as Partial<Record<string, unknown>>;
   const { instance, starts, others, manager, firstCluster = "" } = found;
-  if (typeof found["format"] === "number" && found["format"] !== format)
+  if (typeof found["format"] === "number" && ![format, formatWithFeatures].includes(found["format"]))
     throw new QuorateError(
       "CONFIG",
       `another version of Quorate has written the node's record (format ${found["format"]})`,

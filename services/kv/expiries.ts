@@ -114,7 +114,8 @@ export class Expiries {
     if (due === null) return valueIn(value);
     const { atMs, session } = due;
     const ttlMs = atMs === null ? 0 : Math.max(1, Math.round(atMs - this.#ports.clock.now()));
-    return withExpiry({ ttlMs, session, sessionTtlMs: 0 }, valueIn(value));
+    // Whoever knows the name of a session can end it. So readers learn only that there is one.
+    return withExpiry({ ttlMs, session: session && "hidden", sessionTtlMs: 0 }, valueIn(value));
   }
 
   #isSessionAlive({ session, sessionTtlMs }: Due): boolean {

@@ -309,7 +309,6 @@ export class KvLeader {
       case "modify":
         return this.#modify(operation, exists ? object : null, finish);
       case "holders":
-        return this.#withAuthority(this.#locks.look(operation.request.key, object?.value ?? null), finish);
       case "lock":
         return this.#lock(operation, object?.value ?? null, finish);
       default:

@@ -47,9 +47,11 @@ export class LockOperations {
   /** Nothing is kept while nobody uses locks. */
   #made: Locks | null = null;
   readonly #sweeping = new Set<string>();
+  readonly #sinceMs: number;
 
   constructor(ports: LockOperationsPorts) {
     this.#ports = ports;
+    this.#sinceMs = ports.clock.now();
   }
 
   close(): void {
@@ -66,17 +68,20 @@ export class LockOperations {
   }
 
   /** Who holds a lock, or what a counter has counted. */
-  look(key: string, present: Uint8Array | null): Answer {
-    if (kindOfLock(key) === "counter") return ok({ state: "counted", count: countIn(present) });
-    if (!isHoldable(key)) return malformed;
-    return ok(this.#locks.holdersOf(key, present));
+  #look(key: string, present: Uint8Array | null, cursor: string): Decision {
+    if (kindOfLock(key) === "counter") return { answer: ok({ state: "counted", count: countIn(present) }) };
+    if (!isHoldable(key)) return { answer: malformed };
+    return { answer: ok(this.#locks.holdersOf(key, present, cursor)), ...this.#locks.removeEnded(key) };
   }
 
   /** @param ballot what a write in this turn will have. */
-  decide({ key, value, id }: ClientRequest, present: Uint8Array | null, ballot: Ballot): Decision {
+  decide({ op, key, value, version, id }: ClientRequest, present: Uint8Array | null, ballot: Ballot): Decision {
+    if (op === "holders") return this.#look(key, present, version);
     // Only a leader's own requests have no number.
     const command = id === 0 ? ({ do: "sweep" } as const) : readLockCommand(value);
     if (command === null || !isFitting(command, kindOfLock(key))) return { answer: malformed };
+    // A sweep grants once, and may then ask for the next sweep.
+    if (command.do === "sweep") this.#sweeping.delete(key);
     if (command.do === "add") {
       const sum = addTo(present, command, this.#ports.clock.wall());
       if (sum === undefined)
@@ -127,6 +132,8 @@ export class LockOperations {
   get #locks(): Locks {
     this.#made ??= new Locks({
       ...this.#ports,
+      sinceMs: this.#sinceMs,
+      clockDrift: this.#ports.settings().clockDrift,
       mostBytes: () => this.#mostBytes(),
       sweep: (key) => this.#sweep(key),
     });

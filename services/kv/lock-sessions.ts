@@ -6,6 +6,7 @@
  */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import { maxSessionMs, type LockGranted, type Renewal, type Renewed, type Token } from "#machines/protocol/lock";
+import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { Shares } from "./shares.ts";
 
 /** A claim in the queue of a lock. */
@@ -49,6 +50,14 @@ const lateMs = 10_000;
 /** How long after a change of leader clients may come back to their places in queues. */
 const returnMs = 10_000;
 
+export interface SessionTime {
+  readonly clock: Clock;
+  /** When this leader began, by its clock. */
+  readonly sinceMs: number;
+  /** The setting of that name. */
+  readonly clockDrift: number;
+}
+
 export class LockSessions {
   readonly #clock: Clock;
   readonly #stepped: () => void;
@@ -58,17 +67,24 @@ export class LockSessions {
   /** Those that their clients have ended, and until when that matters: as unknown ones they would have time left. */
   readonly #ended = new Map<string, number>();
   readonly #shares = new Shares(mostSessions);
+  /** Claims that were given up before this leader heard of their sessions. */
+  readonly #closed = new Set<string>();
+  /** Clients allow for the default drift. Where clocks may drift more, the time of sessions passes more slowly. */
+  readonly #rate: number;
   #timer: TimerHandle;
   #lastMs: number;
   /** Since this leader began to serve. */
-  #elapsedMs = 0;
+  #elapsedMs: number;
 
   /** @param stepped time has passed. @param lost a session has ended, one way or the other. */
-  constructor(clock: Clock, stepped: () => void, lost: (session: Session) => void) {
+  constructor({ clock, sinceMs, clockDrift }: SessionTime, stepped: () => void, lost: (session: Session) => void) {
     this.#clock = clock;
     this.#stepped = stepped;
     this.#lost = lost;
+    this.#rate = Math.min(1, countedLeaseMs(1, clockDrift) / countedLeaseMs(1, defaultSettings.clockDrift));
     this.#lastMs = clock.now();
+    // No renewal was confirmed in this time, so it has passed for every client too.
+    this.#elapsedMs = (this.#lastMs - sinceMs) * this.#rate;
     this.#timer = clock.setTimer(() => this.#step(), stepMs);
   }
 
@@ -113,11 +129,14 @@ export class LockSessions {
   /** Its client has given this claim up. */
   closeClaim(name: string, id: string): void {
     const session = this.#sessions.get(name);
-    if (session === undefined) return;
-    session.granted.delete(id);
-    session.closed.add(id);
-    const [oldest] = session.closed;
-    if (session.closed.size > mostClosed && oldest !== undefined) session.closed.delete(oldest);
+    session?.granted.delete(id);
+    const closed = session?.closed ?? this.#closed;
+    closed.add(id);
+    if (closed.size > mostClosed) closed.delete(closed.values().next().value ?? "");
+  }
+
+  isClosed(session: Session, id: string): boolean {
+    return session.closed.has(id) || this.#closed.has(id);
   }
 
   #end(name: string): void {
@@ -135,7 +154,7 @@ export class LockSessions {
   }
 
   #sinceStep(): number {
-    return Math.min(this.#clock.now() - this.#lastMs, longestStepMs);
+    return Math.min(this.#clock.now() - this.#lastMs, longestStepMs) * this.#rate;
   }
 
   #step(): void {

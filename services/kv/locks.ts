@@ -6,9 +6,9 @@
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { QuorateError } from "#machines/protocol/errors";
-import type { Clock } from "#machines/protocol/ports";
 import {
   fromJsonBytes,
+  kindOfLock,
   lockPermits,
   toJsonBytes,
   type Claim,
@@ -17,10 +17,12 @@ import {
   type LockOutcome,
   type Renewal,
   type Renewed,
+  type ShownHolder,
   type Token,
 } from "#machines/protocol/lock";
-import { LockSessions, type Session, type Waiter } from "./lock-sessions.ts";
+import { LockSessions, type Session, type SessionTime, type Waiter } from "./lock-sessions.ts";
 import { Shares } from "./shares.ts";
+import { Terms } from "./terms.ts";
 
 interface Holder {
   readonly session: string;
@@ -46,8 +48,7 @@ export interface LockDecision {
   written?(isDone: boolean): void;
 }
 
-export interface LockPorts {
-  readonly clock: Clock;
+export interface LockPorts extends SessionTime {
   readonly epoch: number;
   /** What is stored of a lock has to fit into a message. */
   mostBytes(): number;
@@ -61,6 +62,12 @@ const mostWaiting = 100_000;
 const placesOfEpoch = 2 ** 21;
 /** What a holder takes beside what it publishes. */
 const holderBytes = 300;
+/** Locks that nobody waits for, whose ended holders are removed in one step. */
+const mostSweeps = 128;
+
+function shown({ token, weight, value }: Holder): ShownHolder {
+  return { token, weight, value };
+}
 
 function sizeOf(holders: readonly { readonly value: string }[]): number {
   return holders.reduce((sum, { value }) => sum + holderBytes + value.length, 0);
@@ -77,12 +84,17 @@ export class Locks {
   /** By lock, in order of their tickets. The sessions of all who wait are alive. */
   readonly #queues = new Map<string, Waiter[]>();
   readonly #places = new Shares(mostWaiting);
+  readonly #terms: Terms;
 
   constructor(ports: LockPorts) {
     this.#ports = ports;
+    this.#terms = new Terms(ports.epoch);
     this.#sessions = new LockSessions(
-      ports.clock,
-      () => this.#sweepLost(),
+      ports,
+      () => {
+        this.#sweepQueues();
+        this.#sweepEnded();
+      },
       ({ places }) => {
         for (const waiter of places.values()) {
           this.#leave(waiter);
@@ -98,7 +110,7 @@ export class Locks {
 
   renew(session: string, renewal: Renewal, tell: Session["tell"], user: string): Renewed | null {
     const renewed = this.#sessions.renew(session, renewal, tell, user);
-    if (renewal.ttlMs === 0) this.#sweepLost();
+    if (renewal.ttlMs === 0) this.#sweepQueues();
     return renewed;
   }
 
@@ -117,15 +129,24 @@ export class Locks {
     return this.#doubtful.has(key);
   }
 
-  holdersOf(key: string, value: Uint8Array | null): LockHolders {
-    const { permits, holders } = this.#read(key, value);
+  /** @param cursor of an earlier answer; empty for none. */
+  holdersOf(key: string, value: Uint8Array | null, cursor = ""): LockHolders {
+    const record = this.#read(key, value);
     return {
-      permits,
-      holders: holders
-        .filter((holder) => this.#isAlive(holder))
-        .map(({ token, weight, value: published }) => ({ token, weight, value: published })),
+      permits: record.permits,
+      holders: this.#living(record).map(shown),
       waiting: this.#queues.get(key)?.length ?? 0,
+      cursor: this.#terms.cursor,
+      missed: cursor === "" ? [] : this.#terms.since(key, cursor, this.#ports.mostBytes() / 2),
     };
+  }
+
+  /** The write that removes ended holders, if there are any. Without it, the next leader would give them time again. */
+  removeEnded(key: string): Omit<LockDecision, "outcome"> {
+    const record = this.#records.get(key) ?? nobody;
+    const holders = this.#living(record);
+    if (holders.length === record.holders.length) return {};
+    return this.#write(key, { ...record, holders }, { state: "released" });
   }
 
   /** @param value what is stored. @param ballot what a write in this turn will have. */
@@ -136,7 +157,6 @@ export class Locks {
     ballot: Ballot,
   ): LockDecision {
     const record = this.#read(key, value);
-    this.#tellStored(key, record);
     const isOwn = ({ id, session }: Holder): boolean =>
       command.do !== "sweep" && id === command.id && session === command.session;
     const own = record.holders.find((holder) => isOwn(holder) && this.#isAlive(holder));
@@ -155,14 +175,16 @@ export class Locks {
         this.#sessions.closeClaim(command.session, command.id);
         if (place !== undefined) this.#leave(place);
         const holders = record.holders.filter((holder) => holder !== own);
+        // If nothing is stored here, another member may still have a grant in doubt. A tombstone keeps it from appearing.
+        const isChanged = own !== undefined || value === null;
         // Also when it only waited: it may have been in the way of others.
-        return this.#next(key, { ...record, holders }, ballot, { state: "released" }, { isChanged: own !== undefined });
+        return this.#next(key, { ...record, holders }, ballot, { state: "released" }, { isChanged });
       }
       case "acquire": {
         if (own !== undefined) return { outcome: { state: "granted", token: own.token } };
         const session = this.#sessions.get(command.session);
         if (session === undefined) return { outcome: { state: "unknownSession" } };
-        if (session.closed.has(command.id)) return { outcome: { state: "released" } };
+        if (this.#sessions.isClosed(session, command.id)) return { outcome: { state: "released" } };
         if (record.permits !== 0 && record.permits !== command.permits)
           throw new QuorateError(
             "INVALID_ARGUMENT",
@@ -235,13 +257,13 @@ export class Locks {
     otherwise: LockOutcome,
     { asker, isChanged = false }: { readonly asker?: Waiter; readonly isChanged?: boolean } = {},
   ): LockDecision {
-    const holders = record.holders.filter((holder) => this.#isAlive(holder));
-    const [first] = this.#queues.get(key) ?? [];
-    const taken = holders.reduce((sum, { weight }) => sum + weight, 0);
-    const permits = record.permits === 0 ? (first?.permits ?? 0) : record.permits;
-    const isFree = first !== undefined && taken + first.weight <= permits;
-    if (!isFree || sizeOf([...holders, first]) > this.#ports.mostBytes())
-      return isChanged ? this.#write(key, { ...record, holders }, otherwise) : { outcome: otherwise };
+    const holders = this.#living(record);
+    const first = this.#nextHolder(key, record);
+    if (first === undefined) {
+      const isSame = !isChanged && holders.length === record.holders.length;
+      return isSame ? { outcome: otherwise } : this.#write(key, { ...record, holders }, otherwise);
+    }
+    const permits = record.permits || first.permits;
     const { session, id, ttlMs, weight, value } = first;
     const token: Token = [ballot.epoch, ballot.seq];
     const isAsker = first === asker;
@@ -256,9 +278,18 @@ export class Locks {
         this.#leave(first);
         if (!isAsker) this.#tell(first, token);
         // Others may share it.
-        if (this.#queues.has(key)) this.#ports.sweep(key);
+        if (this.#nextHolder(key, granted) !== undefined) this.#ports.sweep(key);
       },
     };
+  }
+
+  /** The first who waits, if the lock has room for it. */
+  #nextHolder(key: string, record: LockRecord): Waiter | undefined {
+    const first = this.#queues.get(key)?.[0];
+    if (first === undefined) return undefined;
+    const holders = [...this.#living(record), first];
+    const taken = holders.reduce((sum, { weight }) => sum + weight, 0);
+    return taken <= (record.permits || first.permits) && sizeOf(holders) <= this.#ports.mostBytes() ? first : undefined;
   }
 
   #tell({ session: name, id }: Waiter, token: Token): void {
@@ -271,14 +302,15 @@ export class Locks {
   // ---------------------------------------------------------------------------------------------------------- records
 
   #write(key: string, record: LockRecord, outcome: LockOutcome): LockDecision {
-    const isGone = record.holders.length === 0 && record.permits === lockPermits;
+    const isGone = record.holders.length === 0 && (record.permits === lockPermits || record.permits === 0);
     this.#keep(key, record);
     return {
       outcome,
       value: isGone ? null : toJsonBytes(record),
       written: (isDone) => {
-        // Nobody knows what is stored: the next one who asks reads it.
+        if (isDone && kindOfLock(key) === "election") this.#terms.add(key, record.holders.map(shown)[0] ?? null);
         if (isDone) return;
+        // Nobody knows what is stored: the next one who asks reads it.
         this.#records.delete(key);
         this.#doubtful.add(key);
         this.#ports.sweep(key);
@@ -290,6 +322,7 @@ export class Locks {
     const record = value === null ? nobody : (fromJsonBytes(value) as LockRecord);
     this.#doubtful.delete(key);
     this.#keep(key, record);
+    this.#tellStored(key, record);
     return record;
   }
 
@@ -302,11 +335,24 @@ export class Locks {
     return this.#sessions.isAlive(session, ttlMs);
   }
 
-  /** Where somebody waits for a holder whose session has ended. */
-  #sweepLost(): void {
-    for (const key of this.#queues.keys()) {
-      const holders = this.#records.get(key)?.holders ?? [];
-      if (holders.length === 0 || !holders.every((holder) => this.#isAlive(holder))) this.#ports.sweep(key);
+  #living({ holders }: LockRecord): Holder[] {
+    return holders.filter((holder) => this.#isAlive(holder));
+  }
+
+  /** Where somebody waits who could have the lock. This also repeats sweeps that have failed. */
+  #sweepQueues(): void {
+    for (const key of this.#queues.keys())
+      if (this.#nextHolder(key, this.#records.get(key) ?? nobody) !== undefined) this.#ports.sweep(key);
+  }
+
+  /** Where the session of a holder has ended. */
+  #sweepEnded(): void {
+    let left = mostSweeps;
+    for (const [key, { holders }] of this.#records) {
+      if (holders.every((holder) => this.#isAlive(holder))) continue;
+      this.#ports.sweep(key);
+      left -= 1;
+      if (left === 0) return;
     }
   }
 }

@@ -89,7 +89,7 @@ class Node implements RunningNode {
     this.#deps = deps;
     this.name = name;
     this.#settings = deps.settings;
-    this.#metrics = new Metrics(clock);
+    this.#metrics = new Metrics(clock, log);
     const settings = (): Settings => this.#settings;
     const manager = (): Manager | undefined => this.#manager;
     const outbox = (): Outbox | null => this.#outbox;

@@ -2,7 +2,7 @@
 import { compareFacts, type PeerRecord } from "#machines/protocol/fact";
 import { isExpiring, maxExpiryBytes } from "#machines/protocol/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
-import { isLockKey } from "#machines/protocol/lock";
+import { decodeGuarded, isLockKey } from "#machines/protocol/lock";
 import type { ClientRequest, ClientResponse, PeerMessage } from "#machines/protocol/messages";
 import type { Batch } from "#machines/protocol/ports";
 import { includesPeer } from "#machines/protocol/views";
@@ -44,7 +44,7 @@ export function heldBack(
 ): string | null {
   const bytes = (value?.length ?? 0) + 3 * key.length + messageOverheadBytes;
   const [feature, what] =
-    op === "touch" || isExpiring(value)
+    op === "touch" || isExpiring(op === "guarded" ? (decodeGuarded(value)?.value ?? null) : value)
       ? ["expiry", "entries cannot expire"]
       : ["parts", `values cannot have more than some ${maxFrameBytes} bytes`];
   if ((feature === "parts" && bytes <= maxFrameBytes) || uses(feature)) return null;

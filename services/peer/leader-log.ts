@@ -1,17 +1,40 @@
-/** Tells operators who leads an ensemble, and when nobody does. */
-import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
+/** Tells operators who leads an ensemble, why nobody does any more, and who its members are. */
+import type { PeerEvent } from "#machines/peer/types";
+import type { PeerId } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";
-import type { Gate } from "../kv/gate.ts";
+import type { PeerHost } from "./peer-host.ts";
 
-/** @returns what is to be called when a peer has moved, with what it may do now. */
-export function leaderLog(log: Log, ensemble: EnsembleName, self: PeerId): (gate: Gate) => void {
+/** @returns what is to be called when a peer has moved. */
+export function leaderLog(log: Log): (peer: PeerHost) => void {
   let last: PeerId | "" = "";
-  return ({ serving, replicating, leader, epoch, state }) => {
+  let lastMembers = "";
+  return ({ ensemble, self, committed, cause, gate: { serving, replicating, leader, epoch, state } }) => {
+    const members = committed?.views.length === 1 ? committed.views.flat().join(", ") : lastMembers;
+    if (members !== lastMembers) log.write("info", `${ensemble} has the members ${members}`, { epoch });
+    lastMembers = members;
     const next = serving ? self : replicating ? leader : "";
     if (next === last) return;
     if (next !== "") log.write("info", `${next} leads ${ensemble}`, { epoch });
     else if (state === "stopped") log.write("info", `${ensemble} does not run here any more`, { epoch });
-    else log.write("info", `${ensemble} has no leader here: ${last} does not lead it any more`, { epoch, state });
+    else {
+      const reason = reasonOf(cause, last === self);
+      log.write("info", `${ensemble} has no leader here: ${last} does not lead it any more`, { epoch, state, reason });
+    }
     last = next;
   };
+}
+
+const newer = "another member has begun an election";
+const reasons: Readonly<Partial<Record<PeerEvent["type"], string>>> = {
+  handover: "the leader has handed over",
+  higherEpochSeen: newer,
+  prepare: newer,
+  newEpoch: newer,
+  commit: "a leader has sent a newer state",
+  backendReset: "the store of this node was reset",
+};
+
+function reasonOf(cause: PeerEvent | null, hasLed: boolean): string {
+  if (cause !== null && "reason" in cause) return cause.reason;
+  return (cause && reasons[cause.type]) ?? (hasLed ? "no quorum has confirmed the leader" : "the leader was silent");
 }

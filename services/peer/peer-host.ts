@@ -52,6 +52,8 @@ export class PeerHost {
   readonly ensemble: EnsembleName;
   readonly self: PeerId;
   readonly label: string;
+  /** The event that the chart handles now; null for one of its timers. */
+  cause: PeerEvent | null = null;
   readonly #options: PeerHostOptions;
   /** The node's clock; what it runs for this peer may crash this peer only. */
   readonly #clock: Clock;
@@ -267,9 +269,8 @@ export class PeerHost {
           this.#renewLease(req, grantMs),
         handOver: ({ context }, { epoch, successor }: { readonly epoch: number; readonly successor: string }) => {
           const cast = castAll({ type: "handover", epoch, successor } as const, this.self, context.fact.views);
-          for (const to of cast.to) {
+          for (const to of cast.to)
             options.outbox.send({ ensemble: this.ensemble, from: this.self, to, ...cast.message });
-          }
         },
         drain: () => this.#kv?.drain(() => this.#send({ type: "drained" })),
         answerChange: (_, answer: ChangeAnswer) => this.#changes.answer(answer),
@@ -297,7 +298,10 @@ export class PeerHost {
 
   #send(event: PeerEvent): void {
     // A peer that was removed has reached its end by itself, and is stopped by its node a moment later.
-    if (!this.#stopped && this.#actor.getSnapshot().status === "active") this.#actor.send(event);
+    if (this.#stopped || this.#actor.getSnapshot().status !== "active") return;
+    this.cause ??= event;
+    this.#actor.send(event);
+    if (this.cause === event) this.cause = null;
   }
 
   /** DESIGN section 3 "Supervision": whatever throws while it runs for this peer stops this peer, never its node. */
@@ -364,10 +368,8 @@ export class PeerHost {
     if (this.#sentAt.length > sentRounds) this.#sentAt.shift();
     const { ensemble, self: from } = this;
     const { outbox } = this.#options;
-    for (const peer of to) {
-      // The spread comes last: with fields after it, V8 makes a hidden class for each object, which takes 50 times as long.
-      outbox.send({ ensemble, from, to: peer, req, ...ask });
-    }
+    // The spread comes last: with fields after it, V8 makes a hidden class for each object, which takes 50 times as long.
+    for (const peer of to) outbox.send({ ensemble, from, to: peer, req, ...ask });
   }
 
   #reply(to: PeerId, req: number, epoch: number, body: ReplyBody): void {
@@ -457,9 +459,8 @@ export class PeerHost {
         tracer: options.tracer,
         timeoutMs: () => options.settings().exchangeTimeoutMs,
         ask: (params: ExchangeAsk) => {
-          for (const to of params.to) {
+          for (const to of params.to)
             options.outbox.send({ ensemble: this.ensemble, from: this.self, to, req: params.req, ...params.ask });
-          }
         },
         whenDurable: (callback) => this.#whenDurable(callback),
         complete: (job) => this.#send({ type: "exchangeComplete", job }),

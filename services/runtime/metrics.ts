@@ -1,10 +1,10 @@
 /**
  * What a node counts, in the text format of Prometheus. docs/OPERATIONS.md lists it, and a test compares.
  *
- * Times are measured from the first look on: who never looks pays nothing.
+ * Times of requests are measured from the first look on: who never looks pays nothing. The log hears of a slow disk.
  */
 import type { ClientOp, ResponseCode } from "#machines/protocol/messages";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock, Log } from "#machines/protocol/ports";
 import type { NodeStatus } from "../client/public-types.ts";
 import { counter, gauge, head, Histogram } from "../client/prometheus.ts";
 import { isTimed, isWriteOp } from "../client/write-ops.ts";
@@ -12,24 +12,33 @@ import { isTimed, isWriteOp } from "../client/write-ops.ts";
 /** Answers that are no failure of the cluster. */
 const sound: ReadonlySet<ResponseCode> = new Set(["ok", "absent", "redirect", "PRECONDITION_FAILED"]);
 
+/** Shown from the start: Prometheus cannot see the first increase of a series that was not there. */
+const expected: readonly ResponseCode[] = ["UNAVAILABLE", "UNKNOWN_OUTCOME", "CORRUPT"];
+const slowDiskMs = 200;
+/** Between two lines about a slow disk. */
+const quietMs = 60_000;
+
 export class Metrics {
   /** How often a peer of this node has begun to lead. */
   elections = 0;
   /** Objects and pages that were found damaged. */
   damages = 0;
   connectionLosses = 0;
+  #slowAtMs = -Infinity;
+  readonly #log: Log;
   readonly #clock: Clock;
   readonly #reads = new Histogram();
   readonly #writes = new Histogram();
   readonly #disk = new Histogram();
-  readonly #errors = new Map<ResponseCode, number>();
+  readonly #errors = new Map(expected.map((code) => [code, 0]));
   #isMeasuring = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, log: Log) {
     this.#clock = clock;
+    this.#log = log;
   }
 
-  /** @returns what `answered` and `stored` want to know; 0 while nobody looks. */
+  /** @returns what `answered` wants to know; 0 while nobody looks. */
   begin(): number {
     return this.#isMeasuring ? this.#clock.now() : 0;
   }
@@ -40,8 +49,16 @@ export class Metrics {
       (isWriteOp(op) ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
   }
 
-  stored(sinceMs: number): void {
-    if (sinceMs !== 0) this.#disk.add(this.#clock.now() - sinceMs);
+  /** @returns what is to be called when the write to disk that begins now has ended. */
+  storing(): () => void {
+    const sinceMs = this.#clock.now();
+    return () => {
+      const nowMs = this.#clock.now();
+      this.#disk.add(nowMs - sinceMs);
+      if (nowMs - sinceMs < slowDiskMs || nowMs - this.#slowAtMs < quietMs) return;
+      this.#slowAtMs = nowMs;
+      this.#log.write("info", `the disk is slow: a write took ${Math.round(nowMs - sinceMs)} ms`);
+    };
   }
 
   /** @param bytes what the connection to NATS has carried. */

@@ -91,8 +91,8 @@ function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
 
 /** Measures writes to disk. */
 interface WriteTimes {
-  begin(): number;
-  stored(begun: number): void;
+  /** @returns what is called when this write has ended. */
+  storing(): () => void;
 }
 
 export interface OutboxOptions {
@@ -305,9 +305,9 @@ export class Outbox {
   /** A store that throws at the call has failed like one that rejects. */
   async #commit(turn: Turn): Promise<void> {
     const { storage, metrics } = this.#options;
-    const begun = metrics?.begin() ?? 0;
+    const stored = metrics?.storing();
     await storage.commit(toBatch(turn));
-    metrics?.stored(begun);
+    stored?.();
   }
 
   #release(turn: Turn): void {

@@ -1,4 +1,4 @@
-/** The judge of locks: one holder at a time, tokens that grow, and no write under an older lock after one under a newer (docs/LOCKS.md). */
+/** The judge of locks: one holder at a time, no early expiry, tokens that grow, and no write under an older lock after one under a newer (docs/LOCKS.md). */
 import type { Lock } from "#services/client/public-types";
 import { placeOf } from "./versions.ts";
 
@@ -27,6 +27,11 @@ export class LockJudge {
     if (fencingToken <= this.#newest) this.#found(`token ${fencingToken} comes after ${this.#newest}`);
     else this.#newest = fencingToken;
     this.#held.push(lock);
+  }
+
+  /** A leader has refused a write since this lock was lost. */
+  refused(lock: Lock): void {
+    if (lock.isHeld) this.#found(`the grant ${lock.fencingToken} has ended at the leader while its holder has it`);
   }
 
   /** A write of one key that was guarded by the lock was acknowledged. */

@@ -65,6 +65,15 @@ it("a holder that is killed gives way, and one that does not wait leaves at once
   await lock.release();
 });
 
+it("a command that has lost its lock is ended with all that it has started", async () => {
+  const inner = 'trap "echo ended >> $0; exit" TERM; echo started >> $0; while [ -e $0 ]; do sleep 1; done';
+  const holder = locked("tree", `sh -c '${inner}' "$0"; true`, "--ttl", "3000");
+  await eventually("it works", () => lines().includes("started"));
+  holder.child.kill("SIGSTOP");
+  await store.lock("tree", async () => holder.child.kill("SIGCONT"));
+  expect([await holder.ended, lines().includes("ended")]).toEqual([1, true]);
+});
+
 it("one that is stopped while it waits leaves the queue at once", async () => {
   const held = await store.acquire("queue");
   const waiting = locked("queue", "exit 0", "--ttl", "60000");

@@ -35,10 +35,13 @@ function own<T extends object>(ensemble: T, client: number): T {
 }
 
 test.skipIf(findNatsServer() === undefined)(
-  "nodes are replaced one at a time by those of another build, and back, under load",
+  "nodes of another build are replaced one at a time by those of this one, and back, under load",
   async () => {
-    const running = (cluster = await ProcessCluster.start());
-    const thisBuild = running.build;
+    const otherBuild = join(directory, "dist/cli/main.js");
+    const thisBuild = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
+    const running = (cluster = await ProcessCluster.form(["n1", "n2", "n3"], otherBuild));
+    await (await running.client(60_000)).admin.createEnsemble(running.ensemble, { members: running.nodes });
+    await running.allInPlace();
     const { connect } = (await import(pathToFileURL(join(directory, "dist/cli/quorate.js")).href)) as {
       connect: (options: object) => Promise<QuorateClient>;
     };
@@ -49,7 +52,7 @@ test.skipIf(findNatsServer() === undefined)(
       const load = new Load({ history, ensemble, processes: 2, keys: 6, timeoutMs: 5000, pauseMs: 5 });
       return { history, ensemble, load };
     });
-    for (const build of [join(directory, "dist/cli/main.js"), thisBuild]) {
+    for (const build of [thisBuild, otherBuild]) {
       running.build = build;
       for (const node of running.nodes) {
         await running.kill(node, "SIGTERM");

@@ -137,6 +137,11 @@ it("a restore that was interrupted goes on, and writes over nothing else", async
   expect([(await broken.get("map"))?.value, await broken.get("empty")]).toEqual(["newer", undefined]);
 });
 
+it("an ensemble that is named twice is saved once", async () => {
+  const { out } = await quorate("backup", "orders", "orders", "--out", join(directory, "twice.backup"));
+  expect(out).toMatch(/ of orders\n$/);
+});
+
 it("a backup takes the place of no device", async () => {
   expect((await quorate("backup", "--out", directory)).err).toContain("CONFIG");
   expect(statSync(directory).isDirectory()).toBe(true);
@@ -172,6 +177,8 @@ it("the disk of a stopped node becomes such a file, too", async () => {
   expect([code, out]).toEqual([0, `${file}: 21 entries of orders, again, broken\n`]);
   node = await start();
   await eventually("there is a leader", async () => (await client.leader("orders").catch(() => null)) !== null);
+  const merged = await quorate("restore", file, "--as", "orders=a", "--as", "again=a", "--as", "broken=c");
+  expect(merged.err).toContain("two ensembles would get the name a");
   expect((await quorate("restore", file, "--as", "orders=a", "--as", "again=b", "--as", "broken=c")).code).toBe(0);
   for (const name of ["a", "b"]) {
     await client.ensemble(name).delete("soon gone");

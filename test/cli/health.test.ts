@@ -42,6 +42,7 @@ it("answers /live, /ready and /metrics", async () => {
     health.started(node);
     await eventually("it is ready", async () => (await ask("/ready"))[0] === 200);
     expect(await valueOf("quorate_write_seconds_count")).toBe(0);
+    expect(await valueOf('quorate_errors_total{code="CORRUPT"}')).toBe(0);
 
     const shown = [...(await ask("/metrics"))[1].matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name);
     expect(new Set(documented())).toEqual(new Set(shown));

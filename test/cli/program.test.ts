@@ -347,6 +347,7 @@ describe("node", () => {
       { QUORATE_NAME: "n1", QUORATE_CLUSTER: "shop", QUORATE_DATA: "d", QUORATE_METRICS: "x" },
       "QUORATE_METRICS: It takes",
     ],
+    [{ QUORATE_ENABLE: "0" }, "QUORATE_ENABLE: It takes true or false"],
     [{ QUORATE_MEMBERS: "n1", QUORATE_ENABLE: "1" }, "QUORATE_MEMBERS and QUORATE_ENABLE exclude each other"],
   ])("refuses %j", async (env: Record<string, string>, message) => {
     const { code, err } = await run(["node"], env);

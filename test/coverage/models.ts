@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import type { AnyStateMachine } from "xstate";
 import type { Model } from "#coverage/coverage";
+import { candidateModel } from "./models/candidate.ts";
 import { exchangeModel } from "./models/exchange.ts";
 import { leaseModel } from "./models/lease.ts";
 import { livenessModel } from "./models/liveness.ts";
@@ -23,6 +24,7 @@ export const models: Readonly<Record<string, Model>> = Object.fromEntries(
     supervisorModel,
     sessionModel,
     lockModel,
+    candidateModel,
   ].map((model) => [model.name, model as unknown as Model<AnyStateMachine>]),
 );
 

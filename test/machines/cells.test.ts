@@ -5,6 +5,7 @@
 import { describe, expect, it } from "vitest";
 import type { AnyStateMachine } from "xstate";
 import { cellTable, configurationsOf } from "#coverage/cells";
+import { candidateConfigurations } from "#machines/candidate-cells";
 import { catalogue } from "#machines/catalogue";
 import { emptyCells, fallThrough } from "#machines/cells";
 import { exchangeConfigurations } from "#machines/exchange/cells";
@@ -26,6 +27,7 @@ it.each([
   ["liveness", livenessConfigurations],
   ["supervisor", supervisorConfigurations],
   ["session", sessionConfigurations],
+  ["candidate", candidateConfigurations],
   ["lock", lockConfigurations],
 ])("the table of %s knows every configuration that an event can find, and no other", (name, configurations) => {
   const found = configurationsOf(catalogue[name] as AnyStateMachine).filter(({ isPassing }) => !isPassing);

@@ -4,6 +4,7 @@
  */
 import { createActor, type AnyStateMachine, type AnyStateNode } from "xstate";
 import { describe, expect, it } from "vitest";
+import { candidateMachine } from "#machines/candidate";
 import { exchangeMachine } from "#machines/exchange/machine";
 import { leaseMachine } from "#machines/lease";
 import { livenessMachine } from "#machines/liveness";
@@ -32,6 +33,7 @@ const machines: readonly (readonly [string, AnyStateMachine, object])[] = [
   ["lease", leaseMachine, {}],
   ["liveness", livenessMachine, {}],
   ["session", sessionMachine, {}],
+  ["candidate", candidateMachine, {}],
   ["lock", lockMachine, {}],
   ["supervisor", supervisorMachine, { children: ["one"], settings: defaultSettings }],
   [

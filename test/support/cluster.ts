@@ -95,16 +95,17 @@ export class ProcessCluster {
   }
 
   /** No ensemble: the nodes have made a cluster when it resolves. */
-  static form(nodes: readonly string[]): Promise<ProcessCluster> {
-    return ProcessCluster.#start(nodes, true);
+  static form(nodes: readonly string[], build = command): Promise<ProcessCluster> {
+    return ProcessCluster.#start(nodes, true, build);
   }
 
-  static async #start(nodes: readonly string[], isFormed: boolean): Promise<ProcessCluster> {
+  static async #start(nodes: readonly string[], isFormed: boolean, build = command): Promise<ProcessCluster> {
     if (natsServer === undefined)
       throw new Error("no nats-server: set NATS_SERVER_BIN, or install the package nats-server");
     if (!existsSync(command)) throw new Error(`${command} is missing: run "npm run build" first`);
     const directory = mkdtempSync(join(tmpdir(), "quorate-acceptance-"));
     const cluster = new ProcessCluster(natsServer, nodes, directory, await freePort(), isFormed);
+    cluster.build = build;
     try {
       await cluster.startNats();
       for (const node of nodes) cluster.startNode(node);

@@ -1,5 +1,4 @@
 /** The calls of an ensemble about locks. What they need is loaded with the first of them: most clients use none. */
-import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { LockGranted } from "#machines/protocol/lock";
 import { checkKey, checkOptions, invalid } from "../arguments.ts";
@@ -20,8 +19,6 @@ import type { SessionPorts } from "./session.ts";
 
 /** Pause between two looks at who leads. */
 const observeMs = 250;
-/** Before a candidate that could not campaign tries again. */
-const retryMs = 1000;
 /** Besides `timeoutMs` and `signal`. */
 const lockOptions = ["mode", "ifAvailable", "session"];
 const longestMs = 2 ** 31 - 1;
@@ -97,61 +94,41 @@ function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess): El
   };
   const leader: Election["leader"] = async (options) => {
     const [client, { leaderOf }] = await Promise.all([locks.get(), loadLocks()]);
-    return leaderOf(await client.holders(ensemble, "election", name, options));
+    return leaderOf((await client.holders(ensemble, "election", name, options)).holders[0] ?? null);
   };
   return {
     campaign,
     leader,
     run: async (work, options = {}) => {
-      const { signal, session, timeoutMs } = options;
-      const isOver = (): boolean => signal?.aborted === true;
-      // Who waits can lose its session, and the cluster can be without a leader for a while. Then it campaigns again.
-      const passes = (error: unknown): boolean =>
-        timeoutMs === undefined && session?.signal.aborted !== true && isPassing(error);
-      while (!isOver()) {
-        const term = await campaign(options).catch((error: unknown) => {
-          if (isOver() || passes(error)) return undefined;
-          throw error;
-        });
-        if (term === undefined) {
-          if (!isOver()) await (await locks.get()).pause(retryMs);
-          continue;
-        }
-        try {
-          await work(term);
-        } catch (error) {
-          // Work that was stopped since the term was lost has not failed.
-          if (!term.signal.aborted && !(error instanceof QuorateError && error.code === "LOCK_LOST")) throw error;
-        } finally {
-          await term.release();
-        }
-      }
+      if (typeof work !== "function") throw invalid("run takes a function that works while this candidate leads");
+      checkOptions(options, longestMs, [...lockOptions, "value"]);
+      return (await locks.get()).run({ name, options, work, campaign: () => campaign(options) });
     },
-    observe: (options = {}) => observe(leader, locks, options),
+    observe: (options = {}) => observe(ensemble, name, locks, options),
   };
 }
 
-/** Each answer is newer than the one before it, since reads are linearizable. */
+/** Each answer is newer than the one before it, since reads are linearizable. It also tells of the changes in between. */
 async function* observe(
-  leader: Election["leader"],
+  ensemble: EnsembleName,
+  name: string,
   locks: LockAccess,
   options: CallOptions,
 ): AsyncGenerator<Leader | undefined, void> {
-  let last: Leader | undefined | null = null;
+  const [client, { leaderOf }] = await Promise.all([locks.get(), loadLocks()]);
+  let [last, cursor] = ["", ""];
   while (options.signal?.aborted !== true) {
-    const now: Leader | undefined | null = await leader(options).catch((error: unknown) => {
+    const seen = await client.holders(ensemble, "election", name, options, cursor).catch((error: unknown) => {
       if (options.signal?.aborted === true || isPassing(error)) return null;
       throw error;
     });
-    if (now !== null) {
-      const isSame =
-        last !== null &&
-        now?.fencingToken === last?.fencingToken &&
-        JSON.stringify(now?.value) === JSON.stringify(last?.value);
-      if (!isSame) yield now;
-      last = now;
+    cursor = seen?.cursor ?? cursor;
+    for (const holder of seen === null ? [] : [...(seen.missed ?? []), seen.holders[0] ?? null]) {
+      const text = JSON.stringify(holder);
+      if (text !== last) yield leaderOf(holder);
+      last = text;
     }
-    await (await locks.get()).pause(observeMs);
+    await client.pause(observeMs);
   }
 }
 
@@ -168,7 +145,8 @@ function semaphoreOf(ensemble: EnsembleName, name: string, permits: number, lock
       return (await locks.get()).acquire(ensemble, "semaphore", name, { permits, weight }, rest);
     },
     available: async (options) => {
-      const { holders } = await (await locks.get()).holders(ensemble, "semaphore", name, options);
+      const { holders, permits: set } = await (await locks.get()).holders(ensemble, "semaphore", name, options);
+      if (set !== 0 && set !== permits) throw invalid(`the semaphore has ${set} permits, not ${permits}`);
       return permits - holders.reduce((sum, { weight }) => sum + weight, 0);
     },
   };

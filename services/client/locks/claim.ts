@@ -1,8 +1,15 @@
 /** One claim for a lock: runs its chart, and asks the leader what the chart wants. */
 import type { Actor } from "xstate";
 import { lockMachine, type LockEvent } from "#machines/lock";
-import { QuorateError } from "#machines/protocol/errors";
-import { fromJsonBytes, toJsonBytes, type LockCommand, type LockOutcome, type Token } from "#machines/protocol/lock";
+import { answerError, QuorateError } from "#machines/protocol/errors";
+import {
+  fromJsonBytes,
+  nameOfLock,
+  toJsonBytes,
+  type LockCommand,
+  type LockOutcome,
+  type Token,
+} from "#machines/protocol/lock";
 import { hosted, makeChart } from "../../runtime/actors.ts";
 import { commandOf, throwFailure } from "../command.ts";
 import { drawId, type OpenSession, type SessionPorts } from "./session.ts";
@@ -16,6 +23,9 @@ export interface Wanted {
   readonly value: string;
 }
 
+/** With the epoch of the leader that has answered. */
+type Answer = LockOutcome & { readonly epoch: number };
+
 /** Errors after which the same question may succeed. */
 const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
 const askTimeoutMs = 5000;
@@ -27,7 +37,7 @@ export class Claim {
   readonly #ports: SessionPorts;
   readonly #actor: Actor<typeof lockMachine>;
   readonly #changed = new Set<() => void>();
-  /** Ends questions for the lock: one that is sent after the release would take it again, for nobody. */
+  /** Ends the work under the lock. It also ends questions for the lock: one that is sent after the release would take it again, for nobody. */
   readonly #wants = new AbortController();
   #ticket = 0;
   /** Why the leader refused it for good. */
@@ -57,7 +67,10 @@ export class Claim {
     session.add(this.id, {
       granted: (token) => this.#send({ type: "granted", token }),
       leaderChanged: () => this.#send({ type: "leaderChanged" }),
-      sessionEnded: () => this.#send({ type: "sessionEnded" }),
+      sessionEnded: () => {
+        this.#send({ type: "sessionEnded" });
+        this.#wants.abort(session.signal.reason);
+      },
     });
     this.#actor.start();
   }
@@ -75,6 +88,20 @@ export class Claim {
     return this.state === "held" && this.session.isAlive;
   }
 
+  /** Whether its owner has released it before it was lost. */
+  get isGivenBack(): boolean {
+    return this.state === "releasing" || this.state === "released";
+  }
+
+  get signal(): AbortSignal {
+    return this.#wants.signal;
+  }
+
+  /** Tells its holder to stop working. The lock stays held. */
+  interrupt(): void {
+    this.#wants.abort(answerError("CANCELLED", `${nameOfLock(this.wanted.key)} is given back by its holder`));
+  }
+
   /** Resolves when its state is none of these. */
   async leaves(...states: readonly string[]): Promise<string> {
     while (this.#error === undefined && states.includes(this.state))
@@ -84,8 +111,8 @@ export class Claim {
   }
 
   release(): Promise<string> {
-    this.#wants.abort();
     this.#send({ type: "release" });
+    this.interrupt();
     return this.leaves("releasing");
   }
 
@@ -119,7 +146,8 @@ export class Claim {
           return this.#send({ type: "granted", token: outcome.token });
         case "waiting":
           this.#ticket = outcome.ticket;
-          return this.#send({ type: "queued" });
+          // The session may have heard of the next leader meanwhile, whose queue does not have this claim.
+          return this.#send({ type: outcome.epoch < this.session.epoch ? "failed" : "queued" });
         case "taken":
           return this.#send({ type: "taken" });
         case "unknownSession":
@@ -138,7 +166,7 @@ export class Claim {
     this.#answered(this.#ask({ do: "release", ...this.#names() }), () => this.#send({ type: "released" }));
   }
 
-  #answered(answer: Promise<LockOutcome>, use: (outcome: LockOutcome) => void): void {
+  #answered(answer: Promise<Answer>, use: (outcome: Answer) => void): void {
     answer.then(use, (error: unknown) => {
       if (error instanceof QuorateError && error.code === "CANCELLED") return undefined;
       if (error instanceof QuorateError && passing.has(error.code)) return this.#send({ type: "failed" });
@@ -147,12 +175,12 @@ export class Claim {
     });
   }
 
-  #ask(command: LockCommand, signal?: AbortSignal): Promise<LockOutcome> {
+  #ask(command: LockCommand, signal?: AbortSignal): Promise<Answer> {
     const request = commandOf(this.session.ensemble, "lock", this.wanted.key, { value: toJsonBytes(command) });
     const options = { timeoutMs: askTimeoutMs, ...(signal && { signal }) };
     return this.#ports.requests.call(request, options, (response) => {
       throwFailure(response);
-      return fromJsonBytes(response.value) as LockOutcome;
+      return { epoch: response.epoch, ...(fromJsonBytes(response.value) as LockOutcome) };
     });
   }
 }

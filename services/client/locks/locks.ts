@@ -12,6 +12,7 @@ import {
   type LockHolders,
   type LockKind,
   type LockOutcome,
+  type ShownHolder,
   type Token,
 } from "#machines/protocol/lock";
 import type { ClientResponse } from "#machines/protocol/messages";
@@ -21,6 +22,7 @@ import { checkKey, checkOptions, invalid } from "../arguments.ts";
 import { commandOf, throwFailure } from "../command.ts";
 import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "../public-types.ts";
 import { decodeValue, encodeValue } from "../values.ts";
+import { type Candidacy, runCandidate } from "./candidate.ts";
 import { Claim, type Wanted } from "./claim.ts";
 import { noteLock } from "./guard.ts";
 import { OpenSession, Sessions, type SessionPorts } from "./session.ts";
@@ -66,6 +68,7 @@ export class ClientLocks {
     if (signal?.aborted === true) throw cancelled(name);
     const wanted: Wanted = { key: keyOf(kind, name), ...size, waits: !ifAvailable, value: published(value) };
     const session = await this.#within(limits, this.#sessionOf(ensemble, given));
+    session.signal.throwIfAborted();
     const claim = new Claim(session, wanted, this.#ports);
     const state = await this.#claimed(claim, limits);
     // The process may have stood still since the lock was granted.
@@ -75,8 +78,15 @@ export class ClientLocks {
     return undefined;
   }
 
-  async holders(ensemble: EnsembleName, kind: LockKind, name: string, options?: CallOptions): Promise<LockHolders> {
-    return this.#ports.requests.call(commandOf(ensemble, "holders", keyOf(kind, name)), options, (response) => {
+  async holders(
+    ensemble: EnsembleName,
+    kind: LockKind,
+    name: string,
+    options?: CallOptions,
+    cursor = "",
+  ): Promise<LockHolders> {
+    const command = commandOf(ensemble, "holders", keyOf(kind, name), { version: cursor });
+    return this.#ports.requests.call(command, options, (response) => {
       throwFailure(response);
       return fromJsonBytes(response.value) as LockHolders;
     });
@@ -91,6 +101,10 @@ export class ClientLocks {
     if (typeof once !== "string" || once.length > 256) throw invalid("once takes a string of at most 256 characters");
     const value = toJsonBytes({ do: "add", by, once });
     return this.#ports.requests.call(commandOf(ensemble, "lock", keyOf("counter", name), { value }), options, countIn);
+  }
+
+  run(candidacy: Candidacy): Promise<void> {
+    return runCandidate(candidacy, this.#ports.clock, (term) => claims.get(term) as Claim);
   }
 
   pause(ms: number): Promise<void> {
@@ -112,8 +126,8 @@ export class ClientLocks {
   /** Calls `giveUp` at the deadline, and when the caller gives up. @returns a function that forgets both. */
   #limit({ name, deadlineMs, signal }: Limits, giveUp: (reason: QuorateError) => void): () => void {
     const { clock } = this.#ports;
-    const late = new QuorateError("TIMEOUT", `${name} was not free in time`);
-    const timer = clock.setTimer(() => giveUp(late), Math.min(longestTimeoutMs, deadlineMs - clock.now()));
+    const late = (): void => giveUp(new QuorateError("TIMEOUT", `${name} was not free in time`));
+    const timer = clock.setTimer(late, Math.min(longestTimeoutMs, deadlineMs - clock.now()));
     const forget = onAbort(signal, () => giveUp(cancelled(name)));
     return () => {
       clock.clearTimer(timer);
@@ -148,13 +162,12 @@ export class ClientLocks {
   #lockOf(claim: Claim, name: string, value: unknown): Term {
     let shown = value;
     const release = async (): Promise<void> => {
-      released.add(lock);
       await claim.release();
     };
     const lock: Term = {
       name,
       fencingToken: tokenOf(claim.token ?? [0, 0]),
-      signal: claim.session.signal,
+      signal: claim.signal,
       get isHeld() {
         return claim.isHeld;
       },
@@ -169,12 +182,12 @@ export class ClientLocks {
       },
     };
     noteLock(lock, { ensemble: claim.session.ensemble, key: claim.wanted.key, id: claim.id });
+    claims.set(lock, claim);
     return lock;
   }
 }
 
-/** Locks that their owners have given back: they were not lost. */
-const released = new WeakSet<Lock>();
+const claims = new WeakMap<Lock, Claim>();
 
 /** `lock(name, work)` and its forms. */
 export async function whileHeld<R>(
@@ -186,16 +199,15 @@ export async function whileHeld<R>(
   if (lock === undefined) return work(undefined);
   try {
     const result = await work(lock);
-    if (!lock.isHeld && !released.has(lock)) throw lost(name);
+    if (!lock.isHeld && claims.get(lock)?.isGivenBack !== true) throw lost(name);
     return result;
   } finally {
     await lock.release();
   }
 }
 
-export function leaderOf({ holders }: LockHolders): Leader | undefined {
-  const [holder] = holders;
-  if (holder === undefined) return undefined;
+export function leaderOf(holder: ShownHolder | null): Leader | undefined {
+  if (holder === null) return undefined;
   return { value: decodeValue(fromText(holder.value), "the leader"), fencingToken: tokenOf(holder.token) };
 }
 

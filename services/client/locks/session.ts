@@ -10,6 +10,7 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import {
   fromJsonBytes,
   lockKey,
+  minSessionMs,
   toJsonBytes,
   type LockGranted,
   type Renewed,
@@ -37,7 +38,8 @@ export interface Owned {
   sessionEnded(): void;
 }
 
-const longestIntervalMs = 1000;
+/** Between two renewals: a third of the shortest session. */
+const intervalMs = minSessionMs / 3;
 /** Leaders end sessions by themselves, so a client that closes does not wait long to tell them. */
 const goodbyeMs = 1000;
 
@@ -87,8 +89,9 @@ export class OpenSession implements Session {
     if (this.#renewedAt !== null && !this.isAlive) void this.end();
   }
 
-  get intervalMs(): number {
-    return Math.min(longestIntervalMs, this.ttlMs / 3);
+  /** Of the leader that confirmed the last renewal. */
+  get epoch(): number {
+    return this.#epoch;
   }
 
   add(id: string, claim: Owned): void {
@@ -116,7 +119,7 @@ export class OpenSession implements Session {
     const sentAt = readInstant(this.#ports.clock);
     const heard = [...this.#heard];
     // The answer also tells of grants, and of another leader: one that was lost must not be waited for as long as the session lives.
-    const call = { timeoutMs: 3 * this.intervalMs, ...options };
+    const call = { timeoutMs: 3 * intervalMs, ...options };
     const { epoch, renewed } = await this.#tell(this.ttlMs, heard, call);
     // Its time was over meanwhile: an answer cannot bring it back.
     this.endIfOver();
@@ -175,7 +178,7 @@ export class OpenSession implements Session {
 
 export class Sessions {
   readonly #ports: SessionPorts;
-  readonly #open = new Set<OpenSession>();
+  readonly #open = new Map<string, OpenSession>();
   /** Of locks that name no session, by ensemble. */
   readonly #shared = new Map<EnsembleName, Promise<OpenSession>>();
   #timer: TimerHandle | null = null;
@@ -190,8 +193,8 @@ export class Sessions {
     const session = new OpenSession(ensemble, ttlMs, this.#ports);
     await session.open(options);
     if (this.#isClosed) throw closed();
-    this.#open.add(session);
-    session.signal.addEventListener("abort", () => this.#open.delete(session), { once: true });
+    this.#open.set(session.id, session);
+    session.signal.addEventListener("abort", () => this.#open.delete(session.id), { once: true });
     this.#arm();
     return session;
   }
@@ -208,25 +211,24 @@ export class Sessions {
   }
 
   heard({ session: name, id, epoch, seq }: LockGranted): void {
-    for (const session of this.#open) if (session.id === name) session.granted(id, [epoch, seq]);
+    this.#open.get(name)?.granted(id, [epoch, seq]);
   }
 
   /** Leaders end the sessions of a client that does not come back. */
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
-    await Promise.all([...this.#open].map((session) => session.end({ timeoutMs: goodbyeMs })));
+    await Promise.all([...this.#open.values()].map((session) => session.end({ timeoutMs: goodbyeMs })));
   }
 
   #arm(): void {
     if (this.#timer !== null || this.#open.size === 0 || this.#isClosed) return;
-    const pauseMs = Math.min(...[...this.#open].map((session) => session.intervalMs));
     this.#timer = this.#ports.clock.setTimer(() => {
       this.#timer = null;
       // What fails is tried again in the next interval, while there is time.
-      for (const session of this.#open) session.renew().catch(() => undefined);
+      for (const session of this.#open.values()) session.renew().catch(() => undefined);
       this.#arm();
-    }, pauseMs);
+    }, intervalMs);
   }
 }
 

@@ -68,6 +68,41 @@ export const l6: Plant = {
   judge: "locks",
 };
 
+export const l8: Plant = {
+  name: "L8",
+  what: "a leader ends a session after two thirds of its time",
+  variant: [
+    replace<LockSessions>("#services/kv/lock-sessions", (original, ran) => ({
+      LockSessions: class extends original.LockSessions {
+        override renew(...[name, renewal, ...rest]: Parameters<InstanceType<LockSessions["LockSessions"]>["renew"]>) {
+          ran();
+          return super.renew(name, { ...renewal, ttlMs: (renewal.ttlMs * 2) / 3 }, ...rest);
+        }
+      },
+    })),
+  ],
+  run: shared({ seconds: 8 }),
+  seeds,
+  judge: "locks",
+};
+
+export const l10: Plant = {
+  name: "L10",
+  what: "one who waits is not told of its grant",
+  variant: [
+    replace<LockSessions>("#services/kv/lock-sessions", (original, ran) => ({
+      LockSessions: class extends original.LockSessions {
+        override renew(...[name, renewal, , user]: Parameters<InstanceType<LockSessions["LockSessions"]>["renew"]>) {
+          return super.renew(name, renewal, ran, user) && { granted: [] };
+        }
+      },
+    })),
+  ],
+  run: shared({ seconds: 3 }),
+  seeds,
+  judge: "locks",
+};
+
 export const w1: Plant = {
   name: "W1",
   what: "an entry that a new leader has only written again is told as a change",
@@ -175,4 +210,4 @@ export const v1: Plant = {
   judge: "versions",
 };
 
-export const sharing: readonly Plant[] = [l3, l6, w1, w2, s2, t1, v1];
+export const sharing: readonly Plant[] = [l3, l6, l8, l10, w1, w2, s2, t1, v1];

@@ -27,7 +27,7 @@ const tell = () => undefined;
 function made() {
   const clock = new LateClock();
   const lost: Session[] = [];
-  const sessions = new LockSessions(clock, tell, (session) => lost.push(session));
+  const sessions = new LockSessions({ clock, sinceMs: 0, clockDrift: 0.01 }, tell, (session) => lost.push(session));
   const renew = (ttlMs: number) => sessions.renew("s", { ttlMs, heard: [] }, tell, "any");
   return { clock, sessions, lost, renew };
 }

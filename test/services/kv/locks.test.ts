@@ -22,6 +22,8 @@ class Desk {
     this.stored = stored;
     this.locks = new Locks({
       clock: this.clock,
+      sinceMs: this.clock.now(),
+      clockDrift: 0.01,
       epoch,
       mostBytes: () => 100_000,
       sweep: () => void (this.#sweeps += 1),
@@ -107,7 +109,18 @@ describe("who waits behind one that is not there any more", () => {
   });
 });
 
+it("a claim that was given up before the leader knew its session is not granted later", () => {
+  const desk = new Desk();
+  desk.release("a");
+  expect(desk.acquire("a").state).toBe("released");
+});
+
 describe("a grant in doubt", () => {
+  it("that only another member has is overwritten by its release", () => {
+    const release = { do: "release", session: "of-a", id: "a" } as const;
+    expect(new Desk().locks.decide(key, null, release, { epoch: 5, seq: 1 }).value).toBeNull();
+  });
+
   it("is told when it turns out to be stored, and is not given twice", () => {
     const desk = new Desk();
     desk.acquire("a", { weight: 1 });

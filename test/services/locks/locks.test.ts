@@ -45,7 +45,7 @@ describe("a lock", () => {
     expect(again?.isHeld).toBe(true);
   });
 
-  it("of a client that is gone is free after its session has ended, and not before (L8)", async () => {
+  it("of a client that is gone is free after its session has ended, and not before (L3, L8)", async () => {
     const cluster = await serving();
     const [a, b] = [clientOf(cluster, "a"), clientOf(cluster, "b")];
     const session = await ended(cluster, a.store.session({ ttlMs: 4000 }));
@@ -63,7 +63,7 @@ describe("a lock", () => {
     expect(passedMs).toBeLessThan(4600);
   });
 
-  it("outlives a change of leader, with its queue and growing tokens (L5, L9)", async () => {
+  it("outlives a change of leader, with its queue and growing tokens (L5)", async () => {
     const cluster = await serving();
     const [a, b, c] = [clientOf(cluster, "a").store, clientOf(cluster, "b").store, clientOf(cluster, "c").store];
     const held = await ended(cluster, a.acquire("job"));
@@ -325,6 +325,7 @@ describe("a semaphore", () => {
     expect(await ended(cluster, b.semaphore("gpu", 3).acquire({ weight: 2, ifAvailable: true }))).toBeUndefined();
     expect((await ended(cluster, b.semaphore("gpu", 3).acquire()))?.isHeld).toBe(true);
     expect(await codeOf(cluster, b.semaphore("gpu", 4).acquire())).toBe("INVALID_ARGUMENT");
+    expect(await codeOf(cluster, b.semaphore("gpu", 1).available())).toBe("INVALID_ARGUMENT");
     await ended(cluster, first!.release());
     expect(await ended(cluster, b.semaphore("gpu", 3).available())).toBe(2);
   });

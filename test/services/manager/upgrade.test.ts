@@ -1,4 +1,5 @@
 /** Nodes are replaced one at a time by those of a newer version. Source: docs/decisions/0022-features.md. */
+import "#services/client/locks/locks";
 import { expect, it } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
 import { ownVersions } from "#machines/protocol/versions";
@@ -42,11 +43,17 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   expect(await end(client.admin.finalize())).toMatch(/node n3 runs an older version, without expiry, parts/);
   await replace("n3");
   expect(await put()).toMatch(/entries cannot expire until every node runs this version/);
+  const kv = client.ensemble("kv");
+  expect(await end(kv.lock("job", (guard) => kv.put("k", 1, { guard, ttlMs: 60_000 })))).toMatch(/cannot expire/);
 
+  // The version before the list of features refuses a directory by this number alone.
+  const format = () => /"format":\d+/.exec(new TextDecoder().decode(cluster.member("n2").storage.manager()))?.[0];
+  const before = format();
   expect(await end(client.admin.finalize())).toEqual(["expiry", "parts"]);
   await cluster.clock.advance(2000);
   expect(await end(client.status())).toMatchObject({ heldBack: [] });
   expect(await put()).toMatchObject({ value: 1 });
+  expect(format()).not.toBe(before);
 
   cluster.versions = olderVersions;
   cluster.kill("n2");
