@@ -2,11 +2,10 @@
 import type { Plan, Report } from "#coverage/coverage";
 import { playedTests } from "#coverage/played";
 import { chartDefinition } from "#visualizer/chart/definition";
-import { layoutChart } from "#visualizer/chart/layout";
 import { boxesOf } from "#visualizer/place";
 import { type Definitions, type Hello, type PlannedTest, streamVersion } from "#visualizer/stream";
 
-export async function testRecording(plan: Plan, { taken, visited, uncovered }: Report): Promise<string> {
+export function testRecording(plan: Plan, { taken, visited, uncovered }: Report): string {
   const { name, machine } = plan.model;
   const definition = chartDefinition(machine);
   const list = playedTests(plan);
@@ -22,7 +21,7 @@ export async function testRecording(plan: Plan, { taken, visited, uncovered }: R
   };
   const definitions: Definitions = {
     type: "definitions",
-    machines: [{ name, definition, drawing: await layoutChart(definition) }],
+    machines: [{ name, definition }],
     tests: {
       list,
       counts: { transitions: taken, states: visited, cells: cellsOf(list) },

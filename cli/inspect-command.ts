@@ -11,6 +11,7 @@ export interface InspectOptions extends NatsFlags {
   readonly port: number;
   readonly host: string;
   readonly recording?: string;
+  readonly app?: true;
   readonly counts?: string;
   readonly controls?: true;
   readonly showValues?: true;
@@ -21,7 +22,9 @@ export interface InspectOptions extends NatsFlags {
 export type Inspect = (options: InspectOptions, terminal: Terminal) => Promise<void>;
 
 export function addInspectCommand(program: Command, terminal: Terminal, inspect: Inspect | undefined): void {
-  const command = program.command("inspect").description("show a running cluster, or a recording, in the browser");
+  const command = program
+    .command("inspect")
+    .description("show a running cluster, a recording or your own statecharts in the browser");
   withNatsFlags(command)
     .option("--cluster <name>", "the cluster (else: the one of up.json, else demo)", name)
     .option("--data <dir>", 'the directory of a cluster that "quorate up" runs', ".quorate")
@@ -32,6 +35,14 @@ export function addInspectCommand(program: Command, terminal: Terminal, inspect:
         "nats",
         "cluster",
         "controls",
+      ]),
+    )
+    .addOption(
+      new Option("--app", "show the XState actors of browser tabs that connect").conflicts([
+        "nats",
+        "cluster",
+        "recording",
+        "counts",
       ]),
     )
     .option("--counts <file>", "show the counts of coverage --counts as heat on the charts")
@@ -45,6 +56,7 @@ Examples:
   quorate inspect                                  the cluster that "quorate up" runs here
   quorate inspect --nats nats://127.0.0.1:4222 --cluster demo --port 7071
   quorate inspect --recording failure/seed-17.ndjson
+  quorate inspect --app                            for inspectActor of quorate/inspector/browser
   quorate inspect --counts all.json                what the recordings of "quorate coverage --counts all.json" never did
 
 Prints the page's address, which carries its key. Ctrl-C ends it.

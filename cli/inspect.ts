@@ -1,4 +1,4 @@
-/** Starts the inspector: for a cluster on some NATS server, or for a recording. */
+/** Starts the inspector: for a cluster on some NATS server, for a recording, or for applications. */
 import { catalogue } from "#machines/catalogue";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Bus } from "#machines/protocol/ports";
@@ -6,7 +6,7 @@ import type { QuorateClient } from "#services/client/public-types";
 import type { CommandPort } from "#visualizer/commands";
 import { type CountsFile, readCountsFile } from "#visualizer/counts-file";
 import { readRecording } from "#visualizer/recording";
-import { type Inspector, startInspector } from "#visualizer/server";
+import { forApplications, type Inspector, startInspector } from "#visualizer/server";
 import type { InspectOptions } from "./inspect-command.ts";
 import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
 import { type Terminal, toJson } from "./output.ts";
@@ -18,10 +18,11 @@ import { assembleClient, type MakeBus, natsBus } from "./client-wiring.ts";
 /** @throws QuorateError CONFIG, UNAVAILABLE with what to do. */
 export async function inspect(options: InspectOptions, terminal: Terminal): Promise<void> {
   const stopped = whenToldToStop();
-  const opened = options.recording === undefined ? await openLive(options, terminal) : await openRecording(options);
-  const { url } = opened.inspector;
-  const shown = options.json === true ? toJson({ event: "inspector", url }) : `inspector  ${url}`;
-  terminal.out(`${shown}\n`);
+  const open = options.app === true ? openForApplications : options.recording === undefined ? openLive : openRecording;
+  const opened = await open(options, terminal);
+  const { url, applicationUrl: server } = opened.inspector;
+  if (options.json === true) terminal.out(`${toJson({ event: "inspector", url, ...(options.app && { server }) })}\n`);
+  else terminal.out(`inspector  ${url}\n${options.app === true ? `server     ${server}\n` : ""}`);
   await stopped;
   await opened.close();
 }
@@ -29,6 +30,19 @@ export async function inspect(options: InspectOptions, terminal: Terminal): Prom
 interface Opened {
   readonly inspector: Inspector;
   close(): Promise<void>;
+}
+
+async function openForApplications({ host, port }: InspectOptions): Promise<Opened> {
+  const log = makeLog("warn", { part: "inspector" });
+  const inspector = await startInspector({
+    ...forApplications,
+    host,
+    port,
+    clock: systemClock,
+    random: systemRandom,
+    log,
+  });
+  return { inspector, close: () => inspector.close() };
 }
 
 async function openRecording(options: InspectOptions): Promise<Opened> {

@@ -1,8 +1,9 @@
 /** What the inspector's page may ask for: keys through a client, a leader's step down, and faults of a local cluster. */
+import { createHash } from "node:crypto";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Bus, Clock } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
-import type { QuorateClient } from "#services/client/public-types";
+import type { EnsembleClient, QuorateClient } from "#services/client/public-types";
 import type { Args, CommandPort } from "#visualizer/commands";
 import type { NodeFaults } from "./fault-bus.ts";
 import { toJson } from "./output.ts";
@@ -37,6 +38,7 @@ export function kvCommands(client: QuorateClient): Commands {
   });
   return {
     "kv.get": { changes: false, args: ["ensemble", "key"], run: async (args) => shown(await of(args).get(key(args))) },
+    "kv.list": { changes: false, args: ["ensemble", "prefix", "seen"], run: (args) => listOnChange(of(args), args) },
     "kv.put": changing(["value"], async (args) => shown(await of(args).put(key(args), args["value"] ?? null))),
     "kv.create": changing(["value"], async (args) => shown(await of(args).create(key(args), args["value"] ?? null))),
     "kv.update": changing(["value", "version"], async (args) =>
@@ -47,6 +49,43 @@ export function kvCommands(client: QuorateClient): Commands {
       return {};
     }),
   };
+}
+
+const listed = { entries: 100, characters: 1_000_000 };
+/** Shorter than a page waits for an answer. */
+const longestWatchMs = 8000;
+
+/** The first keys with a prefix. If they are what the page has `seen`, it first waits for a change: a long poll. */
+async function listOnChange(store: EnsembleClient<unknown>, { prefix, seen }: Args): Promise<Json> {
+  if (typeof prefix !== "string") throw new QuorateError("INVALID_ARGUMENT", "prefix is missing");
+  const selector = prefix === "" ? undefined : { prefix };
+  const list = async () => {
+    const entries: Json[] = [];
+    const hash = createHash("sha256");
+    let [characters, isCut] = [0, false];
+    for await (const entry of store.list(selector, { limit: listed.entries + 1 })) {
+      hash.update(`${entry.version} ${entry.key}\n`);
+      isCut = entries.length === listed.entries || characters > listed.characters;
+      if (isCut) break;
+      entries.push(shown(entry));
+      characters += toJson(entry).length;
+    }
+    return { entries, isCut, seen: hash.digest("hex") };
+  };
+  if (seen === undefined) return list();
+  const watch = store.watch(selector, { from: "now", values: false });
+  const timer = setTimeout(() => void watch.close(), longestWatchMs);
+  try {
+    // The first event says that the watch has begun: no change is missed between the list and the watch.
+    for await (const { type } of watch) {
+      const now = await list();
+      if (now.seen !== seen || type !== "synced") return now;
+    }
+    return await list();
+  } finally {
+    clearTimeout(timer);
+    await watch.close();
+  }
 }
 
 const adminPatienceMs = 3000;

@@ -1,9 +1,17 @@
 /**
  * What the inspector shows of a user's data: plain, shallow and short. Whatever the data is, nothing is thrown and none of the
- * user's code runs: getters and proxies are named, not asked.
+ * user's code runs: getters and proxies are named, not asked. Only a browser cannot tell a proxy, and reads it like an object.
  */
-import { types } from "node:util";
 import type { Json } from "#machines/protocol/trace";
+
+const types = globalThis.process?.getBuiltinModule?.("node:util").types ?? {
+  isProxy: () => false,
+  isDate: (value: unknown) => value instanceof Date,
+  isNativeError: (value: unknown) => value instanceof Error,
+  isAnyArrayBuffer: (value: unknown) => value instanceof ArrayBuffer,
+  isMap: (value: unknown) => value instanceof Map,
+  isSet: (value: unknown) => value instanceof Set,
+};
 
 const maxDepth = 5;
 const maxItems = 50;

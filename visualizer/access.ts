@@ -5,6 +5,8 @@ import type { Random } from "#machines/protocol/ports";
 export interface Access {
   /** Printed in the URL; exchanged for the cookie. */
   readonly token: string;
+  /** Lets an application show its actors. It opens no page. */
+  readonly applicationToken: string;
   /** Hosts that a request may name, with port: `127.0.0.1:7070`. */
   readonly hosts: ReadonlySet<string>;
   readonly cookieName: string;
@@ -24,6 +26,7 @@ export function makeAccess(random: Random, host: string, port: number, allowedHo
   const names = [...loopbackNames, ...allowedHosts, ...(wildcards.has(host) ? [] : [urlHost(host)])];
   return {
     token: randomSecret(random),
+    applicationToken: randomSecret(random),
     hosts: new Set(names.map((name) => `${name.toLowerCase()}:${port}`)),
     // Browsers share cookies between the ports of one host.
     cookieName: `quorate_inspector_${port}`,

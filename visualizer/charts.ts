@@ -1,69 +1,82 @@
-/** The charts that pages get. Each machine has a drawing at once, and a better one as soon as it is laid out. */
+/** The charts that pages get, and their drawings. A drawing is made when a page first asks for it. */
 import type { AnyStateMachine } from "xstate";
-import type { Clock, Log } from "#machines/protocol/ports";
-import { chartDefinition } from "./chart/definition.ts";
-import type { Drawing } from "./chart/drawing.ts";
-import { layoutApart } from "./chart/layout-apart.ts";
-import { defaultSeats, knownDrawing } from "./chart/layout.ts";
-import { outlineOf } from "./chart/outline.ts";
-import { quickLayout } from "./chart/quick-layout.ts";
-import { loadDrawings } from "./drawings.ts";
-import type { Definitions, MachineChart } from "./stream.ts";
+import type { Clock } from "#machines/protocol/ports";
+import { type ChartDefinition, chartDefinition, definitionHash } from "./chart/definition.ts";
+import type { ChartView, Drawing } from "./chart/drawing.ts";
+import { LayoutThread } from "./chart/layout-thread.ts";
+import { drawingKey, readDrawings } from "./drawings.ts";
+import { freeName } from "./place.ts";
+import type { Definitions } from "./stream.ts";
 
 export interface ChartsOptions {
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
   /** The charts of a recording come with it. */
   readonly recorded: Definitions | null;
   readonly clock: Clock;
-  readonly log: Log;
-  /** There is a new chart, or a better drawing. */
+  /** There is a new chart. */
   changed(): void;
 }
 
+const maxCharts = 256;
+const maxDrawings = 64;
+/** The page shows machines of these names in ways of their own. */
+const ownNames: ReadonlySet<string> = new Set(["peer", "messages", "locks"]);
+
 export class Charts {
   readonly #options: ChartsOptions;
-  /** Each machine that pages can see, by the name that its records have. */
-  readonly machines = new Map<string, AnyStateMachine>();
-  readonly #charts = new Map<string, MachineChart>();
-  readonly #closing = new AbortController();
+  /** Those that run in this process, by the name that their records have. */
+  readonly machines: Map<string, AnyStateMachine>;
+  #definitions: Definitions;
+  /** Of applications' machines, by the hash of their definition. */
+  readonly #names = new Map<string, string>();
+  readonly #built = readDrawings();
+  readonly #drawings = new Map<string, Promise<Drawing | null>>();
+  readonly #thread: LayoutThread;
+  #waiting = 0;
 
   constructor(options: ChartsOptions) {
     this.#options = options;
-    for (const [name, machine] of Object.entries(options.machines)) this.add(name, machine);
+    this.#thread = new LayoutThread(options.clock);
+    this.machines = new Map(Object.entries(options.machines));
+    this.#definitions = options.recorded ?? {
+      type: "definitions",
+      machines: [...this.machines].map(([name, machine]) => ({ name, definition: chartDefinition(machine) })),
+    };
   }
 
   get definitions(): Definitions {
-    const charts = [...this.machines.keys()].flatMap((name) => this.#charts.get(name) ?? []);
-    return this.#options.recorded ?? { type: "definitions", machines: charts };
+    return this.#definitions;
   }
 
-  /** A machine that cannot be drawn costs its own chart only. */
-  add(name: string, machine: AnyStateMachine): void {
-    if (this.machines.has(name)) return;
-    this.machines.set(name, machine);
-    if (this.#options.recorded !== null) return;
-    this.#draw(name, machine).catch((error: unknown) => {
-      this.#options.log.write("error", "a machine could not be drawn", { machine: name, error: String(error) });
-    });
+  /** A machine of an application. @returns what pages call it; undefined when there are too many. */
+  add(definition: ChartDefinition, machine?: AnyStateMachine): string | undefined {
+    const hash = definitionHash(definition);
+    if (this.#names.has(hash) || this.#names.size >= maxCharts) return this.#names.get(hash);
+    const wanted = ownNames.has(definition.id) ? `app-${definition.id}` : definition.id.replaceAll(":", "-");
+    const name = freeName(new Set(this.#names.values()), wanted);
+    this.#names.set(hash, name);
+    if (machine !== undefined) this.machines.set(name, machine);
+    this.#definitions = { type: "definitions", machines: [...this.#definitions.machines, { name, definition }] };
+    this.#options.changed();
+    return name;
+  }
+
+  /** Never rejects. @returns null when there is no such chart, or no layout was found in time. */
+  async draw(machine: string, view: ChartView): Promise<Drawing | null> {
+    const definition = this.#definitions.machines.find(({ name }) => name === machine)?.definition;
+    if (definition === undefined) return null;
+    const key = drawingKey(definition, view);
+    const known = (await this.#built)[key] ?? this.#drawings.get(key);
+    if (known !== undefined || this.#waiting >= maxDrawings) return known ?? null;
+    const [oldest = ""] = this.#drawings.keys();
+    if (this.#drawings.size >= maxDrawings) this.#drawings.delete(oldest);
+    this.#waiting += 1;
+    const drawing = this.#thread.layout(definition, view).finally(() => (this.#waiting -= 1));
+    this.#drawings.set(key, drawing);
+    return drawing;
   }
 
   close(): void {
-    this.#closing.abort();
-  }
-
-  async #draw(name: string, machine: AnyStateMachine): Promise<void> {
-    const definition = chartDefinition(machine);
-    const far = outlineOf(definition);
-    await loadDrawings();
-    let [drawing, outline] = [quickLayout(definition, defaultSeats), quickLayout(far, defaultSeats)];
-    const show = (better: { readonly drawing?: Drawing; readonly outline?: Drawing }): void => {
-      ({ drawing, outline } = { drawing, outline, ...better });
-      this.#charts.set(name, { name, definition, drawing, outline });
-      this.#options.changed();
-    };
-    if (knownDrawing(definition) === undefined) show({});
-    const ports = { clock: this.#options.clock, closing: this.#closing.signal };
-    await layoutApart(far, { ...ports, show: (better) => show({ outline: better }) });
-    await layoutApart(definition, { ...ports, show: (better) => show({ drawing: better }) });
+    this.#thread.close();
   }
 }

@@ -72,7 +72,10 @@ export async function runCommand(
 
 /** Values of keys do not leave the server unless it was told to show them: their length does. */
 function withoutValues(result: Json): Json {
-  if (typeof result !== "object" || result === null || Array.isArray(result) || !("value" in result)) return result;
+  if (typeof result !== "object" || result === null || Array.isArray(result)) return result;
+  const { entries } = result as Args;
+  if (Array.isArray(entries)) return { ...(result as Args), entries: entries.map(withoutValues) };
+  if (!("value" in result)) return result;
   const { value, ...rest } = result as { readonly [key: string]: Json };
   return { ...rest, hidden: `${JSON.stringify(value ?? null).length} characters` };
 }
@@ -88,9 +91,19 @@ export function readPageFrame(text: string): PageFrame | null {
     return null;
   }
   if (typeof frame !== "object" || frame === null) return null;
-  const { type, id, serial, at, name, args, of } = frame as Record<string, unknown>;
+  const { type, id, serial, at, name, args, of, machine, view } = frame as Record<string, unknown>;
   if (typeof id !== "number" || !Number.isSafeInteger(id)) return null;
   if (type === "counts") return { type, id, of: of === "file" ? of : "here" };
+  if (type === "layout") {
+    const { collapsed, hasLabels, hasTokens } = (view ?? {}) as Record<string, unknown>;
+    if (typeof machine !== "string" || !Array.isArray(collapsed) || !collapsed.every(Number.isSafeInteger)) return null;
+    return {
+      type,
+      id,
+      machine,
+      view: { collapsed: collapsed as number[], hasLabels: hasLabels === true, hasTokens: hasTokens === true },
+    };
+  }
   if (type === "window") {
     if (Number.isSafeInteger(serial)) return { type, id, serial: serial as number };
     const record = at as { node?: unknown; boot?: unknown; n?: unknown } | null | undefined;

@@ -5,10 +5,16 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { catalogue } from "#machines/catalogue";
-import { chartDefinition } from "./chart/definition.ts";
-import type { Drawing } from "./chart/drawing.ts";
-import { outlineOf } from "./chart/outline.ts";
-import { drawingKey, layoutChart, rememberDrawings } from "./chart/layout.ts";
+import { type ChartDefinition, chartDefinition, definitionHash } from "./chart/definition.ts";
+import type { ChartView, Drawing } from "./chart/drawing.ts";
+import { overviewOf, wholeView } from "./chart/parts.ts";
+
+/** To be raised with every change of measures or options: drawings that were kept are made anew then. */
+const layoutVersion = 6;
+
+export function drawingKey(definition: ChartDefinition, { collapsed, hasLabels, hasTokens }: ChartView): string {
+  return `${layoutVersion} ${definitionHash(definition)} ${hasLabels} ${hasTokens} ${collapsed.join()}`;
+}
 
 /** Beside this module when it is built, in `dist` when it runs from its source. */
 function drawingsFile(): string {
@@ -18,7 +24,8 @@ function drawingsFile(): string {
 
 type Drawings = Readonly<Record<string, Drawing>>;
 
-async function read(): Promise<Drawings> {
+/** By `drawingKey`. */
+export async function readDrawings(): Promise<Drawings> {
   try {
     return JSON.parse(await readFile(drawingsFile(), "utf8")) as Drawings;
   } catch {
@@ -27,20 +34,20 @@ async function read(): Promise<Drawings> {
   }
 }
 
-let loading: Promise<void> | null = null;
-
-/** Makes them known to `layoutChart`. */
-export function loadDrawings(): Promise<void> {
-  loading ??= read().then(rememberDrawings);
-  return loading;
+/** As it was built, or made now in this thread. */
+export async function drawingOf(
+  definition: ChartDefinition,
+  view: ChartView = { ...wholeView, hasTokens: true },
+): Promise<Drawing> {
+  const built = (await readDrawings())[drawingKey(definition, view)];
+  return built ?? (await import("./chart/layout.ts")).layoutChart(definition, view);
 }
 
 async function makeDrawings(): Promise<void> {
-  rememberDrawings(await read());
   const made: Record<string, Drawing> = {};
-  for (const machine of Object.values(catalogue)) {
-    const whole = chartDefinition(machine);
-    for (const definition of [whole, outlineOf(whole)]) made[drawingKey(definition)] = await layoutChart(definition);
+  for (const definition of Object.values(catalogue).map(chartDefinition)) {
+    for (const view of [{ ...wholeView, hasTokens: true }, overviewOf(definition, true)])
+      made[drawingKey(definition, view)] = await drawingOf(definition, view);
   }
   await writeFile(drawingsFile(), JSON.stringify(made));
 }

@@ -117,7 +117,7 @@ export class Hub {
   }
 
   /** Answers a page's question. */
-  answer(page: PageLink, frame: PageFrame): void {
+  answer(page: PageLink, frame: Exclude<PageFrame, { type: "layout" }>): void {
     const { live, commands, clock, values, counts = {} } = this.#options;
     if (frame.type === "window") return page.tell(this.#window(frame));
     if (frame.type === "counts") {

@@ -71,11 +71,11 @@ export class LiveState {
     const known = this.retention.world.nodes.get(record.node);
     const node: NodeNow = { node: record.node, boot: record.boot, state: "live" };
     const isNews = known?.boot !== record.boot || known.state === "gone";
-    return [...(isNews ? [this.#add({ what: "node", node }, time)] : []), ...this.#take(record, time)];
+    return [...(isNews ? [this.add({ what: "node", node }, time)] : []), ...this.#take(record, time)];
   }
 
   note(kind: NoteEntry["kind"], text: string, wall: number): Entry {
-    return this.#add({ what: "note", kind, text }, wall);
+    return this.add({ what: "note", kind, text }, wall);
   }
 
   /** Takes an entry of a recording as it was. */
@@ -104,10 +104,10 @@ export class LiveState {
     const entries: Entry[] = [];
     if (isNews) {
       const node: NodeNow = { node: batch.node, boot: batch.boot, state: "live" };
-      entries.push(this.#add({ what: "node", node }, wall));
+      entries.push(this.add({ what: "node", node }, wall));
     }
     if (batch.gap > 0) {
-      entries.push(this.#add({ what: "gap", gap: { node: batch.node, missed: batch.gap, by: "node" } }, wall));
+      entries.push(this.add({ what: "gap", gap: { node: batch.node, missed: batch.gap, by: "node" } }, wall));
     }
     for (const record of batch.records) {
       if (record.n <= entry.lastN || record.node !== batch.node || record.boot !== batch.boot) continue;
@@ -121,10 +121,11 @@ export class LiveState {
   #take(record: TraceRecord, time: number): Entry[] {
     if (record.kind === "snapshot" && this.retention.world.knows({ record })) return [];
     this.coverage.take(record);
-    return [this.#add({ what: "record", record }, time)];
+    return [this.add({ what: "record", record }, time)];
   }
 
-  #add(fresh: Fresh, time: number): Entry {
+  /** Gives an entry its place. */
+  add(fresh: Fresh, time: number): Entry {
     this.#serial += 1;
     const entry: Entry = { serial: this.#serial, time, ...fresh };
     this.#keep(entry);
@@ -165,7 +166,7 @@ export class LiveState {
     for (const [node, entry] of this.#nodes) {
       if (entry.state === "gone" || !isGone(entry)) continue;
       entry.state = "gone";
-      entries.push(this.#add({ what: "node", node: { node, boot: entry.boot, state: "gone" } }, wall));
+      entries.push(this.add({ what: "node", node: { node, boot: entry.boot, state: "gone" } }, wall));
     }
     return entries;
   }

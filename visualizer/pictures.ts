@@ -3,16 +3,14 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { catalogue } from "#machines/catalogue";
 import { chartDefinition } from "./chart/definition.ts";
-import { layoutChart } from "./chart/layout.ts";
 import { chartSvg } from "./chart/svg.ts";
-import { loadDrawings } from "./drawings.ts";
+import { drawingOf } from "./drawings.ts";
 
 /** File name -> SVG text. */
 export async function drawPictures(): Promise<Map<string, string>> {
   const pictures = new Map<string, string>();
-  await loadDrawings();
   for (const [name, machine] of Object.entries(catalogue)) {
-    pictures.set(`${name}.svg`, `${chartSvg(await layoutChart(chartDefinition(machine)))}\n`);
+    pictures.set(`${name}.svg`, `${chartSvg(await drawingOf(chartDefinition(machine)))}\n`);
   }
   return pictures;
 }

@@ -3,6 +3,8 @@ import type { TraceRecord } from "#machines/protocol/trace";
 
 /** Records of this machine are messages that no chart handles (services/runtime/tracer). */
 export const messageMachine = "messages";
+/** Records of this machine have a `LocksReport` as their context, or an empty one. */
+export const locksMachine = "locks";
 
 /** The boxes that the state paths lie in: one, or each region of a root that is parallel. */
 export function boxesOf(paths: readonly string[]): readonly string[] {
@@ -58,7 +60,12 @@ const leading = "leading";
 
 /** Whether the record made its actor the leader of its group. */
 export function isElection(record: TraceRecord): boolean {
-  return record.kind === "step" && placeOf(record.after) === leading && placeOf(record.before) !== leading;
+  return (
+    record.machine === "peer" &&
+    record.kind === "step" &&
+    placeOf(record.after) === leading &&
+    placeOf(record.before) !== leading
+  );
 }
 
 /** Whether the record ended its actor's leadership. */
@@ -90,4 +97,11 @@ function ballotOf(context: TraceRecord["context"]): { readonly epoch: number; re
 export function viewsText(views: readonly (readonly string[])[]): string {
   const [newest = [], ...older] = views.map((view) => view.join(", "));
   return older.length === 0 ? String(newest) : `${older.join(" and ")} → ${String(newest)}`;
+}
+
+/** The wanted name, with a number if it is taken. */
+export function freeName(taken: { has(name: string): boolean }, wanted: string): string {
+  let name = wanted;
+  for (let count = 2; taken.has(name); count += 1) name = `${wanted}-${count}`;
+  return name;
 }

@@ -75,7 +75,7 @@ export function sequenceOf(
   return { lanes: [...sorted.filter((lane) => !isClient(lane)), ...sorted.filter(isClient)], rows, untold };
 }
 
-/** Whoever asks and is no node: a node's manager asks the root ensemble as a client does. */
+/** Whoever asks and is no node: a node's manager asks the root ensemble as a client does. Clients renew sessions and watches all the time. */
 function clientsOf(entries: readonly Entry[]): ReadonlySet<string> {
   const asking = new Set<string>();
   const nodes = new Set<string>();
@@ -247,7 +247,8 @@ function messageRows(entry: LogEntry, op: string, clients: ReadonlySet<string>):
       to: laneOf(text("to")),
       kind: "message",
       label: kvLabel(event, op, text).trim(),
-      isHeartbeat: asker !== null && !clients.has(asker) && (op === "get" || op === ""),
+      isHeartbeat:
+        op === "renew" || op === "watch" || (asker !== null && !clients.has(asker) && (op === "get" || op === "")),
       isUnseen: false,
     },
   ];

@@ -1,6 +1,6 @@
 /**
  * The inspector's server: one page over HTTP, one stream over WebSocket, fed by what nodes stream while at least one page is
- * open, or by a recording. Read-only unless it was given controls.
+ * open, by a recording, or by applications. Read-only unless it was given controls.
  */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -19,6 +19,8 @@ import {
   targetOf,
   urlHost,
 } from "./access.ts";
+import { readApplicationFrame } from "./application-frames.ts";
+import { Applications } from "./applications.ts";
 import { Charts } from "./charts.ts";
 import type { CountsFile } from "./counts-file.ts";
 import { allowed, type CommandPort, readPageFrame } from "./commands.ts";
@@ -29,11 +31,11 @@ import { readPageFiles } from "./page-files.ts";
 import { PageLink } from "./page-link.ts";
 import { type Recording, recordingLines } from "./recording.ts";
 import { StatelyStream } from "./stately.ts";
-import { closeCodes, type Hello, streamVersion } from "./stream.ts";
+import { closeCodes, type Hello, maxPageFrameBytes, streamVersion } from "./stream.ts";
 import { Watcher } from "./watcher.ts";
 
 export interface InspectorOptions {
-  /** Reaches the cluster; the inspector subscribes to traces on it and publishes `watch`. Not closed by it. Null for a recording. */
+  /** Reaches the cluster; the inspector subscribes to traces on it and publishes `watch`. Not closed by it. Null for a recording and for applications. */
   readonly bus: Bus | null;
   readonly recording?: Recording;
   /** Shown as heat on the charts beside what the inspector itself sees. */
@@ -70,15 +72,21 @@ export interface Inspector {
   /** With the token: what `createWebSocketReceiver` of @statelyai/inspect takes as its `server`. */
   readonly statelyUrl: string;
   readonly port: number;
-  /** Draws one more machine; its records name it so. */
-  addMachine(name: string, machine: AnyStateMachine): void;
+  /** With a token of its own: where browser tabs connect, if it was started `forApplications`. */
+  readonly applicationUrl: string;
+  /** Shows an application of this process. */
+  readonly connect: Applications["connect"];
   close(): Promise<void>;
 }
 
 /** Of pages, and of whoever else connects: each takes a file descriptor of the process. */
 const maxConnections = 200;
-/** What a page may send at once: a put of a small value. */
-const maxPageFrameBytes = 8192;
+/** A batch of steps, each with the largest context. */
+const maxApplicationFrameBytes = 64_000_000;
+const maxApplications = 16;
+
+/** The options of an inspector that shows applications. Each of them decides whether it takes events. */
+export const forApplications = { bus: null, machines: {}, cluster: "", controls: true, retained: 5000 } as const;
 
 /** @throws QuorateError CONFIG when the port is taken or the interface does not exist. */
 export async function startInspector(options: InspectorOptions): Promise<Inspector> {
@@ -92,7 +100,12 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   );
   const access = makeAccess(options.random, host, port, options.allowedHosts ?? []);
   const live = options.recording?.live ?? new LiveState(options.retained);
-  const commands = allowed(options.commands ?? {}, options.controls === true);
+  const isForApplications = options.bus === null && options.recording === undefined;
+  const send: CommandPort = { changes: true, args: ["actor", "event"], run: (args) => applications.send(args) };
+  const commands = allowed(
+    isForApplications ? { "actor.send": send } : (options.commands ?? {}),
+    options.controls === true,
+  );
   const hub = new Hub({
     ...{ live, clock: options.clock, commands, values: options.showValues === true },
     counts: options.counts?.machines ?? {},
@@ -100,14 +113,15 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   const watcher = options.bus === null ? null : new Watcher({ ...options, bus: options.bus }, hub);
   const charts = new Charts({
     ...{ machines: options.machines, recorded: options.recording?.definitions ?? null },
-    ...{ clock: options.clock, log: options.log },
+    clock: options.clock,
     changed: () => hub.tellAll(charts.definitions),
   });
+  const applications = new Applications(hub, charts, options.clock);
   const hello: Hello = {
     type: "hello",
     version: streamVersion,
     cluster: options.cluster,
-    mode: options.bus === null ? "recording" : "live",
+    mode: options.recording === undefined ? "live" : "recording",
     controls: options.controls === true,
     commands: [...commands.keys()],
     values: options.showValues === true,
@@ -117,10 +131,15 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   const recording = async (): Promise<Iterable<string>> => recordingLines(hello, charts.definitions, live);
   server.on("request", (request, response) => answerHttp({ access, files, recording }, request, response));
   const sockets = new WebSocketServer({ noServer: true, maxPayload: maxPageFrameBytes, perMessageDeflate: false });
+  const tabs = new WebSocketServer({ noServer: true, maxPayload: maxApplicationFrameBytes, perMessageDeflate: false });
   const openPages = { count: 0, most: options.maxPages ?? 16 };
   server.on("upgrade", (request, socket, head) => {
     const wanted = judgeUpgrade(access, request);
     if (typeof wanted === "number") return refuse(socket, wanted);
+    if (wanted === "/application") {
+      if (!isForApplications || tabs.clients.size >= maxApplications) return refuse(socket, 403);
+      return tabs.handleUpgrade(request, socket, head, (tab) => serveApplication(tab, applications));
+    }
     sockets.handleUpgrade(request, socket, head, (page) => {
       // Also of one that is let go at once: what nobody hears ends the process.
       page.on("error", () => page.terminate());
@@ -138,12 +157,13 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     url: `http://${shown}:${port}/?token=${access.token}`,
     statelyUrl: `ws://${shown}:${port}/stately?token=${access.token}`,
     port,
-    addMachine: (name, machine) => charts.add(name, machine),
+    applicationUrl: `ws://${shown}:${port}/application?token=${access.applicationToken}`,
+    connect: (tell) => applications.connect(tell),
     close: async () => {
       charts.close();
       watcher?.close();
       hub.close();
-      for (const socket of sockets.clients) socket.terminate();
+      for (const socket of [...sockets.clients, ...tabs.clients]) socket.terminate();
       await new Promise<void>((resolve) => {
         sockets.close();
         server.close(() => resolve());
@@ -168,13 +188,16 @@ function listen(server: Server, host: string, port: number): Promise<number> {
 
 // --------------------------------------------------------------------------------------------------------- WebSocket
 
-type Upgrade = "/stream" | "/stately";
+type Upgrade = "/stream" | "/stately" | "/application";
 
 /** Where to, or the status of the refusal. */
 function judgeUpgrade(access: Access, request: IncomingMessage): Upgrade | number {
   if (!isHostAllowed(access, request)) return 403;
   const url = targetOf(request);
   if (url === null) return 400;
+  // An application has an origin of its own. No cookie counts here, so another site gains nothing by its visitors.
+  if (url.pathname === "/application")
+    return isSame(url.searchParams.get("token") ?? "", access.applicationToken) ? "/application" : 401;
   // A program, not a page: it sends no Origin and has no cookies, so it names the token itself.
   if (url.pathname === "/stately") {
     if (!isOriginAllowed(access, request, false)) return 403;
@@ -199,7 +222,10 @@ function servePage(socket: WebSocket, hub: Hub, watcher: Watcher | null, hello: 
   socket.on("message", (data: Buffer, isBinary) => {
     const frame = isBinary ? null : readPageFrame(data.toString());
     if (frame === null) return link.close(closeCodes.malformed, "this is no question of a page");
-    return hub.answer(link, frame);
+    if (frame.type !== "layout") return hub.answer(link, frame);
+    return void charts
+      .draw(frame.machine, frame.view)
+      .then((drawing) => link.tell({ type: "layout", id: frame.id, drawing }));
   });
   socket.on("close", () => {
     pulse();
@@ -209,6 +235,18 @@ function servePage(socket: WebSocket, hub: Hub, watcher: Watcher | null, hello: 
   // The snapshot is taken when it is sent: whatever comes after it is a delta.
   link.welcome([hello, hub.snapshot()]);
   link.tell(charts.definitions);
+}
+
+function serveApplication(socket: WebSocket, applications: Applications): void {
+  const link = applications.connect((frame) => socket.send(JSON.stringify(frame)));
+  socket.on("error", () => socket.terminate());
+  socket.on("close", () => link.close());
+  socket.on("message", (data: Buffer) => {
+    const frame = readApplicationFrame(data.toString());
+    if (frame === null)
+      socket.close(closeCodes.malformed, "it cannot read this application; use the same version in both");
+    else link.take(frame);
+  });
 }
 
 function setPulse(hub: Hub, link: PageLink): () => void {

@@ -6,7 +6,7 @@ import type { StatelyInspectionEvent } from "@statelyai/inspect";
 import type { AnyStateMachine } from "xstate";
 import type { TraceRecord } from "#machines/protocol/trace";
 import type { ActorNow, Entry } from "./stream.ts";
-import { messageMachine } from "./place.ts";
+import { locksMachine, messageMachine } from "./place.ts";
 
 /** Of the package whose events these are. */
 const protocolVersion = "0.7.2";
@@ -23,14 +23,16 @@ export class StatelyStream {
 
   /** Actors that are there already. */
   begin(actors: readonly ActorNow[], time: number): StatelyEvent[] {
-    return actors.flatMap((actor) => this.#actor(actor.actor, actor.machine, actor.at, actor.context, time));
+    return actors
+      .filter(({ machine }) => machine !== locksMachine)
+      .flatMap((actor) => this.#actor(actor.actor, actor.machine, actor.at, actor.context, time));
   }
 
   /** What an entry is there. */
   convert(entry: Entry): StatelyEvent[] {
     if (entry.what !== "record") return [];
     const { record, time } = entry;
-    if (record.machine === messageMachine) return [];
+    if (record.machine === messageMachine || record.machine === locksMachine) return [];
     const { actor, machine, after, context } = record;
     const events = this.#known.has(actor) ? [] : this.#actor(actor, machine, after, context, time);
     const event = { type: record.event === "" ? "@quorate.snapshot" : record.event, ...record.data };

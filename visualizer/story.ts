@@ -15,6 +15,8 @@ export interface Story {
   readonly election: LogEntry;
   readonly group: string;
   readonly title: string;
+  /** The node that led before; empty when that is not known. */
+  readonly old: string;
   readonly lines: readonly StoryLine[];
 }
 
@@ -47,6 +49,7 @@ export function storyOf(election: LogEntry, entries: readonly Entry[], find: Fin
           group,
           entries.filter(({ serial }) => serial > since),
           election,
+          way[0] ?? election,
         );
   const lines: StoryLine[] = [
     ...ends.map((entry): StoryLine => ({ entry, part: "end", text: tellEnd(entry, find) })),
@@ -59,6 +62,7 @@ export function storyOf(election: LogEntry, entries: readonly Entry[], find: Fin
   return {
     election,
     group,
+    old,
     title: `${node} leads ${group}${typeof epoch === "number" ? ` in epoch ${epoch}` : ""}${from}`,
     lines,
   };
@@ -70,8 +74,8 @@ function leaderBefore(start: LogEntry | undefined, causes: Causes): string {
   return typeof leader === "string" ? (leader.split("#", 1)[0] ?? "") : "";
 }
 
-/** What ended the leader before: a command of this page, its leaving `leading`, its node's end. */
-function endOf(old: string, group: string, since: readonly Entry[], election: LogEntry): Entry[] {
+/** What ended the leader before: a command of this page, its leaving `leading`, its node's end. A quick restart is all that shows of some ends. */
+function endOf(old: string, group: string, since: readonly Entry[], election: LogEntry, start: LogEntry): Entry[] {
   const asked = since.findLast(
     (entry) =>
       entry.what === "note" &&
@@ -81,7 +85,11 @@ function endOf(old: string, group: string, since: readonly Entry[], election: Lo
   );
   const own = since.find((entry) => {
     if (entry.what === "node")
-      return entry.node.node === old && entry.node.state === "gone" && entry.time < election.time + noticedWithinMs;
+      return (
+        entry.node.node === old &&
+        (entry.node.state === "gone" || entry.serial > start.serial) &&
+        entry.time < election.time + noticedWithinMs
+      );
     if (entry.what !== "record" || entry.serial > election.serial) return false;
     const { record } = entry;
     return record.node === old && groupOf(record.actor) === group && isAbdication(record);
@@ -110,11 +118,11 @@ function wayOf(election: LogEntry, before: readonly Entry[], sinceSerial: number
 function tellEnd(entry: Entry, find: FindTransition): string {
   switch (entry.what) {
     case "note":
-      return `By the controls of this page: ${entry.text}.`;
+      return `${entry.text}, by the controls of this page.`;
     case "node":
       return entry.node.state === "gone"
         ? `${entry.node.node}, which led, fell silent: it was stopped, killed or cut off.`
-        : `${entry.node.node}, which led, started anew.`;
+        : `${entry.node.node}, which led, ended and was started again.`;
     case "gap":
       return "Records are missing here.";
     case "record": {

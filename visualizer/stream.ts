@@ -5,7 +5,7 @@
  */
 import type { Json, TraceRecord } from "#machines/protocol/trace";
 import type { ChartDefinition } from "./chart/definition.ts";
-import type { Drawing } from "./chart/drawing.ts";
+import type { ChartView, Drawing } from "./chart/drawing.ts";
 
 export const streamVersion = 2;
 
@@ -102,6 +102,7 @@ export interface Mark {
 export interface Hello {
   readonly type: "hello";
   readonly version: number;
+  /** Empty when applications are shown. */
   readonly cluster: string;
   /** `recording`: nothing more will come than what the snapshot says. */
   readonly mode: "live" | "recording";
@@ -118,9 +119,6 @@ export interface Hello {
 export interface MachineChart {
   readonly name: string;
   readonly definition: ChartDefinition;
-  readonly drawing: Drawing;
-  /** For where the drawing could not be read; older recordings have none. */
-  readonly outline?: Drawing;
 }
 
 export interface Definitions {
@@ -221,7 +219,14 @@ export interface Done {
   readonly message: string;
 }
 
-export type ServerFrame = Hello | Definitions | Snapshot | Delta | Alive | Window | Counts | Done;
+export interface Layout {
+  readonly type: "layout";
+  readonly id: number;
+  /** Null when none was found in time. */
+  readonly drawing: Drawing | null;
+}
+
+export type ServerFrame = Hello | Definitions | Snapshot | Delta | Alive | Window | Counts | Done | Layout;
 
 // ------------------------------------------------------------------------------------------------- from page to server
 
@@ -248,4 +253,14 @@ export interface Command {
   readonly args: Readonly<Record<string, Json>>;
 }
 
-export type PageFrame = AskWindow | AskCounts | Command;
+export interface AskLayout {
+  readonly type: "layout";
+  readonly id: number;
+  readonly machine: string;
+  readonly view: ChartView;
+}
+
+/** What a page may send at once: a put of a small value. */
+export const maxPageFrameBytes = 8192;
+
+export type PageFrame = AskLayout | AskWindow | AskCounts | Command;

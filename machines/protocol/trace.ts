@@ -34,3 +34,21 @@ export interface TraceRecord {
   /** What a reader wants beside the state: epoch, seq, leader, trusted. */
   readonly context: { readonly [key: string]: Json };
 }
+
+/** The context of a record of the machine `locks`: what one leader knows of locks. Lists are cut, counts are whole. */
+export type LocksReport = {
+  readonly sessions: number;
+  /** How many locks have a holder. */
+  readonly held: number;
+  readonly locks: readonly {
+    /** `lock`, `election` or `semaphore`. */
+    readonly kind: string;
+    readonly name: string;
+    /** The first letters of their sessions. */
+    readonly holders: readonly string[];
+    readonly holding: number;
+    /** The same of those who wait, the next holder first. */
+    readonly queue: readonly string[];
+    readonly waiting: number;
+  }[];
+};

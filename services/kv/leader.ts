@@ -77,7 +77,7 @@ export class KvLeader {
   /** Rounds whose own write becomes durable with what is being collected. */
   #voting: { readonly number: number; readonly reqs: number[] } | null = null;
   readonly #drain: Drain;
-  readonly #locks: LockOperations;
+  readonly locks: LockOperations;
   readonly #expiries: Expiries;
   readonly #lists: Lists;
   readonly #watches: Watches;
@@ -121,10 +121,10 @@ export class KvLeader {
       reaped: (count) => ports.reaped(count),
     });
     this.#reaper.start();
-    this.#locks = new LockOperations({ ...ports, submit: (request, answer) => this.#submitOwn(request, answer) });
+    this.locks = new LockOperations({ ...ports, submit: (request, answer) => this.#submitOwn(request, answer) });
     this.#expiries = new Expiries({
       ...ports,
-      isSessionAlive: (name, ttlMs) => this.#locks.isSessionAlive(name, ttlMs),
+      isSessionAlive: (name, ttlMs) => this.locks.isSessionAlive(name, ttlMs),
       look: (key, done) => this.#submitOwn({ key }, done),
       put: (key, answer) => this.#submitOwn({ key, op: "put", value: new Uint8Array() }, answer),
     });
@@ -188,7 +188,7 @@ export class KvLeader {
     if (op === "countQuorum") return countQuorum(operation, this.#ports, this.#electorate, this.#rounds);
     if (op === "list") return this.#lists.list(operation);
     if (op === "watch") return this.#watches.watch(operation);
-    if (op === "renew") return this.#withAuthority(this.#locks.renew(operation), (answer) => operation.answer(answer));
+    if (op === "renew") return this.#withAuthority(this.locks.renew(operation), (answer) => operation.answer(answer));
     if (!this.#lanes.add(key, operation, this.#ports.settings().maxQueuedPerKey)) {
       operation.answer(unavailable("too many requests wait for this key; ask again later"));
     }
@@ -219,7 +219,7 @@ export class KvLeader {
   stop(): void {
     this.#stopped = true;
     this.#drain.stop();
-    this.#locks.close();
+    this.locks.close();
     this.#expiries.close();
     this.#lists.close();
     this.#watches.close();
@@ -265,7 +265,7 @@ export class KvLeader {
     if (this.#ports.clock.now() >= operation.deadline)
       return finish(unavailable("the request waited longer than its timeout"));
     if (request.op === "guarded")
-      return this.#locks.guard(operation, (guarded) => {
+      return this.locks.guard(operation, (guarded) => {
         if ("code" in guarded) finish(guarded);
         else this.#run(guarded, finish);
       });
@@ -320,7 +320,7 @@ export class KvLeader {
     const { request } = operation;
     // The ballot that `#write` will give it, in this same turn.
     const ballot = { epoch: this.#ports.epoch, seq: this.#seq + 1 };
-    const { answer, value, written } = this.#locks.decide(request, present, ballot);
+    const { answer, value, written } = this.locks.decide(request, present, ballot);
     if (value === undefined) return this.#withAuthority(answer, finish);
     return this.#write({ ...operation, request: { ...request, value } }, (end) => {
       written?.(end.code === "ok");

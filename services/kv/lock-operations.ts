@@ -18,6 +18,7 @@ import {
 import { type ClientRequest, type ResponseCode, responseCodes } from "#machines/protocol/messages";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
+import type { LocksReport } from "#machines/protocol/trace";
 import { type Answer, lockLost, unavailable } from "./answers.ts";
 import { addTo, countIn } from "./counter.ts";
 import type { Operation } from "./operation.ts";
@@ -56,6 +57,11 @@ export class LockOperations {
 
   close(): void {
     this.#made?.close();
+  }
+
+  /** Undefined while nobody has used a lock in this epoch. */
+  report(): LocksReport | undefined {
+    return this.#made?.report();
   }
 
   renew({ request, tell = () => undefined, user = "" }: Operation): Answer {

@@ -93,6 +93,10 @@ export class LockSessions {
     this.#sessions.clear();
   }
 
+  get size(): number {
+    return this.#sessions.size;
+  }
+
   get(name: string): Session | undefined {
     return this.#sessions.get(name);
   }

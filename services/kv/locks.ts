@@ -10,6 +10,7 @@ import {
   fromJsonBytes,
   kindOfLock,
   lockPermits,
+  nameOfLock,
   toJsonBytes,
   type Claim,
   type LockCommand,
@@ -20,6 +21,7 @@ import {
   type ShownHolder,
   type Token,
 } from "#machines/protocol/lock";
+import type { LocksReport } from "#machines/protocol/trace";
 import { LockSessions, type Session, type SessionTime, type Waiter } from "./lock-sessions.ts";
 import { Shares } from "./shares.ts";
 import { Terms } from "./terms.ts";
@@ -68,6 +70,9 @@ const mostSweeps = 128;
 function shown({ token, weight, value }: Holder): ShownHolder {
   return { token, weight, value };
 }
+
+/** What a report names at most, so that it fits one trace record. */
+const reported = { locks: 50, claims: 12, nameLength: 100, sessionLength: 6 };
 
 function sizeOf(holders: readonly { readonly value: string }[]): number {
   return holders.reduce((sum, { value }) => sum + holderBytes + value.length, 0);
@@ -147,6 +152,28 @@ export class Locks {
     const holders = this.#living(record);
     if (holders.length === record.holders.length) return {};
     return this.#write(key, { ...record, holders }, { state: "released" });
+  }
+
+  /** For inspectors; changes nothing. Locks with a queue come first. */
+  report(): LocksReport {
+    const keys = new Set<string>();
+    for (const known of [this.#queues, this.#records]) {
+      for (const key of known.keys()) {
+        if (keys.size >= reported.locks) break;
+        keys.add(key);
+      }
+    }
+    const named = (claims: readonly Claim[]): string[] =>
+      claims.slice(0, reported.claims).map(({ session }) => session.slice(0, reported.sessionLength));
+    const locks = [...keys].map((key) => {
+      const holders = this.#living(this.#records.get(key) ?? nobody);
+      const queue = this.#queues.get(key) ?? [];
+      return {
+        ...{ kind: kindOfLock(key) ?? "", name: nameOfLock(key).slice(0, reported.nameLength) },
+        ...{ holders: named(holders), holding: holders.length, queue: named(queue), waiting: queue.length },
+      };
+    });
+    return { sessions: this.#sessions.size, held: this.#records.size, locks };
   }
 
   /** @param value what is stored. @param ballot what a write in this turn will have. */

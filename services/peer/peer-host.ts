@@ -117,6 +117,7 @@ export class PeerHost {
     this.#unfollow.push(
       tracer.follow(`peer:${this.label}`, "peer", this.#actor, () => ({})),
       tracer.follow(`lease:${this.label}`, "lease", this.#leaseActor, () => ({ leader: this.#gate.leader })),
+      tracer.report(`locks:${this.label}`, "locks", () => this.#kv?.locks.report()),
     );
     this.#leaseActor.start();
     this.#actor.start();

@@ -13,11 +13,6 @@ export interface TracerOptions {
   readonly boot: string;
   readonly clock: Clock;
   readonly sink?: ((record: TraceRecord) => void) | undefined;
-  /**
-   * For machines that are not Quorate's: what of an event is told. Events and contexts there can be anything, and the program that
-   * is watched must not notice it: this function and `Describe` throw nothing.
-   */
-  readonly readEvent?: (event: object) => { readonly [key: string]: Json };
   publish(batch: TraceBatch): void;
 }
 
@@ -37,6 +32,12 @@ interface Watched {
   effects: string[];
   sent: Sent[];
   subscription: { unsubscribe(): void } | null;
+}
+
+interface Report {
+  readonly machine: string;
+  readonly read: () => TraceRecord["context"] | undefined;
+  wasTold: boolean;
 }
 
 /** Records kept for one publication; what comes above is counted as a gap, never left out in silence. */
@@ -59,6 +60,7 @@ const dataPlaneReplies: ReadonlySet<string> = new Set(["stored", "objects"]);
 export class Tracer {
   readonly #options: TracerOptions;
   readonly #watched = new Map<string, Watched>();
+  readonly #reports = new Map<string, Report>();
   #buffer: TraceRecord[] = [];
   #gap = 0;
   #n = 0;
@@ -85,6 +87,15 @@ export class Tracer {
   /** As `follow`, of a chart that lives as long as one call: under load inspectors are shown some of them. */
   followPassing(id: string, machine: string, actor: AnyActorRef, describe: Describe): () => void {
     return this.#follow(id, { actor, machine, describe, isPassing: true, ...untouched() });
+  }
+
+  /** What has no chart on this node: `read` is called each time that an inspector asks, and never otherwise. @returns ends it. */
+  report(id: string, machine: string, read: Report["read"]): () => void {
+    const report = { machine, read, wasTold: false };
+    this.#reports.set(id, report);
+    return () => {
+      if (this.#reports.get(id) === report) this.#reports.delete(id);
+    };
   }
 
   #follow(id: string, watched: Watched): () => void {
@@ -159,6 +170,13 @@ export class Tracer {
       watched.before = statesOf(watched.actor.getSnapshot());
       this.#record(id, watched, "snapshot", "", { for: batch.sender }, [], []);
     }
+    for (const [actor, report] of this.#reports) {
+      const context = report.read();
+      // An empty one takes the last one back.
+      if (context !== undefined || report.wasTold)
+        this.#withoutChart({ actor, machine: report.machine, kind: "snapshot", context: context ?? {} });
+      report.wasTold = context !== undefined;
+    }
     this.#arm(publishEveryMs);
   }
 
@@ -187,31 +205,27 @@ export class Tracer {
     return false;
   }
 
-  /** The record, for inspectors only. */
   #tell(event: string, data: { readonly [key: string]: Json }): void {
-    const { node, boot, clock } = this.#options;
-    const at = clock.wall();
     this.#toldThisSecond += 1;
-    this.#n += 1;
     const untold = this.#untold > 0 ? { untold: this.#untold } : {};
     this.#untold = 0;
-    this.#buffered({
-      node,
-      boot,
-      n: this.#n,
-      at,
-      actor: `messages:${node}`,
+    const actor = `messages:${this.#options.node}`;
+    this.#withoutChart({
+      actor,
       machine: "messages",
       kind: "step",
       event,
       data: { ...data, ...untold },
-      transitions: [],
-      before: [],
-      after: [],
-      effects: [],
       cause: this.#cause,
-      context: {},
     });
+  }
+
+  /** A record for inspectors only. */
+  #withoutChart(parts: Pick<TraceRecord, "actor" | "machine" | "kind"> & Partial<TraceRecord>): void {
+    const { node, boot, clock } = this.#options;
+    this.#n += 1;
+    const empty = { event: "", data: {}, transitions: [], before: [], after: [], effects: [], cause: "", context: {} };
+    this.#buffered({ node, boot, n: this.#n, at: clock.wall(), ...empty, ...parts });
   }
 
   #turnSecond(): void {
@@ -236,15 +250,7 @@ export class Tracer {
     watched.effects = [];
     watched.sent = [];
     watched.before = statesOf(watched.actor.getSnapshot());
-    watched.subscription = watched.actor.system.inspect((event: InspectionEvent) => {
-      try {
-        this.#inspected(id, watched, event);
-      } catch (error) {
-        // XState would throw it into the program that has sent the event.
-        if (this.#options.readEvent === undefined) throw error;
-        this.#gap += 1;
-      }
-    });
+    watched.subscription = watched.actor.system.inspect((event) => this.#inspected(id, watched, event));
   }
 
   #inspected(id: string, watched: Watched, event: InspectionEvent): void {
@@ -253,14 +259,14 @@ export class Tracer {
       const { type, params } = event.action;
       if (type.startsWith("xstate.")) return;
       watched.effects.push(type);
-      if (this.#options.readEvent === undefined) noteSent(watched.sent, type, params);
+      noteSent(watched.sent, type, params);
     } else if (event.type === "@xstate.microstep") {
       const taken = event._transitions.filter(
         (transition: AnyTransitionDefinition) => transition.eventType !== null || transition.source !== undefined,
       );
       if (taken.length === 0 && watched.effects.length === 0) return;
       const { effects, sent } = watched;
-      const data = (this.#options.readEvent ?? summary)(event.event);
+      const data = summary(event.event);
       watched.effects = [];
       watched.sent = [];
       this.#record(
@@ -304,7 +310,7 @@ export class Tracer {
       after,
       effects,
       cause: this.#cause,
-      context: this.#options.readEvent === undefined ? contextOf(watched, snapshot) : watched.describe(snapshot),
+      context: contextOf(watched, snapshot),
     };
     watched.before = after;
     sink?.(record);

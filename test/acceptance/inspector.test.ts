@@ -62,20 +62,20 @@ describe.skipIf(!canRun)("the page of `quorate up`", () => {
     });
     const next = (await leads.getAttribute("data-token")) ?? "";
     expect(next).not.toBe(leader);
-    const logged = await page.$$eval("[data-log]", (rows) => rows.map((row) => row.textContent ?? ""));
     // The log keeps what is too quick for a frame of the picture.
-    for (const step of [
-      "following → probe",
-      "probe → election",
-      "election → prepare",
-      "prepare → prelead",
-      "prelead → leading",
+    for (const [from, to] of [
+      ["following", "probe"],
+      ["probe", "election"],
+      ["election", "prepare"],
+      ["prepare", "prelead"],
+      ["prelead", "leading"],
     ]) {
-      expect(
-        logged.some((row) => row.includes(next) && row.includes(step)),
-        `${step} of ${next}: ${logged.join(" | ")}`,
-      ).toBe(true);
+      await page.locator("input.filter").fill(`node:${next} from:${from} to:${to}`);
+      await page
+        .locator("[data-log]", { hasText: `${from} → ${to}` })
+        .first()
+        .waitFor();
     }
-    expect(await page.$$eval("[data-last-transition]", (edges) => edges.length)).toBeGreaterThan(0);
+    await page.locator("[data-last-transition]").waitFor();
   });
 });

@@ -203,5 +203,5 @@ describe("faults on purpose", () => {
 it("only reading keys is allowed without controls", () => {
   const commands = kvCommands({} as never);
   const free = Object.entries(commands).flatMap(([name, { changes }]) => (changes ? [] : [name]));
-  expect(free).toEqual(["kv.get"]);
+  expect(free).toEqual(["kv.get", "kv.list"]);
 });

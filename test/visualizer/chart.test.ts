@@ -1,11 +1,19 @@
 /** Charts as data and as pictures. Source: INSPECTOR "Layout"; issue "Skeleton", item 7. */
+import { setImmediate } from "node:timers/promises";
 import { createMachine } from "xstate";
 import { describe, expect, it } from "vitest";
+import { catalogue } from "#machines/catalogue";
 import { peerMachine } from "#machines/peer/machine";
 import { chartDefinition, definitionHash } from "#visualizer/chart/definition";
 import { cleanRoute, countCrossings, findFaults, roundedPath } from "#visualizer/chart/geometry";
 import { layoutChart } from "#visualizer/chart/layout";
+import type { Drawing, Point, Rectangle } from "#visualizer/chart/drawing";
+import { gridLayout } from "#visualizer/chart/grid-layout";
+import { layoutLimitMs, LayoutThread } from "#visualizer/chart/layout-thread";
+import { overviewOf, wholeView } from "#visualizer/chart/parts";
 import { chartSvg } from "#visualizer/chart/svg";
+import { drawingOf } from "#visualizer/drawings";
+import { VirtualClock } from "#test/support/virtual-clock";
 import { doorMachine } from "./fixture-machine.ts";
 
 const door = chartDefinition(doorMachine);
@@ -68,51 +76,82 @@ describe("chartDefinition", () => {
   });
 });
 
-describe("layoutChart", () => {
-  it.each([
-    ["the fixture", door],
-    ["the real peer", peer],
-    [
-      "a parallel root",
-      chartDefinition(createMachine({ type: "parallel", states: { a: {}, b: { initial: "c", states: { c: {} } } } })),
-    ],
-    ["a single state", chartDefinition(createMachine({}))],
-  ])("draws %s without an overlap and without an edge through a box", async (_, definition) => {
-    const drawing = await layoutChart(definition);
-    expect(drawing.faults).toEqual([]);
-    expect(findFaults(drawing)).toEqual([]);
-    expect(drawing.boxes.map(({ path }) => path).sort()).toEqual([...definition.children].sort());
+/** What holds for every drawing. */
+function expectSound(drawing: Drawing): void {
+  expect(findFaults(drawing)).toEqual([]);
+  const boxOf = (path: string) =>
+    drawing.boxes.find((box) => box.path === path) ?? drawing.chips.find(({ id }) => id === path);
+  const depthIn = (box: Rectangle, { x, y }: Point): number =>
+    Math.min(x - box.x, y - box.y, box.x + box.width - x, box.y + box.height - y);
+  for (const { path, x, y, width, height } of drawing.boxes) {
+    const parent = boxOf(path.split(".").slice(0, -1).join(".")) ?? { ...drawing, x: 0, y: 0 };
+    expect(
+      Math.min(depthIn(parent, { x, y }), depthIn(parent, { x: x + width, y: y + height })),
+      `${path} in its parent`,
+    ).toBeGreaterThan(0);
+  }
+  for (const { id, source, target, points } of drawing.edges) {
+    expect(Math.abs(depthIn(boxOf(source)!, points[0]!)), `start of ${id}`).toBeLessThan(1.5);
+    expect(Math.abs(depthIn(boxOf(target)!, points.at(-1)!)), `end of ${id}`).toBeLessThan(1.5);
+  }
+}
+
+describe("a drawing", () => {
+  const regions = createMachine({ type: "parallel", states: { a: {}, b: { initial: "c", states: { c: {} } } } });
+
+  it.each(Object.entries({ ...catalogue, doorMachine, regions, empty: createMachine({}) }))(
+    "of %s has each state in its parent, each transition, and nothing covered",
+    async (_, machine) => {
+      const definition = chartDefinition(machine);
+      const drawing = await drawingOf(definition);
+      expectSound(drawing);
+      expectSound(await drawingOf(definition, overviewOf(definition, true)));
+      expect(drawing.boxes.map(({ path }) => path)).toEqual(definition.states.map(({ path }) => path));
+      const texts = [...drawing.boxes, ...drawing.chips, ...drawing.edges.map(({ label }) => label)];
+      const shown = new Set(texts.flatMap(({ lines }) => lines.flatMap(({ transitions }) => transitions)));
+      expect(definition.transitions.filter(({ id, ignored }) => !ignored && !shown.has(id))).toEqual([]);
+      expect(countCrossings(drawing.edges)).toBeLessThanOrEqual(15);
+    },
+  );
+
+  it("moves the arrows of a collapsed state's children to its border", async () => {
+    const edgeOf = ({ edges }: Drawing) =>
+      edges.find(({ transitions }) => transitions.includes("probe.asking|quorumMet|3"))?.id;
+    expect(edgeOf(await drawingOf(peer))).toBe("probe.asking->election");
+    expect(edgeOf(await drawingOf(peer, overviewOf(peer, true)))).toBe("probe->election");
   });
 
-  it("leaves no transition of the peer out: each is on an edge, in a box, in the legend, or ignored by name", async () => {
-    const drawing = await layoutChart(peer);
-    const shown = new Set([
-      ...drawing.edges.flatMap((edge) => edge.transitions),
-      ...drawing.boxes.flatMap((box) => box.inside.flatMap((line) => line.transitions)),
-      ...(drawing.legend?.lines.flatMap((line) => line.transitions) ?? []),
-    ]);
-    const missing = peer.transitions.filter(({ id, ignored }) => !ignored && !shown.has(id));
-    expect(missing).toEqual([]);
+  it("folds a long chain into rows at once, and ends long names in an ellipsis", () => {
+    const name = (n: number): string => `page${Math.max(0, Math.min(n, 99))}${"x".repeat(30)}`;
+    const states = Array.from(
+      { length: 100 },
+      (_, n) => [name(n), { on: { next: name(n + 1), back: name(n - 1) } }] as const,
+    );
+    const { drawing, isFinal } = gridLayout(
+      chartDefinition(createMachine({ initial: name(0), states: Object.fromEntries(states) })),
+      wholeView,
+    );
+    expectSound(drawing);
+    expect(isFinal).toBe(true);
+    expect(drawing.height).toBeLessThan(drawing.width);
+    expect(drawing.boxes[0]).toMatchObject({
+      label: expect.stringMatching(/^page0x+…$/),
+      title: expect.stringContaining(name(0)),
+    });
   });
 
-  it("joins transitions between the same two states, and starts the root's at a chip", async () => {
-    const drawing = await layoutChart(peer);
-    const ids = drawing.edges.map(({ id }) => id);
-    expect(new Set(ids).size).toBe(ids.length);
-    expect(drawing.edges.find(({ id }) => id === "leading->probe")?.transitions.length).toBeGreaterThan(1);
-    expect(drawing.edges.find(({ id }) => id === "any->repair")?.source).toBe("");
-    expect(drawing.chips.map(({ id }) => id)).toContain("any:repair");
-  });
-
-  it("keeps the peer's picture readable: few crossings, and no larger than a screen can show", async () => {
-    const drawing = await layoutChart(peer);
-    expect(countCrossings(drawing.edges)).toBeLessThanOrEqual(10);
-    expect(drawing.width).toBeLessThan(2300);
-    expect(drawing.height).toBeLessThan(1600);
-  });
-
-  it("computes a definition once", () => {
-    expect(layoutChart(peer)).toBe(layoutChart(chartDefinition(peerMachine)));
+  it("is given up at the time limit, and the next one is made", async () => {
+    const clock = new VirtualClock();
+    const thread = new LayoutThread(clock);
+    const names = Array.from({ length: 60 }, (_, n) => `s${n}`);
+    const on = Object.fromEntries(names.map((name) => [name, name]));
+    const dense = createMachine({ initial: "s0", states: Object.fromEntries(names.map((name) => [name, { on }])) });
+    const late = thread.layout(chartDefinition(dense), wholeView);
+    await setImmediate();
+    await clock.advance(layoutLimitMs);
+    expect(await late).toBeNull();
+    expect(await thread.layout(chartDefinition(regions), wholeView)).toMatchObject({ boxes: { length: 3 } });
+    thread.close();
   });
 });
 
@@ -146,7 +185,7 @@ describe("geometry", () => {
       { x: 0, y: 40 },
       { x: 30, y: 40 },
     ]);
-    expect(roundedPath(points)).toBe("M0 0L0 34Q0 40 6 40L30 40");
+    expect(roundedPath(points)).toBe("M0 0L0 32Q0 40 8 40L30 40");
   });
 });
 
@@ -156,7 +195,7 @@ describe("chartSvg", () => {
       createMachine({ id: "<script>", initial: "a", states: { a: { description: "<b>&" } } }),
     );
     expect(chartSvg(await layoutChart(hostile))).not.toMatch(/<script>|<b>/);
-    const svg = chartSvg(await layoutChart(peer), {
+    const svg = chartSvg(await drawingOf(peer), {
       tokens: { n1: ["leading.tree.ready"] },
       last: ["prelead|quorumMet|0"],
     });

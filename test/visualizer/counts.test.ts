@@ -80,12 +80,12 @@ describe.skipIf(findChromium() === undefined)("quorate inspect --counts", () => 
       await page.locator('[data-view="chart"]').click();
       await page.getByLabel("how often seen").check();
       const inBoth = counted["peer"]?.transitions[elected] ?? 0;
-      await eventually("the counts of both", async () => (await seen(page, "probe->election")) === inBoth);
+      await eventually("the counts of both", async () => (await seen(page, "probe.asking->election")) === inBoth);
       await page.getByText(/^Cells of state and event: \d+ of \d+ met$/).waitFor();
       expect(await page.locator("[data-foreign]").count()).toBe(0);
       await page.locator("[data-heat-source]").selectOption("here");
       await eventually("the counts of one", async () => {
-        const here = await seen(page, "probe->election");
+        const here = await seen(page, "probe.asking->election");
         return here > 0 && here < inBoth;
       });
       await page.locator('[data-view="controls"]').click();

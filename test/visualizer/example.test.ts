@@ -36,8 +36,8 @@ describe.skipIf(findChromium() === undefined)("docs/INSPECTOR.md", () => {
       const shown = await browser.context.newPage();
       await shown.goto(await addressOf(child));
       await shown.locator('svg[aria-label="Statechart door"]').waitFor();
-      await shown.locator('[data-token="app"][data-at="open"]').waitFor();
-      await shown.locator('[data-token="app"][data-at="closed"]').waitFor();
+      await shown.locator('.on[data-state="open"]').waitFor();
+      await shown.locator('.on[data-state="closed"]').waitFor();
       await shown.locator('[data-edge="closed->open"]').first().waitFor({ state: "attached" });
       await shown.locator("[data-log]", { hasText: "closed → open" }).first().waitFor();
     } finally {

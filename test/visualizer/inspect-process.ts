@@ -1,23 +1,22 @@
 /** `quorate inspect` as a process of its own. */
-import { type ChildProcess, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { join } from "node:path";
+import { eventually } from "#test/support/cluster";
 
 export const command = join(import.meta.dirname, "../../dist/cli/main.js");
 
 /** Starts the command; `url` is the page's address that it prints. */
-export function startInspect(args: readonly string[]): { readonly child: ChildProcess; readonly url: Promise<string> } {
+export function startInspect(args: readonly string[]) {
   const child = spawn(process.execPath, [command, "inspect", ...args, "--port", "0"], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, NATS_URL: "" },
   });
-  const url = new Promise<string>((resolve, reject) => {
-    let out = "";
-    child.stdout?.on("data", (chunk: Buffer) => {
-      out += chunk.toString();
-      const found = /inspector\s+(http\S+)/.exec(out)?.[1];
-      if (found !== undefined) resolve(found);
+  let out = "";
+  child.stdout.on("data", (chunk: Buffer) => (out += chunk.toString()));
+  const printed = (name: string): Promise<string> =>
+    eventually(`the line "${name}"`, () => {
+      if (child.exitCode !== null) throw new Error(`inspect ended: ${out}`);
+      return new RegExp(`${name} +(\\S+)\n`).exec(out)?.[1];
     });
-    child.once("exit", () => reject(new Error(`inspect ended: ${out}`)));
-  });
-  return { child, url };
+  return { child, printed, url: printed("inspector") };
 }

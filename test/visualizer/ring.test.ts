@@ -49,7 +49,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     const client = await cluster.client();
     const choose = async (machine: string): Promise<void> => {
       await show("chart");
-      await page.getByRole("button", { name: machine, exact: true }).click();
+      await page.getByLabel("Machine", { exact: true }).selectOption(machine);
     };
     await choose("request");
     await page.getByRole("region", { name: "Requests" }).getByText("No request of the ring runs now").waitFor();

@@ -228,7 +228,7 @@ describe("stream", () => {
     await vi.waitFor(() => expect(framesOf(page, "delta").flatMap(({ entries }) => entries)).toHaveLength(3));
     expect(page.frames.slice(0, 2).map(({ type }) => type)).toEqual(["hello", "snapshot"]);
     await vi.waitFor(() => expect(framesOf(page, "definitions")).toHaveLength(1), { timeout: 600_000 });
-    expect(framesOf(page, "definitions")[0]?.machines[0]).toMatchObject({ name: "peer", drawing: { faults: [] } });
+    expect(framesOf(page, "definitions")[0]?.machines[0]).toMatchObject({ name: "peer", definition: { id: "door" } });
     expect(nodesOf(page)).toEqual([{ node: "n1", boot: "n1-boot", state: "live" }]);
   });
 

@@ -183,6 +183,16 @@ describe("the story of a leader change", () => {
     expect(story.lines.map(({ entry }) => entry.serial)).toEqual([2, 8, 3, 4, 5, 6, 7]);
   });
 
+  it("names a restart that was too quick for the old leader to fall silent", () => {
+    script.move("n1", "prelead", "leading");
+    elect("n2");
+    script.entries.push({ serial: 7, time: 1007, what: "node", node: { node: "n1", boot: "n1-2", state: "live" } });
+    const [election] = elections(script.entries, "demo");
+    expect(storyOf(election!, script.entries, find).lines[0]?.text).toContain(
+      "n1, which led, ended and was started again",
+    );
+  });
+
   it("knows the old leader from its follower, where its election was not seen", () => {
     script.record("n2", { before: ["following"], after: ["following"], context: { leader: "n1" } });
     elect("n2");

@@ -1,12 +1,12 @@
 /** Planned tests on the page: what they cover as heat, and each of them step by step. */
 import { execFileSync } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { makeProject } from "#test/coverage/project";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
+import { faultsOf } from "./faults.ts";
 import { command, startInspect } from "./inspect-process.ts";
 
 const trip = `
@@ -30,7 +30,6 @@ const trip = `
   });
 `;
 
-const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 let directory: string;
 let inspecting: ReturnType<typeof startInspect>;
 let browser: TestBrowser;
@@ -50,9 +49,9 @@ describe.skipIf(findChromium() === undefined)("quorate coverage --report recordi
   });
 
   async function open(colorScheme: "light" | "dark"): Promise<Page> {
-    await browser?.close();
-    browser = await launchChromium({ colorScheme });
+    browser ??= await launchChromium();
     const page = await browser.context.newPage();
+    await page.emulateMedia({ colorScheme });
     await page.goto(await inspecting.url);
     await page.locator("main.view-tests").waitFor();
     return page;
@@ -64,21 +63,21 @@ describe.skipIf(findChromium() === undefined)("quorate coverage --report recordi
     expect(Number(await seen("planning->booked"))).toBeGreaterThan(0);
     expect(await seen("forgotten->planning")).toBe("0");
     await page.locator('[data-state="forgotten"]', { hasText: "never" }).waitFor();
-    await page.locator('.pill.never[data-inner-state="planning.lost"]').waitFor();
-    expect(await page.locator(".pill.never").count()).toBe(1);
+    await page.locator('.heat0[data-state="planning.lost"]').waitFor();
+    expect(await page.locator('.heat0[data-state^="planning."]').count()).toBe(1);
     await page.getByText(/^Not covered: 4$/).click();
     await page.getByText("transition forgotten|remember|0").waitFor();
   });
 
   it("plays a test step by step, by the keys and by the mouse", async () => {
     const page = await open("dark");
-    const token = (place: string) => page.locator(`[data-token="now"][data-at="${place}"]`).waitFor();
+    const token = (place: string) => page.locator(`.on[data-state="${place}"]`).waitFor();
     const step = (number: number) => page.locator(`[data-step="${number}"]`).waitFor();
     await page.getByRole("button", { name: /^reaches cancelled through/ }).click();
     await token("planning");
     await page.keyboard.press("ArrowRight");
     await step(1);
-    await page.locator('.pill.in[data-inner-state="planning.hotel"]').waitFor();
+    await page.locator('.on[data-state="planning.hotel"]').waitFor();
     await page.getByText("nights = 2").waitFor();
     await page.keyboard.press("ArrowRight");
     await token("booked");
@@ -93,8 +92,6 @@ describe.skipIf(findChromium() === undefined)("quorate coverage --report recordi
     await token("cancelled");
     await page.keyboard.press("ArrowUp");
     await step(0);
-    await page.evaluate(axe);
-    const faults = "axe.run(document, { resultTypes: ['violations'] }).then(({ violations }) => violations)";
-    expect(await page.evaluate(faults)).toEqual([]);
+    expect(await faultsOf(page)).toEqual([]);
   });
 });

@@ -2,7 +2,7 @@
 import type { Point } from "./drawing.ts";
 
 const length = 8;
-const halfWidth = 4.5;
+const halfWidth = 4;
 
 export function arrowHead(points: readonly Point[]): string {
   const end = points.at(-1);
@@ -15,3 +15,6 @@ export function arrowHead(points: readonly Point[]): string {
   const side = { x: dy * halfWidth, y: dx * halfWidth };
   return `M${end.x} ${end.y}L${base.x - side.x} ${base.y + side.y}L${base.x + side.x} ${base.y - side.y}Z`;
 }
+
+/** The dot and arrow that point at an initial state, relative to its box. */
+export const initialMark = "M-17 9a3 3 0 1 1 0 .1ZM-12 8.4h6v-2.9l6 3.5l-6 3.5v-2.9h-6Z";

@@ -1,231 +1,147 @@
-/** What is written inside a state's box, and how large that makes it. Positions are relative to the box. */
-import type { ChartDefinition, ChartState, ChartTransition } from "./definition.ts";
-import type { Box, Legend, Pill, RegionRow, Span, TextLine } from "./drawing.ts";
-import { breakList, breakWords, humanize, monoLength, monoLineHeight, spansLength, titleLength } from "./text.ts";
+/** What is written in a state's box and on an arrow, and how large that makes them. */
+import type { ChartState, ChartTransition } from "./definition.ts";
+import type { Box, ChartView, Chip, Edge, Span, TextLine } from "./drawing.ts";
+import { breakList, breakWords, humanize, monoLineHeight, shorten, spansLength, titleLength } from "./text.ts";
 
 const padding = 12;
-const titleRow = 34;
-const seatStep = 40;
-/** Names and tokens of an outline are so much larger: it is made to be looked at from afar. */
-export const outlineSize = 1.5;
-const pillHeight = 19;
-const pillGap = 6;
-const regionRow = 26;
-/** Lines of transitions listed in one box; the table beside the chart has them all. */
-const maxInsideLines = 10;
-const columns = 34;
+export const titleRow = 36;
+/** The baseline of a state's name. */
+export const titleY = 23;
+export const token = { y: 8, width: 26, height: 20 };
+const seats = 3;
+const seatStep = token.width + 2;
+/** In one box or label; hovering and the table show all. */
+const maxLines = 8;
+const columns = 30;
 
-export function topLevelOf(path: string): string {
-  const end = path.indexOf(".");
-  return end === -1 ? path : path.slice(0, end);
-}
+type Standing = Pick<Box, "depth" | "isRegion" | "children">;
 
-/** A transition that leaves no box: it stays, or moves between states nested in one box. */
-export function isInside(transition: ChartTransition): boolean {
-  const box = topLevelOf(transition.source);
-  return transition.targets.every((target) => topLevelOf(target) === box);
-}
-
-/** `seats`: how many tokens get room beside the title; further ones are drawn closer together. */
-export function measureBox(definition: ChartDefinition, state: ChartState, seats: number): Box {
-  const notes = noteLines(state);
-  const regions = regionRows(definition, state);
-  const inside = insideLines(definition, state.path);
-
-  const size = definition.isOutline === true ? outlineSize : 1;
-  const step = seatStep * size;
-  let y = titleRow;
-  const place = (lines: readonly TextLine[]): TextLine[] =>
-    lines.map((line) => {
-      y += monoLineHeight;
-      return { ...line, x: padding, y: y - 4 };
-    });
-  const placedNotes = place(notes);
-  const hasMore = regions.length + inside.length > 0;
-  if (hasMore) y += notes.length > 0 ? 5 : 0;
-  const ruleAt = hasMore ? y : null;
-  if (regions.length > 0) y += 4;
-  const placedRegions = regions.map((row) => {
-    const top = y;
-    y += regionRow;
-    return { ...row, x: padding, y: top + 17, pills: row.pills.map((pill) => ({ ...pill, y: top + 4 })) };
-  });
-  if (inside.length > 0) y += 3;
-  const placedInside = place(inside);
-
-  const seatsFrom = padding + titleLength(state.label) * size + 10;
-  const width = Math.max(
-    seatsFrom + seats * step + 6,
-    ...[...notes, ...inside].map((line) => spansLength(line.spans) + 2 * padding),
-    ...regions.map((row) => Math.max(...row.pills.map((pill) => pill.x + pill.width)) + padding),
-  );
-  const x = width - seats * step - 6;
+/** @param own its transitions that lead to no other box. */
+export function measureBox(
+  state: ChartState,
+  standing: Standing,
+  own: readonly ChartTransition[],
+  view: ChartView,
+): Box {
+  const label = `${state.type === "history" ? "Ⓗ " : ""}${shorten(state.label, 24)}`;
+  const labelX = standing.children === "none" ? padding : 30;
+  const lines = view.hasLabels ? stacked([...noteLines(state), ...ownLines(own)], padding, titleRow + 8) : [];
+  const beside = view.hasTokens && standing.depth === 0 ? seats * seatStep + 8 : padding;
+  const head = {
+    width: Math.max(72, labelX + titleLength(label) + beside, widthOf(lines) + 2 * padding),
+    height: titleRow + lines.length * monoLineHeight + (lines.length > 0 ? 4 : 0),
+  };
+  const { path, type, initial } = state;
   return {
-    path: state.path,
-    label: state.label,
-    title: titleOf(state),
-    initial: state.initial,
-    final: state.type === "final",
+    path,
+    type,
+    initial,
+    label,
+    labelX,
+    title: titleOf(state, own),
+    ...standing,
     x: 0,
     y: 0,
-    width: Math.ceil(width),
-    height: Math.ceil(y + (y > titleRow ? 8 : 4)),
-    labelAt: { x: padding, y: size === 1 ? 23 : 26 },
-    seats: { x, y: size === 1 ? 18 : 19, step, count: seats },
-    notes: placedNotes,
-    regions: placedRegions,
-    inside: placedInside,
-    ruleAt,
+    ...head,
+    head,
+    lines,
   };
 }
 
-function titleOf(state: ChartState): string {
-  const lines = [state.path];
-  if (state.description !== "") lines.push(state.description);
-  if (state.tags.length > 0) lines.push(`tags: ${state.tags.join(", ")}`);
-  if (state.entry.length > 0) lines.push(`on entry: ${state.entry.join(", ")}`);
-  if (state.exit.length > 0) lines.push(`on exit: ${state.exit.join(", ")}`);
-  return lines.join("\n");
+/** Where the tokens of these names sit in a box. If there are too many, the last one counts the rest and has no name. */
+export function seatsOf(box: Box, names: readonly string[]): { name: string; text: string; x: number }[] {
+  const seated = names.length > seats ? [...names.slice(0, seats - 1), ""] : names;
+  const end = (box.children === "shown" ? box.head.width : box.width) - 5;
+  return seated.map((name, index) => ({
+    name,
+    text: name === "" ? `+${Math.min(99, names.length - index)}` : name.length <= 3 ? name : `…${name.slice(-2)}`,
+    x: end - (seated.length - index) * seatStep,
+  }));
+}
+
+export function measureChip(id: string, own: readonly ChartTransition[]): Chip {
+  const lines = stacked([textLine([{ text: "any state", tone: "muted" }]), ...ownLines(own)], padding, 17);
+  return { id, lines, x: 0, y: 0, width: widthOf(lines) + 2 * padding, height: lines.length * monoLineHeight + 10 };
+}
+
+/** Equal texts share a line. */
+export function measureLabel(transitions: readonly ChartTransition[]): Edge["label"] {
+  const groups = grouped(transitions, ({ label, guard }) => `${label} ${guard}`);
+  const lines = stacked([...groups.values()].flatMap(eventLines), 7, 14);
+  if (lines.length === 0) return { x: 0, y: 0, width: 0, height: 0, lines };
+  return { x: 0, y: 0, width: widthOf(lines) + 14, height: lines.length * monoLineHeight + 4, lines };
+}
+
+export function describe({ source, targets, label, guard }: ChartTransition): string {
+  const way = targets.length === 0 ? "stays" : `${source === "" ? "any state" : source} → ${targets.join(", ")}`;
+  return `${label}${guard === "" ? "" : ` [${guard}]`}: ${way}`;
+}
+
+export function grouped<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, [T, ...T[]]> {
+  const groups = new Map<string, [T, ...T[]]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item));
+    if (group === undefined) groups.set(keyOf(item), [item]);
+    else group.push(item);
+  }
+  return groups;
+}
+
+function titleOf(
+  { path, description, tags, entry, exit, invokes }: ChartState,
+  own: readonly ChartTransition[],
+): string {
+  const lists = Object.entries({ tags, entry, exit, invokes }).filter(([, names]) => names.length > 0);
+  const lines = [path, description, ...lists.map(([what, names]) => `${what}: ${names.join(", ")}`)];
+  return [...lines, ...own.map(describe)].filter((line) => line !== "").join("\n");
 }
 
 /** The description when there is one, else what is done on entry. */
-function noteLines(state: ChartState): TextLine[] {
-  const text =
-    state.description !== "" ? state.description : [...state.entry, ...state.invokes].map(humanize).join(", ");
-  return breakWords(text, columns - 4, 2).map((line) => textLine([{ text: line, tone: "muted" }], []));
+function noteLines({ description, entry, invokes }: ChartState): TextLine[] {
+  const does = [...entry.map(humanize), ...invokes.map((name) => `invokes ${name}`)];
+  return breakWords(description || does.join(", "), columns, 2).map((text) => textLine([{ text, tone: "muted" }]));
 }
 
-export function textLine(spans: readonly Span[], transitions: readonly string[]): TextLine {
-  return { x: 0, y: 0, spans, transitions };
-}
-
-// ------------------------------------------------------------------------------------------------------------ regions
-
-function regionRows(definition: ChartDefinition, state: ChartState): RegionRow[] {
-  const byPath = new Map(definition.states.map((each) => [each.path, each]));
-  const regions = state.type === "parallel" ? state.children : state.children.length > 0 ? [state.path] : [];
-  const named = regions.map((path) => ({ path, label: path === state.path ? "" : (byPath.get(path)?.label ?? path) }));
-  const indent = Math.max(0, ...named.map(({ label }) => monoLength(label)));
-  return named.map(({ path, label }) => {
-    let x = padding + (indent > 0 ? indent + 10 : 0);
-    const pills = leavesOf(byPath, path).map((leaf): Pill => {
-      const text = leaf.path.slice(path.length + 1) || leaf.label;
-      const width = monoLength(text) + 16;
-      const pill = {
-        path: leaf.path,
-        label: text,
-        initial: leaf.initial,
-        final: leaf.type === "final",
-        x,
-        y: 0,
-        width,
-        height: pillHeight,
-      };
-      x += width + pillGap;
-      return pill;
-    });
-    return { label, x: 0, y: 0, pills };
+/** One list of events. `↑` marks one that enters a state around this one again. */
+function ownLines(own: readonly ChartTransition[]): TextLine[] {
+  const byText = grouped(own, ({ label, source, targets }) => {
+    const isOutward = targets.some((target) => target.length < source.length);
+    return `${shorten(label, columns)}${isOutward ? " ↑" : ""}`;
   });
-}
-
-function leavesOf(byPath: ReadonlyMap<string, ChartState>, path: string): ChartState[] {
-  const state = byPath.get(path);
-  if (state === undefined) return [];
-  if (state.children.length === 0) return [state];
-  return state.children.flatMap((child) => leavesOf(byPath, child));
-}
-
-// ------------------------------------------------------------------------------------------------- transitions inside
-
-function insideLines(definition: ChartDefinition, box: string): TextLine[] {
-  const own = definition.transitions.filter(
-    (transition) => transition.source !== "" && topLevelOf(transition.source) === box && isInside(transition),
-  );
-  const lines = [...movesInside(own, box), ...answersInside(own)];
-  if (lines.length <= maxInsideLines) return lines;
-  const hidden = lines.slice(maxInsideLines - 1);
-  const more = textLine(
-    [{ text: `+ ${hidden.length} more, see the table`, tone: "muted" }],
-    hidden.flatMap((line) => line.transitions),
-  );
-  return [...lines.slice(0, maxInsideLines - 1), more];
-}
-
-/** Between nested states, and re-entries: a line each pair of states. */
-function movesInside(own: readonly ChartTransition[], box: string): TextLine[] {
-  const lines: TextLine[] = [];
-  for (const transition of own) {
-    if (transition.targets.length === 0) continue;
-    const target = transition.targets.map((path) => lastKey(path)).join(", ");
-    const isSelf = transition.targets.length === 1 && transition.targets[0] === transition.source;
-    const where = isSelf
-      ? transition.source === box
-        ? "↻ "
-        : `↻ ${target} `
-      : `${lastKey(transition.source)} → ${target} `;
-    lines.push(...eventLines(transition, [{ text: where, tone: "muted" }]));
-  }
-  return lines;
-}
-
-/** Handled without leaving: one list of event names. */
-function answersInside(own: readonly ChartTransition[]): TextLine[] {
-  const byEvent = new Map<string, string[]>();
-  for (const transition of own) {
-    if (transition.targets.length > 0 || transition.ignored) continue;
-    byEvent.set(transition.label, [...(byEvent.get(transition.label) ?? []), transition.id]);
-  }
-  return listLines([...byEvent], columns, "↻ ");
-}
-
-export function listLines(
-  items: readonly (readonly [string, readonly string[]])[],
-  lineColumns: number,
-  first: string,
-): TextLine[] {
-  return breakList(items, ([label]) => label, lineColumns).map((line, index) =>
+  return breakList([...byText], ([text]) => text, columns).map((line, index) =>
     textLine(
       [
-        { text: index === 0 ? first : "  ", tone: "muted" },
-        { text: line.map(([label]) => label).join(", "), tone: "event" },
+        { text: index === 0 ? "↻ " : "  ", tone: "muted" },
+        { text: line.map(([text]) => text).join(", "), tone: "event" },
       ],
-      line.flatMap(([, ids]) => ids),
+      line.flatMap(([, same]) => same.map(({ id }) => id)),
     ),
   );
 }
 
 /** `event [guard]`, the guard on a line of its own when both are long. */
-export function eventLines(transition: ChartTransition, lead: readonly Span[] = []): TextLine[] {
-  const ids = [transition.id];
-  const event: Span = { text: transition.label, tone: "event" };
-  if (transition.guard === "") return [textLine([...lead, event], ids)];
-  const guard = `[${transition.guard}]`;
-  const length = [...lead, event].reduce((sum, span) => sum + span.text.length, 0) + 1 + guard.length;
-  const limit = lead.length > 0 ? columns + 6 : 22;
-  if (length <= limit) return [textLine([...lead, event, { text: ` ${guard}`, tone: "guard" }], ids)];
-  return [textLine([...lead, event], ids), textLine([{ text: `  ${guard}`, tone: "guard" }], ids)];
+function eventLines(same: readonly [ChartTransition, ...ChartTransition[]]): TextLine[] {
+  const [{ label, guard }] = same;
+  const ids = same.map(({ id }) => id);
+  const event: Span = { text: shorten(label, columns), tone: "event" };
+  if (guard === "") return [textLine([event], ids)];
+  const condition: Span = { text: ` [${shorten(guard, columns - 3)}]`, tone: "guard" };
+  const isShort = event.text.length + condition.text.length <= 20;
+  return isShort ? [textLine([event, condition], ids)] : [textLine([event], ids), textLine([condition], ids)];
 }
 
-function lastKey(path: string): string {
-  return path.slice(path.lastIndexOf(".") + 1);
+function textLine(spans: readonly Span[], transitions: readonly string[] = []): TextLine {
+  return { x: 0, y: 0, spans, transitions };
 }
 
-// ------------------------------------------------------------------------------------------------------------- legend
+/** One below the other, from this baseline on. */
+function stacked(lines: readonly TextLine[], x: number, y: number): TextLine[] {
+  const hidden = [...new Set(lines.slice(maxLines - 1).flatMap(({ transitions }) => transitions))];
+  const more = textLine([{ text: `… ${hidden.length} more`, tone: "muted" }], hidden);
+  const shown = lines.length <= maxLines ? lines : [...lines.slice(0, maxLines - 1), more];
+  return shown.map((line, index) => ({ ...line, x, y: y + index * monoLineHeight }));
+}
 
-/** What the root handles without moving anywhere. */
-export function measureLegend(definition: ChartDefinition): Legend | null {
-  const byEvent = new Map<string, string[]>();
-  for (const transition of definition.transitions) {
-    if (transition.source !== "" || transition.targets.length > 0 || transition.ignored) continue;
-    byEvent.set(transition.label, [...(byEvent.get(transition.label) ?? []), transition.id]);
-  }
-  if (byEvent.size === 0) return null;
-  const lines = listLines([...byEvent], 40, "↻ ").map((line, index) => ({
-    ...line,
-    x: padding,
-    y: 34 + index * monoLineHeight,
-  }));
-  const heading = "any state, unless it says otherwise";
-  const width = Math.max(monoLength(heading), ...lines.map((line) => spansLength(line.spans))) + 2 * padding;
-  return { heading, lines, x: 0, y: 0, width, height: 30 + lines.length * monoLineHeight };
+function widthOf(lines: readonly TextLine[]): number {
+  return Math.max(0, ...lines.map(({ spans }) => spansLength(spans)));
 }

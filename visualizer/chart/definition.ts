@@ -59,8 +59,6 @@ export interface ChartDefinition {
   /** Every state but the root, parents before children. */
   readonly states: readonly ChartState[];
   readonly transitions: readonly ChartTransition[];
-  /** Lines are drawn without texts (outline.ts). */
-  readonly isOutline?: true;
 }
 
 /** Reads a machine. Takes no snapshot, runs nothing. */
@@ -178,7 +176,10 @@ function eventLabel(transition: AnyTransitionDefinition): string {
   if ("delay" in transition && eventType.startsWith("xstate.after.")) return `after ${delayLabel(transition.delay)}`;
   if (eventType.startsWith("xstate.done.state.")) return "done";
   const invoked = /^xstate\.(done|error)\.actor\.(.*)$/.exec(eventType);
-  return invoked === null ? eventType : `${invoked[1]} ${invoked[2]}`;
+  if (invoked === null) return eventType;
+  // Without an id of its own, XState calls an actor by its number and its state.
+  const [, outcome = "", id = ""] = invoked;
+  return id.endsWith(`.${transition.source.id}`) ? outcome : `${outcome} ${id}`;
 }
 
 function delayLabel(delay: unknown): string {

@@ -2,17 +2,19 @@
  * A laid-out chart: every text and line has its place, so whoever draws it (the page, the static SVG) only paints. Plain
  * data, because the server ships it to the page. Lengths are in pixels at scale 1.
  */
-import type { TransitionKind } from "./definition.ts";
+import type { StateType, TransitionKind } from "./definition.ts";
 
 export interface Point {
   readonly x: number;
   readonly y: number;
 }
 
-export interface Rectangle extends Point {
+export interface Size {
   readonly width: number;
   readonly height: number;
 }
+
+export interface Rectangle extends Point, Size {}
 
 /** A piece of text in one tone; `event` stands out, `guard` and `muted` step back. */
 export interface Span {
@@ -29,74 +31,59 @@ export interface TextLine {
   readonly transitions: readonly string[];
 }
 
-/** A nested state, drawn as a pill in its region's row. */
-export interface Pill extends Rectangle {
-  readonly path: string;
-  readonly label: string;
-  readonly initial: boolean;
-  readonly final: boolean;
+/** What of a chart is drawn. */
+export interface ChartView {
+  /** States that are drawn without their children, by their places in `ChartDefinition.states`, ascending. */
+  readonly collapsed: readonly number[];
+  /** False for an overview: names of states, and arrows without their events. */
+  readonly hasLabels: boolean;
+  /** Whether top-level states have room for the tokens of several actors. */
+  readonly hasTokens: boolean;
 }
 
-export interface RegionRow extends Point {
-  /** Name of a parallel region; empty for the only region of a compound state. */
-  readonly label: string;
-  readonly pills: readonly Pill[];
-}
-
-/** A top-level state. */
+/** A state. Its lines are placed relative to it. */
 export interface Box extends Rectangle {
   readonly path: string;
   readonly label: string;
+  /** The whole name and all that is known of the state, for hovering. */
   readonly title: string;
+  readonly type: StateType;
   readonly initial: boolean;
-  readonly final: boolean;
-  readonly labelAt: Point;
-  /** Where tokens sit: the first at this point (its left end, vertical middle), the next ones `step` to the right. */
-  readonly seats: Point & { readonly step: number; readonly count: number };
-  readonly notes: readonly TextLine[];
-  readonly regions: readonly RegionRow[];
-  /** Transitions that stay inside. */
-  readonly inside: readonly TextLine[];
-  /** Height of the line between notes and the rest; absent when there is no rest. */
-  readonly ruleAt: number | null;
+  /** 0 for a top-level state. */
+  readonly depth: number;
+  /** Whether its parent is parallel. */
+  readonly isRegion: boolean;
+  readonly children: "none" | "shown" | "collapsed";
+  /** Where its name begins. */
+  readonly labelX: number;
+  /** The room for its name, tokens and lines, at its upper left corner. */
+  readonly head: Size;
+  /** Its description, and the transitions that lead to no other box. */
+  readonly lines: readonly TextLine[];
 }
 
-/** A small "any state" source of transitions that the root declares. */
+/** "Any state": the source of a transition from a parent to a state within it, or the events that the root handles. */
 export interface Chip extends Rectangle {
   readonly id: string;
-  readonly label: string;
+  readonly lines: readonly TextLine[];
 }
 
 export interface Edge {
   readonly id: string;
-  /** Path of the box it leaves; empty when it leaves an "any state" chip. */
+  /** The path of a box, or the id of a chip. */
   readonly source: string;
   readonly target: string;
   readonly kind: TransitionKind;
   readonly transitions: readonly string[];
   readonly points: readonly Point[];
-  /** SVG path with rounded corners. */
-  readonly path: string;
   readonly label: Rectangle & { readonly lines: readonly TextLine[] };
   readonly title: string;
 }
 
-/** What every state answers alike, listed once. */
-export interface Legend extends Rectangle {
-  readonly heading: string;
-  readonly lines: readonly TextLine[];
-}
-
-export interface Drawing {
+export interface Drawing extends Size {
   readonly machine: string;
-  /** Hash of the definition it was drawn from. */
-  readonly hash: string;
-  readonly width: number;
-  readonly height: number;
+  /** Parents before their children. */
   readonly boxes: readonly Box[];
   readonly chips: readonly Chip[];
   readonly edges: readonly Edge[];
-  readonly legend: Legend | null;
-  /** What the validator found; empty when the picture is clean. Shown, never a reason to refuse. */
-  readonly faults: readonly string[];
 }

@@ -1,7 +1,7 @@
 /** Lines and rectangles: cleaning and rounding an edge's route, and finding what is wrong with a picture. */
 import type { Drawing, Point, Rectangle } from "./drawing.ts";
 
-const cornerRadius = 6;
+const cornerRadius = 8;
 
 /** Drops repeated points and points on a straight line: rounding trips over both. */
 export function cleanRoute(points: readonly Point[]): Point[] {
@@ -89,23 +89,27 @@ export function segmentsOf(points: readonly Point[]): (readonly [Point, Point])[
   return points.slice(1).map((point, index) => [points[index] ?? point, point] as const);
 }
 
-/** Everything that makes a picture wrong: boxes or labels that overlap, edges that run through a box or a foreign label. */
-export function findFaults(drawing: Pick<Drawing, "boxes" | "chips" | "edges" | "legend">): string[] {
+export function moved<T extends Point>(item: T, by: Point): T {
+  return { ...item, x: round(item.x + by.x), y: round(item.y + by.y) };
+}
+
+/** What makes a picture wrong: texts that overlap, and edges that run through a state or a foreign label. */
+export function findFaults(drawing: Pick<Drawing, "boxes" | "chips" | "edges">): string[] {
   const faults: string[] = [];
   const solid: (Rectangle & { readonly name: string })[] = [
-    ...drawing.boxes.map((box) => ({ ...box, name: box.path })),
+    ...drawing.boxes.map((box) => ({ ...box, ...(box.children === "shown" ? box.head : {}), name: box.path })),
     ...drawing.chips.map((chip) => ({ ...chip, name: chip.id })),
     ...drawing.edges.map((edge) => ({ ...edge.label, name: `label ${edge.id}` })),
-    ...(drawing.legend === null ? [] : [{ ...drawing.legend, name: "legend" }]),
-  ];
+  ].filter(({ width }) => width > 0);
   for (const [index, a] of solid.entries()) {
     for (const b of solid.slice(index + 1)) if (overlap(a, b, 0.5)) faults.push(`${a.name} overlaps ${b.name}`);
   }
   for (const edge of drawing.edges) {
+    const segments = segmentsOf(edge.points);
+    if (segments.length === 0) faults.push(`${edge.id} has no route`);
     for (const rectangle of solid) {
-      if (rectangle.name === `label ${edge.id}`) continue;
-      const isHit = segmentsOf(edge.points).some(([from, to]) => passesThrough(from, to, rectangle));
-      if (isHit) faults.push(`${edge.id} runs through ${rectangle.name}`);
+      const isHit = segments.some(([from, to]) => passesThrough(from, to, rectangle));
+      if (isHit && rectangle.name !== `label ${edge.id}`) faults.push(`${edge.id} runs through ${rectangle.name}`);
     }
   }
   return faults;

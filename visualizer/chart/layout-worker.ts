@@ -1,6 +1,11 @@
-/** A thread that lays one chart out: it takes seconds of computing for a large one, which a node must not spend. */
-import { parentPort, workerData } from "node:worker_threads";
-import type { ChartDefinition } from "./definition.ts";
+/** The thread that lays charts out: a large one takes seconds, which the program that is watched must not spend. */
+import { parentPort } from "node:worker_threads";
+import type { LayoutJob } from "./layout-thread.ts";
 import { layoutChart } from "./layout.ts";
 
-await layoutChart(workerData as ChartDefinition, { improved: (drawing) => parentPort?.postMessage(drawing) });
+parentPort?.on("message", ({ definition, view, hurry }: LayoutJob) => {
+  // A failure ends the thread, and its owner hears of that.
+  void layoutChart(definition, view, () => Atomics.load(hurry, 0) === 1).then((drawing) =>
+    parentPort?.postMessage(drawing),
+  );
+});

@@ -1,18 +1,27 @@
 /** Measuring and breaking text without a browser: widths are those of the widest common system fonts. */
 import type { Span } from "./drawing.ts";
 
-/** Monospaced 11 px: DejaVu Sans Mono and Menlo advance 0.602 em, others less. */
-export const monoWidth = 6.63;
-export const monoLineHeight = 15;
-/** Semibold 16 px system sans, an upper average for identifiers. */
-const titleWidth = 10.1;
+/** Monospaced 12 px: DejaVu Sans Mono and Menlo advance 0.602 em, others less. */
+const monoWidth = 7.23;
+export const monoLineHeight = 16;
+/** Letters of East Asian scripts, and emoji. */
+const wide = /[\u2e80-\uffff]/g;
 
+const count = (text: string, letters: RegExp): number => text.match(letters)?.length ?? 0;
+
+/** In semibold 14 px. */
 export function titleLength(text: string): number {
-  return Math.ceil(text.length * titleWidth);
+  const more = 5 * count(text, /[mwMW]/g) + 2 * count(text, /[A-Z]/g) + 5 * count(text, wide);
+  return Math.ceil(9.8 * text.length + more - 3.5 * count(text, /[fijlrt. ]/g));
 }
 
 export function monoLength(text: string): number {
-  return Math.ceil(text.length * monoWidth);
+  return Math.ceil((text.length + count(text, wide)) * monoWidth);
+}
+
+/** At most so many characters; a longer text ends in an ellipsis. */
+export function shorten(text: string, most: number): string {
+  return text.length <= most ? text : `${text.slice(0, Math.max(0, most - 1)).replace(/[\ud800-\udbff]$/, "")}…`;
 }
 
 export function spansLength(spans: readonly Span[]): number {
@@ -48,7 +57,7 @@ export function breakWords(text: string, columns: number, maxLines: number): str
   for (const word of text.split(/\s+/).filter((word) => word !== "")) {
     const line = lines.at(-1);
     if (line !== undefined && line.length + 1 + word.length <= columns) lines[lines.length - 1] = `${line} ${word}`;
-    else lines.push(word);
+    else lines.push(shorten(word, columns));
   }
   if (lines.length <= maxLines) return lines;
   const kept = lines.slice(0, maxLines);

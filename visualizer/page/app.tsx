@@ -1,12 +1,16 @@
 /** The page: header, the chosen view, what is beside it, and the timeline below. */
 import type { ComponentChildren } from "preact";
+import { ActorList, ContextPane, NoActors, SendPane } from "./actor-panes.tsx";
 import { ChartPane } from "./chart-pane.tsx";
 import { ControlsPane } from "./controls-pane.tsx";
 import { DetailPane } from "./detail-pane.tsx";
+import { Glance } from "./glance.tsx";
 import { GridPane } from "./grid-pane.tsx";
 import { KeysPane } from "./keys-pane.tsx";
+import { LockList } from "./lock-list.tsx";
 import { LogPane } from "./log-pane.tsx";
-import { chart, cluster, group, groups, hello, isNobodyThere, link, machineNames, nodes, phase } from "./model.ts";
+import { hello, isLive, isNobodyThere, link, nodes, phase } from "./model.ts";
+import { chart, cluster, isProgram } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 import { PeerList } from "./peer-list.tsx";
 import { go, route, type View, views } from "./route.ts";
@@ -18,42 +22,60 @@ import { WhyPane } from "./why-pane.tsx";
 
 export function App() {
   if (tests.value !== null) return <TestsApp />;
+  const isCluster = hello.value !== null && !isProgram.value;
   return (
     <>
       <header class="top">
         <Title />
-        <Nodes />
-        <a class="save" href="/recording.ndjson" download>
+        {isCluster && <Views />}
+        <span class="grow" />
+        {isCluster && <Nodes />}
+        <a class="link" href="/recording.ndjson" download>
           Save recording
         </a>
         <Connection />
       </header>
-      <nav class="views" aria-label="Views">
-        {views.map((view) => (
-          <a
-            key={view}
-            href={`#view-${view}`}
-            role="button"
-            aria-current={view === route.value.view ? "page" : undefined}
-            data-view={view}
-            onClick={(event) => {
-              event.preventDefault();
-              go({ view });
-            }}
-            onKeyDown={(event) => {
-              if (event.key !== " ") return;
-              event.preventDefault();
-              go({ view });
-            }}
-          >
-            {viewNames[view]}
-          </a>
-        ))}
-      </nav>
       <Notice />
-      <main class={`panes view-${route.value.view}`}>{viewOf(route.value.view)}</main>
+      {isProgram.value ? (
+        <Application />
+      ) : (
+        <main class={`panes view-${route.value.view}`}>{isCluster && viewOf(route.value.view)}</main>
+      )}
       <Timeline />
     </>
+  );
+}
+
+function Views() {
+  return (
+    <nav class="views" aria-label="Views">
+      {views.map((view) => (
+        <button
+          key={view}
+          type="button"
+          aria-current={view === route.value.view ? "page" : undefined}
+          data-view={view}
+          onClick={() => go({ view })}
+        >
+          {viewNames[view]}
+        </button>
+      ))}
+    </nav>
+  );
+}
+
+function Application() {
+  const isThere = chart.value !== null;
+  return (
+    <main class="panes view-application">
+      {isThere ? <ChartPane /> : <NoActors />}
+      <div class="side">
+        {isThere && <ActorList />}
+        {isThere && <SendPane />}
+        {isLive.value ? <ContextPane /> : <DetailPane />}
+        <LogPane />
+      </div>
+    </main>
   );
 }
 
@@ -63,11 +85,12 @@ function TestsApp() {
     <>
       <header class="top">
         <Title />
+        <span class="grow" />
         <Connection />
       </header>
       <Notice />
       <main class="panes view-tests">
-        <ChartSection />
+        <ChartPane />
         <div class="side">
           <TestsPane />
         </div>
@@ -79,7 +102,7 @@ function TestsApp() {
 function Title() {
   return (
     <h1>
-      <span class="brand">Quorate</span> <span class="cluster">{cluster.value}</span>
+      <span class="brand">Quorate</span> <span class="cluster">{cluster.value || "inspector"}</span>
     </h1>
   );
 }
@@ -91,6 +114,7 @@ const viewNames: Readonly<Record<View, string>> = {
   log: "Log",
   why: "Why",
   keys: "Keys",
+  locks: "Locks",
   controls: "Controls",
 };
 
@@ -99,12 +123,10 @@ function viewOf(view: View): ComponentChildren {
     case "cluster":
       return (
         <>
-          <div class="main-column">
-            <GridPane />
-            <ChartSection />
-          </div>
+          <Glance />
+          <ChartPane />
           <div class="side">
-            <PeerList />
+            <GridPane />
             <LogPane />
           </div>
         </>
@@ -112,7 +134,7 @@ function viewOf(view: View): ComponentChildren {
     case "chart":
       return (
         <>
-          <ChartSection />
+          <ChartPane />
           <div class="side">
             <PeerList />
             <DetailPane />
@@ -127,7 +149,14 @@ function viewOf(view: View): ComponentChildren {
     case "why":
       return <WithDetail main={<WhyPane />} />;
     case "keys":
-      return <WithDetail main={<KeysPane />} />;
+      return <KeysPane />;
+    case "locks":
+      return (
+        <>
+          <ChartPane />
+          <LockList />
+        </>
+      );
     case "controls":
       return (
         <>
@@ -150,15 +179,6 @@ function WithDetail({ main }: { readonly main: ComponentChildren }) {
         <DetailPane />
       </div>
     </>
-  );
-}
-
-function ChartSection() {
-  return (
-    <section class="pane chart-pane" aria-label="Statechart">
-      <Choices />
-      <ChartPane />
-    </section>
   );
 }
 
@@ -209,9 +229,9 @@ function Notice() {
 function noticeText(): string | null {
   switch (phase.value) {
     case "unreachable":
-      return "The inspector does not answer. If it was stopped, start it again (quorate up, or quorate inspect) and open the address that it prints. Trying again every two seconds.";
+      return "The inspector does not answer. If it was stopped, start it again and open the address that it prints. Trying again every two seconds.";
     case "refused":
-      return "This page's key is from an earlier start of the inspector. Open the address that quorate up (or quorate inspect) printed last.";
+      return "This page's key is from an earlier start of the inspector. Open the address that it printed last.";
     case "full":
       return "As many pages as the inspector serves are open already. Close one of them, then reload this page.";
     case "outdated":
@@ -221,49 +241,11 @@ function noticeText(): string | null {
     case "open":
       break;
   }
-  if (hello.value?.mode === "recording") return null;
+  if (hello.value?.mode === "recording" || isProgram.value) return null;
   if (link.value !== "connected") {
     return "The inspector has lost its connection to NATS and reconnects by itself. Until then nothing here moves. Check that nats-server runs.";
   }
   const live = [...nodes.value.values()].filter((node) => node.state === "live");
   if (live.length > 0 || !isNobodyThere.value) return null;
   return `No node of cluster "${cluster.value}" answers. Start one (quorate up, or quorate node --cluster ${cluster.value}) on the same NATS server; it appears here by itself.`;
-}
-
-/** Which ensemble and which machine. */
-function Choices() {
-  const machine = chart.value?.name ?? "";
-  return (
-    <nav class="choices" aria-label="What to show">
-      {groups.value.length > 0 && (
-        <Tabs
-          label="Ensemble"
-          names={groups.value.map((name) => name || "all")}
-          chosen={group.value || "all"}
-          choose={(name) => go({ group: name === "all" ? null : name })}
-        />
-      )}
-      {machineNames.value.length > 1 && (
-        <Tabs label="Machine" names={machineNames.value} chosen={machine} choose={(name) => go({ machine: name })} />
-      )}
-    </nav>
-  );
-}
-
-function Tabs(props: {
-  readonly label: string;
-  readonly names: readonly string[];
-  readonly chosen: string;
-  readonly choose: (name: string) => void;
-}) {
-  return (
-    <div class="tabs" role="group" aria-label={props.label}>
-      <span class="tabs-label">{props.label}</span>
-      {props.names.map((name) => (
-        <button key={name} type="button" aria-pressed={name === props.chosen} onClick={() => props.choose(name)}>
-          {name}
-        </button>
-      ))}
-    </div>
-  );
 }

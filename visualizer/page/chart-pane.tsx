@@ -1,195 +1,215 @@
-/** The chart in its frame: zoom, scrolling, and the same as a table. */
-import { computed, signal } from "@preact/signals";
-import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
-import { saveMermaid, savePng, saveSvg } from "./export.ts";
+/** The chart with its tools: what is drawn, zoom, search, the same as a table, and saving. */
+import { signal } from "@preact/signals";
+import { overviewOf, wholeView } from "../chart/parts.ts";
+import type { MachineChart } from "../stream.ts";
+import { fit, follow, followed, isFollowing, zoomBy } from "./camera.ts";
 import { CellTable } from "./cell-table.tsx";
-import { chooseHeat, countsFile, heatProblem, heatSource, isHeatShown } from "./heat.ts";
-import type { Drawing } from "../chart/drawing.ts";
-import { placeOf } from "../place.ts";
 import { Chart } from "./chart.tsx";
 import { ChartTable } from "./chart-table.tsx";
-import type { MachineChart } from "../stream.ts";
-import { chart, shown } from "./model.ts";
+import { chooseView, drawn, revealState, view } from "./chart-view.ts";
+import { saveChart } from "./export.ts";
+import { chooseHeat, countsFile, heatProblem, heatSource, isHeatShown } from "./heat.ts";
+import { charts } from "./model.ts";
+import { go, route } from "./route.ts";
+import { chart, clientMachines, group, groups, hasTokens, lastMove } from "./selection.ts";
+import { eventText, guardText, wayText } from "./text.ts";
+import { Viewport, zoomStep } from "./viewport.tsx";
+import { Badge, Choice } from "./widgets.tsx";
 
-/** All of the chart is shown, as large as fits; a narrow window scrolls both ways. */
-const smallest = { narrow: 0.55, fitted: 0.22 };
-const narrowWidth = 560;
-const largest = 2;
-const zoomStep = 1.25;
+const isTableShown = signal(false);
+const problem = signal("");
 
-/** Null: as large as fits. */
-const zoom = signal<number | null>(null);
-const frame = signal({ width: 1000, height: 700 });
-const isNarrow = computed(() => frame.value.width < narrowWidth);
-
-/** Below this scale the texts of a whole chart cannot be read: its outline is shown. */
-const readable = 0.7;
-
-function fitOf({ width, height }: Drawing): number {
-  return Math.min(frame.value.width / width, frame.value.height / height, 1.15);
-}
-
-/** The whole chart, or its outline where the whole one would be too small. */
-const drawn = computed(() => {
-  const { drawing, outline } = chart.value ?? {};
-  const isTooSmall = zoom.value === null && drawing !== undefined && fitOf(drawing) < readable;
-  return isTooSmall && outline !== undefined ? outline : drawing;
-});
-
-const scale = computed(() => {
-  if (zoom.value !== null || drawn.value === undefined) return zoom.value ?? 1;
-  return Math.max(fitOf(drawn.value), isNarrow.value ? smallest.narrow : smallest.fitted);
-});
+const layoutText = {
+  final: "",
+  pending: "Improving the layout …",
+  failed: "No better layout was found in time. Collapse states, or use the table.",
+};
 
 export function ChartPane() {
-  const view = useRef<HTMLDivElement>(null);
-  // Before it is painted: a pane that another size was fitted to would show a part of the chart first.
-  useLayoutEffect(() => {
-    const { current } = view;
-    if (current === null) return undefined;
-    const measure = (): void => {
-      const { width, height } = current.getBoundingClientRect();
-      if (width !== frame.peek().width || height !== frame.peek().height) frame.value = { width, height };
-    };
-    measure();
-    const observer = new ResizeObserver(measure);
-    observer.observe(current);
-    return () => observer.disconnect();
-  }, []);
-  const leaderBox = drawn.value?.boxes.find((box) => shown.value.some(({ at }) => isLeading(at, box.path)));
-  useEffect(() => {
-    if (!isNarrow.value || leaderBox === undefined || view.current === null) return;
-    bringIntoView(view.current, leaderBox, scale.peek());
-  }, [leaderBox?.path, isNarrow.value]);
-
-  const current = chart.value;
-  const change = (factor: number): void => {
-    zoom.value = Math.min(largest, Math.max(smallest.fitted / 2, scale.peek() * factor));
-  };
+  const [current, picture] = [chart.value, drawn.value];
+  if (current === null) return <section class="pane chart-pane" aria-label="Statechart" />;
+  const trouble = problem.value || (isHeatShown.value ? heatProblem.value : "");
   return (
-    <>
-      <div class="chart-frame">
-        <div class="chart-view" ref={view} tabIndex={0} role="region" aria-label="Chart, scrolls both ways">
-          {drawn.value !== undefined && (
-            <Chart drawing={drawn.value} scale={scale.value} isOutline={drawn.value === current?.outline} />
-          )}
+    <section class="pane chart-pane" aria-label="Statechart" data-layout={picture?.layout}>
+      <div class="toolbar">
+        <Subject name={current.name} />
+        <Tools chart={current} />
+      </div>
+      <Viewport>{picture !== null && <Chart key={picture.machine} drawing={picture.drawing} />}</Viewport>
+      {isTableShown.value && <ChartTable chart={current} />}
+      {isHeatShown.value && <CellTable chart={current} />}
+      <div class="toolbar">
+        <LastTransition />
+        <span class={trouble === "" ? "hint" : "problem"} role="status">
+          {trouble || layoutText[picture?.layout ?? "final"]}
+        </span>
+        <Heat />
+        <button
+          type="button"
+          aria-pressed={isTableShown.value}
+          onClick={() => (isTableShown.value = !isTableShown.value)}
+        >
+          Table
+        </button>
+        <div class="joined" role="group" aria-label="Save the chart">
+          {(["SVG", "PNG", "Mermaid"] as const).map((format) => (
+            <button
+              key={format}
+              type="button"
+              title={`Save as ${format}`}
+              onClick={() => void saveChart(current, format).catch((error: Error) => (problem.value = error.message))}
+            >
+              {format}
+            </button>
+          ))}
         </div>
       </div>
-      <div class="below">
-        <Key />
-        <label class="toggle near">
-          <input
-            type="checkbox"
-            checked={isHeatShown.value}
-            onChange={(event) => (isHeatShown.value = event.currentTarget.checked)}
-          />
-          how often seen
-        </label>
-        {isHeatShown.value && countsFile.value !== "" && <HeatSource />}
-        {current !== null && <Export chart={current} />}
-        <div class="zoom" role="group" aria-label="Zoom">
-          <button type="button" aria-label="Smaller" onClick={() => change(1 / zoomStep)}>
-            −
-          </button>
-          <button type="button" aria-label="Larger" onClick={() => change(zoomStep)}>
-            +
-          </button>
-          <button type="button" onClick={() => (zoom.value = null)}>
-            Fit
-          </button>
-          <button type="button" disabled={current === null} onClick={() => (zoom.value = widthOf(current))}>
-            Width
-          </button>
-        </div>
+    </section>
+  );
+}
+
+/** Which machine, and whose actors. */
+function Subject({ name }: { readonly name: string }) {
+  if (!hasTokens.value)
+    return (
+      <div class="subject grow">
+        <h2 class="cut">{name}</h2>
+        <Trail />
       </div>
-      {heatProblem.value !== "" && isHeatShown.value && <p class="problem">{heatProblem.value}</p>}
-      {exportProblem.value !== "" && (
-        <p class="problem" role="alert">
-          {exportProblem.value}
-        </p>
+    );
+  const { view: page } = route.value;
+  const machines = page === "locks" ? clientMachines : charts.value.map((each) => each.name);
+  return (
+    <div class="subject grow">
+      {page === "cluster" ? (
+        <h2>Replicas of</h2>
+      ) : (
+        <Choice label="Machine" names={machines} chosen={name} choose={(machine) => go({ machine })} />
       )}
-      {current !== null && <ChartTable chart={current} />}
-      {current !== null && isHeatShown.value && <CellTable chart={current} />}
-    </>
-  );
-}
-
-/** As wide as the frame. */
-function widthOf(shownChart: MachineChart | null): number | null {
-  return shownChart === null ? null : Math.min(largest, frame.peek().width / shownChart.drawing.width);
-}
-
-function HeatSource() {
-  return (
-    <label class="toggle near">
-      in{" "}
-      <select
-        data-heat-source
-        value={heatSource.value}
-        onChange={(event) => chooseHeat(event.currentTarget.value === "file" ? "file" : "here")}
-      >
-        <option value="file">{countsFile.value}</option>
-        <option value="here">what this inspector saw</option>
-      </select>
-    </label>
-  );
-}
-
-const exportProblem = signal("");
-
-function Export({ chart: shownChart }: { readonly chart: MachineChart }) {
-  const png = (): void => {
-    exportProblem.value = "";
-    savePng(shownChart).catch((error: unknown) => {
-      exportProblem.value = error instanceof Error ? error.message : String(error);
-    });
-  };
-  return (
-    <div class="zoom export" role="group" aria-label="Save the chart">
-      <button type="button" onClick={() => saveSvg(shownChart)}>
-        SVG
-      </button>
-      <button type="button" onClick={png}>
-        PNG
-      </button>
-      <button type="button" onClick={() => saveMermaid(shownChart)}>
-        Mermaid
-      </button>
+      {groups.value.some(Boolean) && (
+        <Choice label="Ensemble" names={groups.value} chosen={group.value} choose={(next) => go({ group: next })} />
+      )}
+      {page === "chart" && <Trail />}
     </div>
   );
 }
 
-function isLeading(at: readonly string[], path: string): boolean {
-  return path === "leading" && placeOf(at) === path;
-}
-
-/** On a small window: scrolls the chart, not the page. */
-function bringIntoView(view: HTMLElement, box: Drawing["boxes"][number], by: number): void {
-  const calm = matchMedia("(prefers-reduced-motion: reduce)").matches;
-  view.scrollTo({
-    left: (box.x + box.width / 2) * by - view.clientWidth / 2,
-    top: (box.y + box.height / 2) * by - view.clientHeight / 2,
-    behavior: calm ? "auto" : "smooth",
-  });
-}
-
-function Key() {
+/** The states around all that the camera follows: their names may be out of sight. */
+function Trail() {
+  const [first = [], ...others] = followed.value.map((path) => path.split("."));
+  const end = first.findIndex((key, at) => others.some((keys) => keys[at] !== key));
+  const text = (end === -1 ? first : first.slice(0, end)).map((key) => `› ${key}`).join(" ");
   return (
-    <p class="key" aria-label="Key">
-      {(["go", "back", "fault"] as const).map((kind) => (
-        <span key={kind} class={`key-item ${kind}`}>
-          <svg width="34" height="8" aria-hidden="true">
-            <path class="line" d="M1 4H33" />
-          </svg>
-          {{ go: "leads on", back: "retreats", fault: "fault" }[kind]}
-        </span>
-      ))}
-      <span class="key-item last">
-        <svg width="34" height="8" aria-hidden="true">
-          <path class="line" d="M1 4H33" />
-        </svg>
-        last transition
-      </span>
+    <span class="hint cut" title={text}>
+      {text}
+    </span>
+  );
+}
+
+function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
+  const find = (field: HTMLInputElement): void => {
+    const wanted = field.value.trim().toLowerCase();
+    const matching = definition.states.filter(({ path }) => path.toLowerCase().includes(wanted));
+    const state =
+      matching.find(({ path, label }) => [path.toLowerCase(), label.toLowerCase()].includes(wanted)) ?? matching[0];
+    problem.value = state === undefined ? "No state has this name." : "";
+    if (state === undefined) return;
+    follow(wanted === "");
+    if (wanted !== "") revealState(state.path);
+  };
+  return (
+    <>
+      <input
+        type="search"
+        class="find"
+        aria-label="Find a state"
+        placeholder="Find a state"
+        onKeyDown={({ key, currentTarget }) => key === "Enter" && find(currentTarget)}
+      />
+      <div class="joined" role="group" aria-label="What is drawn">
+        <button
+          type="button"
+          title="Top-level states, without events"
+          aria-pressed={!view.value.hasLabels}
+          onClick={() => chooseView(overviewOf(definition, hasTokens.value))}
+        >
+          Overview
+        </button>
+        <button
+          type="button"
+          title="All states and events"
+          aria-pressed={view.value.hasLabels}
+          onClick={() => chooseView(wholeView)}
+        >
+          Details
+        </button>
+      </div>
+      <div class="joined" role="group" aria-label="Zoom">
+        <button
+          type="button"
+          aria-label="Zoom out"
+          title="Zoom out (-, or Ctrl and wheel)"
+          onClick={() => zoomBy(1 / zoomStep)}
+        >
+          −
+        </button>
+        <button
+          type="button"
+          aria-label="Zoom in"
+          title="Zoom in (+, or Ctrl and wheel)"
+          onClick={() => zoomBy(zoomStep)}
+        >
+          +
+        </button>
+        <button type="button" title="Show all of the chart (0)" onClick={fit}>
+          Fit
+        </button>
+        <button
+          type="button"
+          title="Keep the active state in sight (F)"
+          aria-pressed={isFollowing.value}
+          onClick={() => (isFollowing.value ? (isFollowing.value = false) : follow(true))}
+        >
+          Follow
+        </button>
+      </div>
+    </>
+  );
+}
+
+function LastTransition() {
+  const entry = lastMove.value;
+  if (entry?.record.kind !== "step") return <p class="grow cut hint">Drag to move. Ctrl and wheel zoom.</p>;
+  const cause = `${eventText(entry)}${guardText(entry)}`;
+  return (
+    <p class="grow cut last-transition" data-last-transition title={`Last transition: ${wayText(entry)}, ${cause}`}>
+      {hasTokens.value && <Badge name={entry.record.node} />} <strong>{wayText(entry)}</strong> <code>{cause}</code>
     </p>
+  );
+}
+
+function Heat() {
+  return (
+    <>
+      <label class="toggle near">
+        <input
+          type="checkbox"
+          checked={isHeatShown.value}
+          onChange={(event) => (isHeatShown.value = event.currentTarget.checked)}
+        />
+        how often seen
+      </label>
+      {isHeatShown.value && countsFile.value !== "" && (
+        <select
+          data-heat-source
+          aria-label="Seen where"
+          value={heatSource.value}
+          onChange={(event) => chooseHeat(event.currentTarget.value === "file" ? "file" : "here")}
+        >
+          <option value="file">{`in ${countsFile.value}`}</option>
+          <option value="here">by this inspector</option>
+        </select>
+      )}
+    </>
   );
 }

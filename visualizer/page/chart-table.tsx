@@ -1,17 +1,16 @@
 /** The chart as a table: every transition, also those that the picture lists inside a box or leaves out. */
 import type { ChartDefinition, ChartTransition } from "../chart/definition.ts";
-import { placeOf } from "../place.ts";
+import { isWithin } from "../chart/parts.ts";
 import type { MachineChart } from "../stream.ts";
 import { heatOf } from "./heat.ts";
-import { lastTaken, shown } from "./model.ts";
+import { hasTokens, lastTaken, places } from "./selection.ts";
 
 export function ChartTable({ chart }: { readonly chart: MachineChart }) {
   const { definition } = chart;
   const taken = lastTaken.value;
   const counts = heatOf()?.transitions ?? null;
   return (
-    <details class="twin">
-      <summary>The chart as a table</summary>
+    <div class="twin">
       <div class="twin-scroll" tabIndex={0} role="region" aria-label="Table of transitions">
         <table>
           <caption>{`Transitions of ${definition.id}`}</caption>
@@ -31,7 +30,7 @@ export function ChartTable({ chart }: { readonly chart: MachineChart }) {
           </tbody>
         </table>
       </div>
-    </details>
+    </div>
   );
 }
 
@@ -45,9 +44,9 @@ interface StateRowsProps {
 
 function StateRows({ path, definition, taken, counts }: StateRowsProps) {
   const own = definition.transitions.filter((transition) => transition.source === path);
-  const here = shown.value
-    .filter(({ at }) => at.includes(path) || placeOf(at) === path)
-    .map(({ node }) => node)
+  const here = places.value
+    .filter(({ at }) => path !== "" && at.some((state) => isWithin(state, path)))
+    .map(({ node }) => (hasTokens.value ? node : "active"))
     .join(", ");
   const label = path === "" ? "any state" : path;
   if (own.length === 0) {

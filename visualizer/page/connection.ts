@@ -1,10 +1,13 @@
 /** The page's WebSocket: reconnects by itself, asks the server's questions, and always knows what to tell a person. */
 import type { Json } from "#machines/protocol/trace";
+import type { ChartView, Drawing } from "../chart/drawing.ts";
 import { History } from "../history.ts";
 import {
   closeCodes,
   type Counts,
   type Done,
+  type Layout,
+  maxPageFrameBytes,
   type PageFrame,
   type ServerFrame,
   streamVersion,
@@ -17,6 +20,8 @@ const deadAfterMs = 5000;
 const retryMs = 2000;
 const nobodyAfterMs = 4000;
 const answerWithinMs = 20_000;
+/** The server has a limit for each layout, and makes one after the other. */
+const layoutWithinMs = 300_000;
 
 let socket: WebSocket | null = null;
 
@@ -43,7 +48,7 @@ export function connect(): void {
       clearTimeout(nobody);
       nobody = setTimeout(() => (isNobodyThere.value = true), nobodyAfterMs);
     }
-    if (frame.type === "window" || frame.type === "counts" || frame.type === "done") settle(frame);
+    if ("id" in frame) settle(frame);
     else take(frame);
   });
   opened.addEventListener("close", (event) => {
@@ -74,7 +79,7 @@ async function retry(code: number): Promise<void> {
 
 // ----------------------------------------------------------------------------------------------------------- questions
 
-type Answer = Window | Counts | Done;
+type Answer = Window | Counts | Done | Layout;
 
 interface Waiting {
   done(answer: Answer): void;
@@ -92,7 +97,7 @@ function settle(answer: Answer): void {
 
 type Question = PageFrame extends infer Frame ? (Frame extends PageFrame ? Omit<Frame, "id"> : never) : never;
 
-function ask(question: Question): Promise<Answer> {
+function ask(question: Question, withinMs = answerWithinMs): Promise<Answer> {
   lastId += 1;
   const id = lastId;
   return new Promise((resolve, reject) => {
@@ -100,10 +105,15 @@ function ask(question: Question): Promise<Answer> {
       reject(new Error("The page is not connected to the inspector."));
       return;
     }
+    const text = JSON.stringify({ ...question, id });
+    if (new TextEncoder().encode(text).length > maxPageFrameBytes) {
+      reject(new Error(`The page sends at most ${maxPageFrameBytes} bytes at once.`));
+      return;
+    }
     const timer = setTimeout(() => {
       waiting.delete(id);
-      reject(new Error(`The inspector did not answer within ${answerWithinMs / 1000} s. Try again.`));
-    }, answerWithinMs);
+      reject(new Error(`The inspector did not answer within ${withinMs / 1000} s. Try again.`));
+    }, withinMs);
     waiting.set(id, {
       done: (answer) => {
         clearTimeout(timer);
@@ -114,7 +124,7 @@ function ask(question: Question): Promise<Answer> {
         reject(error);
       },
     });
-    socket.send(JSON.stringify({ ...question, id }));
+    socket.send(text);
   });
 }
 
@@ -128,6 +138,12 @@ export async function askCounts(of: "here" | "file"): Promise<Counts> {
   const answer = await ask({ type: "counts", of });
   if (answer.type !== "counts") throw new Error("The inspector answered something else.");
   return answer;
+}
+
+/** Never rejects. @returns null when the server has none. */
+export async function askLayout(machine: string, view: ChartView): Promise<Drawing | null> {
+  const answer = await ask({ type: "layout", machine, view }, layoutWithinMs).catch(() => null);
+  return answer?.type === "layout" ? answer.drawing : null;
 }
 
 /** What a command came to. */

@@ -3,7 +3,8 @@ import { signal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
 import { placeOf } from "../place.ts";
 import { command } from "./connection.ts";
-import { ensembles, hello, isLive, nodes, world } from "./model.ts";
+import { hello, isLive, nodes, world } from "./model.ts";
+import { ensembles } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 
 interface Said {

@@ -2,8 +2,9 @@
 import { Causes, sentBy } from "../causes.ts";
 import { differences } from "../difference.ts";
 import type { Entry, LogEntry } from "../stream.ts";
-import { charts, findTransition, look, pastProblem, selected, stretch } from "./model.ts";
-import { colourOf } from "./palette.ts";
+import { charts, look, pastProblem, selected, stretch } from "./model.ts";
+import { findTransition, isProgram } from "./selection.ts";
+import { Author } from "./widgets.tsx";
 import { cell, entryText, eventText, guardText, jsonText, timeText, wayText } from "./text.ts";
 
 export function DetailPane() {
@@ -34,25 +35,23 @@ function RecordDetail({ entry }: { readonly entry: LogEntry }) {
   const changes = before === null ? [] : differences(before.record.context, record.context);
   const cause = causes.causeOf(entry);
   const effects = causes.effectsOf(entry);
-  const sent = sentBy(entry);
+  const sent = isProgram.value ? [] : sentBy(entry);
   const timers = timersOf(record.machine, record.after);
   return (
     <div data-detail={entry.serial}>
       <p class="headline-record">
-        <span class={`badge c${colourOf(record.node)}`}>{record.node}</span>{" "}
-        <strong>{wayText(entry) || eventText(entry)}</strong>
+        <Author record={record} /> <strong>{wayText(entry) || eventText(entry)}</strong>
       </p>
       <dl>
         <Fact name="event">{`${eventText(entry)}${guardText(entry)}`}</Fact>
         <Fact name="actor">{record.actor}</Fact>
-        <Fact name="when">{`${timeText(record.at)} on ${record.node}`}</Fact>
-        <Fact name="record">{`${record.node}:${record.boot}:${record.n}`}</Fact>
+        <Fact name="when">{timeText(record.at)}</Fact>
         {record.cause !== "" && <Fact name="request">{record.cause}</Fact>}
         {record.effects.length > 0 && <Fact name="effects">{record.effects.join(", ")}</Fact>}
         {timers.length > 0 && <Fact name="timers">{timers.join(", ")}</Fact>}
         {sent.length > 0 && <Fact name="sent">{sent.map(({ to, kind }) => `${kind} to ${to}`).join(", ")}</Fact>}
       </dl>
-      <Pairs title="Event" data={Object.entries(record.data).filter(([name]) => name !== "sent")} />
+      <Pairs title="Event" data={Object.entries(record.data).filter(([name]) => isProgram.value || name !== "sent")} />
       <table class="difference">
         <caption>{before === null ? "Context (no step before it is known)" : "Context, what changed"}</caption>
         <thead>

@@ -1,51 +1,150 @@
-/** The cluster in three sentences: whether it is well, who leads what, and what happened last and why. */
-import { groupOf, placeOf } from "../place.ts";
-import { elections, storyOf } from "../story.ts";
-import { ensembles, findTransition, nodes, slowMaterial, world } from "./model.ts";
+/** The three answers of the first page: whether the cluster is healthy, who leads what, and what happened last and why. */
+import { computed, untracked } from "@preact/signals";
+import { grouped } from "../chart/boxes.ts";
+import { groupOf, isElection, viewsOf } from "../place.ts";
+import { storyOf } from "../story.ts";
+import { steady } from "./memo.ts";
+import { cursor, moves, nodes, slowMaterial } from "./model.ts";
+import { reads } from "./reads.ts";
 import { go } from "./route.ts";
-import { timeText } from "./text.ts";
+import { actors, ensembles, findTransition, group, leaders } from "./selection.ts";
+import { cell, timeText } from "./text.ts";
+import { Badge } from "./widgets.tsx";
+
+const maxNamed = 3;
+/** Elections so close together mostly have one cause. */
+const togetherMs = 5000;
+
+const standings = steady(() => {
+  const peers = grouped(
+    actors.value.filter(({ machine }) => machine === "peer"),
+    ({ actor }) => groupOf(actor),
+  );
+  return ensembles.value.map((ensemble) => {
+    const leader = leaders.value.get(ensemble);
+    const views = viewsOf(peers.get(ensemble)?.map(({ context }) => context) ?? []);
+    return { ensemble, leader: leader?.node ?? "", epoch: cell(leader?.context["epoch"]), views };
+  });
+});
 
 export function Glance() {
-  const leaders = ensembles.value.map((ensemble) => [ensemble, leaderOf(ensemble)] as const);
-  const idle = leaders.filter(([, leader]) => leader === undefined).map(([ensemble]) => ensemble);
-  const silent = [...nodes.value.values()].filter(({ state }) => state !== "live").map(({ node }) => node);
-  const health = idle.length > 0 ? "bad" : silent.length > 0 ? "weak" : "good";
-  const led = leaders.filter(([, leader]) => leader !== undefined);
   return (
-    <div class="glance" role="status" data-health={health}>
-      <p class={`health ${health}`}>
-        <span class="lamp" aria-hidden="true" />
-        {healthText(idle, silent, nodes.value.size)}
-      </p>
-      <p>{led.map(([ensemble, leader]) => `${leader} leads ${ensemble}.`).join(" ")}</p>
-      <LastElection />
+    <div class="glance">
+      <Health />
+      <Leaders />
+      <LastChange />
     </div>
   );
 }
 
-function leaderOf(ensemble: string): string | undefined {
-  const isLeader = ({ machine, actor, at }: { machine: string; actor: string; at: readonly string[] }): boolean =>
-    machine === "peer" && groupOf(actor) === ensemble && placeOf(at) === "leading";
-  return [...world.value.actors.values()].find(isLeader)?.node;
+function some(names: readonly string[]): string {
+  return `${names.slice(0, maxNamed).join(", ")}${names.length > maxNamed ? ` and ${names.length - maxNamed} more` : ""}`;
 }
 
-function healthText(idle: readonly string[], silent: readonly string[], count: number): string {
-  if (idle.length > 0) return `${idle.join(", ")}: no leader. Reads and writes wait.`;
-  if (silent.length > 0) return `${silent.join(", ")}: no answer. The other nodes serve all ensembles.`;
-  return `Healthy: ${count === 1 ? "the node runs" : `all ${count} nodes run`}, and every ensemble has a leader.`;
+function healthOf(): readonly [health: string, verdict: string, reason: string] {
+  // A member that was down before the page opened has never been heard.
+  const members = standings.value.flatMap(({ views }) => views.flat().map((peer) => peer.split("#", 1)[0] ?? ""));
+  const all = [...new Set([...nodes.value.keys(), ...members])].sort();
+  const silent = all.filter((node) => nodes.value.get(node)?.state !== "live");
+  const idle = standings.value.filter(({ leader }) => leader === "").map(({ ensemble }) => ensemble);
+  const count = `${all.length - silent.length} of ${all.length} nodes answer.`;
+  if (silent.length === all.length) return ["bad", "No node answers", "Start nodes with quorate up."];
+  if (standings.value.length === 0) return ["weak", "No ensemble yet", `${count} Run quorate cluster enable.`];
+  if (idle.length > 0)
+    return ["bad", `No leader for ${some(idle)}`, `${count} Reads and writes there wait for an election.`];
+  if (silent.length > 0) return ["weak", `Working without ${some(silent)}`, `${count} Every ensemble has a leader.`];
+  return ["good", "Healthy", `${count} Every ensemble has a leader.`];
 }
 
-function LastElection() {
-  const [election] = elections(slowMaterial.value, "");
-  if (election === undefined) return null;
-  const story = storyOf(election, slowMaterial.value, findTransition);
-  const cause = story.lines.findLast(({ part }) => part === "end")?.text ?? "";
+function Health() {
+  const [health, verdict, reason] = healthOf();
   return (
-    <p data-last-election={election.record.node}>
-      {`Last change at ${timeText(election.record.at)}: ${story.title}. ${cause} `}
-      <button type="button" class="link" onClick={() => go({ view: "why", group: story.group })}>
-        Why?
-      </button>
-    </p>
+    <section class={`pane card ${health}`} aria-label="Health" data-health={health}>
+      <h2>Health</h2>
+      <p class="verdict" role="status">
+        <span class="lamp" aria-hidden="true" />
+        {verdict}
+      </p>
+      <p>{reason}</p>
+    </section>
+  );
+}
+
+function Leaders() {
+  const more = standings.value.length - maxNamed;
+  return (
+    <section class="pane card" aria-label="Leaders">
+      <h2>Leaders {more > 0 && <span class="count">{`${more} more in the table`}</span>}</h2>
+      {standings.value.length === 0 && <p class="empty">Leaders appear here when an ensemble runs.</p>}
+      {standings.value.slice(0, maxNamed).map(({ ensemble, leader, epoch }) => (
+        <p key={ensemble} class="leads cut" data-leader={leader}>
+          {leader === "" ? "Nobody" : <Badge name={leader} />} leads <strong>{ensemble}</strong>{" "}
+          {leader !== "" && <span class="hint">{`in epoch ${epoch}`}</span>}
+        </p>
+      ))}
+    </section>
+  );
+}
+
+/** The newest; of several at once, that of the ensemble whose chart is shown. */
+const election = computed(() => {
+  const all = moves.value.filter(({ serial, record }) => serial <= (cursor.value ?? Infinity) && isElection(record));
+  const since = (all.at(-1)?.time ?? 0) - togetherMs;
+  return all.findLast(({ time, record }) => time > since && groupOf(record.actor) === group.value) ?? all.at(-1);
+});
+
+/** Reads all entries, so it is told anew only when a leader or a node has changed. */
+const story = computed(() => {
+  reads(slowNodes.value);
+  const entry = election.value;
+  return entry === undefined ? null : untracked(() => storyOf(entry, slowMaterial.value, findTransition));
+});
+
+/** As `slowMaterial` knows them. */
+const slowNodes = computed(() => {
+  reads(moves.value);
+  return nodes.peek();
+});
+
+function LastChange() {
+  if (story.value === null)
+    return (
+      <section class="pane card" aria-label="Last change">
+        <h2>Last change</h2>
+        <p class="verdict">No election seen yet</p>
+        <p>
+          To see one, stop a leader under{" "}
+          <button type="button" class="link" onClick={() => go({ view: "controls" })}>
+            Controls
+          </button>
+          .
+        </p>
+      </section>
+    );
+  const {
+    old,
+    lines,
+    group: ensemble,
+    election: { record },
+  } = story.value;
+  const cause = lines[0]?.text ?? "";
+  const isHandedOver = old !== "" && old !== record.node;
+  return (
+    <section class="pane card" aria-label="Last change" data-last-election={record.node}>
+      <h2>
+        Last change <span class="count">{timeText(record.at).slice(0, 8)}</span>
+      </h2>
+      <p class="verdict" role="status">
+        {isHandedOver
+          ? `${record.node} took over ${ensemble} from ${old}`
+          : `${record.node} was elected to lead ${ensemble}`}
+      </p>
+      <p>
+        <strong>Why:</strong> {`${cause} Then a majority elected ${record.node}. `}
+        <button type="button" class="link" onClick={() => go({ view: "why", group: ensemble })}>
+          All steps
+        </button>
+      </p>
+    </section>
   );
 }

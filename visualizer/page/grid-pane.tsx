@@ -2,24 +2,32 @@
 import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { groupOf, nameOf, placeOf, viewsOf, viewsText } from "../place.ts";
+import { grouped } from "../chart/boxes.ts";
+import { groupOf, placeOf, viewsOf, viewsText } from "../place.ts";
 import type { ActorNow } from "../stream.ts";
-import { Glance } from "./glance.tsx";
-import { memo } from "./memo.ts";
-import { cursor, isLive, isProgram, moves, nodes, shownTime, world } from "./model.ts";
+import { memo, steady } from "./memo.ts";
+import { cursor, isLive, moves, nodes, shownTime, world } from "./model.ts";
 import { go } from "./route.ts";
 import { cell } from "./text.ts";
+import { Badge } from "./widgets.tsx";
 
 /** Narrower ones could not be read: the grid scrolls. Pixels. */
-const headWidth = 116;
-const cellWidth = 112;
+const headWidth = 80;
+const cellWidth = 88;
 
 /** Machines that live only for a moment say little here. */
-const passing = new Set(["exchange", "lease", "request"]);
+const passing = new Set(["exchange", "lease", "request", "locks"]);
 /** Moves the strips on while nothing else does. */
 const tick = signal(0);
 /** Whether rows are shown that say only that everything is at rest. */
 const isWhole = signal(false);
+
+/** Without their steps, so that a heartbeat paints nothing. */
+const lasting = steady<ActorNow[]>(() =>
+  [...world.value.actors.values()]
+    .filter(({ machine }) => !passing.has(machine))
+    .map((actor) => ({ ...actor, lastMove: null, lastStep: null })),
+);
 
 export function GridPane() {
   useEffect(() => {
@@ -27,20 +35,20 @@ export function GridPane() {
     return () => clearInterval(timer);
   }, []);
   reads(tick.value);
-  const actors = [...world.value.actors.values()].filter(({ machine }) => isProgram.value || !passing.has(machine));
+  const actors = lasting.value;
+  const byRow = grouped(actors, rowOf);
   const names = [...nodes.value.keys()].sort();
   // A peer's own supervisor is news only when something went wrong.
   const isNews = (actor: ActorNow): boolean =>
     actor.machine !== "supervisor" || groupOf(actor.actor) === "" || placeOf(actor.at) !== "running";
-  const all = [...new Set(actors.filter(isNews).map(rowOf))].sort(isProgram.value ? byParent : byPeersFirst);
+  const all = [...new Set(actors.filter(isNews).map(rowOf))].sort(byPeersFirst);
   const calmRows = all.filter(
-    (row) => !row.startsWith("peer ") && actors.every((actor) => rowOf(actor) !== row || isAtRest(actor)),
+    (row) => !row.startsWith("peer ") && (row.startsWith("liveness ") || byRow.get(row)?.every(isAtRest) === true),
   );
-  const hidden = isProgram.value || isWhole.value ? [] : calmRows;
+  const hidden = isWhole.value ? [] : calmRows;
   const rows = all.filter((row) => !hidden.includes(row));
   return (
     <section class="pane grid-pane" aria-label="Cluster">
-      {!isProgram.value && <Glance />}
       <div class="scroll-x" tabIndex={0} role="region" aria-label="Cluster grid, scrolls sideways">
         <table class="grid" style={{ minWidth: `${headWidth + names.length * cellWidth}px` }}>
           <caption class="hidden">Ensembles and machines by node</caption>
@@ -49,7 +57,7 @@ export function GridPane() {
               <th scope="col">ensemble</th>
               {names.map((name) => (
                 <th scope="col" key={name}>
-                  {name}
+                  <Badge name={name} />{" "}
                 </th>
               ))}
             </tr>
@@ -57,17 +65,12 @@ export function GridPane() {
           <tbody>
             {rows.map((row) => (
               <tr key={row}>
-                <th scope="row" style={{ paddingLeft: `${8 + 14 * (row.split("/").length - 1)}px` }}>
+                <th scope="row" class="cut" title={row}>
                   {row.replace(/^peer /, "")}
-                  <Joint actors={actors.filter((actor) => rowOf(actor) === row)} />
                 </th>
                 {names.map((name) => (
                   <td key={name}>
-                    <Cell
-                      node={name}
-                      actor={actors.find((actor) => rowOf(actor) === row && actor.node === name)}
-                      row={row}
-                    />
+                    <Cell node={name} actor={byRow.get(row)?.find((actor) => actor.node === name)} row={row} />
                   </td>
                 ))}
               </tr>
@@ -75,14 +78,17 @@ export function GridPane() {
           </tbody>
         </table>
       </div>
-      {!isProgram.value && calmRows.length > 0 && (
+      {rows.map((row) => (
+        <Joint key={row} row={row} actors={byRow.get(row) ?? []} />
+      ))}
+      {calmRows.length > 0 && (
         <button
           type="button"
           class="link"
           aria-pressed={isWhole.value}
           onClick={() => (isWhole.value = !isWhole.value)}
         >
-          {isWhole.value ? "Show ensembles only" : `Show ${hidden.length} more rows: all at rest`}
+          {isWhole.value ? "Show ensembles only" : `Show ${hidden.length} more rows`}
         </button>
       )}
     </section>
@@ -90,25 +96,16 @@ export function GridPane() {
 }
 
 /** Told only while membership changes: otherwise the row's cells are the members. */
-function Joint({ actors }: { readonly actors: readonly ActorNow[] }) {
+function Joint({ row, actors }: { readonly row: string; readonly actors: readonly ActorNow[] }) {
   const views = viewsOf(actors.map(({ context }) => context));
   if (views.length < 2) return null;
-  return (
-    <span class="joint" data-joint title={viewsText(views)}>
-      joint views
-    </span>
-  );
+  return <p class="joint" data-joint>{`The members of ${row.replace(/^peer /, "")} change: ${viewsText(views)}`}</p>;
 }
 
-/** An ensemble or a machine has a row; in a user's program each actor, below the one that started it. */
+/** An ensemble or a machine has a row. */
 function rowOf({ machine, actor }: ActorNow): string {
-  if (isProgram.value) return nameOf(actor);
   const group = groupOf(actor);
   return group === "" ? machine : `${machine} ${group}`;
-}
-
-function byParent(a: string, b: string): number {
-  return a.replaceAll("/", "\0") < b.replaceAll("/", "\0") ? -1 : 1;
 }
 
 function byPeersFirst(a: string, b: string): number {
@@ -127,15 +124,14 @@ function Cell({
   if (actor === undefined) {
     const isGone = nodes.value.get(node)?.state === "gone";
     return (
-      <span class="cell absent" data-cell={`${row} ${node}`}>
-        {isGone ? "node is gone" : "none"}
+      <span class={isGone ? "cell absent gone" : "cell absent"} data-cell={`${row} ${node}`}>
+        {isGone ? "gone" : "none"}
       </span>
     );
   }
   const place = placeOf(actor.at);
   const isLeader = place === "leading";
-  const { epoch, trusted, fact, nodes: known } = actor.context;
-  const seq = typeof fact === "object" && fact !== null && "seq" in fact ? `.${cell(fact.seq)}` : "";
+  const { epoch, trusted, nodes: known } = actor.context;
   const group = groupOf(actor.actor);
   return (
     <button
@@ -145,11 +141,11 @@ function Cell({
       data-cell-state={place}
       onClick={() => go({ group: group === "" ? null : group, machine: actor.machine, node, view: "chart" })}
     >
-      <span class="cell-state">
+      <span class="cell-state cut">
         {isLeader && <span aria-label="leader">★</span>} {place}
       </span>{" "}
-      <span class="cell-facts">
-        {epoch === undefined ? "" : `${cell(epoch)}${seq}`}
+      <span class="cell-facts cut">
+        {epoch === undefined ? "" : `epoch ${cell(epoch)}`}
         {actor.machine === "manager" && typeof known === "number" ? `knows ${known} nodes` : ""}
         {trusted === false ? " untrusted" : ""}
       </span>

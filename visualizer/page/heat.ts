@@ -5,7 +5,8 @@
 import { computed, effect, signal } from "@preact/signals";
 import type { MachineChart, MachineCounts } from "../stream.ts";
 import { askCounts } from "./connection.ts";
-import { chart, hello, phase } from "./model.ts";
+import { hello, phase } from "./model.ts";
+import { chart } from "./selection.ts";
 import { tests } from "./tests.ts";
 
 export const isHeatShown = signal(false);

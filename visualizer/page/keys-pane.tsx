@@ -2,8 +2,11 @@
 import { signal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
 import { command, type Outcome } from "./connection.ts";
-import { ensembles, group, hello } from "./model.ts";
+import { hello } from "./model.ts";
+import { ensembles, group } from "./selection.ts";
+import { KeyList } from "./key-list.tsx";
 import { go, route } from "./route.ts";
+import { Choice } from "./widgets.tsx";
 
 const operations = ["get", "put", "create", "update", "delete"] as const;
 type Operation = (typeof operations)[number];
@@ -74,31 +77,48 @@ export function KeysPane() {
       </section>
     );
   return (
-    <section class="pane keys" aria-label="Keys">
-      <h2>Keys</h2>
-      <Form owner={owner} commands={commands} />
-      {!commands.includes("kv.put") && <p class="empty">Reading only: the inspector was started without --controls.</p>}
-      {hello.value?.values === false && (
-        <p class="empty">Values are hidden: start the inspector with --show-values to see them.</p>
-      )}
-      <table class="results">
-        <caption>Results, newest first</caption>
-        <thead>
-          <tr>
-            {["operation", "key", "result", "version", "ms"].map((name) => (
-              <th scope="col" key={name}>
-                {name}
-              </th>
+    <>
+      <section class="pane keys" aria-label="Keys">
+        <div class="buttons">
+          <h2>Keys of</h2>
+          <Choice label="Ensemble" names={ensembles.value} chosen={owner} choose={(name) => go({ group: name })} />
+        </div>
+        <KeyList
+          ensemble={owner}
+          choose={(chosen) => {
+            key.value = chosen;
+            void run("get", owner);
+          }}
+        />
+      </section>
+      <section class="pane keys" aria-label="One key">
+        <h2>Read or write a key</h2>
+        <Form owner={owner} commands={commands} />
+        {!commands.includes("kv.put") && (
+          <p class="empty">Reading only: the inspector was started without --controls.</p>
+        )}
+        {hello.value?.values === false && (
+          <p class="empty">Values are hidden: start the inspector with --show-values to see them.</p>
+        )}
+        <table class="results" hidden={lines.value.length === 0}>
+          <caption>Results, newest first</caption>
+          <thead>
+            <tr>
+              {["call", "key", "result", "version", "ms"].map((name) => (
+                <th scope="col" key={name}>
+                  {name}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {lines.value.map((line) => (
+              <Result key={line.id} line={line} />
             ))}
-          </tr>
-        </thead>
-        <tbody>
-          {lines.value.map((line) => (
-            <Result key={line.id} line={line} />
-          ))}
-        </tbody>
-      </table>
-    </section>
+          </tbody>
+        </table>
+      </section>
+    </>
   );
 }
 
@@ -111,14 +131,6 @@ function Form({ owner, commands }: { readonly owner: string; readonly commands: 
         void run("get", owner);
       }}
     >
-      <label>
-        ensemble
-        <select value={owner} onChange={(event) => go({ group: event.currentTarget.value })}>
-          {ensembles.value.map((name) => (
-            <option key={name}>{name}</option>
-          ))}
-        </select>
-      </label>
       <label>
         key
         <input
@@ -165,7 +177,7 @@ function Result({ line }: { readonly line: Line }) {
   const version = outcome === null ? undefined : field(outcome.result, "version");
   return (
     <tr data-result={outcome === null ? "waiting" : outcome.ok ? "ok" : outcome.code}>
-      <td>{`${line.what} (${line.ensemble})`}</td>
+      <td title={line.ensemble}>{line.what}</td>
       <td>{line.key}</td>
       <td>
         {outcome === null ? "asked" : outcome.ok ? resultText(outcome.result) : `${outcome.code}: ${outcome.message}`}

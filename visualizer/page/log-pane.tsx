@@ -3,15 +3,16 @@ import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { filterFields, parseFilter } from "../filter.ts";
-import { groupOfRecord, isMove } from "../place.ts";
+import { groupOfRecord, isMove, nameOf } from "../place.ts";
 import type { Entry } from "../stream.ts";
-import { chart, cursor, group, isLive, look, missed, moves, slow, slowStretch } from "./model.ts";
-import { colourOf } from "./palette.ts";
+import { cursor, isLive, look, missed, moves, slow, slowStretch } from "./model.ts";
+import { chart, group, isProgram } from "./selection.ts";
 import { go, route } from "./route.ts";
 import { entryText, eventText, guardText, timeText, wayText } from "./text.ts";
+import { Author } from "./widgets.tsx";
 import { Windowed } from "./windowed.tsx";
 
-const rowHeight = 30;
+const rowHeight = 28;
 
 export const isEveryStepShown = signal(false);
 
@@ -26,6 +27,7 @@ const matching = computed<readonly Entry[]>(() => {
     if (!filter.value(entry)) return false;
     if (entry.what !== "record") return entry.what === "note" || isWhole;
     const { record } = entry;
+    if (isProgram.value) return record.kind !== "snapshot";
     if (record.kind === "snapshot" || (!isEveryStepShown.value && !isMove(record))) return false;
     return isWhole || (record.machine === name && groupOfRecord(record) === group.value);
   };
@@ -43,8 +45,14 @@ export function listed(): readonly Entry[] {
 
 function useListed(): readonly Entry[] {
   const [entries, setEntries] = useState<readonly Entry[]>(() => matching.peek());
-  // `matching` reads `slow`: at most ten times a second.
-  useEffect(() => matching.subscribe(setEntries), []);
+  // `matching` reads `slow`: at most ten times a second, and mostly with the same lines.
+  useEffect(
+    () =>
+      matching.subscribe((next) =>
+        setEntries((old) => (old.length === next.length && old.every((entry, at) => entry === next[at]) ? old : next)),
+      ),
+    [],
+  );
   return entries;
 }
 
@@ -56,14 +64,16 @@ export function LogPane() {
     <section class="pane log" aria-label="Log of transitions">
       <h2>
         Transitions <span class="count">{entries.length}</span>
-        <label class="toggle">
-          <input
-            type="checkbox"
-            checked={isEveryStepShown.value}
-            onChange={(event) => (isEveryStepShown.value = event.currentTarget.checked)}
-          />
-          steps inside states too
-        </label>
+        {!isProgram.value && (
+          <label class="toggle">
+            <input
+              type="checkbox"
+              checked={isEveryStepShown.value}
+              onChange={(event) => (isEveryStepShown.value = event.currentTarget.checked)}
+            />
+            steps inside states too
+          </label>
+        )}
       </h2>
       <FilterBox />
       {missed.value > 0 && (
@@ -76,7 +86,9 @@ export function LogPane() {
         rowHeight={rowHeight}
         label="Transitions, newest first"
         empty={
-          route.value.filter === "" ? "Nothing has moved since this page was opened." : "No line matches the filter."
+          route.value.filter === ""
+            ? `Nothing has moved yet. ${isProgram.value ? "Use the application, or send an event." : "Stop a leader under Controls to see an election."}`
+            : "No line matches. Shorten the filter."
         }
         reveal={at === null ? -1 : newestFirst.findIndex(({ serial }) => serial === at)}
         row={(entry, _, top) => (
@@ -88,13 +100,14 @@ export function LogPane() {
 }
 
 export function FilterBox() {
+  const fields = isProgram.value ? ["actor", "machine", "event", "from", "to"] : filterFields;
   return (
     <input
       type="search"
       class="filter"
-      aria-label={`Filter: words like ${filterFields.map((name) => `${name}:`).join(" ")}`}
-      placeholder="event:commit to:probe node:n1"
-      title={`Words that all must hold: ${filterFields.map((name) => `${name}:…`).join(" ")}, or any text; -word excludes.`}
+      aria-label={`Filter: words like ${fields.map((name) => `${name}:`).join(" ")}`}
+      placeholder={isProgram.value ? "Filter: event:submit to:done" : "Filter: event:commit to:probe node:n1"}
+      title={`Words that all must hold: ${fields.map((name) => `${name}:…`).join(" ")}, or any text; -word excludes.`}
       value={route.value.filter}
       onInput={(event) => go({ filter: event.currentTarget.value }, true)}
     />
@@ -117,11 +130,19 @@ function Row({ entry, top, isChosen }: { readonly entry: Entry; readonly top: nu
   const { record } = entry;
   const event = eventText(entry);
   const guard = guardText(entry);
+  const choose = (): void => {
+    if (isProgram.value) go({ node: nameOf(record.actor) }, true);
+    look(entry);
+  };
   return (
-    <li class={`row${isMove(record) ? "" : " quiet"}${chosen}`} data-log={entry.serial} style={style}>
-      <button type="button" class="row-button" aria-pressed={isChosen} onClick={() => look(entry)}>
+    <li
+      class={`row${isMove(record) || isProgram.value ? "" : " quiet"}${chosen}`}
+      data-log={entry.serial}
+      style={style}
+    >
+      <button type="button" class="row-button" aria-pressed={isChosen} onClick={choose}>
         <time>{timeText(record.at)}</time>
-        <span class={`badge c${colourOf(record.node)}`}>{record.node}</span>
+        <Author record={record} />
         <span class="way" title={`${record.before.join(", ")} → ${record.after.join(", ")}`}>
           {route.value.view === "log" && record.machine !== chart.value?.name ? `${record.machine}: ` : ""}
           {wayText(entry)}

@@ -1,7 +1,11 @@
 import { render } from "preact";
 import { App } from "./app.tsx";
 import { connect } from "./connection.ts";
-import "./style.css";
+import "./styles/base.css";
+import "./styles/frame.css";
+import "./styles/chart.css";
+import "./styles/panes.css";
+import "./styles/history.css";
 
 // The key has become a cookie: keep it out of the address bar, of bookmarks and of shared screens.
 if (new URLSearchParams(location.search).has("token")) history.replaceState(null, "", `/${location.hash}`);

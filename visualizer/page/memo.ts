@@ -1,5 +1,6 @@
-/** Components that are painted again only when a property changed. */
-import { Component, type ComponentChild } from "preact";
+/** Components that are painted again only when something changed. */
+import { computed, type ReadonlySignal } from "@preact/signals";
+import { Component, type ComponentChild, h } from "preact";
 
 export function memo<Props extends object>(paint: (props: Props) => ComponentChild) {
   return class Memo extends Component<Props> {
@@ -9,7 +10,14 @@ export function memo<Props extends object>(paint: (props: Props) => ComponentChi
     }
 
     override render(): ComponentChild {
-      return paint(this.props);
+      // A component of its own, so that the signals which it reads still paint it again.
+      return h(paint, this.props);
     }
   };
+}
+
+/** A computed value of plain data that changes only when its content does. */
+export function steady<T>(compute: () => T): ReadonlySignal<T> {
+  const text = computed(() => JSON.stringify(compute()));
+  return computed(() => JSON.parse(text.value) as T);
 }

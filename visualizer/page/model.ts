@@ -2,7 +2,7 @@
 import { reads } from "./reads.ts";
 import { batch, computed, signal } from "@preact/signals";
 import { History } from "../history.ts";
-import { groupOf, isMove } from "../place.ts";
+import { isMove } from "../place.ts";
 import type {
   ActorNow,
   Entry,
@@ -15,8 +15,9 @@ import type {
   Snapshot,
 } from "../stream.ts";
 import { entryOf, markOf, World } from "../world.ts";
+import { steady } from "./memo.ts";
 import { go, route } from "./route.ts";
-import { played, tests } from "./tests.ts";
+import { tests } from "./tests.ts";
 
 /** How the page is connected, and what a person can do about it. */
 export type Phase = "connecting" | "open" | "unreachable" | "refused" | "full" | "outdated";
@@ -135,7 +136,8 @@ export const world = computed<Shown>(() => {
   return { nodes: new Map(shownWorld.nodes), actors: new Map(shownWorld.actors) };
 });
 
-export const nodes = computed(() => world.value.nodes);
+const nodeList = steady(() => [...world.value.nodes]);
+export const nodes = computed(() => new Map(nodeList.value));
 
 /** All moves that the page has, oldest first. */
 export const moves = computed<readonly LogEntry[]>(() => {
@@ -163,87 +165,6 @@ export const shownTime = computed(() => selected.value?.time ?? tailTime());
 function tailTime(): number {
   reads(version.value);
   return tail.entries.at(-1)?.time ?? 0;
-}
-
-// ----------------------------------------------------------------------------------------------------------- selection
-
-export const cluster = computed(() => hello.value?.cluster ?? "");
-
-/** Machines that have a chart, the peer first. */
-export const machineNames = computed(() => {
-  const names = charts.value.map((chart) => chart.name);
-  return names.includes("peer") ? ["peer", ...names.filter((name) => name !== "peer")] : names;
-});
-
-/** A user's own machines are shown, not a cluster. */
-export const isProgram = computed(() => charts.value.length > 0 && !machineNames.value.includes("peer"));
-
-export const chart = computed(() => {
-  const wanted = route.value.machine ?? machineNames.value[0];
-  return charts.value.find(({ name }) => name === wanted) ?? charts.value[0] ?? null;
-});
-
-/** Owners of the chosen machine's actors: ensembles, or peers and nodes; nobody's under an empty name. */
-export const groups = computed(() => {
-  const machine = chart.value?.name;
-  const names = [...world.value.actors.values()]
-    .filter((actor) => actor.machine === machine)
-    .map((actor) => groupOf(actor.actor));
-  return [...new Set(names)].sort();
-});
-
-/** Those that peers belong to; with a user's own machines, which have none, whoever owns an actor. */
-export const ensembles = computed(() => {
-  const actors = [...world.value.actors.values()];
-  const peers = actors.filter(({ machine }) => machine === "peer");
-  const names = (peers.length > 0 ? peers : actors).map(({ actor }) => groupOf(actor)).filter((name) => name !== "");
-  return [...new Set(names)].sort();
-});
-
-export const group = computed(() => {
-  const wanted = route.value.group;
-  if (wanted !== null && groups.value.includes(wanted)) return wanted;
-  return groups.value[0] ?? wanted ?? "";
-});
-
-/** The actors on the shown chart, by node name. */
-export const shown = computed(() =>
-  played.value !== null
-    ? [played.value]
-    : [...world.value.actors.values()]
-        .filter((actor) => actor.machine === chart.value?.name && groupOf(actor.actor) === group.value)
-        .sort((a, b) => a.actor.localeCompare(b.actor)),
-);
-
-/** The last move on the shown chart: its edge stays marked until the next. */
-export const lastMove = computed(() => {
-  const at = cursor.value;
-  const isShown = (entry: LogEntry): boolean =>
-    entry.record.machine === chart.value?.name && groupOf(entry.record.actor) === group.value;
-  const newest = [...world.value.actors.values()].flatMap(({ lastMove: move }) =>
-    move !== null && isShown(move) ? [move] : [],
-  );
-  const best = newest.reduce<LogEntry | null>((a, b) => (a === null || b.serial > a.serial ? b : a), null);
-  // An actor that stopped is in the world no more, but its stop was a move.
-  reads(version.value);
-  const stopped = movesList.findLast((entry) => (at === null || entry.serial <= at) && isShown(entry));
-  return stopped !== undefined && stopped.serial > (best?.serial ?? 0) ? stopped : best;
-});
-
-/** Transitions that stay marked: of the last move, or of the step that a test has done. */
-export const lastTaken = computed(() => (played.value?.lastStep ?? lastMove.value)?.record.transitions ?? []);
-
-const transitions = computed(
-  () =>
-    new Map(
-      charts.value.flatMap(({ name, definition }) =>
-        definition.transitions.map((transition) => [`${name} ${transition.id}`, transition] as const),
-      ),
-    ),
-);
-
-export function findTransition(machine: string, id: string) {
-  return transitions.value.get(`${machine} ${id}`);
 }
 
 // -------------------------------------------------------------------------------------------------------------- moving
@@ -359,11 +280,6 @@ export function take(frame: ServerFrame): void {
   if (waitMs > 1) setTimeout(() => requestAnimationFrame(run), waitMs);
   else requestAnimationFrame(run);
   return undefined;
-}
-
-/** Whether a change takes longer to show than a frame of the screen lasts: then nothing should move for its own sake. */
-export function isSlow(): boolean {
-  return costMs > 20;
 }
 
 function run(): void {

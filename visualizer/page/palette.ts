@@ -5,10 +5,7 @@ const count = 8;
 
 export function colourOf(node: string): number {
   const names = [...nodes.value.keys()].sort();
-  return Math.max(0, names.indexOf(node)) % count;
-}
-
-/** What fits on a token. */
-export function shortName(node: string): string {
-  return node.length <= 3 ? node : `…${node.slice(-2)}`;
+  if (node === "") return count - 1;
+  // Sessions and actors are no nodes: their letters decide.
+  return (names.includes(node) ? names.indexOf(node) : Math.abs(Number.parseInt(node.slice(0, 8), 36)) || 0) % count;
 }

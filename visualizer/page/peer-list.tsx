@@ -1,16 +1,18 @@
 /** Each actor of the chart in a row: where it is, and what of its context helps a reader. */
-import { nameOf, placeOf, viewsOf, viewsText } from "../place.ts";
+import { placeOf, viewsOf, viewsText } from "../place.ts";
 import type { ActorNow } from "../stream.ts";
-import { chart, group, isProgram, shown } from "./model.ts";
-import { colourOf } from "./palette.ts";
+import { chart, group, isOfClients, leaders, shown } from "./selection.ts";
+import { LockList } from "./lock-list.tsx";
 import { RequestList } from "./request-list.tsx";
 import { route } from "./route.ts";
 import { cell } from "./text.ts";
+import { Badge } from "./widgets.tsx";
 
 const columns = ["epoch", "seq", "leader", "trusted", "nodes", "ensembles"] as const;
 
 export function PeerList() {
   if (chart.value?.name === "request") return <RequestList />;
+  if (isOfClients.value) return <LockList />;
   const rows = shown.value;
   const used = columns.filter((name) => rows.some((actor) => valueOf(actor, name) !== undefined));
   const title = group.value === "" ? (chart.value?.name ?? "") : group.value;
@@ -19,7 +21,9 @@ export function PeerList() {
       <h2>
         {title} <Headline />
       </h2>
-      {rows.length === 0 && <p class="empty">None runs now.</p>}
+      {rows.length === 0 && (
+        <p class="empty">None runs now. Choose another machine, or an earlier moment in the log.</p>
+      )}
       {rows.length > 0 && (
         <table>
           <thead>
@@ -42,9 +46,7 @@ export function PeerList() {
                 data-peer-state={placeOf(actor.at)}
               >
                 <th scope="row">
-                  <span class={`badge c${colourOf(actor.node)}`}>
-                    {isProgram.value ? nameOf(actor.actor) : actor.node}
-                  </span>
+                  <Badge name={actor.node} />
                 </th>
                 <td title={actor.at.join("\n")}>{placeOf(actor.at)}</td>
                 {used.map((name) => (
@@ -73,7 +75,7 @@ function Members({ actors }: { readonly actors: readonly ActorNow[] }) {
 
 /** Read out when it changes. */
 function Headline() {
-  const leader = shown.value.find((actor) => placeOf(actor.at) === "leading");
+  const leader = leaders.value.get(group.value);
   if (chart.value?.name !== "peer") return null;
   const epoch = leader?.context["epoch"];
   const text =

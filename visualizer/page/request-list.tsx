@@ -2,7 +2,7 @@
 import { Fragment } from "preact";
 import { placeOf } from "../place.ts";
 import type { ActorNow } from "../stream.ts";
-import { shown } from "./model.ts";
+import { shown } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 import { cell } from "./text.ts";
 

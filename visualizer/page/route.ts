@@ -4,13 +4,14 @@
  */
 import { signal } from "@preact/signals";
 
-export const views = ["cluster", "chart", "sequence", "log", "why", "keys", "controls"] as const;
+export const views = ["cluster", "chart", "sequence", "log", "why", "keys", "locks", "controls"] as const;
 export type View = (typeof views)[number];
 
 export interface Route {
   readonly cluster: string;
   /** Ensemble (or other owner of actors); null when none was chosen. */
   readonly group: string | null;
+  /** A node, a lock, or an actor of an application. */
   readonly node: string | null;
   readonly view: View;
   readonly machine: string | null;

@@ -4,11 +4,13 @@ import { isMove } from "../place.ts";
 import { parseFilter } from "../filter.ts";
 import { isOfGroup, isRoutine, sequenceOf, type SequenceRow } from "../sequence.ts";
 import type { Entry } from "../stream.ts";
-import { cursor, ensembles, group, isLive, look, nodes, slowMaterial, slowStretch } from "./model.ts";
+import { cursor, isLive, look, nodes, slowMaterial, slowStretch } from "./model.ts";
+import { ensembles, group } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 import { FilterBox } from "./log-pane.tsx";
 import { route, go } from "./route.ts";
 import { timeText } from "./text.ts";
+import { Choice } from "./widgets.tsx";
 import { Windowed } from "./windowed.tsx";
 
 const rowHeight = 28;
@@ -79,17 +81,13 @@ export function SequencePane() {
           every machine
         </label>
       </h2>
-      <div class="tabs" role="group" aria-label="Ensemble">
-        {ensembles.value.map((name) => (
-          <button
-            key={name}
-            type="button"
-            aria-pressed={name === (route.value.group ?? group.value)}
-            onClick={() => go({ group: name })}
-          >
-            {name}
-          </button>
-        ))}
+      <div class="buttons">
+        <Choice
+          label="Ensemble"
+          names={ensembles.value}
+          chosen={route.value.group ?? group.value}
+          choose={(name) => go({ group: name })}
+        />
         <FilterBox />
       </div>
       {untold > 0 && (
@@ -113,7 +111,7 @@ export function SequencePane() {
             rows={rows}
             rowHeight={rowHeight}
             label="Messages, oldest first"
-            empty="No message matches. Heartbeats are hidden unless asked for."
+            empty="No message matches. Write a key under Keys, or show the heartbeats."
             follow={isLive.value}
             reveal={at === null ? -1 : rows.findIndex(({ entry }) => entry.serial >= at)}
             row={(row, index, top) => (
@@ -153,7 +151,9 @@ interface RowProps {
 }
 
 function Row({ row, top, lanes, width, isChosen }: RowProps) {
-  const { entry, from, to, kind, label, isUnseen } = row;
+  const { entry, from, to, kind, isUnseen } = row;
+  // The keys of locks begin with a character that no font has.
+  const label = row.label.replace("\0", "");
   const xOf = (lane: string): number => leftMargin + (Math.max(0, lanes.indexOf(lane)) + 0.5) * laneWidth;
   const [start, end] = [xOf(from), xOf(to)];
   const isArrow = kind === "message" && start !== end;

@@ -1,9 +1,9 @@
 /** How times, values and records are written. */
 import type { Json } from "#machines/protocol/trace";
-import { isMove, placeOf } from "../place.ts";
+import { boxesOf, isMove, placeOf } from "../place.ts";
 import type { Entry, LogEntry } from "../stream.ts";
 import { gapText } from "../world.ts";
-import { findTransition } from "./model.ts";
+import { findTransition, isProgram } from "./selection.ts";
 
 const pad = (value: number, length: number): string => String(value).padStart(length, "0");
 
@@ -27,6 +27,7 @@ export function jsonText(value: Json | undefined): string {
 /** Where a record took its actor. */
 export function wayText({ record }: LogEntry): string {
   if (record.kind === "stopped") return `${placeOf(record.before)} → stopped`;
+  if (isProgram.value || boxesOf(record.after).length > 1) return changeText(record);
   const place = placeOf(record.after);
   if (isMove(record)) return `${placeOf(record.before)} → ${place}`;
   // Inside a box: what of it changed, by its name there.
@@ -37,6 +38,17 @@ export function wayText({ record }: LogEntry): string {
       .join(", ");
   const left = inner(record.before, record.after);
   return left === "" ? place : `${place}: ${left} → ${inner(record.after, record.before)}`;
+}
+
+/** The states that were left and entered, without the states around all of them. */
+function changeText({ before, after }: LogEntry["record"]): string {
+  const only = (paths: readonly string[], others: readonly string[]): string[][] =>
+    paths.filter((path) => !others.includes(path)).map((path) => path.split("."));
+  const sides = [only(before, after), only(after, before)];
+  const [first, ...others] = sides.flat();
+  const from = first?.findIndex((key, at) => others.some((keys) => keys[at] !== key));
+  if (from === undefined) return "stays";
+  return sides.map((side) => side.map((keys) => keys.slice(from).join(".")).join(", ")).join(" → ");
 }
 
 /** The event as the chart calls it. */

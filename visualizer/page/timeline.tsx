@@ -113,7 +113,7 @@ function MarkList({ list }: { readonly list: readonly Mark[] }) {
         if (serial > 0) lookAt(serial);
       }}
     >
-      <option value="">{list.length === 0 ? "no marks yet" : `${list.length} marks`}</option>
+      <option value="">{list.length === 0 ? "no marks yet" : "Go to …"}</option>
       {list.toReversed().map((mark) => (
         <option key={`${mark.serial}${mark.kind}`} value={mark.serial}>
           {`${timeText(mark.time)} ${mark.text}`}

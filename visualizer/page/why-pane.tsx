@@ -1,8 +1,10 @@
 /** Why the leader changed, told step by step; each step is a link to its moment. */
 import { elections, storyOf } from "../story.ts";
-import { cursor, ensembles, findTransition, group, look, slowMaterial } from "./model.ts";
+import { cursor, look, slowMaterial } from "./model.ts";
+import { ensembles, findTransition, group } from "./selection.ts";
 import { go, route } from "./route.ts";
 import { timeText } from "./text.ts";
+import { Choice } from "./widgets.tsx";
 
 /** Elections told in full. */
 const maxStories = 20;
@@ -12,19 +14,13 @@ export function WhyPane() {
   const found = elections(slowMaterial.value, owner).slice(0, maxStories);
   return (
     <section class="pane why" aria-label="Why the leader changed">
-      <h2>
-        Why did the leader change? <span class="count">{owner}</span>
-      </h2>
-      {ensembles.value.length > 1 && (
-        <div class="tabs" role="group" aria-label="Ensemble">
-          {ensembles.value.map((name) => (
-            <button key={name} type="button" aria-pressed={name === owner} onClick={() => go({ group: name })}>
-              {name}
-            </button>
-          ))}
-        </div>
+      <div class="buttons">
+        <h2>Why did the leader change?</h2>
+        <Choice label="Ensemble" names={ensembles.value} chosen={owner} choose={(name) => go({ group: name })} />
+      </div>
+      {found.length === 0 && (
+        <p class="empty">No leader was elected since the inspector began to watch. Stop one under Controls.</p>
       )}
-      {found.length === 0 && <p class="empty">No leader was elected since the inspector began to watch.</p>}
       {found.map((election, index) => (
         <StoryOf key={election.serial} serial={election.serial} isOpen={index === 0} />
       ))}

@@ -304,3 +304,15 @@ it("whatever writes are in doubt and whoever leads: one exclusive holder, and ev
     { numRuns: 300 },
   );
 });
+
+it("a report names the holder and the queue in its order, within its limits", () => {
+  const desk = new Desk();
+  for (let n = 100; n < 120; n += 1) desk.acquire(`${n}-and-more`);
+  desk.release("100-and-more");
+  const queue = Array.from({ length: 12 }, (_, n) => `of-${102 + n}`);
+  expect(desk.locks.report()).toEqual({
+    sessions: 20,
+    held: 1,
+    locks: [{ kind: "lock", name: "job", holders: ["of-101"], holding: 1, queue, waiting: 18 }],
+  });
+});

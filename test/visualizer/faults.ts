@@ -1,0 +1,25 @@
+/** What is wrong with the look of a page. */
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import type { Page } from "playwright-core";
+
+const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+
+/** Texts with less than 11 pixels on the screen, and whether the page sticks out sideways. */
+export function sizeFaults(page: Page): Promise<string[]> {
+  return page.evaluate(`[...document.body.querySelectorAll("*")]
+    .filter((one) => [...one.childNodes].some((node) => node.nodeType === 3) && one.getClientRects().length > 0)
+    .filter((one) => parseFloat(getComputedStyle(one).fontSize) * (one.getScreenCTM?.().a ?? 1) < 11)
+    .map((one) => "too small: " + one.textContent)
+    .concat(document.documentElement.scrollWidth > document.documentElement.clientWidth ? ["too wide"] : [])`);
+}
+
+/** The same, and what axe finds by these rules, or by all. */
+export async function faultsOf(page: Page, rules?: readonly string[]): Promise<string[]> {
+  if (await page.evaluate("typeof axe === 'undefined'")) await page.evaluate(axe);
+  const options = JSON.stringify({ resultTypes: ["violations"], runOnly: rules });
+  const found = await page.evaluate<string[]>(
+    `axe.run(document, ${options}).then(({ violations }) => violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ": " + html.slice(0, 160))))`,
+  );
+  return [...found, ...(await sizeFaults(page))];
+}

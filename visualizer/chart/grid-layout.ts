@@ -1,0 +1,103 @@
+/**
+ * States in rows, at once. That is the best layout for parallel regions and for a chain of states, whose rows run to and fro. For other charts it is
+ * what the page shows until layout.ts has finished.
+ */
+import { titleRow } from "./boxes.ts";
+import type { ChartDefinition } from "./definition.ts";
+import type { ChartView, Drawing, Edge, Point, Rectangle } from "./drawing.ts";
+import { assemble, type Block, headOf, inset, type Part, partsOf, scaleOf } from "./parts.ts";
+
+/** Half the distance between the arrows of two directions. */
+const apart = 6;
+
+/** `isFinal`: layout.ts would draw the same. */
+export function gridLayout(definition: ChartDefinition, view: ChartView): { drawing: Drawing; isFinal: boolean } {
+  const root = partsOf(definition, view);
+  const isFinal = (part: Part): boolean => suitsGrid(part) && part.children.every(isFinal);
+  return { drawing: { machine: definition.id, ...allInGrids(root) }, isFinal: isFinal(root) };
+}
+
+export function allInGrids(part: Part): Block {
+  return inGrid(part, part.children.map(allInGrids));
+}
+
+/** Whether arrows join neighbours only. */
+export function suitsGrid({ children, edges }: Part): boolean {
+  const places = new Map(children.map(({ id }, at) => [id, at]));
+  return edges.every(({ source, target }) => Math.abs((places.get(source) ?? NaN) - (places.get(target) ?? NaN)) === 1);
+}
+
+/** @param blocks of the part's children. */
+export function inGrid(part: Part, blocks: readonly Block[]): Block {
+  if (blocks.length === 0) return assemble(headOf(part), []);
+  let best = arrange(part, blocks, 1);
+  for (let columns = 2; columns <= blocks.length; columns += 1) {
+    const next = arrange(part, blocks, columns);
+    if (next.width > 2 * best.width + 900) break;
+    // A chain reads best in long rows, as long as they fit.
+    if (scaleOf(next) >= Math.min(scaleOf(best), part.edges.length > 0 ? 1.1 : Infinity)) best = next;
+  }
+  const block = assemble(best, best.cells);
+  const spots = new Map<string, Rectangle>([
+    ...block.boxes.map((box) => [box.path, box] as const),
+    ...block.chips.map((chip) => [chip.id, chip] as const),
+  ]);
+  const ids = new Set(part.edges.map(({ id }) => id));
+  const edges = part.edges.map((edge) =>
+    routed(edge, spots.get(edge.source)!, spots.get(edge.target)!, ids.has(`${edge.target}->${edge.source}`)),
+  );
+  return { ...block, edges: [...block.edges, ...edges] };
+}
+
+function arrange(part: Part, blocks: readonly Block[], columns: number) {
+  const isChain = part.edges.length > 0;
+  const labelWidth = part.edges.reduce((most, { label }) => Math.max(most, label.width), 0);
+  const labelHeight = part.edges.reduce((most, { label }) => Math.max(most, label.height), 0);
+  const overhang = Math.max(0, labelHeight - 8);
+  const gap = isChain ? { x: labelWidth + 36, y: labelHeight + 2 * overhang + 24 } : { x: inset, y: 16 };
+  const widths: number[] = [];
+  const heights: number[] = [];
+  const places = blocks.map((block, at) => {
+    const row = Math.floor(at / columns);
+    const column = isChain && row % 2 === 1 ? columns - 1 - (at % columns) : at % columns;
+    // Where a chain turns, labels stand on both sides of its arrows.
+    const isTurn = at % columns === 0 && row > 0;
+    widths[column] = Math.max(widths[column] ?? 0, block.width, isTurn ? 2 * labelWidth : 0);
+    heights[row] = Math.max(heights[row] ?? 0, block.height);
+    return { block, row, column };
+  });
+  const head = headOf(part);
+  const xs = starts(widths, inset, gap.x);
+  const ys = starts(heights, Math.max(head.height + 4, inset) + overhang, gap.y);
+  const cells = places.map(({ block, row, column }, at) => {
+    const height = isChain || block.boxes.length === 0 ? block.height : heights[row]!;
+    return { part: part.children[at]!, block, at: { x: xs[column]!, y: ys[row]!, width: widths[column]!, height } };
+  });
+  return { cells, width: Math.max(head.width, xs.at(-1)! - gap.x + inset), height: ys.at(-1)! - gap.y + overhang + 16 };
+}
+
+/** Where each begins, and where one more would. */
+function starts(lengths: readonly number[], first: number, gap: number): number[] {
+  let at = first;
+  return [first, ...lengths.map((length) => (at += length + gap))];
+}
+
+/** A straight arrow, with its label beside it. */
+function routed(edge: Edge, from: Rectangle, to: Rectangle, hasReverse: boolean): Edge {
+  const { width, height } = edge.label;
+  const line = (start: Point, end: Point, x: number, y: number): Edge => ({
+    ...edge,
+    points: [start, end],
+    label: { ...edge.label, x: (start.x + end.x) / 2 + x, y: (start.y + end.y) / 2 + y },
+  });
+  const isForward = from.y === to.y ? from.x < to.x : from.y < to.y;
+  const shift = hasReverse ? (isForward ? -apart : apart) : 0;
+  if (from.y === to.y) {
+    const y = from.y + Math.min(titleRow, from.height, to.height) / 2 + shift;
+    const [start, end] = isForward ? [from.x + from.width, to.x] : [from.x, to.x + to.width];
+    return line({ x: start, y }, { x: end, y }, -width / 2, shift > 0 ? 3 : -height - 3);
+  }
+  const start = { x: from.x + from.width / 2 + shift, y: isForward ? from.y + from.height : from.y };
+  const end = { x: to.x + to.width / 2 + shift, y: isForward ? to.y : to.y + to.height };
+  return line(start, end, shift < 0 ? -width - 4 : 4, -height / 2);
+}

@@ -1,0 +1,137 @@
+/** What one view of a chart shows: a tree of boxes with the arrows between them, measured but not placed. */
+import { describe, grouped, measureBox, measureChip, measureLabel } from "./boxes.ts";
+import type { ChartDefinition, ChartTransition } from "./definition.ts";
+import type { Box, ChartView, Chip, Drawing, Edge, Rectangle, Size } from "./drawing.ts";
+import { moved } from "./geometry.ts";
+
+export interface Part {
+  /** The path of a state, or the id of a chip; empty for the root. */
+  readonly id: string;
+  /** Null for the root. */
+  readonly shape: Box | Chip | null;
+  readonly parent: Part | null;
+  readonly children: Part[];
+  /** Those whose ends lie in two different children. */
+  readonly edges: Edge[];
+  /** Whether an arrow crosses its border. Otherwise it can be laid out alone. */
+  isCrossed: boolean;
+}
+
+/** What lies within a part, placed relative to it, and the size that this gives the part. */
+export type Block = Omit<Drawing, "machine">;
+
+/** Between a border and the states within it. */
+export const inset = 22;
+
+export const wholeView: ChartView = { collapsed: [], hasLabels: true, hasTokens: false };
+
+/** Top-level states only, and no events. */
+export function overviewOf({ states }: ChartDefinition, hasTokens: boolean): ChartView {
+  const collapsed = states.flatMap(({ parent, children }, at) => (parent === "" && children.length > 0 ? [at] : []));
+  return { collapsed, hasLabels: false, hasTokens };
+}
+
+/** Whether the path is that state, or one within it. All are within the root. */
+export function isWithin(path: string, state: string): boolean {
+  return state === "" || path === state || path.startsWith(`${state}.`);
+}
+
+export function partsOf(definition: ChartDefinition, view: ChartView): Part {
+  const collapsed = new Set(view.collapsed.map((at) => definition.states[at]?.path));
+  const boxOf = new Map([["", ""]]);
+  for (const { path, parent } of definition.states) {
+    const outer = boxOf.get(parent) ?? "";
+    boxOf.set(path, collapsed.has(outer) ? outer : path);
+  }
+  const ways = definition.transitions.flatMap((transition) => waysOf(transition, boxOf));
+  const staying = grouped(
+    ways.filter(({ from, to, transition }) => isWithin(from, to) && transition.source === from),
+    ({ from }) => from,
+  );
+  const ownOf = (path: string): ChartTransition[] => staying.get(path)?.map(({ transition }) => transition) ?? [];
+
+  const root = addPart("", null, null);
+  const parts = new Map([["", root]]);
+  for (const state of definition.states) {
+    const parent = parts.get(state.parent);
+    if (parent === undefined || boxOf.get(state.path) !== state.path) continue;
+    const { depth, type } = (parent.shape as Box | null) ?? { depth: -1, type: definition.type };
+    const children = state.children.length === 0 ? "none" : collapsed.has(state.path) ? "collapsed" : "shown";
+    const box = measureBox(
+      state,
+      { depth: depth + 1, isRegion: type === "parallel", children },
+      ownOf(state.path),
+      view,
+    );
+    parts.set(state.path, addPart(state.path, box, parent));
+  }
+  const leaving = ways.filter(({ from, to }) => !isWithin(from, to) && (view.hasLabels || from !== ""));
+  for (const [id, same] of grouped(leaving, ({ from, to }) => `${from || "*"}->${to}`)) {
+    const [from, to] = [parts.get(same[0].from), parts.get(same[0].to)];
+    if (from === undefined || to === undefined) continue;
+    const transitions = same.map(({ transition }) => transition);
+    const source = isWithin(to.id, from.id) ? addChip(`#${id}`, from, to) : from;
+    connect(source, to, {
+      ...{ id, source: source.id, target: to.id, points: [], kind: same[0].transition.kind },
+      transitions: transitions.map((transition) => transition.id),
+      label: measureLabel(view.hasLabels ? transitions : []),
+      title: transitions.map(describe).join("\n"),
+    });
+  }
+  if (view.hasLabels && staying.has("")) addPart("#any", measureChip("#any", ownOf("")), root);
+  return root;
+}
+
+/** From which box to which boxes a transition leads. */
+function waysOf(transition: ChartTransition, boxOf: ReadonlyMap<string, string>) {
+  const { source, targets, ignored } = transition;
+  const ends = new Set((targets.length === 0 ? [source] : targets).map((target) => boxOf.get(target) ?? ""));
+  return ignored ? [] : [...ends].map((to) => ({ from: boxOf.get(source) ?? "", to, transition }));
+}
+
+function addPart(id: string, shape: Part["shape"], parent: Part | null, at = Infinity): Part {
+  const part = { id, shape, parent, children: [], edges: [], isCrossed: false };
+  parent?.children.splice(at, 0, part);
+  return part;
+}
+
+/** Right before the child that holds its target. */
+function addChip(id: string, parent: Part, target: Part): Part {
+  const at = parent.children.findIndex((child) => isWithin(target.id, child.id));
+  return addPart(id, measureChip(id, []), parent, at);
+}
+
+function connect(source: Part, target: Part, edge: Edge): void {
+  const around = ({ parent }: Part): Part[] => (parent === null ? [] : [parent, ...around(parent)]);
+  const [left, entered] = [around(source), around(target)];
+  left.find((part) => entered.includes(part))?.edges.push(edge);
+  for (const part of [...left, ...entered]) if (left.includes(part) !== entered.includes(part)) part.isCrossed = true;
+}
+
+export function headOf({ shape }: Part): Size {
+  return { width: shape?.width ?? 0, height: shape?.height ?? 0 };
+}
+
+/** Puts parts, each with what is within it, at their places. */
+export function assemble(
+  size: Size,
+  children: readonly { readonly part: Part; readonly block: Block; readonly at: Rectangle }[],
+): Block {
+  const boxes: Box[] = [];
+  const chips: Chip[] = [];
+  const edges: Edge[] = [];
+  for (const { part, block, at } of children) {
+    if (part.shape !== null && "path" in part.shape) boxes.push({ ...part.shape, ...at });
+    else if (part.shape !== null) chips.push({ ...part.shape, ...at });
+    for (const box of block.boxes) boxes.push(moved(box, at));
+    for (const chip of block.chips) chips.push(moved(chip, at));
+    for (const edge of block.edges)
+      edges.push({ ...edge, points: edge.points.map((point) => moved(point, at)), label: moved(edge.label, at) });
+  }
+  return { width: Math.ceil(size.width), height: Math.ceil(size.height), boxes, chips, edges };
+}
+
+/** How large a drawing can be shown in a common window: layouts are compared by it. */
+export function scaleOf({ width, height }: Size): number {
+  return Math.min(900 / width, 600 / height);
+}

@@ -1,0 +1,149 @@
+/** Which part of the drawing is in sight, and how large: it follows the active states until a person moves it. */
+import { batch, computed, effect, signal, untracked } from "@preact/signals";
+import type { Point, Rectangle } from "../chart/drawing.ts";
+import { isWithin } from "../chart/parts.ts";
+import { drawn, sought } from "./chart-view.ts";
+import { steady } from "./memo.ts";
+import { selected } from "./model.ts";
+import { reads } from "./reads.ts";
+import { route } from "./route.ts";
+import { group, lastMove, lastTaken, leaders, shown } from "./selection.ts";
+
+/** At this scale the chart's smallest text has 11 pixels. */
+export const readable = 0.92;
+const largest = { fitted: 1.3, zoomed: 3 };
+const margin = 24;
+
+export const frame = signal({ width: 0, height: 0 });
+/** Of the drawing's upper left corner in the frame, pixels. */
+export const offset = signal({ x: 0, y: 0, isGliding: false });
+export const isFollowing = signal(true);
+/** Null: as large as fits, but readable. 0: all of it. */
+const zoom = signal<number | null>(null);
+
+const drawing = computed(() => drawn.value?.drawing);
+
+const fitting = computed(() => {
+  const { width = 1, height = 1 } = drawing.value ?? {};
+  return Math.max(0.005, Math.min(frame.value.width / width, frame.value.height / height, largest.fitted));
+});
+
+export const scale = computed(() => {
+  if (zoom.value === null) return Math.max(fitting.value, readable);
+  return Math.max(zoom.value, zoom.value === 0 ? fitting.value : Math.min(fitting.value, readable));
+});
+
+/** The part of the drawing that is in sight or near it, in steps, so that it seldom changes. */
+export const sight = steady<Rectangle>(() => {
+  const step = 400;
+  const steps = (pixels: number): number => Math.floor(pixels / scale.value / step) * step;
+  const [{ x, y }, { width, height }] = [offset.value, frame.value];
+  return { x: steps(-x) - step, y: steps(-y) - step, width: steps(width) + 4 * step, height: steps(height) + 4 * step };
+});
+
+/** The drawing never leaves the frame. @returns whether it moved. */
+function moveTo(x: number, y: number, isGliding = false): boolean {
+  const within = (wanted: number, side: "width" | "height"): number => {
+    const spare = frame.peek()[side] - (drawing.peek()?.[side] ?? 0) * scale.peek();
+    return Math.round(spare >= -1 ? spare / 2 : Math.min(0, Math.max(spare, wanted)));
+  };
+  const [before, next] = [offset.peek(), { x: within(x, "width"), y: within(y, "height"), isGliding }];
+  if (next.x === before.x && next.y === before.y) return false;
+  offset.value = next;
+  return true;
+}
+
+export function panBy(x: number, y: number): boolean {
+  const hasMoved = moveTo(offset.peek().x + x, offset.peek().y + y);
+  if (hasMoved) isFollowing.value = false;
+  return hasMoved;
+}
+
+/** @param around the point of the frame that stays. Without one, the view keeps what it follows in sight. */
+export function zoomBy(factor: number, around?: Point): void {
+  const [before, { x, y }] = [scale.peek(), offset.peek()];
+  const at = around ?? { x: frame.peek().width / 2, y: frame.peek().height / 2 };
+  batch(() => {
+    zoom.value = Math.min(largest.zoomed, before * factor);
+    const grown = scale.peek() / before;
+    moveTo(at.x - (at.x - x) * grown, at.y - (at.y - y) * grown);
+    if (around !== undefined) isFollowing.value = false;
+    else aim(false);
+  });
+}
+
+export function fit(): void {
+  zoom.value = 0;
+  aim(false);
+}
+
+/** Back to a readable size. */
+export function follow(isOn: boolean): void {
+  batch(() => {
+    [isFollowing.value, zoom.value, sought.value] = [isOn, null, null];
+    aim(false);
+  });
+}
+
+/** The active states of one actor, those that it has just entered first. */
+export const followed = steady(() => {
+  const entry = selected.value;
+  const wanted = [
+    entry?.what === "record" ? entry.record.node : null,
+    ...[route.value.node, leaders.value.get(group.value)?.node, lastMove.value?.record.node],
+  ];
+  const [actor = shown.value[0]] = wanted.flatMap((name) => shown.value.filter(({ node }) => node === name));
+  const before = actor?.lastStep?.record.before ?? [];
+  return actor?.at.toSorted((a, b) => Number(before.includes(a)) - Number(before.includes(b))) ?? [];
+});
+
+/** Brings as many of the wanted states into sight as fit, then the last label and the states around them. It glides only if it must. */
+function aim(isGliding: boolean): void {
+  const paths = sought.peek() !== null ? [sought.peek() ?? ""] : isFollowing.peek() ? followed.peek() : [];
+  const around = paths.map(
+    (path) =>
+      drawing
+        .peek()
+        ?.boxes.filter((box) => isWithin(path, box.path))
+        .reverse() ?? [],
+  );
+  const taken =
+    drawing.peek()?.edges.filter(({ transitions }) => transitions.includes(lastTaken.peek()[0] ?? "")) ?? [];
+  const boxes: Rectangle[] = [
+    ...around.flatMap((chain) => chain.slice(0, 1)),
+    ...taken.map(({ label }) => label).filter(({ width }) => width > 0 && isFollowing.peek() && sought.peek() === null),
+    ...around.flat(),
+  ];
+  const along = (axis: "x" | "y", side: "width" | "height"): number => {
+    const [now, room] = [offset.peek()[axis], frame.peek()[side]];
+    let [from, to] = [Infinity, -Infinity];
+    for (const box of boxes) {
+      const start = Math.min(from, box[axis] * scale.peek() - margin);
+      const end = Math.max(to, (box[axis] + box[side]) * scale.peek() + margin);
+      if (end - start <= room || from === Infinity) [from, to] = [start, Math.min(end, start + room)];
+    }
+    const stays = from === Infinity || (isGliding && from + now >= 0 && to + now <= room);
+    return stays ? now : (room - from - to) / 2;
+  };
+  moveTo(along("x", "width"), along("y", "height"), isGliding);
+}
+
+const machine = computed(() => drawn.value?.machine);
+const active = computed(() => [...followed.value].sort().join());
+
+effect(() => {
+  reads(machine.value);
+  untracked(() => follow(true));
+});
+
+effect(() => {
+  reads(drawing.value, frame.value, sought.value);
+  aim(false);
+});
+
+effect(() => {
+  reads(active.value);
+  if (!isFollowing.peek()) return;
+  sought.value = null;
+  aim(true);
+});

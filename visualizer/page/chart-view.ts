@@ -1,0 +1,76 @@
+/** What of the chart is drawn, and the drawing for it: a quick one made here, until the server has a better one. */
+import { batch, computed, effect, signal } from "@preact/signals";
+import type { ChartView, Drawing } from "../chart/drawing.ts";
+import { gridLayout } from "../chart/grid-layout.ts";
+import { isWithin, overviewOf, wholeView } from "../chart/parts.ts";
+import { askLayout } from "./connection.ts";
+import { steady } from "./memo.ts";
+import { phase } from "./model.ts";
+import { route } from "./route.ts";
+import { chart, hasTokens } from "./selection.ts";
+
+export interface Drawn {
+  readonly machine: string;
+  readonly drawing: Drawing;
+  /** `pending`: a better one is being made. `failed`: none was found in time. */
+  readonly layout: "final" | "pending" | "failed";
+}
+
+/** How long the page waits for the server before it shows the quick drawing: with an empty pane, and with an earlier drawing. */
+const patienceMs = { empty: 200, drawn: 3000 };
+
+const machine = computed(() => chart.value?.name);
+const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
+const place = computed(() => `${isFirstPage.value} ${machine.value}`);
+const choices = signal<Readonly<Record<string, ChartView>>>({});
+
+export const view = steady<ChartView>(() => {
+  const definition = chart.value?.definition;
+  const usual = isFirstPage.value && definition !== undefined ? overviewOf(definition, true) : wholeView;
+  return { ...(choices.value[place.value] ?? usual), hasTokens: hasTokens.value };
+});
+
+export const drawn = signal<Drawn | null>(null);
+/** The state that a person has last asked for: the camera shows it. */
+export const sought = signal<string | null>(null);
+
+export function chooseView(next: ChartView, state: string | null = null): void {
+  batch(() => {
+    choices.value = { ...choices.peek(), [place.peek()]: next };
+    sought.value = state;
+  });
+}
+
+export function toggleState(path: string): void {
+  const at = chart.peek()?.definition.states.findIndex((state) => state.path === path) ?? -1;
+  const collapsed = new Set(view.peek().collapsed);
+  if (!collapsed.delete(at)) collapsed.add(at);
+  chooseView({ ...view.peek(), collapsed: [...collapsed].sort((a, b) => a - b) }, path);
+}
+
+/** Expands the states around it. */
+export function revealState(path: string): void {
+  const states = chart.peek()?.definition.states ?? [];
+  const collapsed = view.peek().collapsed.filter((at) => !isWithin(path, states[at]?.path ?? ""));
+  chooseView({ ...view.peek(), collapsed }, path);
+}
+
+effect(() => {
+  const [name, wanted, definition] = [machine.value, view.value, chart.peek()?.definition];
+  if (drawn.peek()?.machine !== name) [drawn.value, sought.value] = [null, null];
+  if (name === undefined || definition === undefined || phase.value !== "open") return undefined;
+  let isWanted = true;
+  const show = (drawing: Drawing, layout: Drawn["layout"]): void => {
+    if (isWanted) drawn.value = { machine: name, drawing, layout };
+  };
+  const quick = gridLayout(definition, wanted);
+  if (quick.isFinal) return show(quick.drawing, "final");
+  const earlier = drawn.peek();
+  if (earlier !== null) show(earlier.drawing, "pending");
+  const timer = setTimeout(() => show(quick.drawing, "pending"), patienceMs[earlier === null ? "empty" : "drawn"]);
+  void askLayout(name, wanted).then((drawing) => {
+    clearTimeout(timer);
+    show(drawing ?? quick.drawing, drawing === null ? "failed" : "final");
+  });
+  return () => void (isWanted = false);
+});

@@ -1,0 +1,135 @@
+/** Which chart is shown, and which actors are on it. */
+import { computed } from "@preact/signals";
+import type { LocksReport } from "#machines/protocol/trace";
+import { groupOf, locksMachine, nameOf, placeOf } from "../place.ts";
+import type { ActorNow, LogEntry } from "../stream.ts";
+import { steady } from "./memo.ts";
+import { charts, hello, world } from "./model.ts";
+import { route } from "./route.ts";
+import { played, tests } from "./tests.ts";
+
+export const cluster = computed(() => hello.value?.cluster ?? "");
+
+/** An application's machines are shown, not a cluster. */
+export const isProgram = computed(() => hello.value?.cluster === "");
+
+/** Several actors share a chart only in a cluster. */
+export const hasTokens = computed(() => !isProgram.value && tests.value === null);
+
+export const actors = computed(() => [...world.value.actors.values()]);
+
+/** Of an application: the actor that the address names, or the first. */
+export const chosenActor = computed(
+  () => actors.value.find(({ actor }) => nameOf(actor) === route.value.node) ?? actors.value[0],
+);
+
+/** These charts run in clients. The page knows of them what the leader knows. */
+export const clientMachines = ["lock", "candidate", "session"];
+
+export const chart = computed(() => {
+  const named = (wanted: string | null | undefined) => charts.value.find(({ name }) => name === wanted);
+  if (isProgram.value) return named(chosenActor.value?.machine) ?? null;
+  const { view, machine } = route.value;
+  const wanted =
+    view === "cluster" ? "peer" : view === "locks" && !clientMachines.includes(machine ?? "") ? "lock" : machine;
+  return named(wanted) ?? charts.value[0] ?? null;
+});
+
+export const isOfClients = computed(() => hasTokens.value && clientMachines.includes(chart.value?.name ?? ""));
+
+function groupsOf(wanted: string | undefined): string[] {
+  return [
+    ...new Set(actors.value.filter(({ machine }) => machine === wanted).map(({ actor }) => groupOf(actor))),
+  ].sort();
+}
+
+/** Those of users first. */
+export const ensembles = steady(() => groupsOf("peer").sort((a, b) => Number(a === "root") - Number(b === "root")));
+
+/** Owners of the chosen machine's actors: ensembles, or peers and nodes; nobody's under an empty name. */
+export const groups = steady(() =>
+  isOfClients.value || chart.value?.name === "peer" ? ensembles.value : groupsOf(chart.value?.name),
+);
+
+export const group = computed(() => {
+  const wanted = route.value.group;
+  if (wanted !== null && groups.value.includes(wanted)) return wanted;
+  return groups.value[0] ?? wanted ?? "";
+});
+
+/** By ensemble. A leader that was cut off may not know of its successor: the higher epoch counts. */
+export const leaders = computed(() => {
+  const leading = actors.value.filter(({ machine, at }) => machine === "peer" && placeOf(at) === "leading");
+  leading.sort((a, b) => Number(a.context["epoch"]) - Number(b.context["epoch"]));
+  return new Map(leading.map((peer) => [groupOf(peer.actor), peer]));
+});
+
+export const locks = steady<LocksReport>(() => {
+  const leader = nameOf(leaders.value.get(group.value)?.actor ?? "");
+  const report: LocksReport = {
+    sessions: 0,
+    held: 0,
+    locks: [],
+    ...world.value.actors.get(`${locksMachine}:${leader}`)?.context,
+  };
+  return { ...report, locks: report.locks.toSorted((a, b) => a.name.localeCompare(b.name)) };
+});
+
+export const chosenLock = computed(() => {
+  const fitting = locks.value.locks.filter(({ kind }) => kind === "election" || chart.value?.name !== "candidate");
+  return fitting.find(({ kind, name }) => `${kind} ${name}` === route.value.node) ?? fitting[0];
+});
+
+/** The claims for the chosen lock, its candidates, or their sessions. */
+function clientActors(machine: string): ActorNow[] {
+  const { holders = [], queue = [] } = chosenLock.value ?? {};
+  const placed = (sessions: Iterable<string>, state: string): ActorNow[] =>
+    [...sessions].map((name) => ({
+      actor: name,
+      machine,
+      node: name.slice(0, 3),
+      at: [state],
+      context: {},
+      lastMove: null,
+      lastStep: null,
+    }));
+  if (machine === "session") return placed(new Set([...holders, ...queue]), "alive");
+  if (machine === "candidate") return [...placed(holders, "leading"), ...placed(queue, "campaigning")];
+  return [...placed(holders, "held"), ...placed(queue, "claiming.waiting")];
+}
+
+/** The actors on the shown chart. */
+export const shown = computed<readonly ActorNow[]>(() => {
+  if (played.value !== null) return [played.value];
+  if (isProgram.value) return chosenActor.value === undefined ? [] : [chosenActor.value];
+  const name = chart.value?.name ?? "";
+  if (isOfClients.value) return clientActors(name);
+  return actors.value
+    .filter(({ machine, actor }) => machine === name && groupOf(actor) === group.value)
+    .sort((a, b) => (a.actor < b.actor ? -1 : 1));
+});
+
+/** Who is where: heartbeats do not change it. */
+export const places = steady(() => shown.value.map(({ node, at }) => ({ node, at })));
+
+/** The step whose arrow stays marked until the next. In a cluster only moves between top-level states count. */
+export const lastMove = computed(() =>
+  shown.value
+    .map((actor) => (hasTokens.value ? actor.lastMove : actor.lastStep))
+    .reduce<LogEntry | null>((a, b) => ((b?.serial ?? -1) > (a?.serial ?? -1) ? b : a), null),
+);
+
+export const lastTaken = computed(() => lastMove.value?.record.transitions ?? []);
+
+const transitions = computed(
+  () =>
+    new Map(
+      charts.value.flatMap(({ name, definition }) =>
+        definition.transitions.map((transition) => [`${name} ${transition.id}`, transition] as const),
+      ),
+    ),
+);
+
+export function findTransition(machine: string, id: string) {
+  return transitions.value.get(`${machine} ${id}`);
+}

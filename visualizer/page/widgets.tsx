@@ -1,0 +1,44 @@
+/** Controls that several panes use. */
+import type { TraceRecord } from "#machines/protocol/trace";
+import { nameOf } from "../place.ts";
+import { colourOf } from "./palette.ts";
+import { isProgram } from "./selection.ts";
+
+/** The name of a node or session, in its colour. */
+export function Badge({ name, like = name }: { readonly name: string; readonly like?: string }) {
+  return (
+    <span class={`badge c${colourOf(like)}`} title={name}>
+      {name}
+    </span>
+  );
+}
+
+/** Who took a step: a node, or an actor of an application. */
+export function Author({ record: { node, actor } }: { readonly record: TraceRecord }) {
+  return <Badge name={isProgram.value ? (nameOf(actor).split("/").at(-1) ?? "") : node} />;
+}
+
+interface ChoiceProps {
+  readonly label: string;
+  readonly names: readonly string[];
+  readonly chosen: string;
+  readonly choose: (name: string) => void;
+}
+
+export function Choice({ label, names, chosen, choose }: ChoiceProps) {
+  return (
+    <select
+      class="choice"
+      aria-label={label}
+      title={label}
+      value={chosen}
+      onChange={(event) => choose(event.currentTarget.value)}
+    >
+      {names.map((name) => (
+        <option key={name} value={name}>
+          {name || "nodes"}
+        </option>
+      ))}
+    </select>
+  );
+}
