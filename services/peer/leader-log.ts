@@ -10,7 +10,7 @@ export function leaderLog(log: Log): (peer: PeerHost) => void {
   let lastMembers = "";
   return ({ ensemble, self, committed, cause, gate: { serving, replicating, leader, epoch, state } }) => {
     const members = committed?.views.length === 1 ? committed.views.flat().join(", ") : lastMembers;
-    if (members !== lastMembers) log.write("info", `${ensemble} has the members ${members}`, { epoch });
+    if (members !== lastMembers) log.write("info", `${ensemble} has the members ${members}`);
     lastMembers = members;
     const next = serving ? self : replicating ? leader : "";
     if (next === last) return;
