@@ -43,7 +43,7 @@ const concurrency = 32;
 const warmUps = 4;
 const idleMs = 5000;
 /** A busy machine changes no leader by itself: an election costs CPU too. */
-const patient = ["leaseMs=3000", "followerTimeoutMs=5000", "quorumTimeoutMs=3000", "prefollowTimeoutMs=3000"];
+export const patient = ["leaseMs=3000", "followerTimeoutMs=5000", "quorumTimeoutMs=3000", "prefollowTimeoutMs=3000"];
 /** The lease of the last page runs out after four seconds. */
 const untilForgottenMs = 4500;
 /** The first answers, where every chart is, are not what a stream costs. */
@@ -100,7 +100,7 @@ export async function pairedCost(browser: Browser, blocks: number, rate: number)
 }
 
 /** A fixed number of puts. */
-function makeLoad(
+export function makeLoad(
   cluster: BenchCluster,
   rate: number,
 ): () => Promise<{ readonly cpuSeconds: number; readonly perSecond: number }> {
@@ -189,7 +189,7 @@ async function paint(cluster: BenchCluster, browser: Browser): Promise<() => Pro
 }
 
 /** `quorate inspect`, up to its printed address. */
-async function startInspector({ url }: BenchCluster): Promise<{ readonly url: string; stop(): Promise<void> }> {
+export async function startInspector({ url }: BenchCluster): Promise<{ readonly url: string; stop(): Promise<void> }> {
   const main = resolve(import.meta.dirname, "../cli/main.js");
   const child = spawn(
     process.execPath,

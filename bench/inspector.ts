@@ -19,11 +19,12 @@ import { readPageFiles } from "#visualizer/page-files";
 import { startInspector, type Inspector } from "#visualizer/server";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { pairedCost, type Share } from "./inspector-cost.ts";
+import { besideCluster, type Finding, withLargeMachine } from "./inspector-trace.ts";
 import { median, round } from "#cli/load";
 
 const { values } = parseArgs({
   options: {
-    only: { type: "string", default: "1,2,3,4,5,7,8" },
+    only: { type: "string", default: "1,2,3,4,5,7,8,9,10" },
     minutes: { type: "string", default: "10" },
     blocks: { type: "string", default: "10" },
     rate: { type: "string", default: "2000" },
@@ -31,13 +32,7 @@ const { values } = parseArgs({
   },
 });
 
-interface Result {
-  readonly target: number;
-  readonly what: string;
-  readonly wanted: string;
-  readonly measured: string;
-  readonly met: boolean;
-}
+type Result = Finding & { readonly target: number };
 
 const results: Result[] = [];
 function tell(result: Result): void {
@@ -161,13 +156,10 @@ async function eventToPixels(browser: Browser): Promise<void> {
   // Watches the token itself, after the frame in which it changed was painted.
   await page.evaluate(`
     window.painted = new Map();
-    new MutationObserver((changes) => {
-      for (const { target } of changes) {
-        if (target.getAttribute('data-token') !== 'n1') continue;
-        const at = target.getAttribute('data-at');
-        requestAnimationFrame(() => window.painted.set(at, Date.now()));
-      }
-    }).observe(document.body, { attributes: true, subtree: true, attributeFilter: ['data-at'] });
+    new MutationObserver(() => {
+      const at = document.querySelector('[data-token="n1"]')?.getAttribute('data-at');
+      requestAnimationFrame(() => window.painted.has(at) || window.painted.set(at, Date.now()));
+    }).observe(document.querySelector('.canvas'), { attributes: true, childList: true, subtree: true });
   `);
   const took: number[] = [];
   const control: number[] = [];
@@ -435,6 +427,9 @@ async function main(): Promise<void> {
     if (wanted.has(1)) await eventToPixels(browser);
     if (wanted.has(2)) await smoothness(browser);
     if (wanted.has(4)) await lateJoiner(browser);
+    if (wanted.has(9))
+      for await (const found of besideCluster(browser, Number(values.rate))) tell({ target: 9, ...found });
+    if (wanted.has(10)) for await (const found of withLargeMachine(browser)) tell({ target: 10, ...found });
     if (wanted.has(7)) await cost(browser);
     if (wanted.has(3)) await flood(browser);
   } finally {

@@ -1,6 +1,7 @@
 /**
  * `npm run docs:readme-pictures`: the pictures of README and docs/INSPECTOR.md, taken from the real page beside a real cluster:
- * a put, then the leader is killed by the page's button, comes back and leaves the ensemble. Then the example of docs/COVERAGE.md.
+ * a put, then the leader is killed by the page's button, comes back and leaves the ensemble. Then the example of docs/COVERAGE.md, and an application.
+ * It needs the program `apngasm`. The pictures look best with the font Inter.
  */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,10 +11,15 @@ import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { setTimeout as delay } from "node:timers/promises";
 import { chromium, type Page } from "playwright-core";
+import { createActor } from "xstate";
+import { inspectActor } from "#cli/inspector";
+import { player } from "./inspector-machines.ts";
 
 const target = resolve(import.meta.dirname, "../../docs/pictures");
 const main = resolve(import.meta.dirname, "../cli/main.js");
 const size = { width: 1440, height: 900 };
+/** The README shows two of these side by side. */
+const mainPane = { x: 0, y: 0, width: 1000, height: 460 };
 /** Patient, so that a busy machine changes no leader by itself. */
 const settings = ["leaseMs=1500", "followerTimeoutMs=2500", "quorumTimeoutMs=2000", "prefollowTimeoutMs=1500"];
 
@@ -26,15 +32,16 @@ async function untilReady(up: ChildProcess): Promise<void> {
   }
 }
 
-/** Until no token is on its way any more. */
+/** Until nothing moves any more. */
 async function settle(page: Page): Promise<void> {
+  await delay(1200);
   await page.evaluate("Promise.allSettled(document.getAnimations().map((animation) => animation.finished))");
 }
 
-async function take(page: Page, name: string): Promise<void> {
+async function take(page: Page, name: string, part: { readonly clip?: typeof mainPane } = {}): Promise<void> {
   await settle(page);
   await page.mouse.move(0, 0);
-  await page.screenshot({ path: join(target, `page-${name}.png`) });
+  await page.screenshot({ path: join(target, `page-${name}.png`), ...part });
 }
 
 async function show(page: Page, view: string): Promise<void> {
@@ -58,7 +65,7 @@ async function record(page: Page, data: string): Promise<void> {
   await page.locator("input.filter").fill("machine:messages");
   await page.locator('[data-label^="ok (get)"]').waitFor();
   await page.locator('[data-label="ok (put)"] button').click();
-  await take(page, "sequence");
+  await take(page, "sequence", { clip: mainPane });
   await page.getByRole("button", { name: "Live", exact: true }).click();
   await page.locator("input.filter").fill("");
 
@@ -67,20 +74,46 @@ async function record(page: Page, data: string): Promise<void> {
   await page.locator(`[data-control="kill ${killed}"]`).click();
   await page.locator(`[data-node="${killed}"].gone`).waitFor({ timeout: 60_000 });
   while (["", killed].includes(await leaderOf(page))) await delay(100);
-  await show(page, "cluster");
-  await take(page, "cluster");
   await show(page, "why");
   await page.locator('[data-story-line="way"]').first().click();
-  await take(page, "why");
-  await show(page, "chart");
-  const pane = page.locator(".chart-pane");
-  await page.setViewportSize({ width: 1780, height: 1190 });
-  await page.locator(".chart.outline").waitFor();
-  await settle(page);
-  await pane.screenshot({ path: join(target, "page-chart.png") });
-  await page.setViewportSize(size);
-  await page.getByRole("button", { name: "Live", exact: true }).click();
+  await take(page, "why", { clip: mainPane });
+  await animateElection(page, data);
   await changeMembers(page, killed, data);
+}
+
+/** An election is too quick for the eye: each step of its story is a frame. The last frame comes first, for viewers that show one only. */
+async function animateElection(page: Page, folder: string): Promise<void> {
+  let count = 0;
+  const frame = async (tenths: number): Promise<void> => {
+    await show(page, "cluster");
+    await settle(page);
+    const name = join(folder, `frame${String((count += 1)).padStart(2, "0")}`);
+    await page.screenshot({ path: `${name}.png` });
+    writeFileSync(`${name}.txt`, `delay=${tenths}/10`);
+  };
+  const lines = page.locator("[data-story]").first().locator("[data-story-line]");
+  const steps = await lines.count();
+  await page.getByRole("button", { name: "Live", exact: true }).click();
+  await frame(35);
+  for (let step = 0; step < steps - 1; step += 1) {
+    await show(page, "why");
+    await lines.nth(step).click();
+    await frame(step < 2 ? 18 : 9);
+  }
+  await page.getByRole("button", { name: "Live", exact: true }).click();
+  await promisify(execFile)("apngasm", [join(target, "page-cluster.png"), join(folder, "frame01.png"), "-z0"]);
+}
+
+async function showApplication(page: Page): Promise<void> {
+  const actor = createActor(player).start();
+  const { url, stop } = await inspectActor(actor, { port: 0 });
+  await page.emulateMedia({ colorScheme: "dark" });
+  await page.setViewportSize({ width: 1360, height: 800 });
+  await page.goto(url);
+  for (const event of ["play", "loaded", "mute"]) await page.locator(`[data-event="${event}"]`).click();
+  await page.locator('[data-layout="final"]').waitFor();
+  await take(page, "application");
+  await stop();
 }
 
 /** The moment at which both views of the ensemble decide. */
@@ -97,7 +130,7 @@ async function changeMembers(page: Page, leaving: string, data: string): Promise
   await page.locator("input.filter").fill("");
   await page.getByLabel("steps inside states too").uncheck();
   await show(page, "cluster");
-  await page.getByText("joint views").first().waitFor();
+  await page.locator("[data-joint]").waitFor();
   await take(page, "members");
 }
 
@@ -139,6 +172,7 @@ try {
   await page.goto(file.inspector.url);
   await record(page, directory);
   await showTests(page);
+  await showApplication(page);
 } finally {
   await browser.close();
   up.kill("SIGTERM");

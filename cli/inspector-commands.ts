@@ -162,7 +162,7 @@ export function localCommands(controls: LocalControls): Commands {
   return {
     "node.pause": onNode("paused", (node) => controls.pause(node)),
     "node.resume": onNode("resumed", (node) => controls.resume(node)),
-    "node.kill": onNode("killed", (node) => controls.kill(node)),
+    "node.kill": { ...onNode("killed", (node) => controls.kill(node)), ends: (args) => text(args, "node") },
     "node.restart": onNode("restarted", (node) => controls.restart(node)),
     "net.faults": {
       changes: true,

@@ -98,14 +98,17 @@ class Messages {
   readonly #received = new Map<string, LogEntry[]>();
   /** By `node ensemble key`, in the order of arrival at that node. */
   readonly #requests = new Map<string, LogEntry[]>();
+  /** The same by `node boot client:req`. */
+  readonly #asked = new Map<string, LogEntry[]>();
   /** Record number of a request's response, by `node client:req`. */
   readonly #responses = new Map<string, LogEntry[]>();
   /** Replies to a round, by `node req`. */
   readonly #replies = new Map<string, LogEntry[]>();
 
   add(entry: LogEntry): void {
-    const { event, node } = entry.record;
+    const { event, node, boot } = entry.record;
     const { from, to, req, key, ensemble } = fieldsOf(entry);
+    if (event === "request") push(this.#asked, `${node} ${boot} ${from}:${req}`, entry);
     if (event === "request") push(this.#requests, `${node} ${ensemble} ${key}`, entry);
     else if (event === "response") push(this.#responses, `${node} ${to}:${req}`, entry);
     else if (event === "reply") push(this.#replies, `${to} ${req}`, entry);
@@ -113,10 +116,10 @@ class Messages {
   }
 
   causeOf(entry: LogEntry): LogEntry | null {
-    const { event } = entry.record;
+    const { event, node, boot } = entry.record;
     const { from, to, req, key, ensemble } = fieldsOf(entry);
     if (event === "reply") return nearest(this.#received.get(`${from} ${to}:${req}`) ?? [], entry) ?? null;
-    if (event === "response") return this.#requestOf(entry, to, req);
+    if (event === "response") return this.#asked.get(`${node} ${boot} ${to}:${req}`)?.[0] ?? null;
     if (event !== "put") return null;
     const requests = this.#requests.get(`${from} ${ensemble} ${key}`) ?? [];
     const near = nearest(this.#replies.get(`${from} ${req}`) ?? [], entry);
@@ -140,18 +143,6 @@ class Messages {
     const { from, req } = fieldsOf(request);
     const response = nearest(this.#responses.get(`${node} ${from}:${req}`) ?? [], request);
     return response === undefined || response.record.n > n;
-  }
-
-  #requestOf(response: LogEntry, client: string, req: string): LogEntry | null {
-    const { node, boot } = response.record;
-    for (const requests of this.#requests.values()) {
-      const found = requests.find((entry) => {
-        const fields = fieldsOf(entry);
-        return entry.record.node === node && entry.record.boot === boot && fields.from === client && fields.req === req;
-      });
-      if (found !== undefined) return found;
-    }
-    return null;
   }
 }
 
@@ -177,7 +168,7 @@ function fieldsOf({ record }: LogEntry): MessageFields {
     const value = record.data[name];
     return typeof value === "string" ? value : "";
   };
-  const req = JSON.stringify(record.data["req"] ?? 0);
+  const req = typeof record.data["req"] === "number" ? String(record.data["req"]) : "0";
   return { from: text("from"), to: text("to"), req, key: text("key"), ensemble: text("ensemble") };
 }
 

@@ -17,6 +17,8 @@ export interface CommandPort {
   run(args: Args): Promise<Json>;
   /** For the timeline, once it is done; empty for nothing. */
   note?(args: Args): string;
+  /** The node that is gone once it is done: the page need not wait for its silence. */
+  ends?(args: Args): string;
 }
 
 export type Commands = ReadonlyMap<string, CommandPort>;

@@ -22,7 +22,7 @@ const flushAfterMs = 25;
 /** More records in one flush are thinned: moves are kept, steps that stay become a number. */
 const maxEntriesPerFlush = 400;
 /** Without holes, for a page that opens. */
-const tailEntries = 1500;
+const tailEntries = 500;
 
 export interface HubOptions {
   readonly live: LiveState;
@@ -134,7 +134,11 @@ export class Hub {
     });
     const noted = (text: string): void => this.add([live.note("command", text, clock.wall())]);
     void runCommand(commands, frame, values, noted).then(
-      (result) => page.tell(done(true, result)),
+      (result) => {
+        const ended = commands.get(frame.name)?.ends?.(frame.args);
+        if (ended !== undefined) this.add(live.ended(ended, clock.wall()));
+        page.tell(done(true, result));
+      },
       (error: unknown) => {
         const { code, message } = PageFrameError.of(error);
         page.tell(done(false, null, code, message));

@@ -94,7 +94,7 @@ export class LiveState {
     const isNews = entry.boot !== batch.boot || entry.state === "gone";
     if (entry.boot !== batch.boot) {
       if (entry.boot !== "") entry.retired.push(entry.boot);
-      if (entry.retired.length > maxRetiredBoots) entry.retired.shift();
+      entry.retired.splice(0, entry.retired.length - maxRetiredBoots);
       entry.boot = batch.boot;
       entry.lastN = 0;
     }
@@ -147,6 +147,13 @@ export class LiveState {
   /** Nodes not heard for too long are gone, and their actors with them. */
   checkSilence(now: number, wall: number): Entry[] {
     return this.#retire((entry) => now - entry.heardAt > silenceMs, wall);
+  }
+
+  /** The node's process is known to have ended. What it sent last does not bring it back. */
+  ended(node: string, wall: number): Entry[] {
+    const known = this.#nodes.get(node);
+    if (known?.retired.includes(known.boot) === false) known.retired.push(known.boot);
+    return this.#retire((entry) => entry === known, wall);
   }
 
   /** The bus says that no node listens. */

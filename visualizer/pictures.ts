@@ -2,7 +2,9 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { catalogue } from "#machines/catalogue";
+import { peerMachine } from "#machines/peer/machine";
 import { chartDefinition } from "./chart/definition.ts";
+import { overviewOf } from "./chart/parts.ts";
 import { chartSvg } from "./chart/svg.ts";
 import { drawingOf } from "./drawings.ts";
 
@@ -12,7 +14,8 @@ export async function drawPictures(): Promise<Map<string, string>> {
   for (const [name, machine] of Object.entries(catalogue)) {
     pictures.set(`${name}.svg`, `${chartSvg(await drawingOf(chartDefinition(machine)))}\n`);
   }
-  return pictures;
+  const peer = chartDefinition(peerMachine);
+  return pictures.set("peer-overview.svg", chartSvg(await drawingOf(peer, overviewOf(peer, true))));
 }
 
 export async function writePictures(dir: string): Promise<void> {

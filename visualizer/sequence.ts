@@ -75,7 +75,7 @@ export function sequenceOf(
   return { lanes: [...sorted.filter((lane) => !isClient(lane)), ...sorted.filter(isClient)], rows, untold };
 }
 
-/** Whoever asks and is no node: a node's manager asks the root ensemble as a client does. Clients renew sessions and watches all the time. */
+/** Whoever asks and is no node: a node's manager asks the root ensemble as a client does. */
 function clientsOf(entries: readonly Entry[]): ReadonlySet<string> {
   const asking = new Set<string>();
   const nodes = new Set<string>();
@@ -235,7 +235,7 @@ function messageName({ record }: LogEntry, req: number): string {
   return `${name}:${req}`;
 }
 
-/** K/V messages. A node's manager looks at the root ensemble all the time, as a client does. */
+/** K/V messages. A node's manager looks at the root ensemble all the time, as a client does. Clients renew sessions and watches as often. */
 function messageRows(entry: LogEntry, op: string, clients: ReadonlySet<string>): SequenceRow[] {
   const { event, data } = entry.record;
   const text = (name: string): string => (typeof data[name] === "string" ? data[name] : "");

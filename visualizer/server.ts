@@ -232,9 +232,10 @@ function servePage(socket: WebSocket, hub: Hub, watcher: Watcher | null, hello: 
     if (watcher === null) hub.removePage(link);
     else watcher.removePage(link);
   });
-  // The snapshot is taken when it is sent: whatever comes after it is a delta.
-  link.welcome([hello, hub.snapshot()]);
+  link.tell(hello);
   link.tell(charts.definitions);
+  // The snapshot is taken when it is sent: whatever comes after it is a delta.
+  link.welcome([hub.snapshot()]);
 }
 
 function serveApplication(socket: WebSocket, applications: Applications): void {

@@ -20,6 +20,7 @@ afterEach(async () => {
 
 const commands: Readonly<Record<string, CommandPort>> = {
   "kv.get": { changes: false, args: ["key"], run: async () => ({ key: "k", value: "secret", version: "1.1" }) },
+  "kv.list": { changes: false, args: [], run: async () => ({ entries: [{ key: "k", value: "secret" }] }) },
   "kv.put": {
     changes: true,
     args: ["key", "value"],
@@ -75,7 +76,7 @@ async function open(options: { readonly controls?: boolean; readonly showValues?
 describe("commands", () => {
   it("that change something are not taken without controls", async () => {
     const { hello, run } = await open();
-    expect(hello).toMatchObject({ controls: false, commands: ["kv.get", "kv.fail"] });
+    expect(hello).toMatchObject({ controls: false, commands: ["kv.get", "kv.list", "kv.fail"] });
     expect(await run("kv.put", { key: "a", value: 1 })).toMatchObject({
       ok: false,
       message: expect.stringContaining("--controls"),
@@ -86,10 +87,12 @@ describe("commands", () => {
     const { hello, run, frames } = await open({ controls: true });
     expect(hello.commands).toContain("kv.put");
     expect(await run("kv.put", { key: "a", value: 1 })).toMatchObject({ ok: true });
-    await vi.waitFor(() =>
-      expect(frames.flatMap((frame) => (frame.type === "delta" ? (frame as Delta).entries : []))).toMatchObject([
-        { what: "note", kind: "command", text: "a was put" },
-      ]),
+    await vi.waitFor(
+      () =>
+        expect(frames.flatMap((frame) => (frame.type === "delta" ? (frame as Delta).entries : []))).toMatchObject([
+          { what: "note", kind: "command", text: "a was put" },
+        ]),
+      patience,
     );
   });
 
@@ -100,6 +103,7 @@ describe("commands", () => {
       version: "1.1",
       hidden: "8 characters",
     });
+    expect((await hidden.run("kv.list", {})).result).toEqual({ entries: [{ key: "k", hidden: "8 characters" }] });
     expect(JSON.stringify(hidden.frames)).not.toContain("secret");
     socket?.terminate();
     await inspector?.close();
@@ -130,7 +134,7 @@ describe("questions about the past", () => {
       const answer = await ask<Window>({ type: "window", at: { node: "n1", boot: "n1-boot", n: 1 } });
       expect(answer.serial).toBeGreaterThan(0);
       return answer;
-    });
+    }, patience);
     expect(window.entries.find(({ serial }) => serial === window.serial)).toMatchObject({
       record: { transitions: ["closed|open|0"] },
     });

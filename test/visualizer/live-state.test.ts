@@ -44,6 +44,13 @@ const records = (entries: readonly Entry[]) => entries.filter((entry) => entry.w
 const nodes = (entries: readonly Entry[]) => entries.flatMap((entry) => (entry.what === "node" ? [entry.node] : []));
 
 describe("LiveState", () => {
+  it("lets a killed node go at once, and only its next start brings it back", () => {
+    live.apply(batchOf([record({})]), 0, 0);
+    expect(nodes(live.ended("n1", 0))).toMatchObject([{ state: "gone" }]);
+    expect(live.apply(batchOf([record({})]), 0, 0)).toEqual([]);
+    expect(nodes(live.apply(batchOf([], { boot: "b2" }), 0, 0))).toMatchObject([{ state: "live" }]);
+  });
+
   it("keeps where each actor is, and its last move and step", () => {
     live.apply(
       batchOf([

@@ -195,6 +195,7 @@ describe.skipIf(chromium === undefined)(
       await page.locator('[data-node="n1"]', { hasText: "n1: gone" }).waitFor();
       expect(await page.locator('[data-token="n1"]').count()).toBe(0);
       expect(await page.locator('[data-leader=""]').count()).toBe(1);
+      await page.getByRole("region", { name: "Last change" }).getByText("n1 is gone").waitFor();
       n2.step("following.leader.inContact|xstate.after.followerTimeout.peer.following.leader.inContact|0", asking);
       for (const state of ["probe", "election", "prepare", "prelead", "leading"]) {
         if (state === "election") n2.step("probe.asking|quorumMet|3", ["election"]);

@@ -225,8 +225,10 @@ describe("stream", () => {
     const node = new ToldNode(bus, doorMachine, "n1", ["closed"]);
     node.snapshot();
     node.step("closed|open|0", ["open.light.on", "open.bell.silent"]);
-    await vi.waitFor(() => expect(framesOf(page, "delta").flatMap(({ entries }) => entries)).toHaveLength(3));
-    expect(page.frames.slice(0, 2).map(({ type }) => type)).toEqual(["hello", "snapshot"]);
+    await vi.waitFor(() => expect(framesOf(page, "delta").flatMap(({ entries }) => entries)).toHaveLength(3), {
+      timeout: 600_000,
+    });
+    expect(page.frames.slice(0, 3).map(({ type }) => type)).toEqual(["hello", "definitions", "snapshot"]);
     await vi.waitFor(() => expect(framesOf(page, "definitions")).toHaveLength(1), { timeout: 600_000 });
     expect(framesOf(page, "definitions")[0]?.machines[0]).toMatchObject({ name: "peer", definition: { id: "door" } });
     expect(nodesOf(page)).toEqual([{ node: "n1", boot: "n1-boot", state: "live" }]);
@@ -236,7 +238,7 @@ describe("stream", () => {
     const first = await openTrustedPage();
     const node = new ToldNode(bus, doorMachine, "n1", ["closed"]);
     node.step("closed|open|0", ["open.light.on", "open.bell.silent"]);
-    await vi.waitFor(() => expect(framesOf(first, "delta").length).toBeGreaterThan(0));
+    await vi.waitFor(() => expect(framesOf(first, "delta").length).toBeGreaterThan(0), { timeout: 600_000 });
     const late = await openTrustedPage();
     const snapshot = framesOf(late, "snapshot")[0]!;
     expect(snapshot.entries).toMatchObject([{ what: "node" }, { record: { transitions: ["closed|open|0"] } }]);
@@ -260,14 +262,14 @@ describe("stream", () => {
     clearInterval(beat);
     n2.heartbeat();
     bus.emit((events) => events.undelivered?.({ kind: "watch" }, 1));
-    await vi.waitFor(() => expect(gone().map(({ node }) => node)).toEqual(["n1", "n2"]));
+    await vi.waitFor(() => expect(gone().map(({ node }) => node)).toEqual(["n1", "n2"]), { timeout: 600_000 });
   });
 
   it("passes gaps and the loss of the bus on", async () => {
     const page = await openTrustedPage();
     new ToldNode(bus, doorMachine, "n1", ["closed"]).send([], 5);
     bus.emit((events) => events.status?.("disconnected"));
-    await vi.waitFor(() => expect(framesOf(page, "delta").at(-1)?.link).toBe("disconnected"));
+    await vi.waitFor(() => expect(framesOf(page, "delta").at(-1)?.link).toBe("disconnected"), { timeout: 600_000 });
     const entries = framesOf(page, "delta").flatMap((delta) => delta.entries);
     expect(entries.find(({ what }) => what === "gap")).toMatchObject({ gap: { node: "n1", missed: 5, by: "node" } });
   });

@@ -55,7 +55,7 @@ function Views() {
           type="button"
           aria-current={view === route.value.view ? "page" : undefined}
           data-view={view}
-          onClick={() => go({ view })}
+          onClick={() => go(route.value.view === "locks" ? { view, machine: null, node: null } : { view })}
         >
           {viewNames[view]}
         </button>
@@ -211,7 +211,7 @@ function Connection() {
   return (
     <p class={`connection ${isStale ? "stale" : phase.value}`} role="status" data-connection={phase.value}>
       <span class="lamp" aria-hidden="true" />
-      {isStale ? "NATS lost" : text}
+      {isStale ? "NATS lost" : text === "live" && !isLive.value ? "paused" : text}
     </p>
   );
 }

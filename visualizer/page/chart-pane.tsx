@@ -35,7 +35,7 @@ export function ChartPane() {
         <Subject name={current.name} />
         <Tools chart={current} />
       </div>
-      <Viewport>{picture !== null && <Chart key={picture.machine} drawing={picture.drawing} />}</Viewport>
+      <Viewport>{picture !== null && <Chart key={picture.place} drawing={picture.drawing} />}</Viewport>
       {isTableShown.value && <ChartTable chart={current} />}
       {isHeatShown.value && <CellTable chart={current} />}
       <div class="toolbar">

@@ -10,18 +10,20 @@ import { route } from "./route.ts";
 import { chart, hasTokens } from "./selection.ts";
 
 export interface Drawn {
-  readonly machine: string;
+  /** The machine, and whether it is on the first page: each place has a view of its own. */
+  readonly place: string;
   readonly drawing: Drawing;
   /** `pending`: a better one is being made. `failed`: none was found in time. */
   readonly layout: "final" | "pending" | "failed";
 }
 
 /** How long the page waits for the server before it shows the quick drawing: with an empty pane, and with an earlier drawing. */
-const patienceMs = { empty: 200, drawn: 3000 };
+const patienceMs = { empty: 500, drawn: 3000 };
 
 const machine = computed(() => chart.value?.name);
 const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
 const place = computed(() => `${isFirstPage.value} ${machine.value}`);
+const isConnected = computed(() => phase.value === "open" || phase.value === "connecting");
 const choices = signal<Readonly<Record<string, ChartView>>>({});
 
 export const view = steady<ChartView>(() => {
@@ -57,15 +59,17 @@ export function revealState(path: string): void {
 
 effect(() => {
   const [name, wanted, definition] = [machine.value, view.value, chart.peek()?.definition];
-  if (drawn.peek()?.machine !== name) [drawn.value, sought.value] = [null, null];
-  if (name === undefined || definition === undefined || phase.value !== "open") return undefined;
+  if (drawn.peek()?.place !== place.value) [drawn.value, sought.value] = [null, null];
+  if (name === undefined || definition === undefined || !isConnected.value) return undefined;
   let isWanted = true;
   const show = (drawing: Drawing, layout: Drawn["layout"]): void => {
-    if (isWanted) drawn.value = { machine: name, drawing, layout };
+    if (isWanted) drawn.value = { place: place.peek(), drawing, layout };
   };
   const quick = gridLayout(definition, wanted);
   if (quick.isFinal) return show(quick.drawing, "final");
   const earlier = drawn.peek();
+  // Only the charts of a cluster were laid out beforehand.
+  if (earlier === null && !wanted.hasTokens) show(quick.drawing, "pending");
   if (earlier !== null) show(earlier.drawing, "pending");
   const timer = setTimeout(() => show(quick.drawing, "pending"), patienceMs[earlier === null ? "empty" : "drawn"]);
   void askLayout(name, wanted).then((drawing) => {

@@ -58,7 +58,7 @@ export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
       {drawing.chips.map((chip) => (
         <g key={chip.id} class="chip" transform={at(chip)}>
           <rect width={chip.width} height={chip.height} rx="13" />
-          <Lines lines={chip.lines} />
+          <Lines lines={chip.lines} taken={lastTaken.value} />
         </g>
       ))}
       {marks.map((props) => (
@@ -118,7 +118,7 @@ const Label = memo(({ edge: { label, title, transitions }, mark }: EdgeProps) =>
   <g class={`edge-label${mark}`} transform={at(label)}>
     <title>{title}</title>
     <rect width={label.width} height={label.height} rx="6" />
-    <Lines lines={label.lines} />
+    <Lines lines={label.lines} taken={mark === " last" ? lastTaken.value : undefined} />
     <Count seen={timesTaken(transitions)} x={label.width} />
   </g>
 ));
@@ -132,19 +132,20 @@ function Count({ seen, x }: { readonly seen: number | undefined; readonly x: num
   );
 }
 
-const Lines = memo(({ lines }: { readonly lines: readonly TextLine[] }) =>
-  (isFar.value ? [] : lines).map(({ x, y, spans, transitions }) => {
-    const isTaken = transitions.some((id) => lastTaken.value.includes(id));
-    return (
-      <text key={y} x={x} y={y} class={isTaken ? "hit" : timesTaken(transitions) === 0 ? "never" : undefined}>
-        {spans.map(({ tone, text }) => (
-          <tspan key={tone} class={tone}>
-            {text}
-          </tspan>
-        ))}
-      </text>
-    );
-  }),
+const Lines = memo(
+  ({ lines, taken = [] }: { readonly lines: readonly TextLine[]; readonly taken: readonly string[] | undefined }) =>
+    (isFar.value ? [] : lines).map(({ x, y, spans, transitions }) => {
+      const isTaken = transitions.some((id) => taken.includes(id));
+      return (
+        <text key={y} x={x} y={y} class={isTaken ? "hit" : timesTaken(transitions) === 0 ? "never" : undefined}>
+          {spans.map(({ tone, text }) => (
+            <tspan key={tone} class={tone}>
+              {text}
+            </tspan>
+          ))}
+        </text>
+      );
+    }),
 );
 
 /** `here`: the nodes that are in it, as one string, so that an unchanged state is not painted again. */
@@ -171,7 +172,7 @@ const State = memo(
             {box.label}
           </text>
         )}
-        {box.lines.length > 0 && <Lines lines={box.lines} />}
+        {box.lines.length > 0 && <Lines lines={box.lines} taken={here === "" ? undefined : lastTaken.value} />}
         {box.children !== "none" && <Toggle box={box} />}
         {hasTokens.value && here !== "" && <Tokens box={box} names={here.split(", ")} />}
         {seen !== undefined && <Count seen={seen} x={width} />}

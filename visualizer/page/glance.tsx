@@ -3,8 +3,9 @@ import { computed, untracked } from "@preact/signals";
 import { grouped } from "../chart/boxes.ts";
 import { groupOf, isElection, viewsOf } from "../place.ts";
 import { storyOf } from "../story.ts";
+import { entryOf } from "../world.ts";
 import { steady } from "./memo.ts";
-import { cursor, moves, nodes, slowMaterial } from "./model.ts";
+import { cursor, marks, moves, nodes, slowMaterial } from "./model.ts";
 import { reads } from "./reads.ts";
 import { go } from "./route.ts";
 import { actors, ensembles, findTransition, group, leaders } from "./selection.ts";
@@ -50,8 +51,7 @@ function healthOf(): readonly [health: string, verdict: string, reason: string] 
   const count = `${all.length - silent.length} of ${all.length} nodes answer.`;
   if (silent.length === all.length) return ["bad", "No node answers", "Start nodes with quorate up."];
   if (standings.value.length === 0) return ["weak", "No ensemble yet", `${count} Run quorate cluster enable.`];
-  if (idle.length > 0)
-    return ["bad", `No leader for ${some(idle)}`, `${count} Reads and writes there wait for an election.`];
+  if (idle.length > 0) return ["bad", `No leader for ${some(idle)}`, `${count} Reads and writes there wait.`];
   if (silent.length > 0) return ["weak", `Working without ${some(silent)}`, `${count} Every ensemble has a leader.`];
   return ["good", "Healthy", `${count} Every ensemble has a leader.`];
 }
@@ -106,7 +106,32 @@ const slowNodes = computed(() => {
   return nodes.peek();
 });
 
+/** A node that went after the last election, and is no part of its story. */
+const loss = steady(() => {
+  const since = story.value?.election.serial ?? 0;
+  const entries = marks.value
+    .filter(({ serial }) => serial > since && serial <= (cursor.value ?? Infinity))
+    .flatMap(entryOf);
+  const gone = entries.findLast(
+    (entry) =>
+      entry.what === "node" && entry.node.state === "gone" && nodes.value.get(entry.node.node)?.state === "gone",
+  );
+  if (gone?.what !== "node" || story.value?.lines.some(({ entry }) => entry.serial === gone.serial) === true)
+    return null;
+  return { node: gone.node.node, time: gone.time };
+});
+
 function LastChange() {
+  if (loss.value !== null)
+    return (
+      <section class="pane card" aria-label="Last change">
+        <h2>
+          Last change <span class="count">{timeText(loss.value.time).slice(0, 8)}</span>
+        </h2>
+        <p class="verdict" role="status">{`${loss.value.node} is gone`}</p>
+        <p>It was stopped, killed or cut off. No leader has been elected since.</p>
+      </section>
+    );
   if (story.value === null)
     return (
       <section class="pane card" aria-label="Last change">

@@ -116,7 +116,7 @@ export function FilterBox() {
 
 function Row({ entry, top, isChosen }: { readonly entry: Entry; readonly top: number; readonly isChosen: boolean }) {
   const style = { top: `${top}px` };
-  const chosen = isChosen ? " chosen" : "";
+  const chosen = isChosen ? " chosen" : entry.serial > (cursor.value ?? Infinity) ? " later" : "";
   if (entry.what !== "record") {
     return (
       <li class={`row note ${entry.what}${chosen}`} data-note={entry.what} style={style}>

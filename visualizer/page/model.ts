@@ -1,6 +1,7 @@
 /** What the page knows, as signals: the connection writes it, components read it. */
 import { reads } from "./reads.ts";
 import { batch, computed, signal } from "@preact/signals";
+import { isMessageRecord } from "../causes.ts";
 import { History } from "../history.ts";
 import { isMove } from "../place.ts";
 import type {
@@ -42,6 +43,8 @@ let live = new World();
 let movesList: LogEntry[] = [];
 let marksList: Mark[] = [];
 export const version = signal(0);
+/** Counts the changes of `live`. Messages, which are most entries under load, are none. */
+const liveVersion = signal(0);
 /** `version`, ten times a second at most: for what is read rather than watched. */
 export const slow = signal(0);
 /** `version`, once a second: for overviews. */
@@ -51,7 +54,7 @@ let calmAt = -Infinity;
 
 /** With the changes themselves, so that they are painted in the same frame of the screen. */
 function renew(now: number): void {
-  if (now - slowAt >= 100) {
+  if (now - slowAt >= 100 || now - calmAt >= 1000) {
     slowAt = now;
     slow.value = version.peek();
   }
@@ -130,8 +133,8 @@ interface Shown {
 
 /** The world as it is shown: now, or right after the entry that is looked at. */
 export const world = computed<Shown>(() => {
-  reads(version.value);
   const at = cursor.value;
+  reads(at === null ? liveVersion.value : version.value);
   const shownWorld = at === null ? live : (historyOf(at)?.worldAt(at) ?? tail.worldAt(at));
   return { nodes: new Map(shownWorld.nodes), actors: new Map(shownWorld.actors) };
 });
@@ -271,7 +274,9 @@ const longestWaitMs = 1000;
  * framework, decides how much is shown.
  */
 export function take(frame: ServerFrame): void {
-  queue.push(frame);
+  // Only deltas come often. The others must not wait: the first chart needs them.
+  if (frame.type !== "alive") queue.push(frame);
+  if (frame.type !== "delta") return queue.length > 0 ? run() : undefined;
   if (isScheduled) return;
   isScheduled = true;
   // A hidden page gets no animation frames, but must not collect frames for ever.
@@ -290,10 +295,11 @@ function run(): void {
   const began = appliedAt;
   batch(() => {
     apply(frames);
+    if (frames.some(({ type }) => type === "snapshot")) calmAt = -Infinity;
     renew(began);
   });
   // After this frame of the screen has been painted.
-  setTimeout(() => (costMs = performance.now() - began));
+  if (frames.at(-1)?.type === "delta") setTimeout(() => (costMs = performance.now() - began));
 }
 
 function apply(frames: readonly ServerFrame[]): void {
@@ -317,6 +323,7 @@ function takeSnapshot(frame: Snapshot): void {
   first.value = { serial: frame.first, time: frame.firstTime };
   tail = new History(frame.base, frame.entries);
   live = tail.worldAt(frame.serial);
+  liveVersion.value += 1;
   movesList = [...frame.moves, ...frame.entries.filter(isMoveEntry)];
   marksList = [...frame.marks];
   for (const entry of frame.entries)
@@ -337,6 +344,7 @@ function takeEntry(entry: Entry): void {
     return;
   tail.push(entry);
   live.take(entry);
+  if (!isMessageRecord(entry)) liveVersion.value += 1;
   if (isMoveEntry(entry)) {
     movesList.push(entry);
     if (movesList.length > 2 * maxMoves) movesList = movesList.slice(-maxMoves);
@@ -354,5 +362,5 @@ function isMoveEntry(entry: Entry): entry is LogEntry {
 /** The connection is lost: nobody is known to be anywhere. What was heard stays. */
 export function forgetWorld(): void {
   live = new World();
-  version.value += 1;
+  liveVersion.value += 1;
 }

@@ -119,7 +119,7 @@ export const lastMove = computed(() =>
     .reduce<LogEntry | null>((a, b) => ((b?.serial ?? -1) > (a?.serial ?? -1) ? b : a), null),
 );
 
-export const lastTaken = computed(() => lastMove.value?.record.transitions ?? []);
+export const lastTaken = steady(() => lastMove.value?.record.transitions ?? []);
 
 const transitions = computed(
   () =>

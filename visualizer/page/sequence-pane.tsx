@@ -4,10 +4,11 @@ import { isMove } from "../place.ts";
 import { parseFilter } from "../filter.ts";
 import { isOfGroup, isRoutine, sequenceOf, type SequenceRow } from "../sequence.ts";
 import type { Entry } from "../stream.ts";
-import { cursor, isLive, look, nodes, slowMaterial, slowStretch } from "./model.ts";
+import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch } from "./model.ts";
 import { ensembles, group } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 import { FilterBox } from "./log-pane.tsx";
+import { reads } from "./reads.ts";
 import { route, go } from "./route.ts";
 import { timeText } from "./text.ts";
 import { Choice } from "./widgets.tsx";
@@ -26,9 +27,19 @@ const leastLetters = 26;
 const rightMargin = 140;
 /** Ordering reads all of them. */
 const maxEntries = 3000;
+/** While all of them rush by. */
+const maxLiveEntries = 500;
 
 const areHeartbeatsShown = signal(false);
 const isEverythingShown = signal(false);
+
+/** While it is live, once a second: nobody reads faster. */
+const entries = computed(() => {
+  reads(calm.value);
+  return isLive.value
+    ? { all: slowMaterial.peek(), here: slowStretch.peek() }
+    : { all: slowMaterial.value, here: slowStretch.value };
+});
 
 const sequence = computed(() => {
   const holds = parseFilter(route.value.filter);
@@ -41,15 +52,15 @@ const sequence = computed(() => {
       record.machine === "peer" || record.machine === "messages" || record.machine === "exchange" || isMove(record)
     );
   };
-  const material = areHeartbeatsShown.value
-    ? slowMaterial.value
-    : slowMaterial.value.filter((entry) => !isRoutine(entry));
-  const made = sequenceOf(newestUpTo(material, cursor.value), isWanted, slowStretch.value[0]?.serial ?? 0);
+  const { all, here } = entries.value;
+  const material = areHeartbeatsShown.value ? all : all.filter((entry) => !isRoutine(entry));
+  const made = sequenceOf(newestUpTo(material, cursor.value), isWanted, here[0]?.serial ?? 0);
   return { ...made, rows: areHeartbeatsShown.value ? made.rows : made.rows.filter((row) => !row.isHeartbeat) };
 });
 
 /** Around the moment that is looked at, or the newest. */
 function newestUpTo(material: readonly Entry[], at: number | null): readonly Entry[] {
+  if (at === null && route.value.filter === "") return material.slice(-maxLiveEntries);
   if (at === null || material.length <= maxEntries) return material.slice(-maxEntries);
   const index = material.findIndex(({ serial }) => serial >= at);
   const end = Math.max(maxEntries, index + maxEntries / 2);
@@ -115,14 +126,7 @@ export function SequencePane() {
             follow={isLive.value}
             reveal={at === null ? -1 : rows.findIndex(({ entry }) => entry.serial >= at)}
             row={(row, index, top) => (
-              <Row
-                key={`${row.entry.serial} ${index}`}
-                row={row}
-                top={top}
-                lanes={lanes}
-                width={width}
-                isChosen={row.entry.serial === at}
-              />
+              <Row key={index} row={row} top={top} lanes={lanes} width={width} isChosen={row.entry.serial === at} />
             )}
           />
         </div>
@@ -171,9 +175,7 @@ function Row({ row, top, lanes, width, isChosen }: RowProps) {
       <button type="button" class="row-button" title={text} onClick={() => look(entry)}>
         <span class="hidden">{text}</span>
         <svg width={width} height={rowHeight} aria-hidden="true">
-          {lanes.map((lane) => (
-            <path key={lane} class="lane" d={`M${xOf(lane)} 0V${rowHeight}`} />
-          ))}
+          <path class="lane" d={lanes.map((lane) => `M${xOf(lane)} 0V${rowHeight}`).join("")} />
           <text class="seq-time" x="2" y="18">
             {timeText(entry.time).slice(0, isNarrow ? 8 : 12)}
           </text>
