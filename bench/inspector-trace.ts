@@ -100,7 +100,10 @@ export async function* besideCluster(browser: Browser, rate: number): AsyncGener
       await page.locator(`[data-view="${view}"]`).click();
       await page.waitForTimeout(1000);
       yield await traced(browser, page, `view ${view}, ${rate} puts/s and a change of leader`, () =>
-        Promise.all([cluster.client.admin.stepDown(ensemble), page.waitForTimeout(10_000)]),
+        Promise.all([
+          page.waitForTimeout(2000).then(() => cluster.client.admin.stepDown(ensemble)),
+          page.waitForTimeout(10_000),
+        ]),
       );
     }
     yield await firstChart(page, `first chart, ${rate} puts/s`, inspector.url);

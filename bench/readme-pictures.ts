@@ -19,7 +19,7 @@ const target = resolve(import.meta.dirname, "../../docs/pictures");
 const main = resolve(import.meta.dirname, "../cli/main.js");
 const size = { width: 1440, height: 900 };
 /** The README shows two of these side by side. */
-const mainPane = { x: 0, y: 0, width: 1000, height: 460 };
+const mainPane = { x: 0, y: 0, width: 1000, height: 420 };
 /** Patient, so that a busy machine changes no leader by itself. */
 const settings = ["leaseMs=1500", "followerTimeoutMs=2500", "quorumTimeoutMs=2000", "prefollowTimeoutMs=1500"];
 
@@ -34,6 +34,7 @@ async function untilReady(up: ChildProcess): Promise<void> {
 
 /** Until nothing moves any more. */
 async function settle(page: Page): Promise<void> {
+  await page.locator('[data-layout="pending"]').waitFor({ state: "detached" });
   await delay(1200);
   await page.evaluate("Promise.allSettled(document.getAnimations().map((animation) => animation.finished))");
 }
@@ -55,15 +56,10 @@ async function leaderOf(page: Page): Promise<string> {
 
 async function record(page: Page, data: string): Promise<void> {
   await page.locator('[data-token][data-at="leading"]').waitFor({ timeout: 60_000 });
-  await show(page, "keys");
-  await page.locator('input[name="key"]').fill("alice");
-  await page.locator('input[name="value"]').fill('{"balance":10}');
-  await page.locator('[data-operation="put"]').click();
-  await page.locator('[data-result="ok"]').waitFor();
-  await page.locator('[data-operation="get"]').click();
+  await page.locator('[data-health="good"]').waitFor();
+  await promisify(execFile)(process.execPath, [main, "kv", "put", "demo", "alice", "10", "--data", data]);
   await show(page, "sequence");
   await page.locator("input.filter").fill("machine:messages");
-  await page.locator('[data-label^="ok (get)"]').waitFor();
   await page.locator('[data-label="ok (put)"] button').click();
   await take(page, "sequence", { clip: mainPane });
   await page.getByRole("button", { name: "Live", exact: true }).click();
@@ -111,7 +107,6 @@ async function showApplication(page: Page): Promise<void> {
   await page.setViewportSize({ width: 1360, height: 800 });
   await page.goto(url);
   for (const event of ["play", "loaded", "mute"]) await page.locator(`[data-event="${event}"]`).click();
-  await page.locator('[data-layout="final"]').waitFor();
   await take(page, "application");
   await stop();
 }

@@ -84,6 +84,8 @@ function endOf(old: string, group: string, since: readonly Entry[], election: Lo
       entry.text.split(/[ ,:]+/).includes(old),
   );
   const own = since.find((entry) => {
+    // A leader that was elected again had not ended.
+    if (old === election.record.node && entry.serial > election.serial) return false;
     if (entry.what === "node")
       return (
         entry.node.node === old &&

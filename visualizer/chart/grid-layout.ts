@@ -2,7 +2,7 @@
  * States in rows, at once. That is the best layout for parallel regions and for a chain of states, whose rows run to and fro. For other charts it is
  * what the page shows until layout.ts has finished.
  */
-import { titleRow } from "./boxes.ts";
+import { measureLabel, titleRow } from "./boxes.ts";
 import type { ChartDefinition } from "./definition.ts";
 import type { ChartView, Drawing, Edge, Point, Rectangle } from "./drawing.ts";
 import { assemble, type Block, headOf, inset, type Part, partsOf, scaleOf } from "./parts.ts";
@@ -46,7 +46,9 @@ export function inGrid(part: Part, blocks: readonly Block[]): Block {
   const edges = part.edges.map((edge) =>
     routed(edge, spots.get(edge.source)!, spots.get(edge.target)!, ids.has(`${edge.target}->${edge.source}`)),
   );
-  return { ...block, edges: [...block.edges, ...edges] };
+  // Between states that are no neighbours, a label would cover something.
+  const bare = suitsGrid(part) ? edges : edges.map((edge) => ({ ...edge, label: measureLabel([]) }));
+  return { ...block, edges: [...block.edges, ...bare] };
 }
 
 function arrange(part: Part, blocks: readonly Block[], columns: number) {

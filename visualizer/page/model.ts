@@ -52,7 +52,6 @@ export const calm = signal(0);
 let slowAt = -Infinity;
 let calmAt = -Infinity;
 
-/** With the changes themselves, so that they are painted in the same frame of the screen. */
 function renew(now: number): void {
   if (now - slowAt >= 100 || now - calmAt >= 1000) {
     slowAt = now;
@@ -295,11 +294,16 @@ function run(): void {
   const began = appliedAt;
   batch(() => {
     apply(frames);
-    if (frames.some(({ type }) => type === "snapshot")) calmAt = -Infinity;
+    if (!frames.some(({ type }) => type === "snapshot")) return;
+    calmAt = -Infinity;
     renew(began);
   });
-  // After this frame of the screen has been painted.
-  if (frames.at(-1)?.type === "delta") setTimeout(() => (costMs = performance.now() - began));
+  if (frames.at(-1)?.type !== "delta") return;
+  // The chart is painted first. Lists follow in a task of their own, so that no task is long.
+  setTimeout(() => {
+    batch(() => renew(began));
+    queueMicrotask(() => (costMs = performance.now() - began));
+  });
 }
 
 function apply(frames: readonly ServerFrame[]): void {

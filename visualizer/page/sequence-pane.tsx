@@ -28,7 +28,7 @@ const rightMargin = 140;
 /** Ordering reads all of them. */
 const maxEntries = 3000;
 /** While all of them rush by. */
-const maxLiveEntries = 500;
+const maxLiveEntries = 300;
 
 const areHeartbeatsShown = signal(false);
 const isEverythingShown = signal(false);
