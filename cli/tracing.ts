@@ -17,9 +17,15 @@ export async function findTracing(cluster: string): Promise<Observe | undefined>
  * A span for each request, below the one that is active. Inside is one for the round from the client through the leader and its quorum; a request that
  * was refused has several.
  */
-function tracing({ trace, context, SpanKind, SpanStatusCode }: Api, cluster: string): Observe {
+function tracing({ trace, context, ProxyTracerProvider, SpanKind, SpanStatusCode }: Api, cluster: string): Observe {
   const tracer = trace.getTracer("quorate");
+  // Many packages install the API. Until the application registers a provider, there is only a proxy without a tracer.
+  const hasProvider = (): boolean => {
+    const provider = trace.getTracerProvider();
+    return !(provider instanceof ProxyTracerProvider) || provider.getDelegateTracer("quorate") !== undefined;
+  };
   return ({ op, ensemble }) => {
+    if (!hasProvider()) return undefined;
     const attributes = {
       "db.system.name": "quorate",
       "db.namespace": `${cluster}/${ensemble}`,

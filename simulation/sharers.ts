@@ -35,6 +35,9 @@ export interface SharersOptions {
   readonly withinMs: number;
 }
 
+/** More than there are keys, so that a watch gets beyond `synced`. */
+const eventsOfWatch = 150;
+
 export class Sharers {
   readonly #cluster: Cluster;
   readonly #workload: Workload;
@@ -237,8 +240,19 @@ export class Sharers {
     const judge = new WatchJudge((what) => this.#found("watches", `${client.name}: ${what}`));
     this.#watches.push(judge);
     if (isEvery) this.#complete.add(judge);
-    for await (const event of client.ensemble.watch({ prefix }, { changes: isEvery ? "every" : "latest" }))
-      judge.take(event);
+    const changes = isEvery ? "every" : "latest";
+    // Now and then the reader is away, and goes on at its cursor.
+    for (let from: "all" | { cursor: string } = "all"; ; await pause(client, 300)) {
+      let left = eventsOfWatch;
+      for await (const event of client.ensemble.watch({ prefix }, { changes, from })) {
+        judge.take(event);
+        from = { cursor: event.cursor };
+        left -= 1;
+        if (left === 0 && isEvery) break;
+      }
+      if (left !== 0) return;
+      judge.resume();
+    }
   }
 
   // ------------------------------------------------------------------------------------------------------------ inside

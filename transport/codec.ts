@@ -167,7 +167,7 @@ export function splitMessages(messages: readonly Message[], maxFrameBytes: numbe
 
 export interface FrameHeader extends Pick<Batch, "cluster" | "sender" | "boot" | "frame"> {
   /** The last part of the sender's address. */
-  readonly connection?: string;
+  readonly connection?: string | undefined;
 }
 
 /** @param messages as `splitMessages` made them. The bytes are the caller's own. */
@@ -214,11 +214,10 @@ function toBatch(wire: unknown, user: string): Decoded {
   if (!Array.isArray(messages)) throw new Malformed("a list of messages");
   if (connection !== undefined && !isName(connection)) throw new Malformed("a connection");
   const replyTo = connection === undefined || user === "" ? "" : addressOf(user, connection);
-  const batch = { cluster, sender, boot, frame: frame as number, user, replyTo };
   const part = messages.length === 1 ? partIn(messages[0]) : undefined;
-  if (part !== undefined) return { ok: true, batch: { ...batch, messages: [] }, skipped: 0, part };
-  const { decoded, skipped } = decodeAll(messages as unknown[]);
-  return { ok: true, batch: { ...batch, messages: decoded }, skipped };
+  const { decoded, skipped } = decodeAll(part === undefined ? (messages as unknown[]) : []);
+  const batch = { cluster, sender, boot, frame: frame as number, user, replyTo, messages: decoded };
+  return part === undefined ? { ok: true, batch, skipped } : { ok: true, batch, skipped, part };
 }
 
 /** @throws Malformed */

@@ -282,9 +282,9 @@ class NatsBus implements Bus {
     // While disconnected the client would queue: a lossy network drops instead, and the protocol asks again.
     if (this.#status !== "connected") return { frame, frames: split.length };
     const { name, boot } = this.#options;
-    const connection = isAnswerable(channel) ? { connection: this.#id } : undefined;
+    const connection = isAnswerable(channel) ? this.#id : undefined;
     for (let index = 0; index < split.length; index += 1) {
-      const header = { cluster: this.#cluster, sender: name, boot, frame: frame + index, ...connection };
+      const header = { cluster: this.#cluster, sender: name, boot, frame: frame + index, connection };
       const bytes = encodeFrame(header, split[index] as unknown[]);
       const reply = isReported(channel)
         ? { reply: this.#subjects.lostFrame(this.#lost, channel, frame + index) }

@@ -136,8 +136,22 @@ const requests: Run<ClientRequest> = {
       const value = f.viewIn(list[at + 3]);
       const version = f.versionIn(list[at + 4]);
       const timeoutMs = f.ms.decode(list[at + 5]);
-      const head = { type: "request", id, floor, ensemble, boot, nodeTime, epoch } as const;
-      into.push({ ...head, op, key, value, version, readRepair, timeoutMs });
+      // No spread: with fields after one, V8 makes a hidden class for each object, and a get takes twice as long.
+      into.push({
+        type: "request",
+        id,
+        floor,
+        ensemble,
+        boot,
+        nodeTime,
+        epoch,
+        op,
+        key,
+        value,
+        version,
+        readRepair,
+        timeoutMs,
+      });
     }
   },
 };

@@ -304,6 +304,7 @@ const shapes = {
     version: f.version,
     isDeleted: f.bool,
     value: f.value,
+    position: f.since(f.uint, 0),
   } satisfies Fields<Change>,
 } satisfies { readonly [T in MessageType]: object };
 

@@ -1,8 +1,9 @@
 /** Quorate nodes, a process each, over one nats-server. */
 import { join, resolve } from "node:path";
+import { forEachOf } from "#cli/load";
 import { findNatsServer, startNatsServer } from "#cli/nats-server";
 import { nodeFlags } from "#cli/node-flags";
-import { connect, type EnsembleClient, type QuorateClient } from "#cli/quorate";
+import { connect, QuorateError, type EnsembleClient, type QuorateClient } from "#cli/quorate";
 import { firstPutAfter } from "../writer.ts";
 import { Member, startProcess } from "./member.ts";
 import { requestTimeoutMs, untilItWorks, untilTrue, value, type Cluster, type Running, type System } from "./system.ts";
@@ -43,14 +44,19 @@ class Watch implements Cluster {
   }
 
   async settled(): Promise<void> {
-    await untilTrue("one peer leads and all others follow", async () => {
-      const { ensembles } = await this.#client.status({ timeoutMs: 30_000 });
-      return this.#ensembles.every((name) => {
-        const one = ensembles[name];
-        const inPlace = one?.peers.filter(({ state, trusted }) => trusted && /^(leading|following)/.test(state)) ?? [];
-        return one?.leader !== null && inPlace.length === this.members.length;
-      });
-    });
+    await untilTrue(
+      "one peer leads and all others follow",
+      async () => {
+        const { ensembles } = await this.#client.status({ timeoutMs: 30_000 });
+        return this.#ensembles.every((name) => {
+          const one = ensembles[name];
+          const inPlace =
+            one?.peers.filter(({ state, trusted }) => trusted && /^(leading|following)/.test(state)) ?? [];
+          return one?.leader !== null && inPlace.length === this.members.length;
+        });
+      },
+      50 + this.#ensembles.length,
+    );
   }
 
   async startAgain(): Promise<number> {
@@ -78,24 +84,33 @@ function namesOf(count: number): string[] {
   return Array.from({ length: count }, (_, n) => `n${n + 1}`);
 }
 
-/** A few at a time: each is one change of the root ensemble. */
 async function create(client: QuorateClient, ensembles: readonly string[], members: readonly string[]): Promise<void> {
   await untilTrue("all nodes have joined", async () => {
     const { nodes, enabled } = await client.status();
     return enabled && nodes.length === members.length;
   });
-  for (let n = 0; n < ensembles.length; n += 8)
-    await Promise.all(
-      ensembles.slice(n, n + 8).map((name) =>
-        untilItWorks(async () => {
-          if ((await client.ensembles()).includes(name)) return;
-          await client.admin.createEnsemble(name, { members: [...members] }, { timeoutMs: 30_000 });
-        }),
-      ),
-    );
+  await forEachOf(0, ensembles.length, 64, (n) =>
+    untilItWorks(() =>
+      client.admin.createEnsemble(ensembles[n] ?? "", { members }, { timeoutMs: 30_000 }).catch(unlessItExists),
+    ),
+  );
 }
 
-export async function startQuorate(dir: string, options: QuorateOptions = {}): Promise<Running & { cluster: Watch }> {
+/** A creation with an unknown outcome is repeated. */
+function unlessItExists(error: unknown): void {
+  if (!(error instanceof QuorateError) || error.code !== "ENSEMBLE_EXISTS") throw error;
+}
+
+export interface RunningQuorate extends Running {
+  readonly cluster: Watch;
+  readonly client: QuorateClient;
+  /** Of the NATS server. */
+  readonly url: string;
+  /** Of the ensembles. */
+  readonly names: readonly string[];
+}
+
+export async function startQuorate(dir: string, options: QuorateOptions = {}): Promise<RunningQuorate> {
   const { nodes = 3, ensembles = 0 } = options;
   const bin = (await findNatsServer({ fetch: false })) ?? "nats-server";
   const nats = await startNatsServer({ bin, diesWithParent: true });
@@ -104,9 +119,9 @@ export async function startQuorate(dir: string, options: QuorateOptions = {}): P
   const names = ensembles === 0 ? [ensemble] : Array.from({ length: ensembles }, (_, n) => `${ensemble}${n}`);
   const fixed = ["--ensemble", `${ensemble}=${namesOf(nodes).join(",")}`];
   const began = performance.now();
-  const members = startNodes(nodes, dir, nats.url, (n) => {
+  const members = startNodes(nodes, dir, nats.url, () => {
     if (ensembles === 0) return fixed;
-    return n === 0 ? ["--enable"] : ["--join", "n1"];
+    return ["--members", namesOf(nodes).join(",")];
   });
   const watch = new Watch(members, client, names);
   const stop = async () => {
@@ -118,7 +133,8 @@ export async function startQuorate(dir: string, options: QuorateOptions = {}): P
     if (ensembles > 0) await create(client, names, namesOf(nodes));
     const firstPutMs = await firstPutAfter(began, () => watch.put("ready"));
     const stores = names.map((name) => client.ensemble<Uint8Array>(name));
-    return { store: storeOf(stores), firstPutMs, cluster: watch, pids: () => [nats.pid, ...pidsOf(members)], stop };
+    const pids = () => [nats.pid, ...pidsOf(members)];
+    return { store: storeOf(stores), firstPutMs, cluster: watch, client, url: nats.url, names, pids, stop };
   } catch (error) {
     await stop();
     throw error;

@@ -1,7 +1,8 @@
 /** What is measured: a store of three members that a bench's worker process has started for itself, on loopback. */
 import { constants } from "node:fs";
-import { access } from "node:fs/promises";
+import { access, mkdtemp, rm } from "node:fs/promises";
 import { createServer } from "node:net";
+import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { bytesOf } from "#cli/load";
@@ -105,8 +106,24 @@ export async function untilItWorks<T>(attempt: () => Promise<T>, pauseMs = 100):
 }
 
 /** @throws when `look` has not found it after a minute. */
-export async function untilTrue(what: string, look: () => Promise<boolean>): Promise<void> {
+export async function untilTrue(what: string, look: () => Promise<boolean>, pauseMs = 50): Promise<void> {
   await untilItWorks(async () => {
     if (!(await look())) throw new Error(`not within a minute: ${what}`);
-  }, 50);
+  }, pauseMs);
+}
+
+/** Starts a system in a new folder, and removes both after `use`. */
+export async function withSystem<R extends Running, T>(
+  start: (dir: string) => Promise<R>,
+  use: (running: R) => Promise<T>,
+): Promise<T> {
+  const dir = await mkdtemp(join(tmpdir(), "quorate-bench-"));
+  let running: R | undefined;
+  try {
+    running = await start(dir);
+    return await use(running);
+  } finally {
+    await running?.stop();
+    await rm(dir, { recursive: true, force: true, maxRetries: 5 });
+  }
 }

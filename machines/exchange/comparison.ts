@@ -10,7 +10,7 @@
  *   for (let question = nextQuestion(state, 64); question !== null; question = nextQuestion(state, 64))
  *     ({ state, differences } = answered(state, pagesHere(question), pagesThere(question)))
  */
-import { compareBallots, sameBallot } from "#machines/protocol/ballot";
+import { sameBallot } from "#machines/protocol/ballot";
 import { hashBytes, type LeafEntry } from "#machines/protocol/object";
 import { type InnerPage, maskOf, type SegmentPage, treeHeight, treeWidth } from "#machines/protocol/tree";
 
@@ -99,9 +99,6 @@ export function answered(state: Comparison, local: Answer, remote: Answer): Step
 export const isLocalOnly = ({ remote }: Difference): boolean => remote === null;
 export const isRemoteOnly = ({ local }: Difference): boolean => local === null;
 export const isDifferent = ({ local, remote }: Difference): boolean => local !== null && remote !== null;
-/** What an exchange pulls. */
-export const isNewerThere = ({ local, remote }: Difference): boolean =>
-  remote !== null && (local === null || compareBallots(remote.ballot, local.ballot) > 0);
 
 /** About what a segment takes on the wire. */
 export function segmentSize({ entries }: SegmentPage): number {

@@ -1,10 +1,10 @@
 /** How the exchange machine's memory changes: plain functions of context and event. */
-import { sameBallot } from "#machines/protocol/ballot";
+import { type Ballot, compareBallots, sameBallot } from "#machines/protocol/ballot";
 import { invariant } from "#machines/protocol/errors";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { QuorumReply } from "#machines/protocol/quorum";
 import { treeHeight } from "#machines/protocol/tree";
-import { answered, beginComparison, isNewerThere, nextQuestion, type Answer, type Difference } from "./comparison.ts";
+import { answered, beginComparison, nextQuestion, type Answer, type Difference } from "./comparison.ts";
 import type { Entry, ExchangeContext, ExchangeEvent, ExchangeInput, ReplyEvent } from "./types.ts";
 
 type Change = Partial<ExchangeContext>;
@@ -82,10 +82,23 @@ export function compare(context: ExchangeContext, event: ExchangeEvent): Change 
     comparison: state,
     answers: context.answers + (state.answers - context.comparison.answers),
     bytes: context.bytes + (state.bytes - context.comparison.bytes),
-    wanted: differences.filter(isNewerThere).map(({ key }) => key),
+    wanted: differences.filter((one) => isWanted(context.input, one)).map(({ key }) => key),
     surplus: [...context.surplus, ...surplusIn(context.input, differences)],
     remote: null,
   };
+}
+
+function isWanted(input: ExchangeInput, { local, remote }: Difference): boolean {
+  return remote !== null && (local === null || isReplaced(input, local.ballot, remote.ballot));
+}
+
+/**
+ * PROTOCOL R18: a newer ballot replaces an older one. A follower also gives up a write of an earlier epoch that is newer than its leader's object.
+ * The leader has read a quorum without finding that write, so no quorum has it.
+ */
+export function isReplaced({ sync, epoch }: ExchangeInput, local: Ballot, remote: Ballot): boolean {
+  const order = compareBallots(remote, local);
+  return order > 0 || (order < 0 && !sync && local.epoch < epoch);
 }
 
 /**

@@ -70,10 +70,10 @@ export function promise(context: PeerContext, event: PeerEventOf<"prepare">): Ch
   };
 }
 
-/** A candidate's own promise, above everything it has met (PROTOCOL R5, R15). */
+/** A candidate's own promise, above everything it has met (PROTOCOL R5, R15). A rival may win this epoch: it has not copied that one. */
 export function candidacy(context: PeerContext): Change {
   const epoch = Math.max(context.promised.epoch, context.fact.epoch, context.epochSeen) + 1;
-  return { promised: { epoch, candidate: context.self }, epochSeen: epoch, leader: "" };
+  return { promised: { epoch, candidate: context.self }, epochSeen: epoch, leader: "", ...forgetCopy(context) };
 }
 
 /** PROTOCOL R4: the candidate goes on from the newest fact among its own and those promised with. */

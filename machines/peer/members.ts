@@ -111,6 +111,11 @@ export function carriedMembers({ self, fact, leadership }: PeerContext): readonl
     .filter((peer) => peer !== self && notedOf(ackedSeqByPeer, peer) === fact.seq && notedOf(copied, peer) > 0);
 }
 
+/** Whether every member has copied this leader. Then they all hold exactly its objects of earlier epochs (PROTOCOL R17). */
+export function isCopiedByAll(context: PeerContext): boolean {
+  return isStable(context) && views.newestView(context.fact).every((peer) => hasCopied(context, peer));
+}
+
 /** Whether this leader needs no commits of its own: beats stand for them at a quorum, and the nodes of all other members are silent. */
 export function isCarried(context: PeerContext): boolean {
   const { self, fact } = context;

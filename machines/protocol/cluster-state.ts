@@ -168,13 +168,27 @@ interface Named {
   readonly name: string;
 }
 
+/** Where that name is, or would be, in a list that is ordered by name. */
+function placeOf(list: readonly Named[], name: string): number {
+  let low = 0;
+  for (let high = list.length; low < high;) {
+    const middle = (low + high) >> 1;
+    if ((list[middle] as Named).name < name) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** @param list ordered by name, like all lists of the state. */
 export function find<T extends Named>(list: readonly T[], name: string): T | undefined {
-  return list.find((one) => one.name === name);
+  const found = list[placeOf(list, name)];
+  return found?.name === name ? found : undefined;
 }
 
 /** `list` with `item` in place of the one of its name, or in between. */
 export function upsertByName<T extends Named>(list: readonly T[], item: T): readonly T[] {
-  return [...list.filter(({ name }) => name !== item.name), item].sort(byName);
+  const at = placeOf(list, item.name);
+  return list.toSpliced(at, list[at]?.name === item.name ? 1 : 0, item);
 }
 
 /** The peer of that node's incarnation: the first one goes by the node's name alone. */
@@ -243,8 +257,14 @@ export function wantedPeers(state: ClusterState, node: NodeName): readonly Wante
   if (member === undefined) return [];
   const peer = peerOf(member);
   return ensemblesIn(state)
-    .filter((info) => placesOf(state, info).includes(peer))
+    .filter((info) => isPlaced(state, info, peer))
     .map((info) => ({ info, peer, vsn: placedAt(state, info) }));
+}
+
+/** Whether the peer is among `placesOf`. */
+function isPlaced(state: ClusterState, info: EnsembleInfo, peer: PeerId): boolean {
+  const has = (view: View): boolean => view.includes(peer);
+  return info.views.some(has) || pendingOf(state, info)?.views.some(has) === true;
 }
 
 // ------------------------------------------------------------------------------------------------------------- merging
@@ -315,7 +335,23 @@ function memberText({ name, incarnation, instance, leaving }: ClusterMember): un
 function compareEnsembles(a: EnsembleInfo, b: EnsembleInfo): number {
   if (a === b) return 0;
   return (
-    Number(a.deleted) - Number(b.deleted) || compareBallots(a.vsn, b.vsn) || compareTexts(infoText(a), infoText(b))
+    Number(a.deleted) - Number(b.deleted) ||
+    compareBallots(a.vsn, b.vsn) ||
+    (isSameInfo(a, b) ? 0 : compareTexts(infoText(a), infoText(b)))
+  );
+}
+
+/** The usual case, found without making text. */
+function isSameInfo(a: EnsembleInfo, b: EnsembleInfo): boolean {
+  const isSameView = (one: View, other: View = []): boolean =>
+    one.length === other.length && one.every((peer, at) => peer === other[at]);
+  return (
+    a.leader === b.leader &&
+    a.backend === b.backend &&
+    a.options === b.options &&
+    isSameView(a.created, b.created) &&
+    a.views.length === b.views.length &&
+    a.views.every((view, at) => isSameView(view, b.views[at]))
   );
 }
 
@@ -331,17 +367,9 @@ function compareFences(a: Fence, b: Fence): number {
   return a.incarnation - b.incarnation;
 }
 
-function byName(a: Named, b: Named): number {
-  return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
-}
-
 /** `a` itself when `b` has nothing newer. */
 function mergeLists<T extends Named>(a: readonly T[], b: readonly T[], compare: Compare<T>): readonly T[] {
-  const news = newerIn(b, a, compare);
-  if (news.length === 0) return a;
-  const mine = new Map(a.map((item) => [item.name, item]));
-  for (const item of news) mine.set(item.name, item);
-  return [...mine.values()].sort(byName);
+  return newerIn(b, a, compare).reduce(upsertByName, a);
 }
 
 // --------------------------------------------------------------------------------------------------------- differences
@@ -416,9 +444,8 @@ function newerIn<A extends Named, B extends Named>(
   others: readonly B[],
   compare: (a: A, b: B) => number,
 ): readonly A[] {
-  const known = new Map(others.map((item) => [item.name, item]));
   return own.filter((item) => {
-    const other = known.get(item.name);
+    const other = find(others, item.name);
     return other === undefined || compare(item, other) > 0;
   });
 }

@@ -12,6 +12,8 @@ export interface ListRequest {
   readonly reverse: boolean;
   readonly limit: number;
   readonly values: boolean;
+  /** A digest of keys and versions. If the page has the same, its entries are not sent. */
+  readonly unless?: string;
 }
 
 export interface ListedEntry {
@@ -25,9 +27,13 @@ export interface ListPage {
   readonly entries: readonly ListedEntry[];
   /** Behind which the next page begins; empty when this is the last one. */
   readonly next: string;
+  /** The page has the digest of `unless`, and `entries` is empty. */
+  readonly isSame?: boolean;
 }
 
 export const mostListed = 1000;
+/** Reading a key takes up to 0.1 ms, and others wait meanwhile: a leader reads so many in a turn, and a page has so many at most. */
+export const keysAtOnce = 200;
 
 /** Whether it can bound a selection: a key, or the place behind the longest one. */
 export function isBound(text: unknown): boolean {
@@ -44,8 +50,12 @@ export function readListRequest(bytes: Uint8Array | null): ListRequest | null {
 }
 
 /** Length of the head (32 bits), the head as JSON with the length of each value, and the values. */
-export function encodePage({ entries, next }: ListPage): Uint8Array {
-  const head = toJsonBytes([next, entries.map(({ key, version, value }) => [key, version, value?.length ?? -1])]);
+export function encodePage({ entries, next, isSame = false }: ListPage): Uint8Array {
+  const head = toJsonBytes([
+    next,
+    entries.map(({ key, version, value }) => [key, version, value?.length ?? -1]),
+    isSame,
+  ]);
   const size = entries.reduce((sum, { value }) => sum + (value?.length ?? 0), 4 + head.length);
   const bytes = new Uint8Array(size);
   new DataView(bytes.buffer).setUint32(0, head.length);
@@ -64,7 +74,7 @@ export function decodePage(bytes: Uint8Array | null): ListPage | null {
   if (bytes === null || bytes.length < 4) return null;
   const headLength = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(0);
   const head = fromJsonBytes(bytes.subarray(4, 4 + headLength)) as
-    [next: string, entries: [key: string, version: string, length: number][]] | undefined;
+    [next: string, entries: [key: string, version: string, length: number][], isSame?: boolean] | undefined;
   if (!Array.isArray(head) || !Array.isArray(head[1])) return null;
   let at = 4 + headLength;
   const entries = head[1].map(([key, version, length]): ListedEntry => {
@@ -72,5 +82,5 @@ export function decodePage(bytes: Uint8Array | null): ListPage | null {
     at += length;
     return { key, version, value: bytes.subarray(at - length, at) };
   });
-  return at === bytes.length ? { entries, next: head[0] } : null;
+  return at === bytes.length ? { entries, next: head[0], isSame: head[2] === true } : null;
 }

@@ -55,6 +55,8 @@ export type RootCommand =
   | { readonly type: "setAccess"; readonly user: string; readonly rights: Rights | null }
   /** Nodes may use these features from now on, for ever. */
   | { readonly type: "finalize"; readonly features: readonly string[] }
+  /** All of them in one write, or none. */
+  | { readonly type: "batch"; readonly commands: readonly RootCommand[] }
   /** What leaders have said of their ensembles. Source: `gossip`, `set_ensemble`. */
   | { readonly type: "setEnsemble"; readonly known: ClusterState };
 
@@ -93,6 +95,11 @@ export function applyRootCommand(state: ClusterState, command: RootCommand, vsn:
       const features = withFeatures(state.features, command.features);
       return features === state.features ? done(state) : withMembers({ ...state, features }, state.members.nodes, vsn);
     }
+    case "batch":
+      return command.commands.reduce(
+        (outcome, one) => (outcome.ok ? applyRootCommand(outcome.state, one, vsn) : outcome),
+        done(state),
+      );
     case "setEnsemble":
       return done(mergeStates(state, command.known));
   }

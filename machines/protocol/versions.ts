@@ -5,7 +5,7 @@
 export interface Versions {
   readonly oldest: number;
   readonly newest: number;
-  /** Names of what was added without a new version; only ever appended. */
+  /** Names of what was added without a new version; none is ever removed. */
   readonly features: readonly string[];
   /** The package's version, for people; empty when it is too old to say so. */
   readonly release: string;
@@ -14,6 +14,12 @@ export interface Versions {
 /**
  * 2: runs. 3: the cluster's id; newer fields and messages are skipped.
  *
- * `expiry`: entries that expire, alone or with a session. `parts`: messages larger than a frame.
+ * `expiry`: entries that expire, alone or with a session. `parts`: messages larger than a frame. `exact-copies`: a follower that
+ * copies its leader gives up writes of earlier epochs that the leader has not found.
  */
-export const ownVersions: Versions = { oldest: 3, newest: 3, features: ["expiry", "parts"], release: "0.1.0" };
+export const ownVersions: Versions = {
+  oldest: 3,
+  newest: 3,
+  features: ["exact-copies", "expiry", "parts"],
+  release: "0.1.0",
+};

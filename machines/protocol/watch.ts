@@ -12,7 +12,30 @@ export interface WatchRequest {
   readonly values: boolean;
   /** Nobody watches any more. */
   readonly isOver: boolean;
+  /** Asks for the changes after this position, too. */
+  readonly since?: number;
 }
+
+/** The answer to a `WatchRequest`. A leader of an older version has no history, and sends only the count. */
+export interface WatchAnswer {
+  /** Of the last change that this watch was told of. */
+  readonly count: number;
+  /** Names this leader's history: letters, digits and `-`. */
+  readonly history?: string;
+  /** Of the last change of any key. With `missed`: up to where these go. */
+  readonly position?: number;
+  /** The first changes after `since`; none if there are no more. Absent if the history does not have them. */
+  readonly missed?: readonly MissedChange[];
+}
+
+/** With its value in Base64. */
+export type MissedChange = Omit<KeyChange, "value"> & { readonly value: string | null };
+
+/** What all watchers of a key are told alike. */
+export type KeyChange = Pick<Change, "key" | "version" | "isDeleted" | "value" | "position">;
+
+/** The key of a leader's last change, if it leaves no write in doubt. No entry has this key. */
+export const endOfEpoch = "\u0000end";
 
 /** From a leader to a client: a quorum has this. */
 export interface Change {
@@ -28,11 +51,14 @@ export interface Change {
   readonly isDeleted: boolean;
   /** Null as well when only keys are watched. Of a deleted key: not null when it has expired. */
   readonly value: Uint8Array | null;
+  /** Grows by one with each change of any key in that epoch. 0 from a leader of an older version. */
+  readonly position: number;
 }
 
 export function readWatchRequest(bytes: Uint8Array | null): WatchRequest | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { id, start, end, values, isOver } = found;
+  const { id, start, end, values, isOver, since = 0 } = found;
+  if (!Number.isSafeInteger(since)) return null;
   const areFlags = [values, isOver].every((flag) => typeof flag === "boolean");
   return isName(id) && [start, end].every(isBound) && areFlags ? (found as unknown as WatchRequest) : null;
 }

@@ -3,6 +3,7 @@
  * caller is told so (PROTOCOL R9).
  */
 import { type AccessRule, patternOf } from "#machines/protocol/access";
+import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { AdminDone, AdminRequest } from "#machines/protocol/messages";
@@ -158,7 +159,11 @@ export class Admin {
   ): Promise<string> {
     const { clock, surveys } = this.#ports;
     const deadline = clock.now() + timeoutMs;
-    const answers = await surveys.answered(parts.command, null, { ...options, timeoutMs });
+    // Asked for all ensembles, nodes name each of their peers. That is needed only to hear nodes outside of the root ensemble.
+    const answers = await surveys.answered(parts.command, except === "" ? rootEnsemble : null, {
+      ...options,
+      timeoutMs,
+    });
     const membership = membershipIn(answers);
     if (membership === null)
       throw new QuorateError(

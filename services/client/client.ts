@@ -25,7 +25,7 @@ import { makeRings } from "./ring.ts";
 import type { RingRequests } from "./ring-requests.ts";
 import { Surveys } from "./surveys.ts";
 import type { QuorateClient } from "./public-types.ts";
-import { Watches } from "./watch.ts";
+import { Watches } from "./open-watches.ts";
 
 export interface ClientPorts {
   readonly cluster: string;

@@ -9,7 +9,9 @@ import { encodeModification } from "../kv/modifiers.ts";
 import { checkKey, checkOptions, checkVersion, invalid, shown } from "./arguments.ts";
 import * as ends from "./call-errors.ts";
 import { listingOf } from "./list.ts";
-import { mirrorOf, OpenWatch, type Watches } from "./watch.ts";
+import { mirrorOf } from "./mirror.ts";
+import type { Watches } from "./open-watches.ts";
+import { OpenWatch } from "./watch.ts";
 import { lockCalls, type LockAccess } from "./locks/calls.ts";
 import { guardOf } from "./locks/guard.ts";
 import { commandOf, nameOf, throwFailure } from "./command.ts";
@@ -169,7 +171,8 @@ function modified<T>(response: ClientResponse, command: Command): Entry<T> {
 
 function written<T>(response: ClientResponse, command: Command, value: T, ttlMs: number | undefined): Entry<T> {
   throwFailure(response, command);
-  return { key: command.key, value, version: response.version, ...(ttlMs === undefined ? {} : { expiresInMs: ttlMs }) };
+  const entry = { key: command.key, value, version: response.version };
+  return ttlMs === undefined ? entry : { expiresInMs: ttlMs, ...entry };
 }
 
 function removed(response: ClientResponse, command: Command): void {

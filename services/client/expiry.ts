@@ -13,7 +13,9 @@ export const writeOptions = ["guard", "ttlMs", "session"];
 export function entryOf<T>(key: string, bytes: Uint8Array, version: string): Entry<T> {
   const expiry = expiryIn(bytes);
   const value = decodeValue(expiry === null ? bytes : valueIn(bytes), key) as T;
-  return { key, value, version, ...(expiry === null || expiry.ttlMs === 0 ? {} : { expiresInMs: expiry.ttlMs }) };
+  return expiry === null || expiry.ttlMs === 0
+    ? { key, value, version }
+    : { key, value, version, expiresInMs: expiry.ttlMs };
 }
 
 /** @throws QuorateError INVALID_ARGUMENT */

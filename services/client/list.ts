@@ -63,6 +63,7 @@ export interface PageOptions {
   readonly reverse: boolean;
   readonly limit: number;
   readonly values: boolean;
+  readonly unless?: string;
 }
 
 export async function readPage(

@@ -15,6 +15,8 @@ import type { Deadline, Deadlines } from "./deadlines.ts";
 /** First pause of a search; doubles up to `maxPauseMs`. Up to half of it again is added at random. */
 export const minPauseMs = 20;
 export const maxPauseMs = 250;
+/** The longest pause while hundreds of searches run. */
+const crowdedPauseMs = 600;
 /** How long nodes must have answered without naming the ensemble, and how many rounds, before it is said not to exist. */
 const unknownAfterMs = 250;
 const unknownAfterRounds = 2;
@@ -72,6 +74,8 @@ export interface LocatorPorts {
 export class Locator {
   readonly #ports: LocatorPorts;
   readonly #entries = new Map<EnsembleName, EnsembleEntry>();
+  /** Those that have a search. */
+  readonly #searching = new Set<EnsembleEntry>();
   #connected = true;
 
   constructor(ports: LocatorPorts) {
@@ -122,9 +126,11 @@ export class Locator {
       if (status.serving && isNewer && !isOld)
         this.#found(entry, { node: located.node, boot: batch.boot, epoch: status.epoch, time });
     }
-    for (const entry of this.#entries.values()) {
-      if (located.membership?.ensembles.includes(entry.ensemble) === true) entry.named = true;
-      const search = entry.search;
+    for (const ensemble of located.membership?.ensembles ?? []) {
+      const entry = this.#entries.get(ensemble);
+      if (entry !== undefined) entry.named = true;
+    }
+    for (const { search } of this.#searching) {
       if (search === undefined || !search.asked.has(located.id)) continue;
       if (search.rounds.size === 0) search.answeredSinceMs = this.#ports.clock.now();
       search.rounds.add(located.id);
@@ -181,19 +187,23 @@ export class Locator {
       answeredSinceMs: 0,
     };
     entry.search = search;
+    this.#searching.add(entry);
     this.#ask(entry, search, firstId);
   }
 
   #end(entry: EnsembleEntry): void {
     this.#ports.deadlines.cancel(entry.search?.timer);
     entry.search = undefined;
+    this.#searching.delete(entry);
   }
 
   #ask(entry: EnsembleEntry, search: Search, id: number): void {
     const { bus, clock, random, deadlines } = this.#ports;
     search.asked.add(id);
     if (this.#connected) bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble: entry.ensemble }]);
-    const pauseMs = search.pauseMs + random.below(Math.ceil(search.pauseMs / 2) + 1);
+    // A node answers again when it begins to serve. So many searches can ask seldom, and leave the nodes time for their elections.
+    const leastMs = Math.max(search.pauseMs, Math.min(2 * this.#searching.size, crowdedPauseMs));
+    const pauseMs = leastMs + random.below(Math.ceil(leastMs / 2) + 1);
     search.pauseMs = Math.min(maxPauseMs, search.pauseMs * 2);
     search.timer = deadlines.set(clock.now() + pauseMs, () => this.#again(entry, search));
   }

@@ -14,7 +14,8 @@ export interface RequestObserver {
   ended(error: QuorateError | null): void;
 }
 
-export type Observe = (command: Command) => RequestObserver;
+/** Undefined: nobody watches this request. */
+export type Observe = (command: Command) => RequestObserver | undefined;
 
 export class Observers {
   #all: readonly Observe[];
@@ -30,7 +31,12 @@ export class Observers {
   begin(command: Command): RequestObserver | undefined {
     if (this.#all.length === 0) return undefined;
     const observers: RequestObserver[] = [];
-    for (const observe of this.#all) safely(() => observers.push(observe(command)));
+    for (const observe of this.#all)
+      safely(() => {
+        const observer = observe(command);
+        if (observer !== undefined) observers.push(observer);
+      });
+    if (observers.length === 0) return undefined;
     const tell = (one: (observer: RequestObserver) => void): void => {
       for (const observer of observers) safely(() => one(observer));
     };

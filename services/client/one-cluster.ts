@@ -44,6 +44,7 @@ export class OneCluster {
   refusal(): QuorateError | null {
     const { cluster, bus, clock, nextId } = this.#ports;
     const { id, node, heardAtMs } = this.#other;
+    if (id === "") return null;
     const now = clock.now();
     if (now - heardAtMs > splitMs) return null;
     if (now - this.#lookedAtMs > lookMs) {

@@ -173,7 +173,8 @@ export class Requests {
   #flush(): void {
     if (this.#closed) return;
     const batches = new Map<NodeName, RequestBatch>();
-    const [opened, firstId] = [this.#open.size, this.#nextId];
+    const opened = this.#open.size;
+    const firstId = this.#nextId;
     const now = readInstant(this.#ports.clock);
     while (this.#readyFrom < this.#ready.length && this.#open.size < maxInFlight) {
       const operation = this.#ready[this.#readyFrom] as Operation;
@@ -185,7 +186,7 @@ export class Requests {
         this.#ports.locator.waitForLeader(operation.command.ensemble, operation);
         continue;
       }
-      this.#addToBatch(batches, operation, leader);
+      this.#addToBatch(batches, operation, leader, now.now);
     }
     this.#isAlone = opened === 0 && this.#nextId === firstId + 1;
     if (this.#readyFrom === this.#ready.length) {
@@ -206,7 +207,7 @@ export class Requests {
     return undefined;
   }
 
-  #addToBatch(batches: Map<NodeName, RequestBatch>, operation: Operation, leader: Leader): void {
+  #addToBatch(batches: Map<NodeName, RequestBatch>, operation: Operation, leader: Leader, nowMs: number): void {
     const bytes = sizeOf(operation.command) + leader.boot.length;
     let load = batches.get(leader.node);
     // One frame a publish: then an undelivered frame names exactly the requests that were in it.
@@ -234,7 +235,7 @@ export class Requests {
       boot: leader.boot,
       nodeTime: leader.time.seconds,
       epoch: leader.epoch,
-      timeoutMs: Math.max(1, Math.ceil(operation.deadlineMs - this.#ports.clock.now())),
+      timeoutMs: Math.max(1, Math.ceil(operation.deadlineMs - nowMs)),
       ensemble,
       op,
       key,
@@ -255,6 +256,7 @@ export class Requests {
     const { frame: first, frames: count } = sent;
     const frames: SentFrames = { node, first, count, attempts: [], left: load.requests.length, lost: new Set() };
     for (let frame = sent.frame; frame < sent.frame + sent.frames; frame += 1) this.#frames.set(frame, frames);
+    const nowMs = this.#ports.clock.now();
     for (let index = 0; index < load.requests.length; index += 1) {
       const { id } = load.requests[index] as ClientRequest;
       const operation = load.operations[index] as Operation;
@@ -263,7 +265,7 @@ export class Requests {
       operation.open.push(attempt);
       this.#open.set(id, attempt);
       operation.observer?.sent(node);
-      this.#armSilenceTimer(operation);
+      this.#armSilenceTimer(operation, nowMs);
     }
   }
 
@@ -287,14 +289,14 @@ export class Requests {
   // ---------------------------------------------------------------------------------------------------------- silence
 
   /** Wakes the operation when its request stays without an answer for too long. */
-  #armSilenceTimer(operation: Operation): void {
-    const { clock, deadlines } = this.#ports;
-    const leftMs = operation.deadlineMs - clock.now();
+  #armSilenceTimer(operation: Operation, nowMs = this.#ports.clock.now()): void {
+    const { deadlines } = this.#ports;
+    const leftMs = operation.deadlineMs - nowMs;
     const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3);
     deadlines.cancel(operation.wake);
     operation.wake = undefined;
     // Near the deadline nothing is gained any more.
-    if (silenceMs < leftMs) operation.wake = deadlines.set(clock.now() + silenceMs, () => this.#silent(operation));
+    if (silenceMs < leftMs) operation.wake = deadlines.set(nowMs + silenceMs, () => this.#silent(operation));
   }
 
   #silent(operation: Operation): void {

@@ -19,7 +19,7 @@ import { entryOf } from "./expiry.ts";
 import { readPage } from "./list.ts";
 import type { CallOptions, Snapshot } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
-import type { Watches } from "./watch.ts";
+import type { Watches } from "./open-watches.ts";
 
 export interface SnapshotPorts {
   readonly requests: Requests;

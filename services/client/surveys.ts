@@ -22,6 +22,8 @@ interface Survey {
   readonly ensemble: EnsembleName | null;
   readonly answers: Map<NodeName, Located>;
   readonly end: () => void;
+  /** It waits for so much longer, if that is allowed. */
+  readonly extend: (ms: number) => void;
 }
 
 export interface SurveyPorts {
@@ -45,7 +47,7 @@ export class Surveys {
   }
 
   /** Asks once. Ends when all members of the ensembles that were named have answered, or after `windowMs`; it may be empty. */
-  once(ensemble: EnsembleName | null, windowMs: number): Promise<Answers> {
+  once(ensemble: EnsembleName | null, windowMs: number, longestMs = windowMs): Promise<Answers> {
     const { bus, clock, deadlines } = this.#ports;
     return new Promise((resolve) => {
       const id = this.#ports.nextId();
@@ -55,8 +57,13 @@ export class Surveys {
         deadlines.cancel(window);
         resolve(answers);
       };
-      this.#open.set(id, { ensemble, answers, end });
-      const window = deadlines.set(clock.now() + windowMs, end);
+      const beganMs = clock.now();
+      const extend = (ms: number): void => {
+        deadlines.cancel(window);
+        window = deadlines.set(beganMs + Math.min(longestMs, windowMs + ms), end);
+      };
+      this.#open.set(id, { ensemble, answers, end, extend });
+      let window = deadlines.set(beganMs + windowMs, end);
       if (this.#closed) end();
       else bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble }]);
     });
@@ -77,7 +84,7 @@ export class Surveys {
         const advice = "check that its nodes run, that NATS is reachable and that the cluster's name is right";
         throw new QuorateError("UNAVAILABLE", `${what}: no node of cluster ${cluster} answered: ${advice}`);
       }
-      const answers = await this.once(ensemble, Math.min(surveyMs, leftMs));
+      const answers = await this.once(ensemble, Math.min(surveyMs, leftMs), leftMs);
       const refusal = this.#ports.refusal();
       if (refusal !== null) throw refusal;
       if (answers.size > 0) return answers;
@@ -89,6 +96,8 @@ export class Surveys {
     if (survey === undefined) return;
     survey.answers.set(located.node, located);
     if (isComplete(survey)) survey.end();
+    // Nodes with hundreds of peers take longer to answer.
+    else if (located.peers.length > 100) survey.extend(located.peers.length);
   }
 
   close(): void {

@@ -1,20 +1,24 @@
 /**
- * Watches: the leader tells of each change. When some were missed, or another leader has taken over, the client reads the versions of all keys, and
- * finds the differences itself.
+ * A watch. The leader tells it of each change. If it has missed some, it asks the leader's history. If that does not have them, it compares its
+ * keys with the leader's. docs/decisions/0023-watches.md has the reasons.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
-import type { Clock, Log, Random } from "#machines/protocol/ports";
-import { type Change, compareVersions } from "#machines/protocol/watch";
+import type { Clock, Random } from "#machines/protocol/ports";
+import { type Change, compareVersions, endOfEpoch, type KeyChange, type WatchAnswer } from "#machines/protocol/watch";
+import { drawId } from "../identity/draw-id.ts";
+import { versionOf } from "../kv/answers.ts";
 import { checkOptions, invalid } from "./arguments.ts";
 import { onAbort } from "./abort.ts";
-import { closed } from "./call-errors.ts";
 import { commandOf, throwFailure } from "./command.ts";
-import { type Range, rangeOf, readPage } from "./list.ts";
-import type { Entry, Mirror, Selector, Watch, WatchEvent, WatchOptions } from "./public-types.ts";
+import { type PageOptions, type Range, rangeOf, readPage } from "./list.ts";
+import type { Watches } from "./open-watches.ts";
+import type { Entry, Selector, Watch, WatchEvent, WatchOptions } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
 import { entryOf } from "./expiry.ts";
+import { differencesTo } from "./watch-comparison.ts";
+import { type HistoryPlace, WatchCursors } from "./watch-cursor.ts";
 
 export interface WatchPorts {
   readonly requests: Requests;
@@ -27,8 +31,9 @@ export interface WatchPorts {
 const renewMs = 1000;
 /** Changes that the leader has counted may arrive so much later than the count. */
 const underWayMs = 100;
-const pageSize = 1000;
-/** Events that wait for the reader. What does not fit is read again later; with `changes: "every"` after a `reset`. */
+/** After a failure, watches begin to compare at a random moment within this time, and not all at once. */
+const spreadMs = 500;
+/** Events that wait for the reader. What does not fit is read again later. */
 const mostQueued = 10_000;
 const timeoutMs = 10_000;
 /** The leader forgets a watch by itself, so nobody waits long to tell it. */
@@ -38,37 +43,11 @@ const final: ReadonlySet<string> = new Set(["INVALID_ARGUMENT", "FORBIDDEN", "NO
 
 type Event<T> = WatchEvent<T>;
 
-interface Watcher {
-  readonly id: string;
-  heard(change: Change): void;
-  fail(error: Error): void;
-}
-
-/** The open watches of a client, by id. */
-export class Watches {
-  readonly #open = new Map<string, Watcher>();
-
-  add(watch: Watcher): void {
-    this.#open.set(watch.id, watch);
-  }
-
-  delete(watch: Watcher): void {
-    this.#open.delete(watch.id);
-  }
-
-  heard(change: Change): void {
-    this.#open.get(change.id)?.heard(change);
-  }
-
-  close(): void {
-    for (const watch of this.#open.values()) watch.fail(closed());
-  }
-}
-
-const letters = "0123456789abcdefghijklmnopqrstuvwxyz";
+type Renewal = WatchAnswer & { readonly epoch: number };
 
 export class OpenWatch<T> implements Watch<T> {
   readonly id: string;
+  readonly selection: string;
   readonly #ports: WatchPorts;
   readonly #ensemble: EnsembleName;
   readonly #range: Range;
@@ -92,10 +71,25 @@ export class OpenWatch<T> implements Watch<T> {
   /** The leader's epoch and count of changes up to which everything was told, or is in `later`. */
   #epoch = -1;
   #count = 0;
+  /** The newest change that has arrived. */
+  #heard: Pick<Change, "epoch" | "position"> = { epoch: 0, position: 0 };
   /** When the leader last answered. */
+  #answeredAtMs = 0;
+  /** When it last answered while nothing was missing. */
   heardAtMs = 0;
   #cursor: string;
-  #position = 0;
+  readonly #cursors: WatchCursors;
+  /** Up to where the queue has the changes; null while keys are compared. */
+  #place: HistoryPlace | null = null;
+  /** A comparison may have shown changes up to this position. A cursor before it would show older values again. */
+  #comparedUpTo = 0;
+  /** The leader of this epoch has told all its changes, and has gone. */
+  #endedEpoch: number | null = null;
+  /** A write that failed under an earlier leader may have appeared. No history has it. */
+  #mayLackOldWrites = false;
+  /** It began at a cursor, so the reader knows more entries than `known` has. */
+  #isResumed = false;
+  #endPause: () => void = () => undefined;
   readonly #forget: () => void;
 
   constructor(ensemble: EnsembleName, selector: Selector | undefined, options: WatchOptions, ports: WatchPorts) {
@@ -105,18 +99,20 @@ export class OpenWatch<T> implements Watch<T> {
     if (from !== "all" && from !== "now" && !isCursor) throw invalid('from takes "all", "now" or { cursor }');
     if (changes !== "latest" && changes !== "every") throw invalid('changes takes "latest" or "every"');
     if (typeof values !== "boolean") throw invalid("values takes true or false");
-    this.id = Array.from({ length: 16 }, () => letters[ports.random.below(letters.length)]).join("");
     this.#ports = ports;
     this.#ensemble = ensemble;
     this.#range = rangeOf(selector);
     this.#values = values;
     this.#isEvery = changes === "every";
+    this.#cursors = new WatchCursors(JSON.stringify([ensemble, this.#range]));
+    if (isCursor) this.#place = this.#cursors.placeOf(from.cursor);
+    this.#isResumed = isCursor;
+    this.#isSilent = from === "now";
     this.#cursor = this.#nextCursor();
+    this.selection = JSON.stringify([ensemble, this.#range, values]);
+    this.id = ports.watches.idOf(this.selection) ?? drawId(ports.random, 16);
     this.#forget = onAbort(signal, () => void this.close());
     ports.watches.add(this);
-    // Nobody keeps what happened while nobody watched: everything is told anew.
-    this.#isSilent = from === "now";
-    if (isCursor) this.#reset();
     void this.#run();
   }
 
@@ -130,8 +126,10 @@ export class OpenWatch<T> implements Watch<T> {
         const [first] = this.#queue;
         if (first !== undefined) {
           this.#queue.delete(first[0]);
-          this.#cursor = first[1].cursor;
-          yield first[1];
+          // The last event of the queue stands for all changes so far, also for those that took the place of others.
+          const event = this.#queue.size === 0 ? { ...first[1], cursor: this.#nextCursor() } : first[1];
+          this.#cursor = event.cursor;
+          yield event;
         } else if (this.#error !== null) throw this.#error;
         else if (this.#isClosed) return;
         else await new Promise<void>((resolve) => (this.#wake = resolve));
@@ -145,7 +143,7 @@ export class OpenWatch<T> implements Watch<T> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#leave();
-    await this.#renew(true).catch(() => undefined);
+    if (!this.#ports.watches.has(this.id)) await this.#renew({ isOver: true }).catch(() => undefined);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -164,6 +162,7 @@ export class OpenWatch<T> implements Watch<T> {
     if (epoch < this.#epoch || (isKnownEpoch && count <= this.#count)) return;
     if (!isKnownEpoch || count > this.#count + 1) this.#miss();
     if (isKnownEpoch) this.#count = count;
+    if ((epoch - this.#heard.epoch || change.position - this.#heard.position) > 0) this.#heard = change;
     if (this.#later === null) this.#take(change);
     else if (this.#later.length < mostQueued) this.#later.push(change);
     else this.#miss();
@@ -178,10 +177,11 @@ export class OpenWatch<T> implements Watch<T> {
   #leave(): void {
     this.#forget();
     this.#ports.watches.delete(this);
+    this.#endPause();
     this.#notify();
   }
 
-  /** From now on nothing is told before all keys were compared. */
+  /** From now on nothing is told before it has caught up. */
   #miss(): void {
     this.#misses = true;
     this.#later ??= [];
@@ -190,11 +190,14 @@ export class OpenWatch<T> implements Watch<T> {
   async #run(): Promise<void> {
     while (!this.#isOver) {
       try {
-        const { epoch, count } = await this.#renew(false);
+        const renewal = await this.#renew();
+        const { epoch, count, position = 0 } = renewal;
         const isBehind = (): boolean => this.#later !== null || epoch !== this.#epoch || this.#count < count;
         if (isBehind() && this.#later === null && epoch === this.#epoch) await this.#pause(underWayMs);
-        if (isBehind()) await this.#catchUp(epoch, count);
-        else if (this.#queue.size === 0) this.#cursor = this.#nextCursor();
+        if (isBehind()) await this.#catchUp(renewal);
+        else this.#reach(position);
+        if (this.#later === null) this.heardAtMs = this.#answeredAtMs;
+        if (this.#queue.size === 0 && !this.#isOver) this.#cursor = this.#nextCursor();
       } catch (error) {
         // Others pass: the cluster may have no leader now.
         if (error instanceof QuorateError && final.has(error.code)) this.fail(error);
@@ -203,21 +206,36 @@ export class OpenWatch<T> implements Watch<T> {
     }
   }
 
-  /** All changes up to this epoch and count are in what is read now. Later ones are told by the leader. */
-  async #catchUp(epoch: number, count: number): Promise<void> {
+  /** All changes up to this renewal are in what is read now. Later ones are told by the leader. */
+  async #catchUp(renewal: Renewal): Promise<void> {
+    const { epoch, count, history, position = 0 } = renewal;
     const later = (this.#later ?? []).filter((change) => change.epoch === epoch && change.count > count);
     this.#count = Math.max(count, epoch === this.#epoch ? this.#count : 0, later.at(-1)?.count ?? 0);
     this.#epoch = epoch;
     this.#later = later;
     this.#misses = false;
-    // Who wants each change has to begin anew: one that came and went leaves no trace.
-    if (this.#isEvery && this.#isSynced) this.#reset();
-    await this.#compare();
+    if (this.#endedEpoch === epoch - 1 && history !== undefined && !this.#isResumed) {
+      this.#place = { history, position: 0 };
+      this.#comparedUpTo = 0;
+      this.#mayLackOldWrites = true;
+    }
+    this.#endedEpoch = null;
+    if (!(await this.#replay(renewal))) {
+      this.#place = null;
+      if (this.#isSynced) await this.#pause(this.#ports.random.below(spreadMs));
+      // Who wants each change has to begin anew: one that came and went leaves no trace.
+      if (this.#isResumed || (this.#isEvery && this.#isSynced)) this.#reset();
+      if (!(await this.#compare("all"))) return;
+      const after = await this.#renew();
+      this.#place = history === undefined ? null : { history, position };
+      this.#comparedUpTo = after.position ?? 0;
+      if (this.#comparedUpTo > position) await this.#replay(after);
+    } else if (this.#mayLackOldWrites && (this.#misses || !(await this.#compare("old writes")))) return;
+    this.#mayLackOldWrites = false;
     // Once more, in the next turn.
     if (this.#misses || this.#isOver) return;
     this.#later = null;
-    for (const change of later) this.#take(change);
-    if (this.#misses || this.#isSynced) return;
+    if (!later.every((change) => this.#take(change)) || this.#isSynced) return;
     this.#isSynced = true;
     this.#isSilent = false;
     this.#put(Symbol("synced"), { type: "synced", cursor: this.#nextCursor() });
@@ -227,73 +245,116 @@ export class OpenWatch<T> implements Watch<T> {
     this.#known.clear();
     this.#queue.clear();
     this.#isSynced = false;
+    this.#isResumed = false;
     this.#put(Symbol("reset"), { type: "reset", cursor: this.#nextCursor() });
   }
 
-  /** Finds what has changed by the versions of all keys. */
-  async #compare(): Promise<void> {
+  /** Reads the leader's history up to the last change that was heard of. @returns false if it does not have all that was missed. */
+  async #replay({ history, position = 0 }: Renewal): Promise<boolean> {
+    if (this.#place === null || this.#place.history !== history) return false;
+    const last = Math.max(position, this.#heard.epoch === this.#epoch ? this.#heard.position : 0);
+    do {
+      await this.#room();
+      const answer = await this.#renew({ since: this.#place.position });
+      if (answer.history !== history || answer.missed === undefined) return false;
+      for (const change of answer.missed)
+        if (!this.#take({ ...change, value: change.value === null ? null : Buffer.from(change.value, "base64") }))
+          return true;
+      this.#reach(answer.position ?? 0);
+      if (answer.missed.length === 0) break;
+    } while (this.#place.position < last);
+    return true;
+  }
+
+  /** Tells how the leader's entries differ from the known ones. @returns false if not all of it could be told. */
+  async #compare(what: "all" | "old writes"): Promise<boolean> {
     const isSilent = this.#isSilent;
     if (isSilent) this.#known.clear();
-    const gone = new Set(this.#known.keys());
-    for (let after = ""; ;) {
-      await this.#room();
-      const asked = { after, reverse: false, limit: pageSize, values: this.#values && !isSilent };
-      const { entries, next } = await readPage(this.#ports.requests, this.#ensemble, this.#range, asked, { timeoutMs });
-      if (this.#isOver) return;
-      for (const { key, version, value } of entries) {
-        gone.delete(key);
+    const read = (bounds: Partial<Range>, asked: PageOptions) =>
+      readPage(this.#ports.requests, this.#ensemble, { ...this.#range, ...bounds }, asked, { timeoutMs });
+    await this.#room();
+    for await (const { changed, gone } of differencesTo(this.#known, this.#values && !isSilent, read)) {
+      for (const { key, version, value } of changed) {
+        if (what === "old writes" && this.#isOfThisEpoch(version)) continue;
+        // After `cluster recover` the leader's version can be the older one.
+        if (compareVersions(version, this.#known.get(key) ?? "") < 0) this.#known.set(key, "");
         if (isSilent) this.#known.set(key, version);
-        else this.#changed(key, version, value, false);
+        else if (!this.#take({ key, version, value, isDeleted: false, position: 0 })) return false;
       }
-      if (next === "") break;
-      after = next;
+      if (what === "all" && !gone.every((key) => this.#takeGone(key))) return false;
+      await this.#room();
+      if (this.#isOver) return false;
     }
-    // Of a key that was written meanwhile, the changes themselves tell.
-    for (const { key } of this.#later ?? []) gone.delete(key);
-    for (const key of gone) this.#tell(key, { type: "delete", key, reason: "deleted", cursor: this.#nextCursor() });
+    return true;
+  }
+
+  /** Of a key that was written meanwhile, the changes themselves tell. */
+  #takeGone(key: string): boolean {
+    if (this.#later?.some((change) => change.key === key) === true) return true;
+    return this.#take({ key, version: "", value: null, isDeleted: true, position: 0 });
   }
 
   /** Waits until the reader has read enough, and lets the leader know meanwhile that this watch is still there. */
   async #room(): Promise<void> {
     do {
-      if (this.#ports.clock.now() - this.heardAtMs >= renewMs) await this.#renew(false);
+      if (this.#ports.clock.now() - this.#answeredAtMs >= renewMs) await this.#renew();
       if (this.#queue.size <= mostQueued / 2) return;
       await this.#pause(underWayMs);
     } while (!this.#isOver);
   }
 
-  #take({ key, version, value, isDeleted }: Change): void {
-    this.#changed(key, version, value, isDeleted);
-  }
-
-  #changed(key: string, version: string, value: Uint8Array | null, isDeleted: boolean): void {
-    const known = this.#known.get(key);
-    // Told before, or written again by a new leader.
-    if (known !== undefined && compareVersions(version, known) <= 0) return;
-    if (known === undefined && isDeleted) return;
-    const cursor = this.#nextCursor();
-    if (isDeleted) {
-      const reason = value === null ? "deleted" : "expired";
-      return this.#tell(key, { type: "delete", key, reason, cursor });
+  /** @param change with position 0 if a comparison has found it. @returns false if it could not be told. */
+  #take({ key, version, value, isDeleted, position }: KeyChange): boolean {
+    if (this.#isOver) return false;
+    if (key === endOfEpoch) {
+      this.#endedEpoch = this.#epoch;
+      this.#endPause();
+      return true;
     }
-    try {
-      const entry = value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
-      return this.#tell(key, { type: "put", entry, cursor });
-    } catch (error) {
-      return this.fail(error as Error);
-    }
-  }
-
-  #tell(key: string, event: Event<T> & { readonly type: "put" | "delete" }): void {
+    if (position > 0 && position <= (this.#place?.position ?? 0)) return true;
     const slot = this.#isEvery ? Symbol(key) : key;
     // The reader is too slow: it is read again when there is room.
-    if (this.#queue.size >= mostQueued && !this.#queue.has(slot)) return this.#miss();
-    if (event.type === "delete") this.#known.delete(key);
-    else this.#known.set(key, event.entry.version);
-    return this.#put(slot, event);
+    if (this.#queue.size >= mostQueued && !this.#queue.has(slot)) {
+      this.#miss();
+      return false;
+    }
+    const isOld = this.#isTold(key, version, isDeleted);
+    let entry: Entry<T> | null = null;
+    try {
+      if (!isOld && !isDeleted)
+        entry = value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
+    } catch (error) {
+      this.fail(error as Error);
+      return false;
+    }
+    this.#reach(position);
+    if (isOld) return true;
+    // The newest value of a key takes the place of one that was not read: so the reader sees nothing without what came before.
+    const cursor = this.#queue.get(slot)?.cursor ?? this.#nextCursor();
+    const reason = value === null ? "deleted" : "expired";
+    if (entry === null) this.#known.delete(key);
+    else this.#known.set(key, version);
+    this.#put(slot, entry === null ? { type: "delete", key, reason, cursor } : { type: "put", entry, cursor });
+    return true;
   }
 
-  /** The newest value of a key takes the place of one that was not read: so the reader sees nothing without what came before. */
+  /** Also when a new leader has only written it again. @param version empty if a comparison has not found the key. */
+  #isTold(key: string, version: string, isDeleted: boolean): boolean {
+    const known = this.#known.get(key);
+    if (known !== undefined) return version !== "" && compareVersions(version, known) <= 0;
+    // Who has a cursor of this epoch has seen all entries of earlier ones.
+    return this.#isResumed ? !this.#isOfThisEpoch(version) : isDeleted;
+  }
+
+  #isOfThisEpoch(version: string): boolean {
+    return compareVersions(version, versionOf({ epoch: this.#epoch, seq: 0 })) > 0;
+  }
+
+  #reach(position: number): void {
+    if (this.#place !== null && position > this.#place.position)
+      this.#place = { history: this.#place.history, position };
+  }
+
   #put(slot: string | symbol, event: Event<T>): void {
     this.#queue.set(slot, event);
     this.#notify();
@@ -305,86 +366,31 @@ export class OpenWatch<T> implements Watch<T> {
   }
 
   #nextCursor(): string {
-    this.#position += 1;
-    return `${this.id ?? ""}.${this.#position.toString(36)}`;
+    const isExact = !this.#mayLackOldWrites && (this.#place?.position ?? 0) >= this.#comparedUpTo;
+    return this.#cursors.at(isExact ? this.#place : null);
   }
 
-  #renew(isOver: boolean): Promise<{ readonly epoch: number; readonly count: number }> {
+  #renew({ isOver = false, since }: { readonly isOver?: boolean; readonly since?: number } = {}): Promise<Renewal> {
     const { prefix, start, end } = this.#range;
-    const value = toJsonBytes({ id: this.id, start, end, values: this.#values, isOver });
+    const value = toJsonBytes({ id: this.id, start, end, values: this.#values, isOver, since });
     const command = commandOf(this.#ensemble, "watch", prefix, { value });
     return this.#ports.requests.call(command, { timeoutMs: isOver ? goodbyeMs : timeoutMs }, (response) => {
       throwFailure(response, command);
-      const { count } = fromJsonBytes(response.value) as { readonly count: number };
-      this.heardAtMs = this.#ports.clock.now();
-      return { epoch: response.epoch, count };
+      this.#answeredAtMs = this.#ports.clock.now();
+      return { epoch: response.epoch, ...(fromJsonBytes(response.value) as WatchAnswer) };
     });
   }
 
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#ports.clock.setTimer(resolve, ms));
+  async #pause(ms: number): Promise<void> {
+    if (this.#isOver) return;
+    const { clock } = this.#ports;
+    await new Promise<void>((resolve) => {
+      const timer = clock.setTimer(resolve, ms);
+      this.#endPause = () => {
+        clock.clearTimer(timer);
+        resolve();
+      };
+    });
+    this.#endPause = () => undefined;
   }
-}
-
-/** A copy that a watch keeps up to date. Resolves when it is complete. */
-export async function mirrorOf<T>(
-  watch: OpenWatch<T>,
-  { clock, log }: { readonly clock: Clock; readonly log?: Log | undefined },
-  limitMs: number,
-  signal: AbortSignal | undefined,
-): Promise<Mirror<T>> {
-  const entries = new Map<string, Entry<T>>();
-  const listeners = new Set<(entry: Entry<T> | undefined, key: string) => void>();
-  let heardAtMs = clock.now();
-  const events = watch[Symbol.asyncIterator]();
-  const tell = (key: string): void => {
-    for (const listener of [...listeners]) {
-      try {
-        listener(entries.get(key), key);
-      } catch (error) {
-        // What a listener throws is its own: the copy goes on.
-        log?.write("error", "a listener of a mirror threw", { key, error: String(error) });
-      }
-    }
-  };
-  const take = (event: Event<T>): void => {
-    heardAtMs = clock.now();
-    if (event.type === "put") entries.set(event.entry.key, event.entry);
-    if (event.type === "delete") entries.delete(event.key);
-    if (event.type === "put" || event.type === "delete") tell(event.type === "put" ? event.entry.key : event.key);
-  };
-  const forget = onAbort(signal, () => void watch.close());
-  const late = new QuorateError("TIMEOUT", "the mirror was not complete in time");
-  const timer = clock.setTimer(() => watch.fail(late), limitMs);
-  try {
-    for (let next = await events.next(); ; next = await events.next()) {
-      if (next.done === true) throw new QuorateError("CANCELLED", "the mirror was cancelled before it was complete");
-      take(next.value);
-      if (next.value.type === "synced") break;
-    }
-  } finally {
-    forget();
-    clock.clearTimer(timer);
-  }
-  const follow = async (): Promise<void> => {
-    for (let next = await events.next(); next.done !== true; next = await events.next()) take(next.value);
-  };
-  // What ends the watch ends the copy: `staleMs` grows.
-  follow().catch(() => undefined);
-  return {
-    get: (key) => entries.get(key),
-    entries: () => entries.values() as IterableIterator<Entry<T>>,
-    get size() {
-      return entries.size;
-    },
-    get staleMs() {
-      return clock.now() - Math.max(heardAtMs, watch.heardAtMs);
-    },
-    onChange: (listener) => {
-      if (typeof listener !== "function") throw invalid("onChange takes a function");
-      listeners.add(listener);
-      return () => void listeners.delete(listener);
-    },
-    [Symbol.asyncDispose]: () => watch.close(),
-  };
 }

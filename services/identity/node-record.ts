@@ -8,7 +8,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import type { Start } from "#machines/protocol/messages";
 import type { Storage } from "#machines/protocol/ports";
-import { managerRecordIn, orderedRecord, parseJson } from "../manager/state-codec.ts";
+import { managerRecordIn, managerRecordText, parseJson } from "../manager/state-codec.ts";
 
 interface Content {
   /** Names the directory for ever. */
@@ -125,8 +125,8 @@ function emptyContent(instance: string): Content {
 
 function encode({ others, manager, ...content }: Content): Uint8Array {
   const used = (manager?.state.features.length ?? 0) > 0 ? formatWithFeatures : format;
-  const record = { format: used, ...content, others: [...others], manager: manager && orderedRecord(manager) };
-  return encoder.encode(JSON.stringify(record));
+  const own = JSON.stringify({ format: used, ...content, others: [...others] });
+  return encoder.encode(`${own.slice(0, -1)},"manager":${managerRecordText(manager)}}`);
 }
 
 function decode(bytes: Uint8Array): Content {

@@ -40,6 +40,8 @@ export interface LeaderPorts {
   leaseLost(): void;
   /** One view, no change pending, synced: what reaping needs (PROTOCOL R10). */
   isSettled(): boolean;
+  /** Every member holds exactly this leader's objects of earlier epochs (PROTOCOL R17). */
+  isCopiedByAll(): boolean;
   sendReapCheck(to: PeerId, req: number, tombstones: readonly Tombstone[]): void;
   sendReap(to: PeerId, tombstones: readonly Tombstone[]): void;
   reaped(count: number): void;

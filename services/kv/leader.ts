@@ -3,8 +3,8 @@
  * `leading`, stopped when it leaves, so nothing evaluated is ever carried into another epoch (PROTOCOL R6).
  *
  * Operations on one key run one at a time, reads too (R2); keys run side by side. An object is answered from only when it is
- * settled: its ballot is of this epoch and a quorum has acknowledged it (R1). One of an earlier epoch is re-stamped first
- * (R17), one whose own round failed is sent again.
+ * settled: its ballot is of this epoch and a quorum has acknowledged it (R1). One of an earlier epoch is re-stamped first,
+ * unless all members hold it (R17). One whose own round failed is sent again.
  *
  * Source: riak_ensemble "Get path", "Put path", "Overwrite path".
  *
@@ -50,10 +50,13 @@ import { Reaper } from "./reaper.ts";
 import { repairDivergent } from "./read-repair.ts";
 import { Replication } from "./replication.ts";
 import { type RoundEnd, Rounds } from "./rounds.ts";
-import { settlementOf } from "./settlement.ts";
+import { type Settlement, settlementOf } from "./settlement.ts";
 
 /** How a write of the leader's went. `damaged`: it was not begun. */
 type ReplicationEnd = "met" | "doubt" | "damaged";
+
+/** Why a leader sends an object. A `resend` is stored here already. Watchers are not told of a `restamp`: they compare old objects. */
+type Purpose = "write" | "expiry" | "restamp" | "resend";
 
 /** What a key holds, once it may be answered from. */
 type Settled =
@@ -134,9 +137,7 @@ export class KvLeader {
       this.#withAuthority(answer, (confirmed) => operation.answer(confirmed));
     this.#lists = new Lists({
       ...ports,
-      isSettled: (object) =>
-        settlementOf(object.ballot, ports.epoch, this.#unsettled.has(object.key)) === "settled" &&
-        !this.#expiries.isOver(object),
+      isSettled: (object) => this.#settlementOf(object) === "settled" && !this.#expiries.isOver(object),
       shown,
       hold: (key, deadline, held) => this.#hold(key, deadline, held),
       answer: ending,
@@ -222,7 +223,7 @@ export class KvLeader {
     this.locks.close();
     this.#expiries.close();
     this.#lists.close();
-    this.#watches.close();
+    this.#watches.close(this.#unsettled.size === 0);
     this.#reaper.stop();
     for (const operation of this.#lanes.clear()) operation.answer(steppedDown);
     this.#checks.stop();
@@ -245,7 +246,7 @@ export class KvLeader {
   #begin(operation: Operation, lane: Lane<Operation>): void {
     const { hold } = operation;
     if (hold !== undefined)
-      return this.#settle(operation.request.key, operation.deadline, (settled) =>
+      return this.#settle(operation, (settled) =>
         hold(
           settled.kind === "failed"
             ? { failed: settled.answer }
@@ -276,7 +277,7 @@ export class KvLeader {
     const { request } = operation;
     // A blind write needs no settled object: it goes ahead with a higher ballot (R1, R17).
     if (request.op === "put" || request.op === "delete") return this.#write(operation, finish);
-    return this.#settle(request.key, operation.deadline, (settled) => {
+    return this.#settle(operation, (settled) => {
       if (settled.kind === "failed") return finish(settled.answer);
       return this.#decide(operation, settled.kind === "object" ? settled.object : null, finish);
     });
@@ -293,8 +294,8 @@ export class KvLeader {
         return this.#repair(object, operation, confirm, finish);
       }
       case "settle":
-        // An object of this epoch is newer than any that a member may still hold. Where there is none, a tombstone is.
-        if (object === null) return this.#write(operation, finish);
+        // No member holds anything newer than a settled object. An old tombstone may be reaped, so an absent key gets one of this epoch.
+        if (!exists && object?.ballot.epoch !== this.#ports.epoch) return this.#write(operation, finish);
         return this.#withAuthority(this.#answerFrom(object), finish);
       case "create":
         if (!exists) return this.#write(operation, finish);
@@ -365,7 +366,7 @@ export class KvLeader {
     const object = this.#objectOf(request.key, value, request.op === "touch" ? request.version : undefined);
     const { version } = object;
     this.#expiries.written(request.key, value);
-    return this.#replicate(object, deadline, true, (end) => {
+    return this.#replicate(object, deadline, "write", (end) => {
       if (end === "damaged") return finish(treeDamaged);
       if (end === "met") this.#expiries.written(request.key, value);
       if (end === "met" && isSettle) return finish(readAnswer(object));
@@ -399,7 +400,7 @@ export class KvLeader {
   /** Its time is over: it is gone for everybody once a quorum has its tombstone. */
   #expire(key: string, deadline: number, then: (settled: Settled) => void): void {
     this.#expiries.written(key, null);
-    this.#settleWith(this.#objectOf(key, null), deadline, true, then, true);
+    this.#settleWith(this.#objectOf(key, null), deadline, "expiry", then);
   }
 
   /**
@@ -434,7 +435,7 @@ export class KvLeader {
   // --------------------------------------------------------------------------------------------------------- settling
 
   /** PROTOCOL R1, R17: makes the key's object one that a quorum has acknowledged in this epoch. */
-  #settle(key: string, deadline: number, then: (settled: Settled) => void): void {
+  #settle({ request: { key, readRepair }, deadline }: Operation, then: (settled: Settled) => void): void {
     const result = this.#ports.objects.read(key);
     if (result.kind === "absent") return then({ kind: "absent" });
     if (result.kind === "damaged" && result.part === "tree") {
@@ -447,23 +448,23 @@ export class KvLeader {
     }
     const { object } = result;
     if (this.#expiries.isOver(object)) return this.#expire(key, deadline, then);
-    const settlement = settlementOf(object.ballot, this.#ports.epoch, this.#unsettled.has(key));
+    const settlement = this.#settlementOf(object, readRepair);
     if (settlement === "settled") return then({ kind: "object", object });
     const settling = settlement === "resend" ? object : { ...object, ballot: this.#nextBallot() };
-    return this.#settleWith(settling, deadline, settlement === "restamp", then);
+    return this.#settleWith(settling, deadline, settlement, then);
   }
 
-  #settleWith(
-    object: StoredObject,
-    deadline: number,
-    writesLocally: boolean,
-    then: (settled: Settled) => void,
-    isExpiry = false,
-  ): void {
+  /** @param isSentAgain a read repair sends it to members, which take only ballots of this epoch. */
+  #settlementOf({ key, ballot }: StoredObject, isSentAgain = false): Settlement {
+    const settlement = settlementOf(ballot, this.#ports.epoch, this.#unsettled.has(key));
+    return settlement === "restamp" && !isSentAgain && this.#ports.isCopiedByAll() ? "settled" : settlement;
+  }
+
+  #settleWith(object: StoredObject, deadline: number, purpose: Purpose, then: (settled: Settled) => void): void {
     const failed = unavailable("the stored object could not be settled by a quorum; ask again");
     const ended = (end: ReplicationEnd): void =>
       then(end === "met" ? { kind: "object", object } : { kind: "failed", answer: failed });
-    this.#replicate(object, deadline, writesLocally, ended, isExpiry);
+    this.#replicate(object, deadline, purpose, ended);
   }
 
   /** A damaged local object is fetched from others (PROTOCOL R21). */
@@ -478,19 +479,13 @@ export class KvLeader {
         return then({ kind: "failed", answer: (end === "stopped" ? unavailable : corrupt)(notMended) });
       if (this.#expiries.isOver(newest)) return this.#expire(key, deadline, then);
       const mended: StoredObject = { ...newest, ballot: this.#nextBallot() };
-      return this.#settleWith(mended, deadline, true, then);
+      return this.#settleWith(mended, deadline, "write", then);
     });
   }
 
-  #replicate(
-    object: StoredObject,
-    deadline: number,
-    writesLocally: boolean,
-    then: (end: ReplicationEnd) => void,
-    isExpiry = false,
-  ): void {
+  #replicate(object: StoredObject, deadline: number, purpose: Purpose, then: (end: ReplicationEnd) => void): void {
     const { key } = object;
-    if (writesLocally && !this.#ports.objects.write(object)) {
+    if (purpose !== "resend" && !this.#ports.objects.write(object)) {
       then("damaged");
       return this.#ports.treeDamaged(`the segment of key ${JSON.stringify(key)}`);
     }
@@ -500,7 +495,7 @@ export class KvLeader {
       if (end === "met") {
         this.#unsettled.delete(key);
         this.#lists.settled(object);
-        this.#watches.settled(object, isExpiry);
+        if (purpose !== "restamp") this.#watches.settled(object, purpose === "expiry");
       } else this.#watches.doubted(key);
       then(end === "met" ? "met" : "doubt");
     };

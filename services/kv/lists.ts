@@ -1,15 +1,23 @@
 /**
- * Lists of keys. Each page shows one moment: its keys are held, so that nothing is written to them while it is read.
+ * Lists of keys. Each page shows one moment: it is read in one turn. If some of its keys are not settled, all of them are held first.
  *
  * The leader keeps the keys in order from the first list on. It reads them from its tree, so a lost object is an error and no shorter list.
  */
-import { encodePage, readListRequest, type ListRequest, type ListedEntry } from "#machines/protocol/list";
+import {
+  encodePage,
+  keysAtOnce,
+  readListRequest,
+  type ListPage,
+  type ListRequest,
+  type ListedEntry,
+} from "#machines/protocol/list";
 import { firstUserKey, isData } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
 import type { PeerObjects } from "../peer/objects.ts";
 import { type Answer, steppedDown, treeDamaged, unavailable } from "./answers.ts";
 import type { Held, Operation } from "./operation.ts";
+import { pageDigest } from "./page-digest.ts";
 import { compareKeys, SortedKeys } from "./sorted-keys.ts";
 
 type Selection = ListRequest & { readonly prefix: string };
@@ -19,7 +27,7 @@ export interface ListPorts {
   readonly objects: PeerObjects;
   /** Most bytes of values in one answer. */
   maxReplyBytes(): number;
-  /** Whether a quorum has acknowledged it in this epoch, and nothing is written to its key. */
+  /** Whether the leader may answer from it, and nothing is written to its key. */
   isSettled(object: StoredObject): boolean;
   /** Calls `held` when it is the key's turn. The next operation on it waits for `release`. @returns false when too many wait for the key. */
   hold(key: string, deadline: number, held: (held: Held, release: () => void) => void): boolean;
@@ -31,8 +39,6 @@ export interface ListPorts {
   treeDamaged(what: string): void;
 }
 
-/** Reading a key takes up to 0.1 ms, and others wait meanwhile: so many are read between two pauses, and are in a page at most. */
-const keysAtOnce = 200;
 const mostBytes = 256 * 1024;
 /** What an entry takes beside its key and value, and a character of its key, at most. */
 const entryBytes = 48;
@@ -128,42 +134,25 @@ export class Lists {
     return keys;
   }
 
-  /** Holds all keys of the page, and reads them in one turn. */
   #collect(operation: Operation, wanted: Selection, keys: SortedKeys, triesLeft: number): void {
-    const { clock, hold, answer } = this.#ports;
+    const { clock, hold } = this.#ports;
     if (this.#isClosed) return operation.answer(steppedDown);
     if (clock.now() >= operation.deadline || triesLeft === 0)
       return operation.answer(unavailable("the keys of the list are written to all the time; ask again"));
-    const { page } = this.#pageOf(wanted, keys);
     const found = new Map<string, StoredObject | null>();
+    const first = this.#readPage(wanted, keys, found);
+    if (first.isWhole) return this.#answer(operation, wanted, first);
     const releases: (() => void)[] = [];
     let failed: Answer | null = null;
-    let open = page.length;
+    let open = first.keys.length;
     const finish = (): void => {
-      const entries: ListedEntry[] = [];
-      const again = this.#pageOf(wanted, keys);
-      let next = again.next;
-      let last = "";
-      for (const key of again.page) {
-        const object = found.has(key) ? found.get(key) : this.#readNow(key);
-        // It came into the page meanwhile, and is written to: the next page begins with it.
-        if (object === undefined) {
-          next = last;
-          break;
-        }
-        last = key;
-        if (object !== null && object.value !== null)
-          entries.push({ key, version: object.version, value: wanted.values ? this.#ports.shown(object) : null });
-      }
-      // While they are held: nothing comes back meanwhile.
-      for (const [key, object] of found) if ((object?.value ?? null) === null) keys.delete(key);
+      const page = failed === null ? this.#readPage(wanted, keys, found) : null;
       for (const release of releases) release();
-      if (failed !== null) return operation.answer(failed);
-      if (last === "" && again.page.length > 0) return this.#collect(operation, wanted, keys, triesLeft - 1);
-      return answer(operation, { code: "ok", value: encodePage({ entries, next }), version: "", message: "" });
+      if (page === null) return operation.answer(failed ?? steppedDown);
+      if (page.isWhole || page.next !== "") return this.#answer(operation, wanted, page);
+      return this.#collect(operation, wanted, keys, triesLeft - 1);
     };
-    if (open === 0) return finish();
-    for (const key of page) {
+    for (const key of first.keys) {
       const isHeld = hold(key, operation.deadline, (held, release) => {
         releases.push(release);
         if ("failed" in held) failed = held.failed;
@@ -179,32 +168,51 @@ export class Lists {
     return undefined;
   }
 
-  /** What a key that is not held has at this moment: null when it is absent, undefined when that has to be found out. */
-  #readNow(key: string): StoredObject | null | undefined {
-    if (this.#fresh.has(key)) return null;
-    const read = this.#ports.objects.read(key);
-    if (read.kind === "found") return this.#ports.isSettled(read.object) ? read.object : undefined;
-    return read.kind === "absent" ? null : undefined;
+  #answer(operation: Operation, { unless }: Selection, page: ListPage): void {
+    const isSame = unless !== undefined && unless === pageDigest(page.entries);
+    const value = encodePage(isSame ? { entries: [], next: page.next, isSame } : page);
+    this.#ports.answer(operation, { code: "ok", value, version: "", message: "" });
   }
 
-  /** Keys of a page, by number and size of their values, and behind which the next one begins. */
-  #pageOf(wanted: Selection, keys: SortedKeys): { readonly page: readonly string[]; readonly next: string } {
-    const page: string[] = [];
-    const most = Math.min(mostBytes, this.#ports.maxReplyBytes());
+  /** Reads as many keys as fit into a page. @param held what the keys have that are held. */
+  #readPage(wanted: Selection, keys: SortedKeys, held: ReadonlyMap<string, StoredObject | null>): ReadPage {
+    const page = { keys: [] as string[], entries: [] as ListedEntry[], next: "", isWhole: true };
+    const gone: string[] = [];
     const limit = Math.min(wanted.limit, keysAtOnce);
-    let bytes = 0;
+    let bytesLeft = Math.min(mostBytes, this.#ports.maxReplyBytes());
+    let hasMore = false;
     for (const key of keysOf(wanted, keys)) {
-      bytes += entryBytes + characterBytes * key.length + (wanted.values ? this.#sizeOf(key) : 0);
-      if (page.length >= limit || (page.length > 0 && bytes > most)) return { page, next: page.at(-1) ?? "" };
-      page.push(key);
+      const known = held.get(key);
+      const { object, isSettled } = known === undefined ? this.#readNow(key) : { object: known, isSettled: true };
+      bytesLeft -= entryBytes + characterBytes * key.length + (wanted.values ? (object?.value?.length ?? 0) : 0);
+      hasMore = page.keys.length >= limit || (page.keys.length > 0 && bytesLeft < 0);
+      if (hasMore) break;
+      page.keys.push(key);
+      page.isWhole &&= isSettled;
+      if (!page.isWhole) continue;
+      page.next = key;
+      if (object !== null && object.value !== null)
+        page.entries.push({ key, version: object.version, value: wanted.values ? this.#ports.shown(object) : null });
+      else if (!this.#fresh.has(key)) gone.push(key);
     }
-    return { page, next: "" };
+    for (const key of gone) keys.delete(key);
+    if (page.isWhole && !hasMore) page.next = "";
+    return page;
   }
 
-  #sizeOf(key: string): number {
+  #readNow(key: string): { readonly object: StoredObject | null; readonly isSettled: boolean } {
+    if (this.#fresh.has(key)) return { object: null, isSettled: true };
     const read = this.#ports.objects.read(key);
-    return read.kind === "found" ? (read.object.value?.length ?? 0) : 0;
+    if (read.kind === "found") return { object: read.object, isSettled: this.#ports.isSettled(read.object) };
+    return { object: null, isSettled: read.kind === "absent" };
   }
+}
+
+interface ReadPage extends ListPage {
+  /** All keys that fit into the page. */
+  readonly keys: readonly string[];
+  /** All of them are settled. Otherwise the entries end before the first one that is not, and the next page begins with that. */
+  readonly isWhole: boolean;
 }
 
 const malformed: Answer = {

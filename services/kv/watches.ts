@@ -1,15 +1,15 @@
 /**
  * Who watches which keys. A leader tells watchers of a change once a quorum has it, in the order of the writes of each key.
  *
- * A change can be lost on its way. Watchers count what they hear, and compare with the count in the answer to each renewal. If they differ, or if
- * the leader is another one, they compare all keys.
+ * A change can be lost on its way. Watchers count what they hear, and compare with the count in the answer to each renewal. If they differ, they
+ * ask the history. If that does not have the changes, they compare all keys.
  */
-import type { Change } from "#machines/protocol/watch";
-import { readWatchRequest } from "#machines/protocol/watch";
+import { type Change, endOfEpoch, type KeyChange, readWatchRequest, type WatchAnswer } from "#machines/protocol/watch";
 import { firstUserKey, isData, toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import { type Answer, unavailable } from "./answers.ts";
+import { History } from "./history.ts";
 import type { Operation } from "./operation.ts";
 import { Shares } from "./shares.ts";
 import { compareKeys } from "./sorted-keys.ts";
@@ -44,6 +44,11 @@ interface Watcher {
 const keptMs = 10_000;
 /** Of one user. */
 const mostWatchers = 10_000;
+/** The history goes on for so long after the last watcher was heard: it may come back with a cursor. */
+const historyMs = 600_000;
+/** A new leader keeps so many changes, for so long, for the watchers of the leader before. */
+const firstChanges = 1000;
+const firstMs = 5000;
 
 export class Watches {
   readonly #ports: WatchPorts;
@@ -52,14 +57,26 @@ export class Watches {
   #timer: TimerHandle | null = null;
   /** No watcher was told a higher one. */
   #highestCount = 0;
+  /** Null while nobody needs it. */
+  #history: History | null = new History(0);
+  #historyUntilMs: number;
+  /** With the time, since another cluster can have the same epoch. */
+  readonly #historyName: string;
+  #position = 0;
 
   constructor(ports: WatchPorts) {
     this.#ports = ports;
+    this.#historyUntilMs = ports.clock.now() + firstMs;
+    this.#historyName = `${ports.epoch.toString(36)}-${Math.floor(ports.clock.wall()).toString(36)}`;
   }
 
-  close(): void {
+  /** @param isComplete no write is in doubt, so watchers can go on with the next leader's history. */
+  close(isComplete: boolean): void {
+    const last = { key: endOfEpoch, version: "", isDeleted: true, value: null, position: this.#position + 1 };
+    if (isComplete) for (const [id, watcher] of this.#watchers) this.#tell(id, watcher, last);
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
     this.#watchers.clear();
+    this.#history = null;
   }
 
   watch(operation: Operation): void {
@@ -73,7 +90,7 @@ export class Watches {
         version: "",
         message: "the watch is malformed",
       });
-    const { id, start, end, values, isOver } = wanted;
+    const { id, start, end, values, isOver, since } = wanted;
     if (isOver) this.#drop(id);
     let watcher = this.#watchers.get(id);
     if (watcher === undefined && !isOver) {
@@ -90,24 +107,44 @@ export class Watches {
         ...{ prefix: key, start, end, values, tell: operation.tellChange },
         untilMs: this.#ports.clock.now() + keptMs,
       });
-    this.#timer ??= this.#ports.clock.setTimer(() => this.#forget(), keptMs);
-    const told = toJsonBytes({ count: watcher?.count ?? 0 });
-    return this.#ports.answer(operation, { code: "ok", value: told, version: "", message: "" });
+    const missed = isOver ? null : this.#missed(since, { prefix: key, start, end, values });
+    const told: WatchAnswer = {
+      count: watcher?.count ?? 0,
+      history: this.#historyName,
+      position: this.#position,
+      ...missed,
+    };
+    return this.#ports.answer(operation, { code: "ok", value: toJsonBytes(told), version: "", message: "" });
   }
 
-  /** A quorum has this object: told also when it is an old one that was written again, as its version says. */
+  /** Somebody watches, so the history goes on. */
+  #missed(since: number | undefined, selection: Selection): ReturnType<History["after"]> {
+    this.#history ??= new History(this.#position);
+    this.#historyUntilMs = this.#ports.clock.now() + historyMs;
+    this.#forgetLater();
+    return since === undefined ? null : this.#history.after(since, (change) => shownTo(selection, change));
+  }
+
+  /** A quorum has this object. */
   settled(object: StoredObject, isExpired: boolean): void {
-    const { key, version, value } = object;
-    if (this.#watchers.size === 0 || !isData(key)) return;
-    for (const [id, watcher] of this.#watchers) {
-      if (!isWatched(watcher, key)) continue;
-      watcher.count += 1;
-      this.#highestCount = Math.max(this.#highestCount, watcher.count);
-      const shown = value === null ? (isExpired ? expired : null) : watcher.values ? this.#ports.shown(object) : null;
-      const { epoch } = this.#ports;
-      const isDeleted = value === null;
-      watcher.tell({ type: "change", id, epoch, count: watcher.count, key, version, isDeleted, value: shown });
-    }
+    const { key, version } = object;
+    if (!isData(key)) return;
+    this.#position += 1;
+    if (this.#highestCount === 0 && this.#position > firstChanges) this.#history = null;
+    if (this.#history === null) return;
+    const isDeleted = object.value === null;
+    const value = isDeleted ? (isExpired ? expired : null) : this.#ports.shown(object);
+    const change = { key, version, isDeleted, value, position: this.#position };
+    this.#history.add(change);
+    this.#forgetLater();
+    for (const [id, watcher] of this.#watchers) this.#tell(id, watcher, shownTo(watcher, change));
+  }
+
+  #tell(id: string, watcher: Watcher, change: KeyChange | null): void {
+    if (change === null) return;
+    watcher.count += 1;
+    this.#highestCount = Math.max(this.#highestCount, watcher.count);
+    watcher.tell({ type: "change", id, epoch: this.#ports.epoch, count: watcher.count, ...change });
   }
 
   doubted(key: string): void {
@@ -123,11 +160,24 @@ export class Watches {
   #forget(): void {
     const now = this.#ports.clock.now();
     for (const [id, { untilMs }] of this.#watchers) if (untilMs < now) this.#drop(id);
-    this.#timer = this.#watchers.size === 0 ? null : this.#ports.clock.setTimer(() => this.#forget(), keptMs);
+    this.#timer = null;
+    if (this.#historyUntilMs < now) this.#history = null;
+    else this.#forgetLater();
+  }
+
+  #forgetLater(): void {
+    this.#timer ??= this.#ports.clock.setTimer(() => this.#forget(), keptMs);
   }
 }
 
-function isWatched({ prefix, start, end }: Watcher, key: string): boolean {
+type Selection = Pick<Watcher, "prefix" | "start" | "end" | "values">;
+
+function shownTo(selection: Selection, change: KeyChange): KeyChange | null {
+  if (!isWatched(selection, change.key)) return null;
+  return selection.values || change.isDeleted ? change : { ...change, value: null };
+}
+
+function isWatched({ prefix, start, end }: Selection, key: string): boolean {
   return (
     key.startsWith(prefix) && compareKeys(key, start || firstUserKey) >= 0 && (end === "" || compareKeys(key, end) < 0)
   );

@@ -33,6 +33,7 @@ const never: Contact = { at: -Infinity, promisedUntil: -Infinity };
  * come first.
  */
 const mostAtOnce = 50;
+const joiningBeats = 4;
 
 export class FollowedEnsembles {
   readonly #buckets = new Buckets();
@@ -42,6 +43,14 @@ export class FollowedEnsembles {
   readonly #leaders = new Map<PeerId, number>();
   /** The other node is gone: no leader is there any more. */
   readonly #lost = new Set<Entry>();
+  /** The newest entries, whose leaders may not have heard of them yet, and for how many more beats that is believed. */
+  readonly #joining = new Map<Entry, number>();
+  #beatAt = -Infinity;
+
+  /** Whether peers here rely on beats, and none has come since then. */
+  missesBeat(sinceMs: number): boolean {
+    return this.#entries.size > this.#lost.size && this.#beatAt < sinceMs;
+  }
 
   leaders(): Iterable<PeerId> {
     return this.#leaders.keys();
@@ -54,6 +63,7 @@ export class FollowedEnsembles {
     const entry = { follower, leader, bucket: bucketOf(ensemble), commit: textOf(commit) };
     this.#buckets.toggle(entry.bucket, entry.commit);
     this.#entries.set(ensemble, entry);
+    this.#joining.set(entry, joiningBeats);
     this.#leaders.set(leader, (this.#leaders.get(leader) ?? 0) + 1);
   }
 
@@ -63,6 +73,7 @@ export class FollowedEnsembles {
     this.#buckets.toggle(entry.bucket, entry.commit);
     this.#entries.delete(ensemble);
     this.#lost.delete(entry);
+    this.#joining.delete(entry);
     const left = (this.#leaders.get(entry.leader) ?? 0) - 1;
     if (left > 0) this.#leaders.set(entry.leader, left);
     else this.#leaders.delete(entry.leader);
@@ -76,7 +87,8 @@ export class FollowedEnsembles {
 
   /** A beat has come. @returns for which buckets it stands: their peers grant their leaders a lease of `leaseMs` by it. */
   compare(sums: Uint8Array, now: number, leaseMs: number): Uint8Array {
-    const equal = this.#buckets.equalTo(sums);
+    const equal = this.#equalTo(sums);
+    this.#beatAt = now;
     const contact: Contact = { at: now, promisedUntil: now + leaseMs };
     for (let bucket = 0; bucket < beatBuckets; bucket += 1) {
       if (!isEqualIn(equal, bucket)) continue;
@@ -84,6 +96,27 @@ export class FollowedEnsembles {
       const { promisedUntil } = this.#contacts[bucket] ?? never;
       this.#contacts[bucket] = promisedUntil <= contact.promisedUntil ? contact : { at: now, promisedUntil };
     }
+    return equal;
+  }
+
+  /**
+   * A peer joins its set a moment before its leader hears of it. So a bucket also counts if it is equal without its newest entries: all that
+   * the beat stands for is followed here. Otherwise each election would make all neighbours in the bucket send commits.
+   */
+  #equalTo(sums: Uint8Array): Uint8Array {
+    const equal = this.#buckets.equalTo(sums);
+    const leftOut: Entry[] = [];
+    for (const [entry, beats] of [...this.#joining].toReversed()) {
+      if (beats === 0 || isEqualIn(equal, entry.bucket)) {
+        this.#joining.delete(entry);
+        continue;
+      }
+      this.#joining.set(entry, beats - 1);
+      this.#buckets.toggle(entry.bucket, entry.commit);
+      leftOut.push(entry);
+      for (const [at, bits] of this.#buckets.equalTo(sums).entries()) equal[at] = (equal[at] ?? 0) | bits;
+    }
+    for (const { bucket, commit } of leftOut) this.#buckets.toggle(bucket, commit);
     return equal;
   }
 

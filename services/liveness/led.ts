@@ -11,7 +11,7 @@ import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./buck
 export interface Leader {
   readonly ensemble: EnsembleName;
   /** Beats do not stand for its commits at some member now. */
-  commitDue(): void;
+  commitDue(when?: "if silence is news"): void;
 }
 
 interface Entry {
@@ -21,10 +21,14 @@ interface Entry {
   readonly commit: string | null;
   /** The first beat that stands for it: an earlier one says nothing about the member (PROTOCOL R22). */
   readonly since: number;
+  /** The last beat after which its leader was to send a commit. */
+  dueAt: number;
 }
 
 /** Beats whose sending time is remembered. */
 const remembered = 16;
+/** So many leaders at a time send a commit of their own. Hundreds at once would miss their timeouts. */
+export const mostDue = 16;
 
 export class LedEnsembles {
   readonly #clock: Clock;
@@ -54,7 +58,7 @@ export class LedEnsembles {
     this.remove(ensemble);
     const bucket = bucketOf(ensemble);
     if (text !== null) this.#buckets.toggle(bucket, text);
-    this.#entries.set(ensemble, { leader, bucket, commit: text, since: next });
+    this.#entries.set(ensemble, { leader, bucket, commit: text, since: next, dueAt: 0 });
   }
 
   remove(ensemble: EnsembleName): void {
@@ -71,7 +75,7 @@ export class LedEnsembles {
     return this.#buckets.sums.slice();
   }
 
-  /** @returns the leaders that the beat did not stand for after all. */
+  /** @returns the leaders that the beat did not stand for after all. If they are many, they take turns, bucket by bucket. */
   answered(number: number, leaseMs: number, equal: Uint8Array): readonly Leader[] {
     const sent = this.#sent.get(number);
     if (sent === undefined) return [];
@@ -82,9 +86,12 @@ export class LedEnsembles {
       if (isEqualIn(equal, bucket) && (this.#granted.get(bucket)?.number ?? 0) < number)
         this.#granted.set(bucket, granted);
     if (equal.every((bits) => bits === 255)) return [];
-    return [...this.#entries.values()]
+    const due = [...this.#entries.values()]
       .filter(({ bucket, commit, since }) => commit !== null && since <= number && !isEqualIn(equal, bucket))
-      .map(({ leader }) => leader);
+      .sort((a, b) => a.dueAt - b.dueAt || a.bucket - b.bucket)
+      .slice(0, mostDue);
+    for (const entry of due) entry.dueAt = number;
+    return due.map(({ leader }) => leader);
   }
 
   /** What the member of this ensemble has granted; null when no beat has stood for the present fact yet. */

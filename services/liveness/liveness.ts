@@ -23,7 +23,7 @@ import { pauseUntilTick } from "../peer/ticks.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import type { CarriedCommit } from "./buckets.ts";
 import { FollowedEnsembles, type Contact, type Follower } from "./followed.ts";
-import { LedEnsembles, type Leader } from "./led.ts";
+import { LedEnsembles, mostDue, type Leader } from "./led.ts";
 
 export interface LivenessOptions {
   readonly name: NodeName;
@@ -43,12 +43,16 @@ interface Pair {
   readonly followed: FollowedEnsembles;
   readonly actor: Actor<typeof livenessMachine>;
   readonly unfollow: () => void;
-  /** The number of the last beat that was answered. */
+  /** The number of the last beat that was sent before an answer came. A node that answers late is not silent. */
   answered: number;
 }
 
 /** So many beats in a row may stay without an answer. */
 const mostUnanswered = 2;
+/** A beat is late after so many ticks. */
+const lateTicks = 1.2;
+/** Leaders that hear in each later tick that a node is silent, or back. Elections are more urgent. */
+const toldPerTick = 4;
 
 export class Liveness {
   readonly #options: LivenessOptions;
@@ -56,6 +60,8 @@ export class Liveness {
   readonly #pairs = new Map<NodeName, Pair>();
   /** The present start of each other node. */
   readonly #boots = new Map<NodeName, string>();
+  /** Leaders that have not heard yet that a node is silent, or back. */
+  readonly #untold = new Map<EnsembleName, Leader>();
   #timer: TimerHandle | null = null;
   /** Of the last beat. */
   #number = 0;
@@ -77,6 +83,7 @@ export class Liveness {
       unfollow();
     }
     this.#pairs.clear();
+    this.#untold.clear();
   }
 
   // ---------------------------------------------------------------------------------------------------- of leaders here
@@ -171,7 +178,7 @@ export class Liveness {
     // Numbers begin anew with each start of this node.
     const pair = this.#pairs.get(sender);
     if (boot !== this.#options.boot || pair === undefined) return;
-    pair.answered = Math.max(pair.answered, number);
+    pair.answered = this.#number;
     if (isIn(pair, "silent")) pair.actor.send({ type: "answered" });
     for (const leader of pair.led.answered(number, leaseMs, equal)) leader.commitDue();
   }
@@ -194,7 +201,8 @@ export class Liveness {
         // Not within the chart's own step: the leaders ask who is silent.
         tellLeaders: () =>
           this.#clock.defer(() => {
-            for (const leader of led.leaders()) leader.commitDue();
+            for (const leader of led.leaders()) this.#untold.set(leader.ensemble, leader);
+            this.#tellSome(mostDue);
           }),
       },
     });
@@ -229,7 +237,15 @@ export class Liveness {
     // After a pause of this node, beats that have waited are read first.
     this.#clock.defer(() => {
       for (const { followed } of this.#pairs.values()) followed.sweep(this.#clock.now(), followerTimeoutMs);
+      if (this.#untold.size > 0) this.#tellSome(toldPerTick);
     });
+  }
+
+  #tellSome(most: number): void {
+    for (const leader of [...this.#untold.values()].slice(0, most)) {
+      this.#untold.delete(leader.ensemble);
+      leader.commitDue("if silence is news");
+    }
   }
 
   #beat(pair: Pair): void {
@@ -237,6 +253,9 @@ export class Liveness {
     const number = this.#number;
     if (led.isEmpty) {
       if (!isIn(pair, "unused")) actor.send({ type: "ended" });
+      // If that node is gone, the bus says so at once. Then its followers need not wait for their timeout.
+      if (pair.followed.missesBeat(this.#clock.now() - lateTicks * this.#options.settings().tickMs))
+        this.#send(node, { type: "beat", number, sums: led.beat(number) });
       return;
     }
     if (isIn(pair, "unused")) {

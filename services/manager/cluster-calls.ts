@@ -32,6 +32,7 @@ import {
   type PeerMembership,
   type Placement,
 } from "./membership.ts";
+import { RootBatches } from "./root-batches.ts";
 import type { RootClient } from "./root.ts";
 
 export interface ClusterCallPorts {
@@ -43,8 +44,8 @@ export interface ClusterCallPorts {
   /** Undefined while it is not running. */
   manager(): Manager | undefined;
   settings(): Settings;
-  /** Whether this node's peer leads the root ensemble. */
-  leadsRoot(): boolean;
+  /** See `rootBallotOf`. */
+  rootBallot(): string | null;
   /** Of the ensembles that peers of this node lead. */
   placements(): readonly Placement[];
   /** Resolves when `condition` holds, looking whenever something changed; false at the deadline. */
@@ -54,10 +55,14 @@ export interface ClusterCallPorts {
 export class ClusterCalls {
   readonly #ports: ClusterCallPorts;
   #isTending = false;
+  /** What this node and the root ensemble held before their last exchange. */
+  #tended: { readonly state: ClusterState; readonly ballot: string } | null = null;
+  readonly #creations: RootBatches;
   readonly #replacing = new Set<EnsembleName>();
 
   constructor(ports: ClusterCallPorts) {
     this.#ports = ports;
+    this.#creations = new RootBatches(ports.clock, (command, timeoutMs) => this.#change(command, { timeoutMs }));
   }
 
   async enable(options?: CallOptions): Promise<void> {
@@ -82,7 +87,9 @@ export class ClusterCalls {
       backend,
       options: asJson(backendOptions),
     } as const;
-    await this.#change(command, options);
+    // Only a command of its own can be cancelled.
+    if (options?.signal === undefined) await this.#creations.add(command, this.#timeout(options));
+    else await this.#change(command, options);
   }
 
   async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {
@@ -163,10 +170,11 @@ export class ClusterCalls {
   tend(): void {
     const state = this.#ports.manager()?.state ?? null;
     if (state === null) return;
-    this.#replaceLost(state);
-    if (this.#isTending || !this.#ports.leadsRoot()) return;
+    if (state.removed.length > 0) this.#replaceLost(state);
+    const ballot = this.#ports.rootBallot();
+    if (this.#isTending || ballot === null) return;
     this.#isTending = true;
-    this.#tend(state)
+    this.#tend(state, ballot)
       .catch((error: unknown) => {
         this.#ports.log.write("info", "the root ensemble could not be tended; it is tried again", {
           error: String(error),
@@ -202,8 +210,10 @@ export class ClusterCalls {
     }
   }
 
-  async #tend(state: ClusterState): Promise<void> {
-    const known = await this.#exchange(state);
+  async #tend(state: ClusterState, ballot: string): Promise<void> {
+    const isUnchanged = this.#tended?.state === state && this.#tended.ballot === ballot;
+    const known = isUnchanged ? state : await this.#exchange(state);
+    this.#tended = { state, ballot };
     const changes = rootChanges(known, this.#ports.settings().rootPeers);
     if (changes !== null)
       await this.#ports.membership.updateMembers(rootEnsemble, changes, { timeoutMs: moveTimeoutMs });

@@ -19,6 +19,7 @@ import { removedMessage } from "#machines/manager/context";
 import type { AccessRule } from "#machines/protocol/access";
 import {
   emptyState,
+  ensembleNamed,
   ensemblesIn,
   find,
   isFenced,
@@ -90,6 +91,7 @@ interface OpenCall {
 const waitMs = 2000;
 const changedReasonMs = 5000;
 const waitReportMs = 60_000;
+const fewEnsembles = 32;
 
 export class Manager {
   readonly #options: ManagerOptions;
@@ -104,6 +106,8 @@ export class Manager {
   /** When removed nodes were last told so; as many as fences. */
   readonly #toldAt = new Map<NodeName, number>();
   #stopped = false;
+  /** The write batch after which peers are started and stopped next: once is enough for each. */
+  #appliedWith = -1;
   /** Peers have changed, and it is yet to be said. */
   #isReporting = false;
 
@@ -212,9 +216,8 @@ export class Manager {
     const { state } = this;
     if (state === null) return null;
     const { id, members, features } = state;
-    const ensembles = ensemblesIn(state)
-      .map(({ name }) => name)
-      .filter((name) => ensemble === null || name === ensemble);
+    const infos = ensemble === null ? ensemblesIn(state) : [ensembleNamed(state, ensemble)];
+    const ensembles = infos.flatMap((info) => info?.name ?? []);
     return { cluster: id, vsn: members.vsn, nodes: membersIn(state).map(({ name }) => name), features, ensembles };
   }
 
@@ -239,15 +242,23 @@ export class Manager {
    */
   peersChanged(): void {
     if (this.#isReporting || this.state === null || this.#stopped) return;
+    const { clock } = this.#options;
     this.#isReporting = true;
-    this.#options.clock.defer(() => {
+    const report = (): void => {
       this.#isReporting = false;
       this.#reportPeers();
-    });
+    };
+    // Every node stores the whole state again after a report. So with many ensembles, more changes go into one.
+    const count = this.state.ensembles.length;
+    if (count <= fewEnsembles) clock.defer(report);
+    else clock.setTimer(report, Math.min(count, this.#options.settings().gossipMs));
   }
 
   /** Starts and stops peers by difference, when what is known is durable. */
   apply(): void {
+    const { number } = this.#options.outbox;
+    if (this.#appliedWith === number) return;
+    this.#appliedWith = number;
     this.#whenDurable(() => this.#apply());
   }
 

@@ -5,6 +5,7 @@
 import { compareBallots } from "#machines/protocol/ballot";
 import {
   emptyState,
+  ensembleNamed,
   ensemblesIn,
   isFenced,
   memberNamed,
@@ -59,11 +60,10 @@ export function reportOf(
   placements: readonly Placement[],
   peers: Iterable<PeerKnowledge> = [],
 ): ClusterState | null {
-  const known = new Map(ensemblesIn(state).map((info) => [info.name, info]));
   const ensembles: EnsembleInfo[] = [];
   const pending: ClusterState["pending"][number][] = [];
-  for (const { ensemble, leader, fact } of placements.toSorted((a, b) => (a.ensemble < b.ensemble ? -1 : 1))) {
-    const info = known.get(ensemble);
+  for (const { ensemble, leader, fact } of placements) {
+    const info = ensembleNamed(state, ensemble);
     if (info === undefined) continue;
     const vsn = { epoch: fact.epoch, seq: fact.seq };
     if (!isKnown(info, leader, fact)) ensembles.push({ ...info, vsn, leader, views: fact.views });
@@ -73,16 +73,17 @@ export function reportOf(
   }
   for (const { ensemble, context } of peers) {
     const { fact, leader } = context;
-    const info = leader === "" && fact.leader !== "" ? known.get(ensemble) : undefined;
-    const views = [...fact.pending.views, ...fact.views];
+    const info = leader === "" && fact.leader !== "" ? ensembleNamed(state, ensemble) : undefined;
     if (info === undefined || compareBallots(fact, placedAt(state, info)) < 0) continue;
+    const views = [...fact.pending.views, ...fact.views];
     const places = placesOf(state, info);
     if (membersOf(views).every((peer) => places.includes(peer))) continue;
     pending.push({ name: ensemble, vsn: { epoch: fact.epoch, seq: fact.seq + 1 }, views });
   }
   if (ensembles.length === 0 && pending.length === 0) return null;
   // Lists of the state are ordered by name.
-  return { ...emptyState(state.id, true), ensembles, pending: pending.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
+  const byName = (a: { name: string }, b: { name: string }): number => (a.name < b.name ? -1 : 1);
+  return { ...emptyState(state.id, true), ensembles: ensembles.toSorted(byName), pending: pending.toSorted(byName) };
 }
 
 /** At rest that is so of every ensemble, each time that it is asked for. */
@@ -136,7 +137,7 @@ function joiner(state: ClusterState, view: readonly PeerId[], ensemble: Ensemble
  * there stay where they are. Null when nothing is to be done. The original leaves this to its users.
  */
 export function rootChanges(state: ClusterState, size: number): readonly PeerChange[] | null {
-  const root = ensemblesIn(state).find(({ name }) => name === rootEnsemble);
+  const root = ensembleNamed(state, rootEnsemble);
   const view = root?.views[0] ?? [];
   if (root === undefined || root.views.length !== 1) return null;
   const nodes = membersIn(state).filter(({ leaving }) => !leaving);

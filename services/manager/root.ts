@@ -3,14 +3,16 @@
  * Source: riak_ensemble_root; "Root ensemble".
  */
 import type { ClusterState } from "#machines/protocol/cluster-state";
-import { faultOfState, rootEnsemble, rootModifierName } from "#machines/protocol/cluster-state";
+import { emptyState, faultOfState, rootEnsemble, rootModifierName } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { applyRootCommand, type RootCommand } from "#machines/protocol/root-operations";
-import type { Batch, Bus, Clock, Random, Subscription } from "#machines/protocol/ports";
+import type { Batch, Bus, Clock, Random, Storage, Subscription } from "#machines/protocol/ports";
 import { Deadlines } from "../client/deadlines.ts";
 import { commandOf, throwFailure } from "../client/command.ts";
 import { Locator } from "../client/locator.ts";
 import { Requests } from "../client/requests.ts";
+import { versionOf } from "../kv/answers.ts";
+import type { Gate } from "../kv/gate.ts";
 import { encodeModification, type ByteModifier } from "../kv/modifiers.ts";
 import type { CallOptions } from "../client/public-types.ts";
 import { decodeRequest, decodeState, encodeRequest, encodeState } from "./state-codec.ts";
@@ -35,6 +37,18 @@ export const rootModifier: ByteModifier = (value, argument, vsn) => {
   if (fault !== null) throw new QuorateError("INVALID_ARGUMENT", `the cluster state would not be sound: ${fault}`);
   return encodeState(outcome.state);
 };
+
+/** Changes with each write of the cluster state, and with each leader. Null unless this node's peer serves the root ensemble. */
+export function rootBallotOf(gate: Gate | undefined, storage: Storage): string | null {
+  if (gate?.serving !== true) return null;
+  try {
+    const leaf = storage.leaf(rootEnsemble, clusterKey);
+    return `${gate.epoch} ${leaf.kind === "found" ? versionOf(leaf.entry.ballot) : leaf.kind}`;
+  } catch {
+    // The store has failed. Its supervisor sees to that.
+    return null;
+  }
+}
 
 export interface RootPorts {
   readonly cluster: string;
@@ -89,7 +103,8 @@ export class RootClient {
     const value = encodeModification({
       name: rootModifierName,
       argument: encodeRequest({ cluster, command }),
-      initial: encodeState(known),
+      // Such a command merges what is known by itself.
+      initial: encodeState("known" in command ? emptyState(known.id, true) : known),
     });
     const call = { timeoutMs: this.#ports.timeoutMs(), ...options };
     return this.#requests.call(commandOf(rootEnsemble, "modify", clusterKey, { value }), call, (response) => {

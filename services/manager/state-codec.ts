@@ -1,6 +1,6 @@
 /** The cluster state and the manager's record as bytes: JSON, so that people can read what the root ensemble holds. */
 import type { ManagerRecord } from "#machines/manager/types";
-import { faultOfState, type ClusterRing, type ClusterState } from "#machines/protocol/cluster-state";
+import { faultOfState, type ClusterRing, type ClusterState, type EnsembleInfo } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { RootCommand } from "#machines/protocol/root-operations";
 
@@ -9,7 +9,35 @@ const decoder = new TextDecoder("utf-8", { fatal: true });
 
 /** Properties in one order, so that equal states are equal bytes. */
 export function encodeState(state: ClusterState): Uint8Array {
-  return encoder.encode(JSON.stringify(ordered(state)));
+  return encoder.encode(stateText(state));
+}
+
+/** A state with many ensembles is stored, summarized and sent at each change, and few of them differ. */
+const ensembleTexts = new WeakMap<EnsembleInfo, string>();
+
+function ensembleText(info: EnsembleInfo): string {
+  let text = ensembleTexts.get(info);
+  if (text === undefined) {
+    const {
+      name,
+      vsn: { epoch, seq },
+      leader,
+      views,
+      created,
+      backend,
+      options,
+      deleted,
+    } = info;
+    text = JSON.stringify({ name, vsn: { epoch, seq }, leader, views, created, backend, options, deleted });
+    ensembleTexts.set(info, text);
+  }
+  return text;
+}
+
+function stateText(state: ClusterState): string {
+  const { id, enabled, members, ...rest } = ordered(state);
+  const [before, after] = [JSON.stringify({ id, enabled, members }), JSON.stringify(rest)];
+  return `${before.slice(0, -1)},"ensembles":[${state.ensembles.map(ensembleText).join(",")}],${after.slice(1)}`;
 }
 
 /** @throws QuorateError CORRUPT when the bytes are no sound cluster state (HAZARDS P18: never taken as an empty one). */
@@ -17,8 +45,9 @@ export function decodeState(bytes: Uint8Array): ClusterState {
   return stateIn(parseJson(bytes), "the cluster state");
 }
 
-export function orderedRecord({ phase, state }: ManagerRecord): ManagerRecord {
-  return { phase, state: ordered(state) };
+/** As JSON. */
+export function managerRecordText(record: ManagerRecord | null): string {
+  return record === null ? "null" : `{"phase":"${record.phase}","state":${stateText(record.state)}}`;
 }
 
 /** @throws QuorateError CORRUPT */
@@ -80,7 +109,7 @@ function corrupt(what: string, why: string): QuorateError {
   return new QuorateError("CORRUPT", `${what} cannot be used: ${why}`);
 }
 
-function ordered({ id, enabled, members, ensembles, pending, removed, features }: ClusterState): ClusterState {
+function ordered({ id, enabled, members, pending, removed, features }: ClusterState): Omit<ClusterState, "ensembles"> {
   return {
     id,
     enabled,
@@ -95,16 +124,6 @@ function ordered({ id, enabled, members, ensembles, pending, removed, features }
       ring: orderedRing(members.ring),
       access: members.access.map(({ name, read, write }) => ({ name, read, write })),
     },
-    ensembles: ensembles.map(({ name, vsn, leader, views, created, backend, options, deleted }) => ({
-      name,
-      vsn: { epoch: vsn.epoch, seq: vsn.seq },
-      leader,
-      views,
-      created,
-      backend,
-      options,
-      deleted,
-    })),
     pending: pending.map(({ name, vsn, views }) => ({ name, vsn: { epoch: vsn.epoch, seq: vsn.seq }, views })),
     removed: removed.map(({ name, incarnation }) => ({ name, incarnation })),
     features,

@@ -7,7 +7,7 @@
  * One long file: its public calls, which check and hand on, take up much of it.
  */
 import { compareBallots } from "#machines/protocol/ballot";
-import { rootEnsemble, wantedPeers } from "#machines/protocol/cluster-state";
+import { ensembleNamed, rootEnsemble, wantedPeers } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { nodeOf, peerLabel, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import { includesPeer } from "#machines/protocol/views";
@@ -24,7 +24,7 @@ import { Manager } from "../manager/manager.ts";
 import { isPresent, type PeerChange, type Placement } from "../manager/membership.ts";
 import { MembersClient } from "../manager/members-client.ts";
 import { noPeer, notInCluster, type MembersOutcome } from "../peer/member-changes.ts";
-import { RootClient } from "../manager/root.ts";
+import { rootBallotOf, RootClient } from "../manager/root.ts";
 import { NodeWaits } from "./waits.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { Outbox } from "../runtime/outbox.ts";
@@ -112,6 +112,8 @@ class Node implements RunningNode {
       ...{ clock, random, storage, tracer, log, settings, outbox, liveness: this.#liveness, metrics: this.#metrics },
       modifiers: modifierTable(deps.modifiers ?? {}),
       maxFrameBytes: () => bus.maxFrameBytes,
+      // Nobody knows the versions of fixed members.
+      uses: (ensemble, feature) => !this.#isFixed(ensemble) && this.#manager?.uses(feature) === true,
       report: () => this.#report,
       changed: () => this.#peersChanged(),
       removed: (ensemble, peer) => this.want(ensemble, { peer, members: [] }, "stop"),
@@ -134,7 +136,7 @@ class Node implements RunningNode {
     this.#calls = new ClusterCalls({
       ...{ self: name, clock, log, manager, settings, root: this.#root },
       membership: deps.membership ?? this.#members,
-      leadsRoot: () => this.#peers.get(rootEnsemble)?.gate.serving === true,
+      rootBallot: () => rootBallotOf(this.#peers.get(rootEnsemble)?.gate, storage),
       placements: () => this.#placements(),
       waitFor: (...wait) => this.#waits.untilTimeout(...wait),
     });
@@ -285,9 +287,9 @@ class Node implements RunningNode {
   }
 
   async #leave(): Promise<void> {
-    const haveFollowed = this.#peers.handOver("the node stops");
-    // They vote for their successors before they go. Later than this others stand for election anyhow.
-    await this.#waits.untilTimeout(haveFollowed, drainTimeoutMs(this.#settings) + this.#settings.followerTimeoutMs);
+    // Later than this others stand for election anyhow.
+    const patienceMs = drainTimeoutMs(this.#settings) + this.#settings.followerTimeoutMs;
+    await this.#peers.handOver("the node stops", (condition) => this.#waits.untilTimeout(condition, patienceMs));
     await this.#router.refuseRequests();
     await this.#outbox?.drained();
   }
@@ -375,9 +377,10 @@ class Node implements RunningNode {
     if (!this.#runsPeers) return;
     if (this.#isFixed(ensemble)) return this.want(ensemble, { peer, members: [] }, "start");
     const state = this.#manager?.state ?? null;
-    const isWanted =
-      state !== null && wantedPeers(state, this.name).some((one) => one.info.name === ensemble && one.peer === peer);
-    if (isWanted) this.#peers.start(ensemble, peer, []);
+    const info = state === null ? undefined : ensembleNamed(state, ensemble);
+    if (state === null || info === undefined) return;
+    const [wanted] = wantedPeers({ ...state, ensembles: [info] }, this.name);
+    if (wanted?.peer === peer) this.#peers.start(ensemble, peer, []);
   }
 
   changeMembers(

@@ -25,9 +25,8 @@ export function faultOf(request: ClientRequest, maxValueBytes: number, maxMessag
   if (isLockKey(request.key) !== isAboutLocks(request.op)) return "a key cannot begin with the character U+0000";
   const bytes = request.value?.length ?? 0;
   // A modification carries an argument beside the value that it begins from.
-  const besides =
-    { modify: maxValueBytes, guarded: guardBytes }[request.op as string] ??
-    (isExpiring(request.value) ? maxExpiryBytes : 0);
+  const expiryBytes = isExpiring(request.value) ? maxExpiryBytes : 0;
+  const besides = request.op === "modify" ? maxValueBytes : request.op === "guarded" ? guardBytes : expiryBytes;
   const mostBytes = maxValueBytes + besides;
   if (bytes > mostBytes) return `values may have at most ${maxValueBytes} bytes here`;
   // A UTF-16 code unit takes at most three bytes, so small requests need no count.
@@ -43,11 +42,12 @@ export function heldBack(
   uses: (feature: string) => boolean,
 ): string | null {
   const bytes = (value?.length ?? 0) + 3 * key.length + messageOverheadBytes;
-  const [feature, what] =
-    op === "touch" || isExpiring(op === "guarded" ? (decodeGuarded(value)?.value ?? null) : value)
-      ? ["expiry", "entries cannot expire"]
-      : ["parts", `values cannot have more than some ${maxFrameBytes} bytes`];
-  if ((feature === "parts" && bytes <= maxFrameBytes) || uses(feature)) return null;
+  const expires = op === "touch" || isExpiring(op === "guarded" ? (decodeGuarded(value)?.value ?? null) : value);
+  if (!expires && bytes <= maxFrameBytes) return null;
+  const [feature, what] = expires
+    ? ["expiry", "entries cannot expire"]
+    : ["parts", `values cannot have more than some ${maxFrameBytes} bytes`];
+  if (uses(feature)) return null;
   return `${what} until every node runs this version. Then call: quorate cluster finalize`;
 }
 

@@ -14,6 +14,7 @@ import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { PeerHostOptions } from "../peer/host-options.ts";
 import { leaderLog } from "../peer/leader-log.ts";
+import { ElectionQueue, mostElections } from "../peer/election-queue.ts";
 import { PeerHost } from "../peer/peer-host.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import type { Tracer } from "../runtime/tracer.ts";
@@ -29,6 +30,8 @@ export interface PeerSetOptions {
   readonly modifiers: ModifierTable;
   /** It may change with each connection. */
   maxFrameBytes(): number;
+  /** Whether all members of the ensemble know this feature. */
+  uses(ensemble: EnsembleName, feature: string): boolean;
   settings(): Settings;
   /** Null while the store is closed. */
   outbox(): Outbox | null;
@@ -44,14 +47,18 @@ interface Running {
   readonly supervisor: Supervisor;
 }
 
+/** After so many in a row, the other nodes seem to be gone, and a node that stops waits for them no more. */
+const mostFailedHandovers = 3;
 const reqsPerPeer = 2 ** 44;
 
 export class PeerSet {
   readonly #options: PeerSetOptions;
   readonly #running = new Map<EnsembleName, Running>();
   readonly #hosts = new Map<EnsembleName, PeerHost>();
+  readonly #elections: ElectionQueue;
 
   constructor(options: PeerSetOptions) {
+    this.#elections = new ElectionQueue(options.clock, options.random);
     this.#options = options;
   }
 
@@ -144,13 +151,26 @@ export class PeerSet {
     this.start(ensemble, running.peer, []);
   }
 
-  /** Leaders here end what they have begun, and hand over. @returns whether each that has a successor follows it by now. */
-  handOver(reason: string): () => boolean {
-    const left = [...this.hosts()].filter((peer) => {
-      const hasSuccessor = peer.successor() !== "";
-      return peer.stepDown(reason) && hasSuccessor;
-    });
-    return () => left.every(({ gate }) => gate.replicating || gate.state === "stopped");
+  /**
+   * Leaders here end what they have begun, and hand over, a few at a time. They vote for their successors before they go.
+   * @param until waits for a condition, but not for long. It resolves with whether the condition holds.
+   */
+  async handOver(reason: string, until: (condition: () => boolean) => Promise<boolean>): Promise<void> {
+    const asked = new Set<PeerHost>();
+    // A peer here may win an election meanwhile.
+    const next = (): PeerHost | undefined =>
+      [...this.hosts()].find((peer) => peer.gate.state === "leading" && !asked.has(peer));
+    const handOverEach = async (): Promise<void> => {
+      let failures = 0;
+      for (let peer = next(); peer !== undefined; peer = next()) {
+        asked.add(peer);
+        const hasSuccessor = peer.successor() !== "";
+        if (!peer.stepDown(reason) || !hasSuccessor || failures === mostFailedHandovers) continue;
+        const isFollowing = await until(() => peer.gate.replicating || peer.gate.state === "stopped");
+        failures = isFollowing ? 0 : failures + 1;
+      }
+    };
+    await Promise.all(Array.from({ length: mostElections }, handOverEach));
   }
 
   async stopAll(): Promise<void> {
@@ -178,12 +198,14 @@ export class PeerSet {
       storage,
       tracer,
       liveness,
+      elections: this.#elections,
       log,
       metrics,
       distrusted: this.#options.report().distrusted.get(label) ?? null,
       // A random start below 2^50, so that replies to an earlier boot meet no open request.
       firstReq: 1 + random.below(2 ** 5) * reqsPerPeer + random.below(2 ** 40),
       seed: random.below(2 ** 32),
+      uses: (feature) => this.#options.uses(ensemble, feature),
       maxReplyBytes: () => Math.floor(maxFrameBytes() / 2),
       modifiers: ensemble === rootEnsemble ? rootModifiers : modifiers,
       settings,

@@ -60,7 +60,7 @@ export class Quota {
   }
 
   #hasTime(user: string): boolean {
-    if (this.#interval(user).workMs <= mostWorkMs) return true;
+    if (this.#intervals.size < 2 || this.#interval(user).workMs <= mostWorkMs) return true;
     const now = this.#clock.now();
     const own = sharedName(this.#intervals, user);
     return ![...this.#intervals].some(([name, { sinceMs }]) => name !== own && now - sinceMs < othersMs);

@@ -159,10 +159,11 @@ export class Router {
 
   /** A peer's state changed: whoever waits for a leader may have one. */
   peersChanged(): void {
+    const now = this.#ports.clock.now();
     for (const [key, { address, question, untilMs }] of this.#leaderWaiters) {
-      const isLate = untilMs < this.#ports.clock.now();
-      const status = question.ensemble === null ? undefined : this.#ports.peers.get(question.ensemble)?.status();
-      if (!isLate && status?.serving !== true) continue;
+      const isLate = untilMs < now;
+      const peer = this.#ports.peers.get(question.ensemble ?? "");
+      if (!isLate && !(peer?.gate.serving === true && peer.status().serving)) continue;
       this.#leaderWaiters.delete(key);
       if (!isLate) this.#answer(address, question);
     }
@@ -337,7 +338,7 @@ export class Router {
     if (end === null) return answer(unavailable(tooMuch(asker.user)));
     tracer.requested(asker.name, request);
     const tell = (news: Omit<LockGranted, "ensemble"> | Omit<Change, "ensemble">): void =>
-      void this.#ports.outbox()?.reply(asker.address, { ...news, ensemble: request.ensemble });
+      void this.#ports.outbox()?.reply(asker.address, { ensemble: request.ensemble, ...news });
     // A change that is too much now is left out: the watcher notices, and reads what it has missed.
     const tellChange = (change: Omit<Change, "ensemble">): void =>
       this.#ports.quota.mayAnswer(asker.user, change.value) ? tell(change) : undefined;
@@ -369,9 +370,8 @@ export class Router {
 
   #answer(address: string, message: Locate): void {
     const { name, peers } = this.#ports;
-    const found = [...peers.hosts()]
-      .filter((peer) => message.ensemble === null || peer.ensemble === message.ensemble)
-      .map((peer) => peer.status());
+    const asked = message.ensemble === null ? [...peers.hosts()] : [peers.get(message.ensemble)];
+    const found = asked.flatMap((peer) => peer?.status() ?? []);
     const membership = this.#ports.manager()?.membership(message.ensemble) ?? null;
     this.#ports.outbox()?.reply(address, {
       type: "located",

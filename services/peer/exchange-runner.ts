@@ -6,6 +6,7 @@ import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Answer, Question } from "#machines/exchange/comparison";
 import { exchangeMachine } from "#machines/exchange/machine";
+import { isReplaced } from "#machines/exchange/steps";
 import type { DeleteParams, Entry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
 import { type SegmentPage, treeHeight, type TreeRead } from "#machines/protocol/tree";
 import type { ExchangeParams } from "#machines/peer/types";
@@ -241,10 +242,12 @@ export class ExchangeRunner {
     if (isRunning()) this.#running?.actor.send(event);
   }
 
-  /** Than what the tree names here. */
-  #isNewer(object: StoredObject): boolean {
-    const leaf = this.#ports.objects.leaf(object.key);
-    return leaf.kind === "absent" || (leaf.kind === "found" && compareBallots(object.ballot, leaf.entry.ballot) > 0);
+  /** Whether it takes the place of what the tree names here. */
+  #isWanted({ key, ballot }: StoredObject): boolean {
+    const leaf = this.#ports.objects.leaf(key);
+    const input = this.#running?.actor.getSnapshot().context.input;
+    if (leaf.kind !== "found") return leaf.kind === "absent";
+    return input !== undefined && isReplaced(input, leaf.entry.ballot, ballot);
   }
 
   /** The leader has written the key again since, and this peer may have acknowledged that: it is fetched again. */
@@ -267,8 +270,7 @@ export class ExchangeRunner {
       if (isDamaged && this.#isOutdated(object))
         return this.#running?.actor.send({ type: "failed", reason: `object ${object.key} was damaged again` });
       if (isHidden) this.#ports.damagedKeys.delete(object.key);
-      if (isDamaged) this.#ports.objects.replaceDamaged(object);
-      else if (this.#isNewer(object)) this.#ports.objects.write(object);
+      if (isDamaged || this.#isWanted(object)) this.#ports.objects.replace(object);
     }
     const keys = objects.map((object) => object.key);
     return this.#ports.whenDurable(() => {

@@ -8,6 +8,7 @@ import type { Liveness } from "../liveness/liveness.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { Tracer } from "../runtime/tracer.ts";
+import type { ElectionQueue } from "./election-queue.ts";
 
 export interface PeerHostOptions {
   readonly ensemble: EnsembleName;
@@ -18,6 +19,7 @@ export interface PeerHostOptions {
   readonly clock: Clock;
   readonly outbox: Outbox;
   readonly liveness: Liveness;
+  readonly elections: ElectionQueue;
   readonly storage: Storage;
   readonly tracer: Tracer;
   readonly log: Log;
@@ -30,6 +32,8 @@ export interface PeerHostOptions {
   maxReplyBytes(): number;
   /** What `modify` requests may name. */
   readonly modifiers: ModifierTable;
+  /** Whether all members know this feature: machines/protocol/versions.ts. */
+  uses(feature: string): boolean;
   settings(): Settings;
   crashed(error: unknown): void;
   /** The peer's state, leader or epoch changed. */

@@ -53,8 +53,8 @@ export class PeerObjects {
     return true;
   }
 
-  /** Puts an object in the place of a damaged one, which may have had any ballot. */
-  replaceDamaged(object: StoredObject): void {
+  /** Stores a fetched object, whatever ballot the key has here: the exchange has decided. */
+  replace(object: StoredObject): void {
     this.#outbox.writeObject(this.#ensemble, object);
   }
 

@@ -23,6 +23,8 @@ export interface PeerBeatsOptions {
   send(event: PeerEvent): void;
 }
 
+const urgentMs = 2000;
+
 export class PeerBeats {
   readonly #options: PeerBeatsOptions;
   readonly #leasePromise: LeasePromiseTimer;
@@ -54,7 +56,12 @@ export class PeerBeats {
     this.#led = { fact, ackedSeqByPeer, copied };
     // A new leader has not heard yet who is silent.
     if (known === null && liveness.silentNodes().length > 0) clock.defer(() => this.#commitDue());
-    liveness.lead({ ensemble, commitDue: () => this.#commitDue() }, self, fact, carriedMembers(context));
+    liveness.lead(
+      { ensemble, commitDue: (when) => this.#commitDue(when !== undefined) },
+      self,
+      fact,
+      carriedMembers(context),
+    );
   }
 
   resign(): void {
@@ -71,9 +78,11 @@ export class PeerBeats {
     if (grant !== null) lease.renew(grant.sent, grant.leaseMs, settings.clockDrift);
   }
 
-  #commitDue(): void {
-    const { liveness, send } = this.#options;
-    if (this.#led !== null) send({ type: "commitDue", silentNodes: liveness.silentNodes() });
+  #commitDue(onlyNews = false): void {
+    const { liveness, send, context } = this.#options;
+    const silentNodes = liveness.silentNodes();
+    if (this.#led === null || (onlyNews && silentNodes.join() === context().leadership.silentNodes.join())) return;
+    send({ type: "commitDue", silentNodes });
   }
 
   // -------------------------------------------------------------------------------------------------------- of a follower
@@ -106,6 +115,11 @@ export class PeerBeats {
   /** A client looks for the leader. */
   asked(): void {
     this.#askedAt = this.#options.clock.now();
+  }
+
+  /** Whether a client has looked for the leader lately. */
+  isUrgent(): boolean {
+    return this.#askedAt > 0 && this.#options.clock.now() - this.#askedAt < urgentMs;
   }
 
   /** A message as an event for the chart, with what beats have said meanwhile. */

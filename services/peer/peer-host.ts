@@ -9,7 +9,7 @@
 import type { Actor } from "xstate";
 import { leaseMachine } from "#machines/lease";
 import { peerMachine } from "#machines/peer/machine";
-import { holdsViews, isStable, successorOf } from "#machines/peer/members";
+import { holdsViews, isCopiedByAll, isStable, successorOf } from "#machines/peer/members";
 import type {
   AskParams,
   AnswerParams,
@@ -39,7 +39,8 @@ import { guardedClock } from "./guarded-clock.ts";
 import { MemberChanges, type MembersOutcome } from "./member-changes.ts";
 import { PeerObjects } from "./objects.ts";
 import { PeerBeats } from "./peer-beats.ts";
-import { pauseUntilTick } from "./ticks.ts";
+import { restoreSegments } from "./repair.ts";
+import { peerDelays } from "./ticks.ts";
 import { offlineNack } from "./offline.ts";
 
 /** Three ranges of request ids, so that a reply finds its round: the chart's, the exchange's, the data plane's. */
@@ -91,7 +92,8 @@ export class PeerHost {
     this.#objects = new PeerObjects(ensemble, storage, outbox);
     this.#lease = new Lease(clock, () => this.#beats.renew(this.#lease));
     this.#beats = new PeerBeats({
-      ...{ ensemble, self, clock, liveness: options.liveness },
+      liveness: options.liveness,
+      ...{ ensemble, self, clock },
       context: () => this.context,
       send: (event) => this.#guard(() => this.#send(event)),
     });
@@ -227,14 +229,14 @@ export class PeerHost {
   }
 
   /** A client's request. `answer` is called once, unless this peer crashes. */
-  request(request: ClientRequest, answer: (answer: Answer) => void, tells: Tells = {}): void {
+  request(request: ClientRequest, answer: (answer: Answer) => void, { user = "", tell, tellChange }: Tells = {}): void {
     const kv = this.#kv;
     if (kv === null) this.asked();
     if (kv === null || !this.#gate.serving || (request.epoch !== kv.epoch && request.op !== "get"))
       return answer(redirected(`${this.label} does not serve this request: it is ${this.#gate.state}`));
-    if (this.#stopped) return undefined;
     try {
-      return kv.submit({ request, deadline: this.#options.clock.now() + request.timeoutMs, answer, ...tells });
+      const deadline = this.#options.clock.now() + request.timeoutMs;
+      return kv.submit({ request, deadline, answer, user, tell, tellChange });
     } catch (error) {
       return this.#crash(error);
     }
@@ -278,14 +280,14 @@ export class PeerHost {
         // Not within the chart's own step.
         tellRemoved: () => this.#clock.defer(() => options.removed()),
       },
-      delays: {
-        tick: ({ context }: { readonly context: PeerContext }) =>
-          pauseUntilTick(this.#clock.now(), context.settings.tickMs),
-      },
+      delays: peerDelays(this.#clock, options.elections),
     });
     return makeChart(machine, {
       id: `peer:${this.label}`,
-      clock: this.#clock,
+      // The one timer of the state `election` makes this peer a candidate.
+      clock: guardedClock(this.#clock, (run) =>
+        this.#gate.state === "election" ? options.elections.add(this.#beats, () => this.#guard(run)) : run(),
+      ),
       input: {
         self: this.self,
         settings: options.settings(),
@@ -332,7 +334,9 @@ export class PeerHost {
     this.#gate = gateOf(before, snapshot);
     this.#kv?.changeViews(dataViews(fact, leadership.committedSeq));
     if (this.#kv !== null) this.#beats.lead(snapshot.context);
-    if (hasMoved(before, this.#gate)) this.#options.changed();
+    if (!hasMoved(before, this.#gate)) return;
+    this.#options.elections.moved(this.#beats, this.#gate.state, this.#gate.serving);
+    this.#options.changed();
   }
 
   /**
@@ -391,7 +395,6 @@ export class PeerHost {
     const { outbox, metrics } = this.#options;
     metrics.elections += 1;
     const { ensemble, self: from } = this;
-    const header = { ensemble, from };
     this.#kv = new KvLeader({
       self: this.self,
       epoch,
@@ -405,15 +408,17 @@ export class PeerHost {
       maxReplyBytes: () => this.#options.maxReplyBytes(),
       nextReq: () => this.#nextKvReq++,
       sendPut: (to, req, object) => outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object }),
-      sendCheck: (to, req) => outbox.send({ type: "checkEpoch", ...header, to, req, epoch }),
-      sendFetch: (to, req, key) => outbox.send({ type: "fetch", ...header, to, req, epoch, keys: [key] }),
+      sendCheck: (to, req) => outbox.send({ type: "checkEpoch", ensemble, from, to, req, epoch }),
+      sendFetch: (to, req, key) => outbox.send({ type: "fetch", ensemble, from, to, req, epoch, keys: [key] }),
       whenDurable: (callback) => this.#whenDurable(callback),
       collecting: () => outbox.number,
       higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
       leaseLost: () => this.#send({ type: "leaseLost", epoch }),
       isSettled: () => this.#isSettled(),
-      sendReapCheck: (to, req, tombstones) => outbox.send({ type: "reapCheck", ...header, to, req, epoch, tombstones }),
-      sendReap: (to, tombstones) => outbox.send({ type: "reap", ...header, to, epoch, tombstones }),
+      isCopiedByAll: () => isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
+      sendReapCheck: (to, req, tombstones) =>
+        outbox.send({ type: "reapCheck", ensemble, from, to, req, epoch, tombstones }),
+      sendReap: (to, tombstones) => outbox.send({ type: "reap", ensemble, from, to, epoch, tombstones }),
       reaped: (count) => this.#options.log.write("debug", "reaped tombstones", { peer: this.label, count }),
       treeDamaged: (reason) => this.#foundDamage(reason),
       objectDamaged: (key, what) => this.#foundDamage(`object ${JSON.stringify(key)}: ${what}`, true),
@@ -480,7 +485,10 @@ export class PeerHost {
     this.#wantedJob = params.job;
     this.#clock.defer(() => {
       // The state that asked for it may be gone by now.
-      if (this.#wantedJob === params.job) this.#exchange.start(params);
+      if (this.#wantedJob !== params.job) return;
+      // A copy from before the first commit counts for nothing, so beats would never stand for this peer's commits.
+      if (params.sync || this.context.copy.runningSeq > 0) this.#exchange.start(params);
+      else this.#send({ type: "exchangeFailed", job: params.job, reason: "the leader has sent no commit yet" });
     });
   }
 
@@ -497,18 +505,11 @@ export class PeerHost {
     );
   }
 
-  #restore(job: number, { keys, segments, isWhole }: DamageReport): void {
+  #restore(job: number, report: DamageReport): void {
     if (this.#gate.state !== "repair" || this.context.job !== job) return;
-    for (const { segment, objects } of segments) this.#objects.replaceSegment(segment, objects);
-    for (const key of keys) this.#damagedKeys.add(key);
-    const isSound = isWhole && keys.length === 0;
-    this.#options.log.write(isSound ? "info" : "warn", "checked the data of a peer", {
-      peer: this.label,
-      restoredSegments: segments.length,
-      damagedObjects: keys.length,
-      isWhole,
-    });
-    this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole }));
+    restoreSegments(this.#objects, report, this.#options.log, this.label);
+    for (const key of report.keys) this.#damagedKeys.add(key);
+    this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole: report.isWhole }));
   }
 
   /** An object is damaged here. A leader fetches it from others without stepping down (HAZARDS P11), a follower from its leader. */
@@ -541,6 +542,7 @@ export class PeerHost {
     this.#leaseActor.stop();
     this.#actor.stop();
     this.#beats.close();
+    this.#options.elections.moved(this.#beats, closedGate.state, false);
     for (const unfollow of this.#unfollow) unfollow();
   }
 }

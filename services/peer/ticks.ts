@@ -2,6 +2,9 @@
  * When a leader's next tick is. All leaders of a node tick at the same moments, so that what they send is one message for each
  * other node, and not one for each ensemble: of many ensembles at rest that is most of the cost.
  */
+import type { PeerContext } from "#machines/peer/types";
+import type { Clock } from "#machines/protocol/ports";
+import type { ElectionQueue } from "./election-queue.ts";
 
 /** A timer may fire a moment early, and its tick must not come again at once. */
 const leastShare = 1 / 4;
@@ -10,4 +13,14 @@ const leastShare = 1 / 4;
 export function pauseUntilTick(nowMs: number, tickMs: number): number {
   const left = tickMs - (nowMs % tickMs);
   return left < tickMs * leastShare ? left + tickMs : left;
+}
+
+/** The delays of a peer's chart that depend on its node. */
+export function peerDelays(clock: Clock, elections: ElectionQueue) {
+  type Args = { readonly context: PeerContext };
+  return {
+    probeDelay: ({ context }: Args) => elections.probeDelayMs(context.settings.probeDelayMs),
+    tick: ({ context: { settings } }: Args) =>
+      pauseUntilTick(clock.now(), settings.tickMs) + (elections.isCrowded ? settings.tickMs : 0),
+  };
 }

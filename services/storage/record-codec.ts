@@ -102,6 +102,10 @@ class Writer {
 
   bytes(value: Uint8Array): void {
     this.count(value.length, 4);
+    this.raw(value);
+  }
+
+  raw(value: Uint8Array): void {
     const at = this.#room(value.length);
     this.#bytes.set(value, at);
   }
@@ -111,17 +115,28 @@ class Writer {
   }
 }
 
+/** Each save has all peers of the node, and few of them have changed. */
+const encodedPeers = new WeakMap<SavedPeer, { readonly label: string; readonly bytes: Uint8Array }>();
+
+function encodePeer(label: string, peer: SavedPeer): Uint8Array {
+  const known = encodedPeers.get(peer);
+  if (known?.label === label) return known.bytes;
+  const writer = new Writer();
+  writer.text(label);
+  writer.number(peer.trustedFromTurn);
+  writer.record(peer.record);
+  const bytes = writer.take();
+  encodedPeers.set(peer, { label, bytes });
+  return bytes;
+}
+
 export function encodeSaved(saved: Saved): Buffer {
   const writer = new Writer();
   writer.count(format, 2);
   writer.text(saved.cluster);
   writer.text(saved.node);
   writer.count(saved.peers.size, 4);
-  for (const [label, peer] of saved.peers) {
-    writer.text(label);
-    writer.number(peer.trustedFromTurn);
-    writer.record(peer.record);
-  }
+  for (const [label, peer] of saved.peers) writer.raw(encodePeer(label, peer));
   writer.bytes(saved.manager);
   return writer.take();
 }

@@ -59,7 +59,7 @@ function digestOf(bytes: Buffer, start: number, end: number): Buffer {
 
 function slotBytesFor(blobBytes: number, atLeast: number): number {
   let slotBytes = Math.max(minSlotBytes, atLeast);
-  while (slotBytes < headerBytes + blobBytes) slotBytes *= 2;
+  while (slotBytes < headerBytes + blobBytes) slotBytes += Math.min(slotBytes, 8 * minSlotBytes);
   return slotBytes;
 }
 

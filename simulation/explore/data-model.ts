@@ -254,19 +254,19 @@ export class DataModel implements Model<Move, Fault> {
     });
   }
 
-  /** See `DataOptions.settles`. `b` says that it holds the leader's old object. */
+  /** R17: machines/peer/members.ts `isCopiedByAll`. `b` says that it has copied the leader, so it holds the leader's old object. */
   #compare(state: State, a: number, leader: Member, b: number, member: Member): void {
     const { object, promised, votes, damaged } = leader;
-    if (this.#options.settles === "never" || leader.leads !== leads.serving || damaged || has(votes, b)) return;
+    if (leader.leads !== leads.serving || damaged || has(votes, b)) return;
     if (object === 0 || epochOf(object) === promised || member.promised !== promised) return;
-    if (member.object !== object || member.damaged || !member.trusted) return;
+    if (member.object !== object || !member.trusted) return;
     this.#step(state, "{b} holds what {a} holds", a, b, (next) => void ((next.members[a] as Member).votes |= 1 << b));
   }
 
   #isHeldByEnough(state: State, leader: Member): boolean {
     const views = this.#dataViews(state, leader);
-    if (this.#options.settles === "quorum") return hasQuorum(leader.votes, views);
-    return this.#options.settles === "all" && views.every((view) => (view & ~leader.votes) === 0);
+    if (!this.#has("R17 all")) return hasQuorum(leader.votes, views);
+    return views.every((view) => (view & ~leader.votes) === 0);
   }
 
   /** R10: services/kv/reaper.ts. `a` removes a tombstone that all members hold, and tells them. The order may not reach all of them. */
@@ -291,7 +291,7 @@ export class DataModel implements Model<Move, Fault> {
   #beginCopy(state: State, a: number, leader: Member, b: number, member: Member): void {
     if (member.fetched !== 0 || !has(this.#concerned(leader.stage), b)) return;
     if (leader.leads !== leads.serving && this.#has("serves")) return;
-    const isNeeded = leader.object > member.object || member.damaged === 1;
+    const isNeeded = leader.object > member.object || member.damaged === 1 || this.#givesUp(member, leader.object);
     if (isNeeded && leader.damaged) return;
     if (!isNeeded && member.trusted && (has(leader.copied, b) || !this.#isCopyCounted(leader, member))) return;
     const fetch = (next: State): void => void ((next.members[b] as Member).fetched = leader.object || fetchedNothing);
@@ -316,10 +316,16 @@ export class DataModel implements Model<Move, Fault> {
     const { promised, object, damaged, trusted } = follower;
     const fetched = follower.fetched === fetchedNothing ? 0 : follower.fetched;
     const isSurplus = fetched === 0 && !trusted && this.#has("deletes");
-    if (fetched > object || (epochOf(object) < promised && (damaged || isSurplus))) store(follower, fetched);
+    if (fetched > object || this.#givesUp(follower, fetched) || (epochOf(object) < promised && (damaged || isSurplus)))
+      store(follower, fetched);
     Object.assign(follower, { trusted: 1, fetched: 0 });
     const leader = state.members.find((member) => member.leads !== leads.no && member.promised === promised);
     if (leader !== undefined && this.#isCopyCounted(leader, follower)) leader.copied |= 1 << b;
+  }
+
+  /** R18: machines/exchange/steps.ts `isReplaced`. */
+  #givesUp({ object, promised }: Member, fetched: number): boolean {
+    return fetched !== 0 && fetched < object && epochOf(object) < promised && this.#has("R18 copy");
   }
 
   #isCopyCounted(leader: Member, follower: Member): boolean {

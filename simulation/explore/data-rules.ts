@@ -11,7 +11,9 @@ export const parts = {
   "R14 read": "while there are two views, a new leader reads the old one",
   R16: "a new leader reads a quorum before it serves",
   R17: "a leader writes an object of an earlier epoch again before it answers from it",
+  "R17 all": "... unless all members hold it; a quorum is not enough",
   R18: "a member never replaces an object by an older one",
+  "R18 copy": "... but it gives up a write of an earlier epoch that its leader has not found",
   R19: "a leader answers only while a quorum follows it",
   R20: "a new leader reads only members that are in its epoch",
   "R21 read": "a new leader reads only trusted members",
@@ -42,8 +44,6 @@ export interface DataOptions {
   /** Copies during which other things happen. */
   readonly slowCopies: number;
   readonly without: readonly Part[];
-  /** When a new leader may answer from an old object without writing it again: never (R17), or if so many members hold exactly that. */
-  readonly settles: "never" | "all" | "quorum";
   /** Each read settles the key: no earlier write may appear afterwards. */
   readonly asksToSettle: boolean;
 }

@@ -24,7 +24,6 @@ export const defaultData: DataOptions & SearchOptions = {
   damages: 0,
   slowCopies: 0,
   without: [],
-  settles: "never",
   asksToSettle: false,
   maxStates: 30_000_000,
 };

@@ -40,7 +40,6 @@ const dataHelp = `Explores every state of one key under the rule of trust (docs/
   --losses N       disks that lose their newest records, 0 to 3 (${defaultData.losses})
   --damages N      objects that are damaged, 0 to 3 (${defaultData.damages})
   --slow-copies N  copies during which other things happen, 0 to 3 (${defaultData.slowCopies})
-  --settles HOW    a new leader answers from an old object that a "quorum" holds, or "all" members, without writing it again
   --settle         clients settle the key when they read it: no earlier write may appear afterwards
   --without A,B    leave out these parts of the rules
   --max-states N   end there with what there is (${defaultData.maxStates})
@@ -122,7 +121,6 @@ function parseData(args: readonly string[]): DataOptions & SearchOptions {
     if (count !== undefined) options = { ...options, [count[0]]: numberOf(name, value, count[1], count[2]) };
     else if (name === "--ensemble" && Object.hasOwn(ensembles, value))
       options = { ...options, ...ensembles[value as keyof typeof ensembles] };
-    else if (name === "--settles" && (value === "quorum" || value === "all")) options = { ...options, settles: value };
     else if (name === "--without" && value.split(",").every((part) => Object.hasOwn(parts, part)))
       options = { ...options, without: value.split(",") as Part[] };
     else throw new UsageError(`no option ${name} ${value}; data --help lists them`);

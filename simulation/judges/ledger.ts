@@ -167,10 +167,10 @@ export class Ledger {
   stored(node: NodeName, ensemble: EnsembleName, object: StoredObject): void {
     this.#names(ensemble, object);
     const key = this.#key(ensemble, object.key);
-    for (const newest of [key.newest, key.newestOnDisk]) {
-      const known = newest.get(node);
-      if (known === undefined || compareBallots(object.ballot, known.ballot) > 0) newest.set(node, object);
-    }
+    const known = key.newest.get(node);
+    if (known === undefined || compareBallots(object.ballot, known.ballot) > 0) key.newest.set(node, object);
+    // It may be older than the one before: PROTOCOL R18.
+    key.newestOnDisk.set(node, object);
   }
 
   /** A client was told that its write has this version (PROTOCOL R7, R15). */

@@ -22,6 +22,11 @@ export class WatchJudge {
     this.#found = found;
   }
 
+  /** The watch goes on at a cursor. It cannot know which versions were told, so a repaired entry may come again. */
+  resume(): void {
+    this.#told.clear();
+  }
+
   take(event: WatchEvent<unknown>): void {
     this.events += 1;
     if (event.type === "reset") {
@@ -29,7 +34,7 @@ export class WatchJudge {
       this.#told.clear();
       this.#isSynced = false;
     }
-    if (event.type === "synced") {
+    if (event.type === "synced" && !this.#isSynced) {
       this.#isSynced = true;
       this.#runs.push(new Map([...this.copy].map(([key, version]) => [key, [placeOf(version)]])));
     }

@@ -14,6 +14,7 @@ import type { Sut, Wanted, PlanStep } from "#coverage/coverage";
 import { bucketOf, Buckets, textOf } from "#services/liveness/buckets";
 import { Liveness } from "#services/liveness/liveness";
 import { Outbox } from "#services/runtime/outbox";
+import { ElectionQueue } from "#services/peer/election-queue";
 import { PeerHost } from "#services/peer/peer-host";
 import { Tracer } from "#services/runtime/tracer";
 import { MemoryNetwork } from "#transport/memory-bus";
@@ -216,6 +217,8 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         log: { write: () => undefined },
         metrics: { elections: 0, damages: 0 },
         modifiers: new Map(),
+        uses: () => true,
+        elections: new ElectionQueue(clock, { below: () => 0 }),
         distrusted: null,
         firstReq: hostInput.firstReq,
         seed: hostInput.seed,

@@ -169,3 +169,16 @@ describe("R11: the wait after a restart", () => {
     expect(saved.findLast(({ type }) => type === "saveRecord")?.record.restartWaitMs).toBeGreaterThanOrEqual(1000);
   });
 });
+
+it("a candidate that loses its epoch to a rival does not say that it has copied the rival", async () => {
+  const peer = new PeerHarness().toProbe();
+  peer.commit("b", one);
+  endCopy(peer);
+  expect(answersOf(peer.commit("b", one))[0]?.body).toMatchObject({ copied: 1 });
+  peer.send({ type: "leaderGone", leader: "b" });
+  peer.endLeasePromise();
+  peer.probed("c");
+  await peer.pass(peer.context.settings.electionJitterMs + 1);
+  expect(peer.context.promised).toEqual({ epoch: 5, candidate: "a" });
+  expect(answersOf(peer.commit("c", factOf(5, 1, "c")))[0]?.body).toMatchObject({ copied: 0 });
+});

@@ -190,7 +190,11 @@ describe("several at once", () => {
       let written = 0;
       let isOver = false;
       const writing = (async (): Promise<void> => {
-        for (; !isOver; written += 1) await bob.ensemble.put(`w${written % 10}`, `${written}`);
+        for (; !isOver; written += 1)
+          await bob.ensemble.put(`w${written % 10}`, `${written}`).catch((error: unknown) => {
+            // A leader with a damaged tree steps down at once, and leaves the write in doubt that it has begun.
+            expect([what, error]).toMatchObject(["leaves", { code: "UNKNOWN_OUTCOME" }]);
+          });
       })();
       writing.catch(() => undefined);
       for (const [n, key] of [...values.keys()].entries()) {

@@ -29,7 +29,7 @@ describe("with all parts of the rules", { timeout: 600_000 }, () => {
       "one member is replaced by another, with all faults",
       { ...moved, epochs: 2, losses: 1, damages: 1, slowCopies: 1 },
     ],
-    ["a member is removed, and added again", returned],
+    ["a member is removed, and added again", { ...returned, asksToSettle: true }],
     ["clients settle the key", { ...ensembles.three, losses: 0, asksToSettle: true }],
   ])("nothing is lost, and nothing returns: %s", (_, options) => {
     expect(explain(options)).toBe("nothing goes wrong");
@@ -49,7 +49,9 @@ describe("without one part", { timeout: 600_000 }, () => {
     "R14 read": moved,
     R16: three,
     R17: { ...ensembles.three, losses: 0 },
+    "R17 all": { ...ensembles.three, losses: 0, asksToSettle: true },
     R18: three,
+    "R18 copy": { ...returned, asksToSettle: true },
     R19: three,
     R20: five,
     "R21 read": three,
@@ -62,17 +64,5 @@ describe("without one part", { timeout: 600_000 }, () => {
 
   it.each(Object.entries(parts) as [Part, string][])("%s: %s", (part) => {
     expect(explain({ ...where[part], without: [part] })).toMatch(returns.includes(part) ? /^returned: / : /^lost: /);
-  });
-});
-
-describe("a leader that does not write an old object again", { timeout: 600_000 }, () => {
-  const options = { ...ensembles.three, epochs: 4, losses: 0 } as const;
-
-  it("may answer from it when all members hold it, and the key is settled", () => {
-    expect(explain({ ...options, epochs: 3, settles: "all", asksToSettle: true })).toBe("nothing goes wrong");
-  });
-
-  it("may not when only a quorum does: docs/decisions/0017", () => {
-    expect(explain({ ...options, settles: "quorum" })).toMatch(/^lost: /);
   });
 });

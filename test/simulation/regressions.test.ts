@@ -279,27 +279,18 @@ describe("P21: a peer that was outside comes back", () => {
   });
 
   /** It follows by the promise alone, so its own fact does not say that it has ever been a member. */
-  it("nor by one that copied before its first commit", async () => {
+  it("nor by one that follows before its first commit: it copies nothing", async () => {
     const s = begin("copied before its first commit", { nodes: 4, members: ["n1", "n2", "n3"] });
     const script = new Script(s.cluster);
     const alice = s.client();
     script.lose({ to: ["n3"], holding: isOf("commit") });
     script.lose({ from: ["n3"], holding: isOf("prepare") });
-    const first = await s.leader();
     await alice.put("k", "long gone");
-    await s.until("it has copied", () => s.holders("k").includes("n3"));
-    s.cluster.crash("n3");
+    await s.wait(2000);
+    // Such a copy counts for nothing, so it is not made.
+    expect(s.holders("k")).not.toContain("n3");
     script.mend();
-    expect(await s.change("+n4", "-n3")).toBe("ok");
-    await s.settle(alice.ensemble.delete("k"));
-    s.cluster.crash(first);
-    await s.leader(first);
-    s.cluster.start(first);
-    await s.until("only the one outside holds it", () => s.holders("k").join(" ") === "n3");
-
-    s.cluster.start("n3");
-    expect(await s.change("+n3", "-n4")).toBe("ok");
-    await s.until("nobody holds it", () => s.holders("k").length === 0);
+    await s.until("it has copied", () => s.holders("k").includes("n3"));
   });
 
   /**

@@ -275,7 +275,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
   }),
   change: record({
     ...{ type: constant("change"), ensemble: name, id: name, epoch: count, count, key, version },
-    ...{ isDeleted: fc.boolean(), value: valueOrNull },
+    ...{ isDeleted: fc.boolean(), value: valueOrNull, position: count },
   }),
   beatReply: record({
     type: constant("beatReply"),

@@ -73,12 +73,11 @@ const isOfMember = (at: At, payload: Payload): boolean =>
 const isIn = ({ snapshot }: At, ...states: readonly string[]): boolean =>
   states.some((state) => snapshot.value === state || (typeof snapshot.value === "object" && state in snapshot.value));
 
-/** An exchange runs while the chart waits for it. */
-const isExchanging = (at: At): boolean =>
-  ["exchanging", "syncing"].includes(
-    (at.snapshot.value as Readonly<Record<string, Readonly<Record<string, string>>>>)["following"]?.["tree"] ?? "",
-  ) ||
-  (at.snapshot.value as Readonly<Record<string, Readonly<Record<string, string>>>>)["leading"]?.["tree"] === "syncing";
+/** An exchange runs while the chart waits for it. A copy from before the first commit fails at once. */
+const isExchanging = (at: At): boolean => {
+  const { following, leading } = at.snapshot.value as Readonly<Record<string, Readonly<Record<string, string>>>>;
+  return (following?.["tree"] === "exchanging" && at.context.copy.runningSeq > 0) || leading?.["tree"] === "syncing";
+};
 /** Beats of the leader's node stand for its commits, and a beat comes after each step: `real-peer.ts`. */
 const isCarried = ({ snapshot }: At): boolean =>
   (snapshot.value as Readonly<Record<string, Readonly<Record<string, string>>>>)["following"]?.["leader"] === "carried";

@@ -131,7 +131,7 @@ export const w2: Plant = {
           const first = this.#last?.epoch === change.epoch ? this.#last.count + 1 : change.count;
           for (let count = first; count < change.count; count += 1) {
             ran();
-            super.heard({ ...change, count, key: "nothing", isDeleted: true, value: null });
+            super.heard({ ...change, count, key: "nothing", isDeleted: true, value: null, position: 0 });
           }
           this.#last = change;
           super.heard(change);

@@ -89,6 +89,7 @@ export class LeaderHarness {
       leaseLost: () => {
         this.leaseLost += 1;
       },
+      isCopiedByAll: () => false,
       isSettled: () => this.isSettled,
       sendReapCheck: (to, req, tombstones) => void this.sent.push({ kind: "reapCheck", to, req, tombstones }),
       sendReap: (to, tombstones) => void this.sent.push({ kind: "reap", to, req: 0, tombstones }),

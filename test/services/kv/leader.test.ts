@@ -393,7 +393,7 @@ describe("R6, R8: the end of leadership", () => {
   it("leaves nothing open: no timer, no round", async () => {
     x.isSettled = true;
     for (let time = 0; time < 20; time += 1) await x.put(`k${time}`);
-    await x.clock.advance(1000);
+    await x.clock.advance(15_000);
     expect(x.clock.armed).toBe(0);
   });
 });

@@ -1,6 +1,7 @@
 /** Watches over whole nodes in virtual time. The rules W1 to W7 are those of docs/LISTS.md. */
 import { describe, expect, it } from "vitest";
 import type { Watch } from "#services/client/public-types";
+import { History, mostChanges } from "#services/kv/history";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 
 /** What a watch has told: `key=value`, `-key`, `synced` and `reset`. */
@@ -17,7 +18,7 @@ function told(watch: Watch<unknown>): string[] {
 }
 
 describe("a watch", () => {
-  it("tells what is there, and then each change in order (W1)", async () => {
+  it("tells what is there, and then each change in order (W1); its cursor advances at rest (W4)", async () => {
     const cluster = await serving();
     const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b").store];
     await ended(cluster, Promise.all([a.put("s/1", "one"), a.put("other", "x")]));
@@ -93,7 +94,7 @@ describe("a watch", () => {
     await cluster.clock.advance(30_000);
     cluster.loses = () => false;
     await cluster.until(() => all.includes("s/2=two") && each.includes("s/2=two"), 15_000);
-    expect([all.includes("reset"), each.includes("reset")]).toEqual([false, true]);
+    expect([all.includes("reset"), each.includes("reset")]).toEqual([false, false]);
     await ended(cluster, a.put("s/2", "2"));
     await cluster.until(() => all.includes("s/2=2") && each.at(-1) === "s/2=2", 1000);
   });
@@ -124,8 +125,9 @@ describe("a watch", () => {
     const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b").store];
     await ended(cluster, a.put("s/1", "one"));
     cluster.loses = (_, { messages }) => messages.some((one) => one.type === "request" && one.op === "list");
-    const all = told(b.watch({ prefix: "s/" }));
-    const fromCursor = told(b.watch({ prefix: "s/" }, { from: { cursor: "any" } }));
+    const watch = b.watch({ prefix: "s/" });
+    const all = told(watch);
+    const fromCursor = told(b.watch({ prefix: "s/" }, { from: { cursor: watch.cursor } }));
     await cluster.clock.advance(12_000);
     await ended(cluster, a.put("s/2", "two"));
     expect([all, fromCursor]).toEqual([[], ["reset"]]);
@@ -184,6 +186,109 @@ describe("a watch", () => {
     await ended(cluster, a.put("k", 1));
     await cluster.clock.advance(100);
     expect(cluster.counts.get("change") ?? 0).toBe(before);
+  });
+});
+
+describe("a cursor", () => {
+  async function leftAtCursor() {
+    const cluster = await serving();
+    const { store } = clientOf(cluster, "a");
+    await ended(cluster, Promise.all([store.put("s/1", 1), store.put("s/2", 2)]));
+    const watch = store.watch({ prefix: "s/" });
+    const all = told(watch);
+    await cluster.until(() => all.includes("synced"));
+    await ended(cluster, watch.close());
+    const { cursor } = watch;
+    const resume = async (): Promise<string[]> => {
+      const again = told(clientOf(cluster, "b").store.watch({ prefix: "s/" }, { from: { cursor }, changes: "every" }));
+      await cluster.until(() => again.includes("synced"), 10_000);
+      return again;
+    };
+    return { cluster, store, cursor, resume };
+  }
+
+  it("gives another process every change after it (W2)", async () => {
+    const { cluster, store, resume } = await leftAtCursor();
+    await ended(cluster, Promise.all([store.put("s/3", 3), store.put("other", 0)]));
+    await cluster.clock.advance(30_000);
+    for (const key of ["s/3", "s/1"]) await ended(cluster, store.delete(key));
+    expect(await resume()).toEqual(["s/3=3", "-s/3", "-s/1", "synced"]);
+  });
+
+  it("of another leader gives `reset` before anything newer (W2)", async () => {
+    const { cluster, store, resume } = await leftAtCursor();
+    cluster.kill((await cluster.serving()).name);
+    await ended(cluster, store.delete("s/1"));
+    expect(await resume()).toEqual(["reset", "s/2=2", "synced"]);
+  });
+
+  it("is good exactly up to the limit of the history (W2)", () => {
+    const history = new History(0);
+    for (let position = 1; position <= mostChanges + 1; position += 1)
+      history.add({ key: "k", version: "", isDeleted: true, value: null, position });
+    const firstAfter = (since: number) => history.after(since, (change) => change)?.missed?.[0]?.position;
+    expect([0, 1, mostChanges].map(firstAfter)).toEqual([undefined, 2, mostChanges + 1]);
+  });
+
+  it("is refused if it is damaged, or of another selection", async () => {
+    const { store, cursor } = await leftAtCursor();
+    for (const bad of ["", "any", cursor.slice(1), cursor.replace(".", ".1"), store.list().cursor])
+      expect(() => store.watch({ prefix: "s/" }, { from: { cursor: bad } })).toThrow(/damaged/);
+    expect(() => store.watch({ prefix: "t/" }, { from: { cursor } })).toThrow(/another watch/);
+  });
+});
+
+describe("after a change of leader", () => {
+  it("that was planned, a watch for each change goes on without `reset` (W5)", async () => {
+    const cluster = await serving();
+    const { store } = clientOf(cluster, "a");
+    const each = told(clientOf(cluster, "b").store.watch({ key: "k" }, { changes: "every" }));
+    await cluster.until(() => each.includes("synced"));
+    const leader = await cluster.serving();
+    for (let n = 0; n < 10; n += 1) {
+      if (n === 5) void cluster.member(leader.name).node.stop();
+      await ended(cluster, store.put("k", n));
+    }
+    await cluster.until(() => each.includes("k=9"));
+    expect(each).toEqual(["synced", ...Array.from({ length: 10 }, (_, n) => `k=${n}`)]);
+  });
+
+  it("only differences travel to a watch", async () => {
+    const cluster = await serving();
+    const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b")];
+    await ended(cluster, Promise.all(Array.from({ length: 1000 }, (_, n) => a.put(`s/${n}`, "x".repeat(100)))));
+    const all = told(b.store.watch());
+    await cluster.until(() => all.includes("synced"));
+    all.length = 0;
+    cluster.loses = (_, { sender }) => sender === "b";
+    cluster.kill((await cluster.serving()).name);
+    await ended(cluster, Promise.all([a.put("s/500", "new"), a.put("s/5000", "more"), a.delete("s/501")]));
+    let bytes = 0;
+    cluster.loses = (_, { messages }) => {
+      for (const one of messages) if (one.type === "response") bytes += one.value?.length ?? 0;
+      return false;
+    };
+    await cluster.clock.advance(15_000);
+    expect(all).toEqual(["s/500=new", "s/5000=more", "-s/501"]);
+    expect(bytes).toBeLessThan(12_000);
+  });
+
+  it("1,000 watches come back spread over time (W6), and share their messages", async () => {
+    const cluster = await serving();
+    const { store } = clientOf(cluster, "a");
+    const watches = Array.from({ length: 1000 }, () => told(store.watch()));
+    await cluster.until(() => watches.every((all) => all.includes("synced")));
+    await ended(cluster, store.put("k", 1));
+    await cluster.until(() => watches.every((all) => all.includes("k=1")));
+    expect(cluster.counts.get("change")).toBe(1);
+    const moments: number[] = [];
+    cluster.loses = (_, { messages }) => {
+      for (const one of messages) if (one.type === "request" && one.op === "list") moments.push(cluster.clock.now());
+      return false;
+    };
+    cluster.kill((await cluster.serving()).name);
+    await cluster.until(() => moments.length >= 1000);
+    expect((moments[900] ?? 0) - (moments[100] ?? 0)).toBeGreaterThan(300);
   });
 });
 

@@ -45,6 +45,5 @@ it("a manager is told nothing of its peers while nothing changes", async () => {
   records();
   await cluster.clock.advance(3000);
   const reports = records().filter(({ machine, event }) => machine === "manager" && event === "reported");
-  // What the root ensemble answered its leader's manager, once in each interval of gossip.
-  expect(reports.map(({ node }) => node)).toEqual(["n1", "n1", "n1"]);
+  expect(reports).toEqual([]);
 });

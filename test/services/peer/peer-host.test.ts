@@ -6,6 +6,7 @@ import { defaultSettings, restartWaitMs, type Settings } from "#machines/protoco
 import type { Answer } from "#services/kv/answers";
 import { Liveness } from "#services/liveness/liveness";
 import { Outbox } from "#services/runtime/outbox";
+import { ElectionQueue } from "#services/peer/election-queue";
 import { PeerHost } from "#services/peer/peer-host";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -57,6 +58,8 @@ class HostHarness {
     });
     this.host = new PeerHost({
       modifiers: new Map(),
+      uses: () => true,
+      elections: new ElectionQueue(this.clock, { below: () => 0 }),
       ensemble: "demo",
       self: "a",
       members,

@@ -9,7 +9,6 @@ import {
   type Difference,
   isDifferent,
   isLocalOnly,
-  isNewerThere,
   isRemoteOnly,
   nextQuestion,
   type Question,
@@ -229,8 +228,8 @@ describe("a comparison", () => {
         expect(keysOf(differences.filter(isLocalOnly))).toEqual(of("local").sort());
         expect(keysOf(differences.filter(isRemoteOnly))).toEqual(of("remote").sort());
         expect(keysOf(differences.filter(isDifferent))).toEqual(of("different").sort());
-        expect(keysOf(differences.filter(isNewerThere))).toEqual(of("remote", "different").sort());
-        const pulled = compare(local, ask, batch, true).differences.filter(isNewerThere);
+        expect(keysOf(differences.filter((one) => !isLocalOnly(one)))).toEqual(of("remote", "different").sort());
+        const pulled = compare(local, ask, batch, true).differences.filter((one) => !isLocalOnly(one));
         expect(keysOf(pulled)).toEqual(of("remote", "different").sort());
         for (const { remote: entry } of pulled) if (entry !== null) local.insert(entry);
         for (const { local: entry } of differences.filter(isLocalOnly)) if (entry !== null) remote.insert(entry);

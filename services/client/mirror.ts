@@ -1,0 +1,70 @@
+/** A copy of entries in memory. */
+import { QuorateError } from "#machines/protocol/errors";
+import type { Clock, Log } from "#machines/protocol/ports";
+import { onAbort } from "./abort.ts";
+import { invalid } from "./arguments.ts";
+import type { Entry, Mirror, WatchEvent } from "./public-types.ts";
+import type { OpenWatch } from "./watch.ts";
+
+/** A copy that a watch keeps up to date. Resolves when it is complete. */
+export async function mirrorOf<T>(
+  watch: OpenWatch<T>,
+  { clock, log }: { readonly clock: Clock; readonly log?: Log | undefined },
+  limitMs: number,
+  signal: AbortSignal | undefined,
+): Promise<Mirror<T>> {
+  const entries = new Map<string, Entry<T>>();
+  const listeners = new Set<(entry: Entry<T> | undefined, key: string) => void>();
+  let heardAtMs = clock.now();
+  const events = watch[Symbol.asyncIterator]();
+  const tell = (key: string): void => {
+    for (const listener of [...listeners]) {
+      try {
+        listener(entries.get(key), key);
+      } catch (error) {
+        // What a listener throws is its own: the copy goes on.
+        log?.write("error", "a listener of a mirror threw", { key, error: String(error) });
+      }
+    }
+  };
+  const take = (event: WatchEvent<T>): void => {
+    heardAtMs = clock.now();
+    if (event.type === "put") entries.set(event.entry.key, event.entry);
+    if (event.type === "delete") entries.delete(event.key);
+    if (event.type === "put" || event.type === "delete") tell(event.type === "put" ? event.entry.key : event.key);
+  };
+  const forget = onAbort(signal, () => void watch.close());
+  const late = new QuorateError("TIMEOUT", "the mirror was not complete in time");
+  const timer = clock.setTimer(() => watch.fail(late), limitMs);
+  try {
+    for (let next = await events.next(); ; next = await events.next()) {
+      if (next.done === true) throw new QuorateError("CANCELLED", "the mirror was cancelled before it was complete");
+      take(next.value);
+      if (next.value.type === "synced") break;
+    }
+  } finally {
+    forget();
+    clock.clearTimer(timer);
+  }
+  const follow = async (): Promise<void> => {
+    for (let next = await events.next(); next.done !== true; next = await events.next()) take(next.value);
+  };
+  // What ends the watch ends the copy: `staleMs` grows.
+  follow().catch(() => undefined);
+  return {
+    get: (key) => entries.get(key),
+    entries: () => entries.values() as IterableIterator<Entry<T>>,
+    get size() {
+      return entries.size;
+    },
+    get staleMs() {
+      return clock.now() - Math.max(heardAtMs, watch.heardAtMs);
+    },
+    onChange: (listener) => {
+      if (typeof listener !== "function") throw invalid("onChange takes a function");
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
+    },
+    [Symbol.asyncDispose]: () => watch.close(),
+  };
+}
