@@ -23,7 +23,7 @@ export interface PeerHostOptions {
   readonly storage: Storage;
   readonly tracer: Tracer;
   readonly log: Log;
-  readonly metrics: Pick<Metrics, "elections" | "damages">;
+  readonly metrics: Pick<Metrics, "elections" | "damages" | "quorumRounds">;
   /** The store found damage or a lost tail: whatever the record says, this peer's objects are not to be trusted. */
   readonly distrusted: string | null;
   /** Request ids count up from here; the host uses 2^44 of them. */

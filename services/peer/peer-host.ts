@@ -406,7 +406,10 @@ export class PeerHost {
       modifiers: this.#options.modifiers,
       settings: () => this.#options.settings(),
       maxReplyBytes: () => this.#options.maxReplyBytes(),
-      nextReq: () => this.#nextKvReq++,
+      nextReq: () => {
+        metrics.quorumRounds += 1;
+        return this.#nextKvReq++;
+      },
       sendPut: (to, req, object) => outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object }),
       sendCheck: (to, req) => outbox.send({ type: "checkEpoch", ensemble, from, to, req, epoch }),
       sendFetch: (to, req, key) => outbox.send({ type: "fetch", ensemble, from, to, req, epoch, keys: [key] }),
@@ -414,7 +417,7 @@ export class PeerHost {
       collecting: () => outbox.number,
       higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
       leaseLost: () => this.#send({ type: "leaseLost", epoch }),
-      isSettled: () => this.#isSettled(),
+      isSettled: () => this.#gate.serving && isStable(this.context),
       isCopiedByAll: () => isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
       sendReapCheck: (to, req, tombstones) =>
         outbox.send({ type: "reapCheck", ensemble, from, to, req, epoch, tombstones }),
@@ -423,11 +426,6 @@ export class PeerHost {
       treeDamaged: (reason) => this.#foundDamage(reason),
       objectDamaged: (key, what) => this.#foundDamage(`object ${JSON.stringify(key)}: ${what}`, true),
     });
-  }
-
-  /** PROTOCOL R10. */
-  #isSettled(): boolean {
-    return this.#gate.serving && isStable(this.context);
   }
 
   /** PROTOCOL R6: at once. The lease goes first, so that nothing ended here is answered under it. */

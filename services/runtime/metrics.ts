@@ -23,6 +23,8 @@ export class Metrics {
   elections = 0;
   /** Objects and pages that were found damaged. */
   damages = 0;
+  /** Questions of its leaders to a quorum, for reads and writes. */
+  quorumRounds = 0;
   connectionLosses = 0;
   #slowAtMs = -Infinity;
   readonly #log: Log;
@@ -83,6 +85,7 @@ export class Metrics {
         peers.filter(({ trusted }) => !trusted).length,
       ),
       counter("quorate_elections_total", "How often this node has begun to lead an ensemble.", this.elections),
+      counter("quorate_quorum_rounds_total", "How often its leaders have asked a quorum.", this.quorumRounds),
       counter("quorate_connection_losses_total", "Losses of the connection to NATS.", this.connectionLosses),
       counter("quorate_damages_total", "Damaged objects and pages that were found on the disk.", this.damages),
       counter("quorate_foreign_frames_total", "Refused messages of other clusters with the same name.", refused),

@@ -215,7 +215,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         tracer,
         liveness,
         log: { write: () => undefined },
-        metrics: { elections: 0, damages: 0 },
+        metrics: { elections: 0, damages: 0, quorumRounds: 0 },
         modifiers: new Map(),
         uses: () => true,
         elections: new ElectionQueue(clock, { below: () => 0 }),

@@ -9,8 +9,8 @@ const main = new URL("../../dist/cli/main.js", import.meta.url).pathname;
 const minutes = [...Array(9).fill("0.15"), "1"].join(",");
 
 const parts = [
-  ["--from", "7000000", "--nodes", "4,3,4,3,5,4,3"],
-  ["--from", "8000000", "--nodes", "3,3,5", "--fixed"],
+  ["--from", "7000000", "--nodes", "3,4,3,3,4,3,3,5,3"],
+  ["--from", "8000000", "--nodes", "3,3,3,3,3,3,3,3,5", "--fixed"],
 ];
 
 let isClean = true;

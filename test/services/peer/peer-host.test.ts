@@ -69,7 +69,7 @@ class HostHarness {
       tracer,
       liveness: this.liveness,
       log: { write: () => undefined },
-      metrics: { elections: 0, damages: 0 },
+      metrics: { elections: 0, damages: 0, quorumRounds: 0 },
       distrusted: found.distrusted,
       firstReq: 1,
       seed: 1,
