@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { defaultServerConditions } from "vite";
 import { defineConfig } from "vitest/config";
+import { shortRunFlags } from "./test/support/short-run.ts";
 
 /**
  * `#machines/...` and the like resolve to TypeScript sources, see "imports" in package.json. What packages offer as `module` is for bundlers: Node.js
@@ -18,6 +19,9 @@ const heavy = [
   "test/visualizer/**/*.test.ts",
 ];
 
+/** Tests that replace a module, or watch every actor of their process. */
+const isolated = ["test/services/node/restarts.test.ts", "test/coverage/recorder.test.ts"];
+
 /** Measurements for docs/evidence/reliability.md, not checks: only when they are asked for. */
 const measurements = process.env["PLANTED_RANDOM"] === undefined ? ["test/planted/random-seeds.test.ts"] : [];
 
@@ -33,6 +37,7 @@ export default defineConfig({
     hookTimeout: 600_000,
     // Many tests wait for processes, and leave theirs to another one.
     maxWorkers: availableParallelism() + 1,
+    execArgv: shortRunFlags,
     restoreMocks: true,
     setupFiles,
     projects: [
@@ -41,7 +46,9 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["test/**/*.test.ts"],
-          exclude: ["test/fixtures/**", ...heavy, ...measurements],
+          exclude: ["test/fixtures/**", ...heavy, ...measurements, ...isolated],
+          // Modules are loaded and compiled once for all files.
+          isolate: false,
         },
       },
       // The other end of the range in "peerDependencies".
@@ -57,7 +64,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: "processes",
-          include: heavy,
+          include: [...heavy, ...isolated],
           exclude: ["test/fixtures/**"],
         },
       },

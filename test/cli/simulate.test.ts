@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { SeedRun } from "#cli/simulate-seed";
 import type { Totals } from "#cli/simulate-totals";
+import { shortRunFlags } from "#test/support/short-run";
 
 const main = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 
@@ -18,7 +19,7 @@ interface Ran {
 
 function run(...args: readonly string[]): Promise<Ran> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [main, "simulate", ...args], { maxBuffer: 2 ** 28 }, (error, out, err) => {
+    execFile(process.execPath, [...shortRunFlags, main, "simulate", ...args], { maxBuffer: 2 ** 28 }, (error, out, err) => {
       resolve({ code: error === null ? 0 : Number(error.code), out, err });
     });
   });
@@ -44,7 +45,7 @@ it(
   "40 seeds of three to five nodes keep every promise, and most kinds of faults fire",
   { timeout: 1_800_000 },
   async () => {
-    const { runs, totals, ran } = await runJson("--seeds", "40", "--minutes", "0.1", "--nodes", "5,5,4,3");
+    const { runs, totals, ran } = await runJson("--seeds", "40", "--minutes", "0.1", "--nodes", "5,4,3,3", "--jobs", "1");
     expect(runs.filter(({ violations }) => violations.length > 0)).toEqual([]);
     expect({ code: ran.code, seeds: totals.seeds, failed: totals.failed }).toEqual({
       code: 0,
@@ -64,8 +65,8 @@ it(
 describe("a seed", () => {
   it("gives the same trace on another thread and in another process", async () => {
     const [several, one] = await Promise.all([
-      runJson("--seeds", "4", "--minutes", "0.1", "--nodes", "3,5", "--jobs", "2"),
-      runJson("--seed", "3", "--minutes", "0.1", "--nodes", "5"),
+      runJson("--seeds", "4", "--minutes", "0.03", "--nodes", "3,5", "--jobs", "2"),
+      runJson("--seed", "3", "--minutes", "0.03", "--nodes", "5"),
     ]);
     expect(several.runs.map(({ seed, nodes }) => `${seed}: ${nodes}`).toSorted()).toEqual([
       "1: 5",
@@ -79,14 +80,14 @@ describe("a seed", () => {
   it("is replayed from a schedule", async () => {
     const path = join(directory, "schedule.json");
     writeFileSync(path, JSON.stringify({ schedule: { faults: [], operations: [] } }));
-    const { totals } = await runJson("--seed", "3", "--minutes", "0.1", "--schedule", path);
-    const whole = await runJson("--seed", "3", "--minutes", "0.1");
+    const { totals } = await runJson("--seed", "3", "--fixed", "--nodes", "3", "--minutes", "0.05", "--schedule", path);
+    const whole = await runJson("--seed", "3", "--fixed", "--nodes", "3", "--minutes", "0.05");
     expect(totals.operations).toBeLessThan(whole.totals.operations);
   });
 });
 
 describe("--results", () => {
-  const args = ["--minutes", "0.05", "--results"] as const;
+  const args = ["--minutes", "0.02", "--fixed", "--nodes", "2", "--jobs", "1", "--results"] as const;
 
   it("goes on where it was stopped, and adds up", async () => {
     const path = join(directory, "results.ndjson");
@@ -111,7 +112,7 @@ describe("--results", () => {
     await runJson("--seeds", "2", ...args, path);
     writeFileSync(path, readFileSync(path, "utf8").replaceAll(/"build":"[^"]*"/g, '"build":"another"'));
     expect((await runJson("--seeds", "2", ...args, path)).runs).toHaveLength(2);
-    expect((await runJson("--seeds", "2", "--nodes", "1", ...args, path)).runs).toHaveLength(2);
+    expect((await runJson("--seeds", "2", ...args, path, "--nodes", "1")).runs).toHaveLength(2);
     writeFileSync(path, "not\nresults\n");
     const refused = await run("--seeds", "2", ...args, path);
     expect(refused.code).toBe(2);

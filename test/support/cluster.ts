@@ -12,6 +12,7 @@ import { fileURLToPath } from "node:url";
 import { findNatsServer as findOrFetch } from "#cli/nats-server";
 import { connect } from "#cli/quorate";
 import type { ClusterStatus, EnsembleClient, Entry, QuorateClient } from "#services/client/public-types";
+import { shortRunFlags } from "./short-run.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const command = join(root, "dist/cli/main.js");
@@ -142,7 +143,7 @@ export class ProcessCluster {
   startProcess(name: string, node: string, ...options: readonly string[]): void {
     const own = ["--name", node, "--nats", this.url, "--data", join(this.directory, name)];
     const cluster = options.includes("--cluster") ? [] : ["--cluster", this.name];
-    this.#spawn(name, process.execPath, [this.build, "node", ...own, ...cluster, ...options]);
+    this.#spawn(name, process.execPath, [...shortRunFlags, this.build, "node", ...own, ...cluster, ...options]);
   }
 
   /** Ends a process and waits until it is gone. */

@@ -258,6 +258,14 @@ describe("a server that is killed and comes back", () => {
     expect(requests(batches)).toEqual([2]);
   });
 
+  it("may have a smaller max_payload then", async () => {
+    const server = await started();
+    const bus = await connectBus(server.url, "n1");
+    await server.kill();
+    await server.restart({ maxPayloadBytes: 100_000 });
+    await eventually(() => expect(bus.maxFrameBytes).toBeLessThan(100_000));
+  });
+
   it("is connected to again after it has refused the credentials several times, and both is told", async () => {
     const server = await started({ args: ["--user", "u", "--pass", "p"] });
     const warned: string[] = [];

@@ -45,3 +45,10 @@ it("replace a write that only the leader before had", async () => {
   cluster.loses = () => false;
   await cluster.until(() => versionAtOld() === acknowledged);
 });
+
+it("keep a second `create` from being applied: the error names call, key and ensemble", async () => {
+  const { cluster, client, store } = await withData();
+  await ended(cluster, client.admin.stepDown("demo"));
+  await cluster.clock.advance(4000);
+  await expect(ended(cluster, store.create("a", 3))).rejects.toThrow('create "a" in ensemble demo: the key exists');
+});

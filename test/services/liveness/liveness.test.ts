@@ -1,10 +1,10 @@
 /** One message between two nodes stands for the commits of all idle ensembles between them. Source: docs/decisions/0018. */
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { TestCluster, textOf } from "../node/cluster.ts";
 
-vi.setConfig({ testTimeout: 120_000 });
-
 const three = ["n1", "n2", "n3"];
+/** `QUORATE_FULL=1`: as many as docs/evidence/performance.md names. */
+const manyEnsembles = process.env["QUORATE_FULL"] === undefined ? 24 : 1000;
 const named = (count: number): string[] => Array.from({ length: count }, (_, n) => `e${n}`);
 
 async function clusterOf(count: number): Promise<TestCluster> {
@@ -34,7 +34,7 @@ const isFollowed = (cluster: TestCluster, count: number): boolean =>
 
 describe("at rest", () => {
   it("messages and chart steps are as many with many ensembles as with eight", async () => {
-    const [few, many] = [await clusterOf(8), await clusterOf(24)];
+    const [few, many] = [await clusterOf(8), await clusterOf(manyEnsembles)];
     const cost = await costOf(few, 2000);
     expect(await costOf(many, 2000)).toEqual(cost);
     expect(Object.keys(cost.messages)).toEqual(["beat", "beatReply"]);

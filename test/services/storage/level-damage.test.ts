@@ -42,6 +42,30 @@ describe("a damaged directory", () => {
     });
   }
 
+  it("is not trusted if a flipped byte brings back a key that was deleted and reaped", async () => {
+    const store = make();
+    await store.open();
+    const write = (key: string, value: string | null, seq: number) =>
+      store.commit(makeBatch({ records: { "demo/n1": makeRecord(1) }, objects: [["demo", makeObject(key, value, 1, seq)]] }));
+    await write("gone", "long ago", 1);
+    for (const key of keys.slice(0, 4)) await write(key, valueOf(key), 2);
+    await write("gone", null, 3);
+    await store.commit(makeBatch({ removed: [["demo", "gone"]] }));
+    for (const key of keys.slice(4)) await write(key, valueOf(key), 4);
+    const killed = join(root, "killed");
+    cpSync(dir, killed, { recursive: true });
+    await store.close();
+    const log = join(killed, "objects", readdirSync(join(killed, "objects")).find((name) => name.endsWith(".log")) ?? "");
+    const bytes = readFileSync(log);
+    // In the block of 32 KiB that holds the deletion.
+    bytes.writeUInt8(bytes.readUInt8(35_000) ^ 0x10, 35_000);
+    writeFileSync(log, bytes);
+    const again = make(killed);
+    const { distrusted } = await again.open();
+    expect([shown(again.read("demo", "gone")), distrusted.has("demo/n1")]).toEqual(["long ago", true]);
+    await again.close();
+  });
+
   /** One turn a key, so that the log holds them apart; the record before. */
   async function fill(from: number, to: number): Promise<void> {
     const store = make();
