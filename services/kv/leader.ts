@@ -356,7 +356,8 @@ export class KvLeader {
     if (this.#ports.clock.now() >= deadline)
       return finish(unavailable("the request's timeout ended before its write began"));
     const refusal = operation.refusedBy?.() ?? null;
-    if (refusal !== null) return finish(refusal);
+    // A newer leader may have granted the lock.
+    if (refusal !== null) return this.#withAuthority(refusal, finish);
     const isSettle = request.op === "settle";
     const value = request.op === "delete" || request.op === "safeDelete" || isSettle ? null : request.value;
     const isMarking = this.#expiries.needsMarker(value, (failed) =>

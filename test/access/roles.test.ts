@@ -75,6 +75,17 @@ describe.each(["app", "ops"] as const)("the user %s", (user) => {
     expect(await as(user).leader("accounts")).toMatch(/^n\d$/);
     expect((await as(user).status()).nodes).toEqual(["n1", "n2", "n3"]);
   });
+
+  it("locks, lists, watches, and has metrics", async () => {
+    const accounts = as(user).ensemble("accounts");
+    const prefix = `${user}/seen/`;
+    const mirror = await accounts.mirror({ prefix });
+    const changed = new Promise((resolve) => void mirror.onChange(resolve));
+    await accounts.lock(user, (guard) => accounts.put(`${prefix}k`, 1, { guard }));
+    expect([await changed]).toEqual(await accounts.list({ prefix }).toArray());
+    await mirror[Symbol.asyncDispose]();
+    for (const one of [as(user), ...nodes]) expect(one.metrics()).toContain("# TYPE quorate_");
+  });
 });
 
 it("the user ops changes the cluster", async () => {

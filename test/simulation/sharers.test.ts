@@ -16,3 +16,8 @@ it("a run with them is the same every time", { timeout: 600_000 }, async () => {
   const hash = async (): Promise<string> => (await simulate({ seed: 3, minutes: 0.1, sharers: 3 })).traceHash;
   expect(await hash()).toBe(await hash());
 });
+
+it("a leader that was replaced does not say LOCK_LOST of a grant of its successor", async () => {
+  const { violations } = await simulate({ seed: 8_000_340, nodes: 3, minutes: 0.15, fixed: true });
+  expect(violations).toEqual([]);
+});
