@@ -19,9 +19,14 @@ interface Ran {
 
 function run(...args: readonly string[]): Promise<Ran> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [...shortRunFlags, main, "simulate", ...args], { maxBuffer: 2 ** 28 }, (error, out, err) => {
-      resolve({ code: error === null ? 0 : Number(error.code), out, err });
-    });
+    execFile(
+      process.execPath,
+      [...shortRunFlags, main, "simulate", ...args],
+      { maxBuffer: 2 ** 28 },
+      (error, out, err) => {
+        resolve({ code: error === null ? 0 : Number(error.code), out, err });
+      },
+    );
   });
 }
 
@@ -45,7 +50,16 @@ it(
   "40 seeds of three to five nodes keep every promise, and most kinds of faults fire",
   { timeout: 1_800_000 },
   async () => {
-    const { runs, totals, ran } = await runJson("--seeds", "40", "--minutes", "0.1", "--nodes", "5,4,3,3", "--jobs", "1");
+    const { runs, totals, ran } = await runJson(
+      "--seeds",
+      "40",
+      "--minutes",
+      "0.1",
+      "--nodes",
+      "5,4,3,3",
+      "--jobs",
+      "1",
+    );
     expect(runs.filter(({ violations }) => violations.length > 0)).toEqual([]);
     expect({ code: ran.code, seeds: totals.seeds, failed: totals.failed }).toEqual({
       code: 0,

@@ -46,7 +46,9 @@ describe("a damaged directory", () => {
     const store = make();
     await store.open();
     const write = (key: string, value: string | null, seq: number) =>
-      store.commit(makeBatch({ records: { "demo/n1": makeRecord(1) }, objects: [["demo", makeObject(key, value, 1, seq)]] }));
+      store.commit(
+        makeBatch({ records: { "demo/n1": makeRecord(1) }, objects: [["demo", makeObject(key, value, 1, seq)]] }),
+      );
     await write("gone", "long ago", 1);
     for (const key of keys.slice(0, 4)) await write(key, valueOf(key), 2);
     await write("gone", null, 3);
@@ -55,7 +57,11 @@ describe("a damaged directory", () => {
     const killed = join(root, "killed");
     cpSync(dir, killed, { recursive: true });
     await store.close();
-    const log = join(killed, "objects", readdirSync(join(killed, "objects")).find((name) => name.endsWith(".log")) ?? "");
+    const log = join(
+      killed,
+      "objects",
+      readdirSync(join(killed, "objects")).find((name) => name.endsWith(".log")) ?? "",
+    );
     const bytes = readFileSync(log);
     // In the block of 32 KiB that holds the deletion.
     bytes.writeUInt8(bytes.readUInt8(35_000) ^ 0x10, 35_000);
