@@ -101,6 +101,10 @@ function resultOf(path: string, { code, output }: Ended): WrittenResult {
   const counted = /^# pass (\d+)$/m.exec(output)?.[1];
   const passed = counted === undefined ? lines.filter((line) => /^ok \d+ - /.test(line)).length : Number(counted);
   if (code === 0 && passed > 0) return { path, passed: true, tests: passed, message: "", config: "" };
+  if (lines.includes("1..0")) {
+    const message = "the test runner does not find it: give --out a folder that its configuration includes";
+    return { path, passed: false, tests: 0, message, config: "" };
+  }
   const telling = lines
     .filter((line) => /not ok|error|message|fail|cannot|no test/i.test(line))
     .map((line) => line.trim());

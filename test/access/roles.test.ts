@@ -84,7 +84,7 @@ describe.each(["app", "ops"] as const)("the user %s", (user) => {
     await accounts.lock(user, (guard) => accounts.put(`${prefix}k`, 1, { guard }));
     expect([await changed]).toEqual(await accounts.list({ prefix }).toArray());
     await mirror[Symbol.asyncDispose]();
-    for (const one of [as(user), ...nodes]) expect(one.metrics()).toContain("# TYPE quorate_");
+    for (const one of [as(user), ...nodes]) expect(await one.metrics()).toContain("# TYPE quorate_");
   });
 });
 

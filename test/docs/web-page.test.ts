@@ -30,6 +30,33 @@ let browser: Browser;
 let checkoutModel: Model;
 let onPage: (page: Page) => Sut;
 
+/**
+ * The recipe gives a page five seconds, so a slow machine would look like a fault. This page changes at once, except after a payment. So here
+ * nothing has a time limit, and what is not there at once is a failure.
+ */
+function withoutTimeLimits(page: Page): Sut {
+  const getByRole = page.getByRole.bind(page);
+  page.setDefaultTimeout(0);
+  page.setDefaultTimeout = () => undefined;
+  page.getByRole = (...args) => {
+    const locator = getByRole(...args);
+    const click = locator.click.bind(locator);
+    locator.waitFor = async (options) => {
+      if ((await locator.isVisible()) === (options?.state === "hidden")) throw new Error("locator is not as expected");
+    };
+    locator.click = () => locator.waitFor().then(() => click());
+    return locator;
+  };
+  const sut = onPage(page);
+  return {
+    ...sut,
+    settle: async (...args) => {
+      await sut.settle?.(...args);
+      await getByRole("heading", { name: "One moment" }).waitFor({ state: "hidden" });
+    },
+  };
+}
+
 /** What the first path that fails says; empty if all pass. Each page has a browser profile and a clock of its own. */
 async function firstFailure(plan: Plan, bug: keyof typeof bugs | ""): Promise<string> {
   const { port } = server.address() as AddressInfo;
@@ -37,7 +64,7 @@ async function firstFailure(plan: Plan, bug: keyof typeof bugs | ""): Promise<st
   try {
     for (const path of plan.tests) {
       const page = await context.newPage();
-      await runPath(plan, path, onPage(page));
+      await runPath(plan, path, withoutTimeLimits(page));
       await page.close();
     }
     return "";
@@ -85,13 +112,7 @@ describe.skipIf(findChromium() === undefined)("docs/COVERAGE.md: a real web page
       const plan = planTests(checkoutModel, { maxSteps: 10 });
       const names = Object.keys(bugs) as (keyof typeof bugs)[];
       const found: [string, string][] = [];
-      // They mostly wait, but a page that is slow would look broken.
-      for (const some of [names.slice(0, 3), names.slice(3)])
-        found.push(
-          ...(await Promise.all(
-            some.map(async (name): Promise<[string, string]> => [name, await firstFailure(plan, name)]),
-          )),
-        );
+      for (const name of names) found.push([name, await firstFailure(plan, name)]);
       const patient = planTests({ ...checkoutModel, waits: [600_000] }, { maxSteps: 10 });
       expect(Object.fromEntries(found)).toEqual({
         "back leads to the wrong step": 'order, send:right, back: it does not look like "address"',

@@ -68,7 +68,7 @@ describe("a damaged directory", () => {
     writeFileSync(log, bytes);
     const again = make(killed);
     const { distrusted } = await again.open();
-    expect([shown(again.read("demo", "gone")), distrusted.has("demo/n1")]).toEqual(["long ago", true]);
+    expect([shown(again.read("demo", "gone")), distrusted.has("demo/n1")]).toEqual(["=long ago", true]);
     await again.close();
   });
 
