@@ -110,6 +110,8 @@ export class Sharers {
       return "";
     };
     await this.#cluster.runUntil(this.#cluster.nowMs + withinMs, () => missing() === "");
+    // A client may have stood still until now, lose its next write, and only then write an entry.
+    await this.#cluster.runUntil(this.#cluster.nowMs + withinMs, () => !missing().includes("expire"));
     const what = missing();
     const judge = what.includes("lock") ? "locks" : what.includes("expire") ? "expiry" : "watches";
     if (what !== "") this.#found(judge, `${withinMs} ms after healing: ${what}`);

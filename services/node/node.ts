@@ -289,7 +289,11 @@ class Node implements RunningNode {
   async #leave(): Promise<void> {
     // Later than this others stand for election anyhow.
     const patienceMs = drainTimeoutMs(this.#settings) + this.#settings.followerTimeoutMs;
-    await this.#peers.handOver("the node stops", (condition) => this.#waits.untilTimeout(condition, patienceMs));
+    const hasSuccessors = await this.#peers.handOver("the node stops", (condition) =>
+      this.#waits.untilTimeout(condition, patienceMs),
+    );
+    // A successor may read this node's data before it serves. Without an answer it would step down.
+    if (hasSuccessors) await this.#waits.untilTimeout(() => false, this.#settings.tickMs);
     await this.#router.refuseRequests();
     await this.#outbox?.drained();
   }

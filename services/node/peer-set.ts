@@ -154,8 +154,9 @@ export class PeerSet {
   /**
    * Leaders here end what they have begun, and hand over, a few at a time. They vote for their successors before they go.
    * @param until waits for a condition, but not for long. It resolves with whether the condition holds.
+   * @returns whether any of them has a successor.
    */
-  async handOver(reason: string, until: (condition: () => boolean) => Promise<boolean>): Promise<void> {
+  async handOver(reason: string, until: (condition: () => boolean) => Promise<boolean>): Promise<boolean> {
     const asked = new Set<PeerHost>();
     // A peer here may win an election meanwhile.
     const next = (): PeerHost | undefined =>
@@ -171,6 +172,7 @@ export class PeerSet {
       }
     };
     await Promise.all(Array.from({ length: mostElections }, handOverEach));
+    return [...asked].some(({ gate }) => gate.replicating);
   }
 
   async stopAll(): Promise<void> {

@@ -54,7 +54,6 @@ it("a node that stops hands over more ensembles than it elects at a time", async
   const ledBy = (node: string) => ensembles.filter((ensemble) => cluster.states(ensemble)[node] === "leading").length;
   const [busiest = "", ...others] = ["n1", "n2", "n3"].toSorted((a, b) => ledBy(b) - ledBy(a));
   await ended(cluster, cluster.member(busiest).node.stop());
-  await cluster.clock.advance(10);
   expect(others.reduce((sum, node) => sum + ledBy(node), 0)).toBe(ensembles.length);
 });
 
