@@ -53,15 +53,15 @@ async function writeDuring(client: QuorateClient, names: readonly string[], run:
 }
 
 async function measure(count: number): Promise<void> {
-  const began = performance.now();
   await withSystem(
     (dir) => startQuorate(dir, { ensembles: count }),
-    async ({ client, cluster, names }) => {
+    async ({ client, cluster, names, formedAtMs }) => {
       await readAll(client, names);
-      console.log(`${count} ensembles: created and led ${round((performance.now() - began) / 1000)} s after the start`);
+      console.log(`${count} ensembles: created and led in ${round((performance.now() - formedAtMs) / 1000)} s`);
       await cluster.settled();
       const pids = cluster.members.map(({ pid }) => pid);
       await untilQuiet(pids);
+      await delay(restMs);
       const share = await restOf(pids, restMs);
       const megabytes = Math.max(...(await Promise.all(pids.map(residentOf))).map(({ total }) => total));
       console.log(`  at rest, the busiest node: ${round(100 * share)} % of a core, ${Math.round(megabytes)} MB`);

@@ -84,16 +84,23 @@ function namesOf(count: number): string[] {
   return Array.from({ length: count }, (_, n) => `n${n + 1}`);
 }
 
-async function create(client: QuorateClient, ensembles: readonly string[], members: readonly string[]): Promise<void> {
+/** @returns when it began to create them. */
+async function create(
+  client: QuorateClient,
+  ensembles: readonly string[],
+  members: readonly string[],
+): Promise<number> {
   await untilTrue("all nodes have joined", async () => {
     const { nodes, enabled } = await client.status();
     return enabled && nodes.length === members.length;
   });
+  const began = performance.now();
   await forEachOf(0, ensembles.length, 64, (n) =>
     untilItWorks(() =>
       client.admin.createEnsemble(ensembles[n] ?? "", { members }, { timeoutMs: 30_000 }).catch(unlessItExists),
     ),
   );
+  return began;
 }
 
 /** A creation with an unknown outcome is repeated. */
@@ -104,8 +111,8 @@ function unlessItExists(error: unknown): void {
 export interface RunningQuorate extends Running {
   readonly cluster: Watch;
   readonly client: QuorateClient;
-  /** Of the NATS server. */
-  readonly url: string;
+  /** When the nodes had formed their cluster, and the first ensemble was asked for: `performance.now()`. */
+  readonly formedAtMs: number;
   /** Of the ensembles. */
   readonly names: readonly string[];
 }
@@ -130,11 +137,11 @@ export async function startQuorate(dir: string, options: QuorateOptions = {}): P
     await nats.stop();
   };
   try {
-    if (ensembles > 0) await create(client, names, namesOf(nodes));
+    const formedAtMs = ensembles > 0 ? await create(client, names, namesOf(nodes)) : began;
     const firstPutMs = await firstPutAfter(began, () => watch.put("ready"));
     const stores = names.map((name) => client.ensemble<Uint8Array>(name));
     const pids = () => [nats.pid, ...pidsOf(members)];
-    return { store: storeOf(stores), firstPutMs, cluster: watch, client, url: nats.url, names, pids, stop };
+    return { store: storeOf(stores), firstPutMs, cluster: watch, client, formedAtMs, names, pids, stop };
   } catch (error) {
     await stop();
     throw error;
