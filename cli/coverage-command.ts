@@ -315,7 +315,7 @@ function testFile(
     runner,
     remark,
     from: { ...loaded.from, path: importPath(loaded, path) },
-    command: `quorate coverage ${target} --out ${out ?? "."}${conditions === undefined ? "" : ` --conditions ${conditions.join(",")}`}`,
+    command: `quorate coverage ${target} --out ${out ?? "."}${runner === "vitest" ? "" : ` --runner ${runner}`}${conditions === undefined ? "" : ` --conditions ${conditions.join(",")}`}`,
   });
 }
 

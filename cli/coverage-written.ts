@@ -20,7 +20,9 @@ export default defineConfig({ resolve: { tsconfigPaths: true } });
 export async function runWritten(path: string, runner: "vitest" | "node:test", beside: string): Promise<WrittenResult> {
   const file = resolve(path);
   const root = projectOf(dirname(file)) ?? commonFolder(dirname(file), beside);
-  if (runner === "node:test") return resultOf(path, await execute(["--test", "--test-reporter=tap", file], root));
+  // The machine's module may keep a timer.
+  if (runner === "node:test")
+    return resultOf(path, await execute(["--test", "--test-force-exit", "--test-reporter=tap", file], root));
   const vitest = findVitest(root) ?? findVitest(process.cwd());
   if (vitest === null)
     return {
@@ -35,7 +37,12 @@ export async function runWritten(path: string, runner: "vitest" | "node:test", b
   const first = resultOf(path, await run());
   const config = join(root, "vitest.config.mjs");
   const missing = first.passed ? null : missingImport(first.message);
-  if (missing === null || configs.some((name) => existsSync(join(root, name)))) return first;
+  if (missing === null) return first;
+  if (configs.some((name) => existsSync(join(root, name))))
+    return {
+      ...first,
+      message: `${first.message}. If ${missing.name} is an alias, add it to resolve.alias in the configuration of vitest`,
+    };
   const text = hasPaths(root) ? pathsConfig : aliasConfig(missing.name, beside, root);
   if (text === null) return first;
   writeFileSync(config, text);
@@ -103,6 +110,10 @@ function resultOf(path: string, { code, output }: Ended): WrittenResult {
   if (code === 0 && passed > 0) return { path, passed: true, tests: passed, message: "", config: "" };
   if (lines.includes("1..0")) {
     const message = "the test runner does not find it: give --out a folder that its configuration includes";
+    return { path, passed: false, tests: 0, message, config: "" };
+  }
+  if (output.includes("ERR_UNKNOWN_FILE_EXTENSION")) {
+    const message = "this Node.js cannot load TypeScript: use --runner vitest, or Node.js 22.18";
     return { path, passed: false, tests: 0, message, config: "" };
   }
   const telling = lines

@@ -11,6 +11,10 @@ const probeEveryMs = 4;
 /** A new leader may have much to read. Others do not wait for that. */
 const longestTurnMs = 2000;
 
+/** If elections take longer, the nodes have too much to do, and fewer run at a time. */
+const slowMs = 300;
+const fewestElections = 4;
+
 export interface Candidate {
   /** A client waits for this ensemble. */
   isUrgent(): boolean;
@@ -22,7 +26,8 @@ export class ElectionQueue {
   readonly #probing = new Set<Candidate>();
   readonly #waiting = new Map<Candidate, () => void>();
   /** With the timer that ends each one's turn. */
-  readonly #running = new Map<Candidate, TimerHandle>();
+  readonly #running = new Map<Candidate, { readonly sinceMs: number; readonly timer: TimerHandle }>();
+  #limit = mostElections;
 
   constructor(clock: Clock, random: Random) {
     this.#clock = clock;
@@ -41,18 +46,18 @@ export class ElectionQueue {
     if (state === "probe" || state === "exchange") this.#probing.add(candidate);
     else this.#probing.delete(candidate);
     const isRunning = state === "prepare" || state === "prelead" || (state === "leading" && !isServing);
-    if (!isRunning) this.#end(candidate);
-    else if (!this.#running.has(candidate))
-      this.#running.set(
-        candidate,
-        this.#clock.setTimer(() => this.#end(candidate), longestTurnMs),
-      );
+    if (!isRunning) return this.#end(candidate);
+    if (this.#running.has(candidate)) return;
+    const timer = this.#clock.setTimer(() => this.#end(candidate), longestTurnMs);
+    this.#running.set(candidate, { sinceMs: this.#clock.now(), timer });
   }
 
   #end(candidate: Candidate): void {
-    const timer = this.#running.get(candidate);
-    if (timer === undefined) return;
-    this.#clock.clearTimer(timer);
+    const turn = this.#running.get(candidate);
+    if (turn === undefined) return;
+    this.#clock.clearTimer(turn.timer);
+    const change = this.#clock.now() - turn.sinceMs > slowMs ? -1 : 0.25;
+    this.#limit = Math.min(mostElections, Math.max(fewestElections, this.#limit + change));
     this.#running.delete(candidate);
     // Not within the step of another peer.
     if (this.#waiting.size > 0) this.#clock.defer(() => this.#next());
@@ -70,7 +75,7 @@ export class ElectionQueue {
   }
 
   #next(): void {
-    while (this.#running.size < mostElections && this.#waiting.size > 0) {
+    while (this.#running.size < this.#limit && this.#waiting.size > 0) {
       const all = [...this.#waiting.keys()];
       const urgent = all.filter((one) => one.isUrgent());
       const first = urgent.length > 0 ? urgent : all;

@@ -166,6 +166,14 @@ describe("a machine alone, and with a model", () => {
     expect((await run(at("photos.mjs"), "--threshold", "100")).code).toBe(0);
   });
 
+  it("ends although the machine's module keeps a timer, and names the runner in the file", async () => {
+    const machine = `createMachine({ id: "ticking", initial: "a", states: { a: { on: { go: "b" } }, b: {} } })`;
+    const timer = `if (process.env.NODE_TEST_CONTEXT) setInterval(() => {}, 1000);`;
+    await writeFile(at("ticking.mjs"), `import { createMachine } from "xstate"; ${timer} export const m = ${machine};`);
+    expect((await run(at("ticking.mjs"), "--out", at("ticking"), "--runner", "node:test")).code).toBe(0);
+    expect(await readFile(at("ticking/ticking.coverage.test.mjs"), "utf8")).toContain("--runner node:test");
+  });
+
   it("does not write over a file of the user", async () => {
     await mkdir(at("own"));
     await writeFile(at("own/gate.coverage.test.mjs"), "// my own tests\n");

@@ -24,7 +24,7 @@ it("few peers stand for election at a time; one that a client waits for is next;
   queue.moved(candidates[0]!, "leading", true);
   await clock.settle();
   expect(begun.slice(mostElections)).toEqual([mostElections + 3]);
-  await clock.advance(2000);
+  await clock.advance(4000);
   expect(begun).toHaveLength(candidates.length);
 });
 
