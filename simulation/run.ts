@@ -169,6 +169,7 @@ function watchService(cluster: Cluster, nemesis: Nemesis): ServiceJudge {
     cluster.time.after(lookEveryMs * 1000, look);
   };
   look();
+  cluster.onCrash = () => judge.crashed();
   return judge;
 }
 

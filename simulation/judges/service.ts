@@ -31,6 +31,12 @@ export class ServiceJudge {
     this.#witness = witness;
   }
 
+  /** A node may be back before the next look. If the quorum needed it, the time begins anew. */
+  crashed(): void {
+    for (const ensemble of this.#waitingSince.keys())
+      if (!this.#witness.hasQuorum(ensemble)) this.#waitingSince.delete(ensemble);
+  }
+
   /** Has to be called often: what happens between two calls is not seen. */
   look(): void {
     const witness = this.#witness;
