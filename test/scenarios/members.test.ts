@@ -202,7 +202,7 @@ describe("a leader that goes takes nobody's writes with it", () => {
         const leader = await s.leader();
         s.cluster.stop(leader);
         await s.leader(leader);
-        await s.until("it is gone", () => s.stateOf(leader) === "down");
+        await s.until("it is gone", () => !s.cluster.isUp(leader), 1000);
         s.cluster.start(leader);
         await s.until("it follows", () => s.stateOf(leader) === "following");
       }
