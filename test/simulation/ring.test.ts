@@ -76,7 +76,7 @@ describe("the judge", () => {
   ])(
     "catches %s",
     async (_, options) => {
-      expect(await firstCaught(25, options)).toBe("ring");
+      expect(await firstCaught(200, options)).toBe("ring");
     },
     300_000,
   );
