@@ -32,7 +32,7 @@ async function cost({ client, pids }: BenchCluster): Promise<void> {
     const wallUs = ((performance.now() - fromMs) * 1000) / count;
     const cpuUs = (((await preciseCpuSecondsOf(pids)) - before) * 1e6) / count;
     const sinceMs = performance.now();
-    for (let n = 0; n < 5e6; n += 1) metrics.answered(op, "ok", metrics.begin());
+    for (let n = 0; n < 5e6; n += 1) metrics.answered(op, "ok", metrics.begin(op));
     const us = (performance.now() - sinceMs) / 5000;
     const of = (whole: number): string => `${((100 * us) / whole).toFixed(2)} % of ${whole.toFixed(1)} µs`;
     console.log(`${op}: metrics take ${us.toFixed(3)} µs: ${of(wallUs)} at full load, ${of(cpuUs)} CPU of the nodes`);

@@ -278,7 +278,7 @@ export class Router {
   #request(asker: Asker, request: ClientRequest): void {
     const { peers, boot, metrics } = this.#ports;
     const { address, user } = asker;
-    const sinceMs = metrics.begin();
+    const sinceMs = metrics.begin(request.op);
     const memory = this.#ports.memories.of(user);
     const peer = peers.get(request.ensemble);
     if (request.op === "settle") memory.settle(address, request);

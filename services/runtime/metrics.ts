@@ -14,6 +14,10 @@ const sound: ReadonlySet<ResponseCode> = new Set(["ok", "absent", "redirect", "P
 
 /** Shown from the start: Prometheus cannot see the first increase of a series that was not there. */
 const expected: readonly ResponseCode[] = ["UNAVAILABLE", "UNKNOWN_OUTCOME", "CORRUPT"];
+/** Two looks at the clock cost 2 % of a get. So of gets that come this close together, only one in 16 is timed. */
+const closeMs = 0.2;
+const untimedGets = 15;
+const asLastGet = -1;
 const slowDiskMs = 200;
 /** Between two lines about a slow disk. */
 const quietMs = 60_000;
@@ -34,6 +38,9 @@ export class Metrics {
   readonly #disk = new Histogram();
   readonly #errors = new Map(expected.map((code) => [code, 0]));
   #isMeasuring = false;
+  #untimedLeft = 0;
+  #lastGetAtMs = -Infinity;
+  #lastGetMs = 0;
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -41,14 +48,23 @@ export class Metrics {
   }
 
   /** @returns what `answered` wants to know; 0 while nobody looks. */
-  begin(): number {
-    return this.#isMeasuring ? this.#clock.now() : 0;
+  begin(op: ClientOp): number {
+    if (!this.#isMeasuring) return 0;
+    if (op !== "get") return this.#clock.now();
+    if (this.#untimedLeft-- > 0) return asLastGet;
+    const nowMs = this.#clock.now();
+    this.#untimedLeft = nowMs - this.#lastGetAtMs < closeMs ? untimedGets : 0;
+    this.#lastGetAtMs = nowMs;
+    return nowMs;
   }
 
   answered(op: ClientOp, code: ResponseCode, sinceMs: number): void {
-    if (!sound.has(code)) this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1);
-    else if (sinceMs !== 0 && code !== "redirect" && isTimed(op))
-      (isWriteOp(op) ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
+    if (code !== "ok" && !sound.has(code)) return void this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1);
+    if (sinceMs === 0 || code === "redirect") return;
+    if (op === "get") {
+      if (sinceMs !== asLastGet) this.#lastGetMs = this.#clock.now() - sinceMs;
+      this.#reads.add(this.#lastGetMs);
+    } else if (isTimed(op)) (isWriteOp(op) ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
   }
 
   /** @returns what is to be called when the write to disk that begins now has ended. */
