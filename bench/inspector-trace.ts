@@ -61,24 +61,29 @@ async function traced(browser: Browser, page: Page, what: string, work: () => Pr
   };
 }
 
-/** From the start of navigation until a frame with a state was painted. */
+/** A state of any chart, also of the one that the server has drawn; a state of the script's chart; the last pane. */
+const milestones = ["[data-state]", ".canvas [data-state]", "[data-live]"];
+
+/** From the start of navigation until a frame with each milestone was painted. Nothing is cached. */
 async function firstChart(page: Page, what: string, url: string): Promise<Finding> {
-  const times: number[] = [];
+  const loads: number[][] = [];
   for (let n = 0; n < 5; n += 1) {
     await page.goto("about:blank");
     await page.goto(url);
-    times.push(Math.round(await page.evaluate<number>("window.firstChart")));
+    loads.push(await page.evaluate<number[]>("Promise.all(window.milestones)"));
     await page.locator('[data-layout="final"]').waitFor();
   }
-  return { what, wanted: "median <= 400 ms", measured: `${times.join(", ")} ms`, met: median(times) <= 400 };
+  const [times = [], usable = [], whole = []] = milestones.map((_, at) => loads.map((load) => Math.round(load[at]!)));
+  const measured = `${times.join(", ")} ms; with its tools after ${median(usable)} ms, all panes after ${median(whole)} ms`;
+  return { what, wanted: "median <= 400 ms", measured, met: median(times) <= 400 };
 }
 
 async function newPage(browser: Browser): Promise<Page> {
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
-  await page.addInitScript(`window.firstChart = new Promise((resolve) => {
-    const look = () => document.querySelector("[data-state]") ? setTimeout(() => resolve(performance.now())) : requestAnimationFrame(look);
+  await page.addInitScript(`window.milestones = ${JSON.stringify(milestones)}.map((selector) => new Promise((resolve) => {
+    const look = () => document.querySelector(selector) ? setTimeout(() => resolve(performance.now())) : requestAnimationFrame(look);
     requestAnimationFrame(look);
-  })`);
+  }))`);
   return page;
 }
 

@@ -60,7 +60,7 @@ async function record(page: Page, data: string): Promise<void> {
   await promisify(execFile)(process.execPath, [main, "kv", "put", "demo", "alice", "10", "--data", data]);
   await show(page, "sequence");
   await page.locator("input.filter").fill("machine:messages");
-  await page.locator('[data-label="ok (put)"] button').click();
+  await page.locator('[data-label="ok (put)"]').click();
   await take(page, "sequence", { clip: mainPane });
   await page.getByRole("button", { name: "Live", exact: true }).click();
   await page.locator("input.filter").fill("");

@@ -80,12 +80,12 @@ export function sessionCookie(access: Access): string {
 }
 
 /** `host` has been checked. Older browsers do not count a WebSocket as 'self'. */
-export function securityHeaders(host: string): Record<string, string> {
+export function securityHeaders(host: string, styleNonce: string): Record<string, string> {
   return {
     "Content-Security-Policy": [
       "default-src 'none'",
       "script-src 'self'",
-      "style-src 'self'",
+      `style-src 'nonce-${styleNonce}'`,
       "img-src 'self' data:",
       `connect-src 'self' ws://${host}`,
       "base-uri 'none'",

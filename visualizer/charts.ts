@@ -4,9 +4,10 @@ import type { Clock } from "#machines/protocol/ports";
 import { type ChartDefinition, chartDefinition, definitionHash } from "./chart/definition.ts";
 import type { ChartView, Drawing } from "./chart/drawing.ts";
 import { LayoutThread } from "./chart/layout-thread.ts";
+import { overviewOf, wholeView } from "./chart/parts.ts";
 import { drawingKey, readDrawings } from "./drawings.ts";
 import { freeName } from "./place.ts";
-import type { Definitions } from "./stream.ts";
+import type { Definitions, Opening } from "./stream.ts";
 
 export interface ChartsOptions {
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
@@ -74,6 +75,17 @@ export class Charts {
     const drawing = this.#thread.layout(definition, view).finally(() => (this.#waiting -= 1));
     this.#drawings.set(key, drawing);
     return drawing;
+  }
+
+  /** The drawing that a page needs first, if it is ready. @param wanted a machine; by default the first one. */
+  async first(wanted: string | undefined, isOfCluster: boolean): Promise<Opening["layout"]> {
+    const { machines, tests } = this.#definitions;
+    const chart = machines.find(({ name }) => name === wanted) ?? machines[0];
+    if (chart === undefined) return null;
+    const view = isOfCluster && tests === undefined ? overviewOf(chart.definition, true) : wholeView;
+    const key = drawingKey(chart.definition, view);
+    const drawing = (await this.#built)[key] ?? (await Promise.race([this.#drawings.get(key), Promise.resolve(null)]));
+    return drawing ? { machine: chart.name, view, drawing } : null;
   }
 
   close(): void {

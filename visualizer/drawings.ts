@@ -12,8 +12,11 @@ import { overviewOf, wholeView } from "./chart/parts.ts";
 /** To be raised with every change of measures or options: drawings that were kept are made anew then. */
 const layoutVersion = 6;
 
+const hashes = new WeakMap<ChartDefinition, string>();
+
 export function drawingKey(definition: ChartDefinition, { collapsed, hasLabels, hasTokens }: ChartView): string {
-  return `${layoutVersion} ${definitionHash(definition)} ${hasLabels} ${hasTokens} ${collapsed.join()}`;
+  if (!hashes.has(definition)) hashes.set(definition, definitionHash(definition));
+  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasTokens} ${collapsed.join()}`;
 }
 
 /** Beside this module when it is built, in `dist` when it runs from its source. */

@@ -1,21 +1,27 @@
 /** The inspector over HTTP: the page's own files, and a recording to save. Nothing else is ever served. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
+import type { Random } from "#machines/protocol/ports";
 import {
   type Access,
   hasSession,
   isHostAllowed,
   isOriginAllowed,
   isSame,
+  randomSecret,
   securityHeaders,
   sessionCookie,
   targetOf,
 } from "./access.ts";
+import { withOpening, withStyles } from "./opening.ts";
 import type { PageFile } from "./page-files.ts";
+import type { Opening } from "./stream.ts";
 
 export interface Site {
   readonly access: Access;
+  readonly random: Random;
   readonly files: ReadonlyMap<string, PageFile>;
+  opening(): Promise<Opening>;
   recording(): Promise<Iterable<string>>;
 }
 
@@ -25,7 +31,8 @@ const askForLink =
 export function answerHttp(site: Site, request: IncomingMessage, response: ServerResponse): void {
   const { access, files } = site;
   if (!isHostAllowed(access, request)) return plain(response, 403, "This name is not one of the inspector's.\n");
-  for (const [name, value] of Object.entries(securityHeaders(request.headers.host ?? ""))) {
+  const nonce = randomSecret(site.random);
+  for (const [name, value] of Object.entries(securityHeaders(request.headers.host ?? "", nonce))) {
     response.setHeader(name, value);
   }
   if (!isOriginAllowed(access, request, false)) return plain(response, 403, "Requests from other sites are refused.\n");
@@ -44,9 +51,13 @@ export function answerHttp(site: Site, request: IncomingMessage, response: Serve
   if (files.size === 0) return plain(response, 503, "The page has not been built: run `npm run build`.\n");
   const file = files.get(url.pathname === "/" ? "/index.html" : url.pathname);
   if (file === undefined) return plain(response, 404, "There is nothing here.\n");
-  response.writeHead(200, { "Content-Type": file.type, "Content-Length": file.body.length });
-  response.end(request.method === "HEAD" ? undefined : file.body);
-  return undefined;
+  const send = (body: Buffer): void =>
+    void response.writeHead(200, { "Content-Type": file.type, "Content-Length": body.length }).end(body);
+  if (!file.type.startsWith("text/html")) return send(file.body);
+  return void site
+    .opening()
+    .then((opening) => send(Buffer.from(withOpening(withStyles(file.body.toString(), files, nonce), opening))))
+    .catch(() => response.destroy());
 }
 
 function save(site: Site, request: IncomingMessage, response: ServerResponse): void {

@@ -13,8 +13,9 @@ export function boxesOf(paths: readonly string[]): readonly string[] {
 
 /** The box that the state paths lie in: `leading`; all paths where the root is parallel; empty when nowhere. */
 export function placeOf(paths: readonly string[]): string {
-  const boxes = boxesOf(paths);
-  return boxes.length === 1 ? (boxes[0] ?? "") : paths.join(" ");
+  const [first = ""] = paths;
+  const prefix = first.slice(0, first.indexOf(".") + 1);
+  return prefix !== "" && paths.every((path) => path.startsWith(prefix)) ? prefix.slice(0, -1) : paths.join(" ");
 }
 
 /** Whether the record took its actor to another box. Steps inside one (heartbeats) are not moves. */
@@ -56,16 +57,16 @@ export function groupOfRecord(record: TraceRecord): string {
   return record.machine === messageMachine && typeof ensemble === "string" ? ensemble : groupOf(record.actor);
 }
 
+/** Ensembles by name, with the root ensemble last. */
+export function usersFirst(ensembles: readonly string[]): string[] {
+  return ensembles.toSorted().sort((a, b) => Number(a === "root") - Number(b === "root"));
+}
+
 const leading = "leading";
 
 /** Whether the record made its actor the leader of its group. */
 export function isElection(record: TraceRecord): boolean {
-  return (
-    record.machine === "peer" &&
-    record.kind === "step" &&
-    placeOf(record.after) === leading &&
-    placeOf(record.before) !== leading
-  );
+  return record.machine === "peer" && record.kind === "step" && isMove(record) && placeOf(record.after) === leading;
 }
 
 /** Whether the record ended its actor's leadership. */

@@ -23,8 +23,6 @@ export interface SequenceRow {
 export interface Sequence {
   readonly lanes: readonly string[];
   readonly rows: readonly SequenceRow[];
-  /** K/V messages that nodes did not tell of, because there were too many. */
-  readonly untold: number;
 }
 
 const heartbeats: ReadonlySet<string> = new Set(["commit", "granted"]);
@@ -49,16 +47,11 @@ export function sequenceOf(
 ): Sequence {
   const rows: SequenceRow[] = [];
   const lanes = new Set<string>();
-  let untold = 0;
   const ordered = causalOrder(entries);
   const requests = requestsOf(ordered);
   const clients = clientsOf(ordered);
   const seen = receipts(ordered);
   for (const entry of ordered) {
-    if (entry.what === "record") {
-      const missed = entry.record.data["untold"];
-      if (typeof missed === "number") untold += missed;
-    }
     const request = isMessageRecord(entry) ? requests.get(requestName(entry)) : undefined;
     const group = request?.ensemble ?? (entry.what === "record" ? groupOfRecord(entry.record) : "");
     if (!isWanted(entry, group)) continue;
@@ -72,7 +65,15 @@ export function sequenceOf(
   const sorted = [...lanes].sort();
   const isClient = (lane: string): boolean => clients.has(lane);
   // Nodes first: each command of a shell is a client of its own, and many would push the nodes out of sight.
-  return { lanes: [...sorted.filter((lane) => !isClient(lane)), ...sorted.filter(isClient)], rows, untold };
+  return { lanes: [...sorted.filter((lane) => !isClient(lane)), ...sorted.filter(isClient)], rows };
+}
+
+/** K/V messages that nodes did not tell of, because there were too many. */
+export function untoldOf(entries: readonly Entry[]): number {
+  return entries.reduce((sum, entry) => {
+    const missed = entry.what === "record" ? entry.record.data["untold"] : 0;
+    return typeof missed === "number" ? sum + missed : sum;
+  }, 0);
 }
 
 /** Whoever asks and is no node: a node's manager asks the root ensemble as a client does. */

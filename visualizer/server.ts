@@ -31,7 +31,7 @@ import { readPageFiles } from "./page-files.ts";
 import { PageLink } from "./page-link.ts";
 import { type Recording, recordingLines } from "./recording.ts";
 import { StatelyStream } from "./stately.ts";
-import { closeCodes, type Hello, maxPageFrameBytes, streamVersion } from "./stream.ts";
+import { closeCodes, type Hello, maxPageFrameBytes, type Opening, streamVersion } from "./stream.ts";
 import { Watcher } from "./watcher.ts";
 
 export interface InspectorOptions {
@@ -117,19 +117,12 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     changed: () => hub.tellAll(charts.definitions),
   });
   const applications = new Applications(hub, charts, options.clock);
-  const hello: Hello = {
-    type: "hello",
-    version: streamVersion,
-    cluster: options.cluster,
-    mode: options.recording === undefined ? "live" : "recording",
-    controls: options.controls === true,
-    commands: [...commands.keys()],
-    values: options.showValues === true,
-    counts: options.counts?.name ?? "",
-  };
+  const hello = helloOf(options, [...commands.keys()]);
 
   const recording = async (): Promise<Iterable<string>> => recordingLines(hello, charts.definitions, live);
-  server.on("request", (request, response) => answerHttp({ access, files, recording }, request, response));
+  const opening = (): Promise<Opening> => openingOf(hub, watcher, hello, charts);
+  const site = { access, random: options.random, files, recording, opening };
+  server.on("request", (request, response) => answerHttp(site, request, response));
   const sockets = new WebSocketServer({ noServer: true, maxPayload: maxPageFrameBytes, perMessageDeflate: false });
   const tabs = new WebSocketServer({ noServer: true, maxPayload: maxApplicationFrameBytes, perMessageDeflate: false });
   const openPages = { count: 0, most: options.maxPages ?? 16 };
@@ -171,6 +164,29 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
       });
     },
   };
+}
+
+function helloOf(options: InspectorOptions, commands: readonly string[]): Hello {
+  return {
+    type: "hello",
+    version: streamVersion,
+    cluster: options.cluster,
+    mode: options.recording === undefined ? "live" : "recording",
+    controls: options.controls === true,
+    commands,
+    values: options.showValues === true,
+    counts: options.counts?.name ?? "",
+  };
+}
+
+async function openingOf(hub: Hub, watcher: Watcher | null, hello: Hello, charts: Charts): Promise<Opening> {
+  // One lease: outdated states are forgotten, and the nodes answer while the page loads.
+  const release = watcher?.hold();
+  release?.();
+  const world = hub.live.retention.world.data();
+  const isOfCluster = hello.cluster !== "";
+  const layout = await charts.first(isOfCluster ? "peer" : world.actors[0]?.machine, isOfCluster);
+  return { hello, definitions: charts.definitions, world, layout };
 }
 
 function listen(server: Server, host: string, port: number): Promise<number> {

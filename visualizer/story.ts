@@ -1,5 +1,5 @@
 /** Why the leader changed: the chain of steps from the old leader's end to the new one's beginning, told in sentences. */
-import { Causes } from "./causes.ts";
+import { Causes, isMessageRecord } from "./causes.ts";
 import { groupOf, isAbdication, isElection, isMove, placeOf } from "./place.ts";
 import type { ChartTransition } from "./chart/definition.ts";
 import type { Entry, LogEntry } from "./stream.ts";
@@ -32,6 +32,8 @@ export type FindTransition = (machine: string, id: string) => ChartTransition | 
 
 /** A node that was killed is known to be gone only once it has been silent for a while. */
 const noticedWithinMs = 10_000;
+/** The sender of an older message is not looked for: that would mean to index all entries. */
+const deliveredWithinMs = 2000;
 
 export function storyOf(election: LogEntry, entries: readonly Entry[], find: FindTransition): Story {
   const group = groupOf(election.record.actor);
@@ -39,7 +41,14 @@ export function storyOf(election: LogEntry, entries: readonly Entry[], find: Fin
   const previous = elections(before, group).find(({ serial }) => serial < election.serial);
   const since = previous?.serial ?? 0;
   const way = wayOf(election, before, since);
-  const causes = new Causes(before);
+  const earliest = (way[0] ?? election).time - deliveredWithinMs;
+  const causes = new Causes(
+    before.filter((entry) =>
+      entry.time < earliest
+        ? entry.what === "record" && entry.record.actor === election.record.actor
+        : !isMessageRecord(entry),
+    ),
+  );
   const old = previous?.record.node ?? leaderBefore(way[0], causes);
   const ends =
     old === ""

@@ -226,6 +226,15 @@ export interface Layout {
   readonly drawing: Drawing | null;
 }
 
+/** Comes within the page's HTML, so that the first chart waits for no connection. */
+export interface Opening {
+  readonly hello: Hello;
+  readonly definitions: Definitions;
+  readonly world: WorldData;
+  /** Of the chart that the first page shows; null if it has no layout yet. */
+  readonly layout: { readonly machine: string; readonly view: ChartView; readonly drawing: Drawing } | null;
+}
+
 export type ServerFrame = Hello | Definitions | Snapshot | Delta | Alive | Window | Counts | Done | Layout;
 
 // ------------------------------------------------------------------------------------------------- from page to server

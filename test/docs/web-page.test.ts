@@ -34,7 +34,7 @@ let onPage: (page: Page) => Sut;
  * The recipe gives a page five seconds, so a slow machine would look like a fault. This page changes at once, except after a payment. So here
  * nothing has a time limit, and what is not there at once is a failure.
  */
-function withoutTimeLimits(page: Page): Sut {
+function withoutTimeLimits(page: Page, force: boolean): Sut {
   const getByRole = page.getByRole.bind(page);
   page.setDefaultTimeout(0);
   page.setDefaultTimeout = () => undefined;
@@ -44,7 +44,7 @@ function withoutTimeLimits(page: Page): Sut {
     locator.waitFor = async (options) => {
       if ((await locator.isVisible()) === (options?.state === "hidden")) throw new Error("locator is not as expected");
     };
-    locator.click = () => locator.waitFor().then(() => click());
+    locator.click = () => locator.waitFor().then(() => click({ force }));
     return locator;
   };
   const sut = onPage(page);
@@ -62,11 +62,9 @@ async function firstFailure(plan: Plan, bug: keyof typeof bugs | ""): Promise<st
   const { port } = server.address() as AddressInfo;
   const context = await browser.newContext({ baseURL: `http://127.0.0.1:${port}/${encodeURIComponent(bug)}/` });
   try {
-    for (const path of plan.tests) {
-      const page = await context.newPage();
-      await runPath(plan, path, withoutTimeLimits(page));
-      await page.close();
-    }
+    // Only the right page checks that each button stands still and is not covered: that takes frames.
+    const sut = withoutTimeLimits(await context.newPage(), bug !== "");
+    for (const path of plan.tests) await runPath(plan, path, sut);
     return "";
   } catch (error) {
     return (error as Error).message.replace(/: locator.*/, "");

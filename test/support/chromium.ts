@@ -1,8 +1,6 @@
 /** A real browser for tests: Debian's Chromium, driven by playwright-core, with a fresh profile and no network of its own. */
 import { execFileSync } from "node:child_process";
-import { accessSync, constants, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { accessSync, constants } from "node:fs";
 import { type Browser, type BrowserContext, chromium } from "playwright-core";
 
 const flags = [
@@ -17,6 +15,8 @@ const flags = [
 
 const candidates = [
   process.env["CHROMIUM_BIN"] ?? "",
+  // The same engine without windows: a page costs half as much.
+  "/usr/bin/chromium-headless-shell",
   "/usr/bin/chromium",
   "/usr/bin/chromium-browser",
   "/usr/bin/google-chrome",
@@ -40,7 +40,7 @@ function install(): void {
   const apt = (...args: string[]) => execFileSync("apt-get", args, { stdio: "ignore", timeout: 600_000 });
   try {
     apt("update", "-qq");
-    apt("install", "-y", "-qq", "--no-install-recommends", "chromium", "fonts-dejavu-core");
+    apt("install", "-y", "-qq", "--no-install-recommends", "chromium-headless-shell", "fonts-dejavu-core");
   } catch {
     // Reported by whyNoChromium.
   }
@@ -53,42 +53,20 @@ export function findChromium(): string | undefined {
 }
 
 export const whyNoChromium =
-  "no Chromium: install it (Debian: apt-get install chromium) or set CHROMIUM_BIN to a Chromium or Chrome";
+  "no Chromium: install it (Debian: apt-get install chromium-headless-shell) or set CHROMIUM_BIN to a Chromium or Chrome";
 
 export interface TestBrowser {
   readonly context: BrowserContext;
   close(): Promise<void>;
 }
 
-export interface BrowserOptions {
-  readonly colorScheme?: "light" | "dark";
-  readonly forcedColors?: "active" | "none";
-  readonly width?: number;
-  readonly height?: number;
-}
-
 /** @throws when no browser is installed: ask `findChromium` first. */
-export async function launchChromium(options: BrowserOptions = {}): Promise<TestBrowser> {
-  const executablePath = findChromium();
-  if (executablePath === undefined) throw new Error(whyNoChromium);
-  const profile = mkdtempSync(join(tmpdir(), "quorate-chromium-"));
-  const context = await chromium.launchPersistentContext(profile, {
-    executablePath,
-    headless: true,
-    args: flags,
-    colorScheme: options.colorScheme ?? "light",
-    forcedColors: options.forcedColors ?? "none",
-    viewport: { width: options.width ?? 1440, height: options.height ?? 900 },
-  });
+export async function launchChromium(): Promise<TestBrowser> {
+  const browser = await launchBrowser();
+  const context = await browser.newContext({ viewport: { width: 1440, height: 900 } });
   // The test's own limit is what ends a wait: a busy machine is slow.
   context.setDefaultTimeout(300_000);
-  return {
-    context,
-    close: async () => {
-      await context.close();
-      rmSync(profile, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
-    },
-  };
+  return { context, close: () => browser.close() };
 }
 
 /** For tests that need several pages which know nothing of each other. @throws when no browser is installed. */

@@ -15,6 +15,8 @@ import { findChromium, launchChromium, type TestBrowser } from "#test/support/ch
 import { eventually, putSurely } from "#test/support/cluster";
 import { faultsOf } from "./faults.ts";
 import { command, startInspect } from "./inspect-process.ts";
+import { followRingRequest } from "./ring-request.ts";
+import { setFilter, showView } from "./views.ts";
 
 const canRun = (await findNatsServer()) !== null && findChromium() !== undefined;
 /** Patient, so that a busy machine changes no leader by itself. */
@@ -35,18 +37,12 @@ let client: QuorateClient;
 let file: UpFile;
 const problems: string[] = [];
 
-async function show(view: string, of: Page = page): Promise<void> {
-  await of.locator(`[data-view="${view}"]`).click();
-  await of.locator(`main.view-${view}`).waitFor();
-}
+const show = (view: string, of = page) => showView(of, view);
+const filter = (text: string, of = page) => setFilter(of, text);
 
 async function showAllRows(): Promise<void> {
   const more = page.getByRole("button", { name: /more rows/ });
   if ((await more.count()) > 0) await more.click();
-}
-
-async function filter(text: string, of: Page = page): Promise<void> {
-  await of.locator("input.filter").first().fill(text);
 }
 
 /** Panes follow at a pace of their own: what they show is waited for. */
@@ -91,7 +87,7 @@ async function openAt(url: string): Promise<Page> {
   await opened.emulateMedia({ reducedMotion: "reduce" });
   opened.on("pageerror", (error) => problems.push(String(error)));
   await opened.goto(url);
-  await opened.locator('[data-connection="open"]').waitFor();
+  await opened.locator("[data-live]").waitFor();
   return opened;
 }
 
@@ -136,6 +132,12 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await page.locator('[data-health="good"]').waitFor();
     await showAllRows();
     await counted('[data-cell^="supervisor n"][data-cell-state="running"]', 3);
+  });
+
+  it("ring: shows a request's preference list, and the replies as they arrive", async () => {
+    await followRingRequest(page, client);
+    await show("chart");
+    await choose("Machine", "peer");
   });
 
   it("sequence: a put appears with its arrows, in the order of cause", async () => {
@@ -458,6 +460,9 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await reach('[data-view="log"]', "Shift+Tab");
     await keyboard.press(" ");
     await of.locator("main.view-log [data-log]").first().waitFor();
+    // Few lines, so that Tab soon gets past them.
+    await reach("input.filter");
+    await keyboard.insertText("from:prelead to:leading");
     await reach(".row-button");
     await keyboard.press("Enter");
     await of.locator("[data-detail]").waitFor();
@@ -469,7 +474,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await reach("[data-live]", "Shift+Tab");
     await keyboard.press("Enter");
     await of.locator('[data-live="true"]').waitFor();
-    await reach('[data-view="controls"]');
+    await reach('[data-view="controls"]', "Shift+Tab");
     await keyboard.press("Enter");
     await reach('[data-control="kill n1"]');
     await of.close();

@@ -2,12 +2,13 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { eventually } from "#test/support/cluster";
+import { shortRunFlags } from "#test/support/short-run";
 
 export const command = join(import.meta.dirname, "../../dist/cli/main.js");
 
 /** Starts the command; `url` is the page's address that it prints. */
 export function startInspect(args: readonly string[]) {
-  const child = spawn(process.execPath, [command, "inspect", ...args, "--port", "0"], {
+  const child = spawn(process.execPath, [...shortRunFlags, command, "inspect", ...args, "--port", "0"], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, NATS_URL: "" },
   });

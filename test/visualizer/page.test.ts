@@ -115,7 +115,7 @@ describe.skipIf(chromium === undefined)(
       leader.step("prelead|quorumMet|0", leading);
     }
 
-    it("draws every state of the real peer and a token for each node", async () => {
+    it("draws every state of the real peer, and a token for each node where its state is", async () => {
       const page = await openPage();
       const states = await page
         .locator("[data-state]")
@@ -123,6 +123,34 @@ describe.skipIf(chromium === undefined)(
       expect(new Set(states)).toEqual(new Set(Object.keys(peerMachine.states)));
       expect(await page.locator("[data-token]").count()).toBe(3);
       expect(await page.locator("[data-node-state=live]").count()).toBe(3);
+      elect(nodes[0]!, nodes.slice(1));
+      await page.locator('[data-token="n1"][data-at="leading"]').waitFor();
+      for (const [node, state] of [
+        ["n1", "leading"],
+        ["n2", "following"],
+        ["n3", "following"],
+      ]) {
+        const token = (await page.locator(`[data-token="${node}"]`).boundingBox())!;
+        const box = (await page.locator(`[data-state="${state}"] .box`).boundingBox())!;
+        expect(token.x).toBeGreaterThanOrEqual(box.x);
+        expect(token.x + token.width).toBeLessThanOrEqual(box.x + box.width);
+        expect(token.y).toBeGreaterThanOrEqual(box.y);
+        expect(token.y + token.height).toBeLessThanOrEqual(box.y + box.height);
+      }
+      // The overview fills its pane.
+      await eventually("all of the chart", async () => {
+        const [frame, chart] = [
+          (await page.locator(".chart-view").boundingBox())!,
+          (await page.locator(".chart").boundingBox())!,
+        ];
+        return (
+          chart.width <= frame.width + 1 &&
+          chart.height <= frame.height + 1 &&
+          chart.width * chart.height > 0.7 * frame.width * frame.height
+        );
+      });
+      await page.getByRole("button", { name: "Details" }).click();
+      for (const path of [...leading, ...following]) await page.locator(`.on[data-state="${path}"]`).waitFor();
     });
 
     it("moves tokens, marks the last transition until the next, and logs each", async () => {
@@ -152,38 +180,6 @@ describe.skipIf(chromium === undefined)(
       await page.locator("[data-log]", { hasText: "reply" }).first().waitFor();
       await page.locator('[data-view="log"]').click();
       await page.locator('[data-peer="n1"]', { hasText: /leading7\d+n1yes/ }).waitFor();
-    });
-
-    it("puts a token where its state is drawn", async () => {
-      const page = await openPage();
-      elect(nodes[0]!, nodes.slice(1));
-      await page.locator('[data-token="n1"][data-at="leading"]').waitFor();
-      for (const [node, state] of [
-        ["n1", "leading"],
-        ["n2", "following"],
-        ["n3", "following"],
-      ]) {
-        const token = (await page.locator(`[data-token="${node}"]`).boundingBox())!;
-        const box = (await page.locator(`[data-state="${state}"] .box`).boundingBox())!;
-        expect(token.x).toBeGreaterThanOrEqual(box.x);
-        expect(token.x + token.width).toBeLessThanOrEqual(box.x + box.width);
-        expect(token.y).toBeGreaterThanOrEqual(box.y);
-        expect(token.y + token.height).toBeLessThanOrEqual(box.y + box.height);
-      }
-      // The overview fills its pane.
-      await eventually("all of the chart", async () => {
-        const [frame, chart] = [
-          (await page.locator(".chart-view").boundingBox())!,
-          (await page.locator(".chart").boundingBox())!,
-        ];
-        return (
-          chart.width <= frame.width + 1 &&
-          chart.height <= frame.height + 1 &&
-          chart.width * chart.height > 0.7 * frame.width * frame.height
-        );
-      });
-      await page.getByRole("button", { name: "Details" }).click();
-      for (const path of [...leading, ...following]) await page.locator(`.on[data-state="${path}"]`).waitFor();
     });
 
     it("takes a killed leader's token away, says so, and shows the next one's way", async () => {
@@ -217,13 +213,6 @@ describe.skipIf(chromium === undefined)(
       await page.locator('[data-node="n1"][data-node-state="live"]').waitFor();
     });
 
-    it("says what to do when the inspector goes away, and never spins", async () => {
-      const page = await openPage();
-      await inspector.close();
-      await page.locator("[data-notice]", { hasText: "start it again" }).waitFor();
-      expect(await page.locator("[data-token]").count()).toBe(0);
-    });
-
     it("says so when NATS is lost, and when no node answers", async () => {
       const page = await openPage();
       bus.emit((events) => events.status?.("disconnected"));
@@ -234,11 +223,12 @@ describe.skipIf(chromium === undefined)(
       await page.locator("[data-notice]", { hasText: "No node" }).waitFor();
     });
 
-    it("says what to do when another start of the inspector has another key", async () => {
+    it("says what to do when the inspector goes away, and when its next start has another key", async () => {
       const page = await openPage();
       const { port } = inspector;
       await inspector.close();
       await page.locator("[data-notice]", { hasText: "start it again" }).waitFor();
+      expect(await page.locator("[data-token]").count()).toBe(0);
       inspector = await start({ port });
       await page.locator("[data-notice]", { hasText: "from an earlier start" }).waitFor();
       expect(await page.locator('[data-connection="refused"]').count()).toBe(1);
@@ -263,22 +253,53 @@ describe.skipIf(chromium === undefined)(
       await third.locator("[data-notice]", { hasText: "Reload the page" }).waitFor();
     });
 
-    it("says what to do in a browser that is too old, or that runs no scripts", async () => {
+    it("says what to do in a browser that is too old", async () => {
       const old = await context.newPage();
       await old.addInitScript("delete Array.prototype.toSorted");
       await old.goto(inspector.url);
       await old.getByText("use one of 2023 or later").waitFor();
-      const still = await context.newPage();
-      await still.route(/\.js$/, (route) => route.abort());
-      await still.goto(inspector.url);
-      await still.getByText("scripts are blocked").waitFor();
     });
 
-    it("drops the key from the address bar and still reloads", async () => {
+    it("has the chart and its state in the first response, whatever text a context holds", async () => {
       const page = await openPage();
+      // The inspector's time stands still, so it forgets nothing while no page is connected.
+      clearInterval(beats);
+      nodes[0]!.send([nodes[0]!.record({ after: leading, context: { leader: "</script><!-- $& $'" } })]);
+      await page.locator('[data-leader="n1"]').waitFor();
+      // The key has left the address bar, and the page still reloads.
       expect(page.url()).not.toContain("token");
+      await page.routeWebSocket(/stream/, () => undefined);
+      // Its timers stand still, or it would give up the silent connection.
+      await page.addInitScript("{ const set = setTimeout; setTimeout = (run, ms) => (ms > 1000 ? 0 : set(run, ms)); }");
       await page.reload();
-      await page.locator('[data-connection="open"]').waitFor();
+      await page.locator('[data-layout="final"] [data-token="n1"][data-at="leading"]').waitFor();
+      await page.route(/\.js$/, (route) => route.abort());
+      await page.reload();
+      await page.locator('.preview .on[data-state="leading"]', { hasText: "n1" }).waitFor();
+      await page.getByText("scripts are blocked").waitFor();
+    });
+
+    it("ends the sequence with the newest messages after each flood of them", async () => {
+      const page = await openPage();
+      await page.locator('[data-view="sequence"]').click();
+      for (const flood of ["a", "b"]) {
+        const keys = Array.from({ length: 100 }, (_, n) => `${flood}${n}`);
+        const data = { from: "n2", to: "n1", ensemble: "demo", untold: 1 };
+        nodes[0]!.send(
+          keys.map((key) => nodes[0]!.record({ machine: "messages", event: "put", data: { ...data, key } })),
+        );
+        await eventually("the last twenty", async () => {
+          const labels = await page.locator(".seq-label").allTextContents();
+          return (
+            labels.slice(-20).join() ===
+            keys
+              .slice(-20)
+              .map((key) => `put ${key}`)
+              .join()
+          );
+        });
+      }
+      await page.locator("[data-untold]").waitFor();
     });
 
     it("goes to the moment of an address that is put in while it is open", async () => {

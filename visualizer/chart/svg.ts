@@ -44,6 +44,15 @@ function heatOf(counts: Readonly<Record<string, number>> | undefined, names: rea
 }
 
 export function chartSvg(drawing: Drawing, marks: SvgMarks = {}): string {
+  return (
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${drawing.width}" height="${drawing.height}" ` +
+    `viewBox="0 0 ${drawing.width} ${drawing.height}" role="img" aria-label="${escape(drawing.machine)} statechart">` +
+    `<style>${style}${marks.heat === undefined ? "" : heatStyle}</style>${shapesSvg(drawing, marks)}</svg>\n`
+  );
+}
+
+/** The content of the `svg` element, without styles. */
+export function shapesSvg(drawing: Drawing, marks: SvgMarks): string {
   const last = new Set(marks.last ?? []);
   const tokens = Object.entries(marks.tokens ?? {});
   const { heat } = marks;
@@ -52,7 +61,7 @@ export function chartSvg(drawing: Drawing, marks: SvgMarks = {}): string {
       const isLast = edge.transitions.some((id) => last.has(id));
       return paint(edge, isLast, heatOf(heat?.transitions, edge.transitions));
     });
-  const parts = [
+  return [
     ...drawing.boxes.map((box) => boxSvg(box, tokens, heat?.states)),
     ...drawing.chips.map(
       ({ x, y, width, height, lines }) =>
@@ -60,12 +69,7 @@ export function chartSvg(drawing: Drawing, marks: SvgMarks = {}): string {
     ),
     ...edges(edgeSvg),
     ...edges(labelSvg),
-  ];
-  return (
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${drawing.width}" height="${drawing.height}" ` +
-    `viewBox="0 0 ${drawing.width} ${drawing.height}" role="img" aria-label="${escape(drawing.machine)} statechart">` +
-    `<style>${style}${heat === undefined ? "" : heatStyle}</style>${parts.join("\n")}</svg>\n`
-  );
+  ].join("\n");
 }
 
 function boxSvg(

@@ -101,7 +101,7 @@ function payloadOf(text: string): Record<string, Json> | null {
 export function SendPane() {
   const text = useSignal("");
   const said = useSignal({ isGood: true, text: "" });
-  if (hello.value?.commands.includes("actor.send") !== true) return null;
+  if (!hello.value.commands.includes("actor.send")) return null;
   const send = async (type: string): Promise<void> => {
     const payload = payloadOf(text.value);
     said.value = {

@@ -1,4 +1,5 @@
 /** The page: header, the chosen view, what is beside it, and the timeline below. */
+import { effect, signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { ActorList, ContextPane, NoActors, SendPane } from "./actor-panes.tsx";
 import { ChartPane } from "./chart-pane.tsx";
@@ -20,9 +21,34 @@ import { TestsPane } from "./tests-pane.tsx";
 import { Timeline } from "./timeline.tsx";
 import { WhyPane } from "./why-pane.tsx";
 
+/** The chart comes first. The other panes follow when the connection stands or has failed, some in each frame. */
+const stage = signal(0);
+const lastStage = 3;
+effect(() => {
+  const next = stage.value + 1;
+  if (phase.value !== "connecting" && next <= lastStage) requestAnimationFrame(() => (stage.value = next));
+});
+
+/** An empty element of the class `space` keeps the place, so that the chart does not jump. */
+function Later({
+  at = 1,
+  space,
+  children,
+}: {
+  readonly at?: number;
+  readonly space?: string;
+  readonly children: ComponentChildren;
+}) {
+  return stage.value >= at ? children : <div class={space} />;
+}
+
+function Side({ children }: { readonly children: ComponentChildren }) {
+  return <div class="side">{stage.value >= 2 && children}</div>;
+}
+
 export function App() {
   if (tests.value !== null) return <TestsApp />;
-  const isCluster = hello.value !== null && !isProgram.value;
+  const isCluster = !isProgram.value;
   return (
     <>
       <header class="top">
@@ -39,9 +65,11 @@ export function App() {
       {isProgram.value ? (
         <Application />
       ) : (
-        <main class={`panes view-${route.value.view}`}>{isCluster && viewOf(route.value.view)}</main>
+        <main class={`panes view-${route.value.view}`}>{viewOf(route.value.view)}</main>
       )}
-      <Timeline />
+      <Later at={lastStage} space="timeline">
+        <Timeline />
+      </Later>
     </>
   );
 }
@@ -69,12 +97,12 @@ function Application() {
   return (
     <main class="panes view-application">
       {isThere ? <ChartPane /> : <NoActors />}
-      <div class="side">
+      <Side>
         {isThere && <ActorList />}
         {isThere && <SendPane />}
         {isLive.value ? <ContextPane /> : <DetailPane />}
         <LogPane />
-      </div>
+      </Side>
     </main>
   );
 }
@@ -123,23 +151,25 @@ function viewOf(view: View): ComponentChildren {
     case "cluster":
       return (
         <>
-          <Glance />
+          <Later space="glance">
+            <Glance />
+          </Later>
           <ChartPane />
-          <div class="side">
+          <Side>
             <GridPane />
             <LogPane />
-          </div>
+          </Side>
         </>
       );
     case "chart":
       return (
         <>
           <ChartPane />
-          <div class="side">
+          <Side>
             <PeerList />
             <DetailPane />
             <LogPane />
-          </div>
+          </Side>
         </>
       );
     case "sequence":
@@ -149,7 +179,11 @@ function viewOf(view: View): ComponentChildren {
     case "why":
       return <WithDetail main={<WhyPane />} />;
     case "keys":
-      return <KeysPane />;
+      return (
+        <Later>
+          <KeysPane />
+        </Later>
+      );
     case "locks":
       return (
         <>
@@ -160,11 +194,13 @@ function viewOf(view: View): ComponentChildren {
     case "controls":
       return (
         <>
-          <ControlsPane />
-          <div class="side">
+          <Later>
+            <ControlsPane />
+          </Later>
+          <Side>
             <PeerList />
             <LogPane />
-          </div>
+          </Side>
         </>
       );
   }
@@ -173,16 +209,17 @@ function viewOf(view: View): ComponentChildren {
 function WithDetail({ main }: { readonly main: ComponentChildren }) {
   return (
     <>
-      {main}
-      <div class="side">
+      <Later>{main}</Later>
+      <Side>
         <PeerList />
         <DetailPane />
-      </div>
+      </Side>
     </>
   );
 }
 
 function Nodes() {
+  if (phase.value === "connecting") return null;
   const list = [...nodes.value.values()].sort((a, b) => a.node.localeCompare(b.node));
   return (
     <ul class="nodes" aria-label="Nodes">
@@ -207,7 +244,7 @@ const phaseText = {
 
 function Connection() {
   const isStale = phase.value === "open" && link.value !== "connected";
-  const text = hello.value?.mode === "recording" && phase.value === "open" ? "recording" : phaseText[phase.value];
+  const text = hello.value.mode === "recording" && phase.value === "open" ? "recording" : phaseText[phase.value];
   return (
     <p class={`connection ${isStale ? "stale" : phase.value}`} role="status" data-connection={phase.value}>
       <span class="lamp" aria-hidden="true" />
@@ -241,7 +278,7 @@ function noticeText(): string | null {
     case "open":
       break;
   }
-  if (hello.value?.mode === "recording" || isProgram.value) return null;
+  if (hello.value.mode === "recording" || isProgram.value) return null;
   if (link.value !== "connected") {
     return "The inspector has lost its connection to NATS and reconnects by itself. Until then nothing here moves. Check that nats-server runs.";
   }

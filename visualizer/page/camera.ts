@@ -35,7 +35,7 @@ export const scale = computed(() => {
 
 /** The part of the drawing that is in sight or near it, in steps, so that it seldom changes. */
 export const sight = steady<Rectangle>(() => {
-  const step = 200;
+  const step = 100;
   const steps = (pixels: number): number => Math.floor(pixels / scale.value / step) * step;
   const [{ x, y }, { width, height }] = [offset.value, frame.value];
   return { x: steps(-x) - step, y: steps(-y) - step, width: steps(width) + 4 * step, height: steps(height) + 4 * step };

@@ -1,6 +1,7 @@
 /** State x event, with how often each cell was met: what nobody has seen yet stands out. */
 import type { MachineChart } from "../stream.ts";
 import { countsFile, foreignOf, heatOf, heatSource } from "./heat.ts";
+import { TableHead } from "./widgets.tsx";
 
 export function CellTable({ chart }: { readonly chart: MachineChart }) {
   const heat = heatOf();
@@ -25,16 +26,7 @@ export function CellTable({ chart }: { readonly chart: MachineChart }) {
         <div class="twin-scroll" tabIndex={0} role="region" aria-label="Cells of state and event">
           <table class="cells">
             <caption>{`How often each event met ${definition.id} in each state`}</caption>
-            <thead>
-              <tr>
-                <th scope="col">event</th>
-                {definition.children.map((state) => (
-                  <th scope="col" key={state}>
-                    {state}
-                  </th>
-                ))}
-              </tr>
-            </thead>
+            <TableHead columns={["event", ...definition.children]} />
             <tbody>
               {events.map((event) => (
                 <tr key={event}>

@@ -14,7 +14,7 @@ import { go, route } from "./route.ts";
 import { chart, clientMachines, group, groups, hasTokens, lastMove } from "./selection.ts";
 import { eventText, guardText, wayText } from "./text.ts";
 import { Viewport, zoomStep } from "./viewport.tsx";
-import { Badge, Choice } from "./widgets.tsx";
+import { Badge, Checkbox, Choice } from "./widgets.tsx";
 
 const isTableShown = signal(false);
 const problem = signal("");
@@ -191,14 +191,7 @@ function LastTransition() {
 function Heat() {
   return (
     <>
-      <label class="toggle near">
-        <input
-          type="checkbox"
-          checked={isHeatShown.value}
-          onChange={(event) => (isHeatShown.value = event.currentTarget.checked)}
-        />
-        how often seen
-      </label>
+      <Checkbox label="how often seen" state={isHeatShown} near />
       {isHeatShown.value && countsFile.value !== "" && (
         <select
           data-heat-source

@@ -4,6 +4,7 @@ import { isWithin } from "../chart/parts.ts";
 import type { MachineChart } from "../stream.ts";
 import { heatOf } from "./heat.ts";
 import { hasTokens, lastTaken, places } from "./selection.ts";
+import { TableHead } from "./widgets.tsx";
 
 export function ChartTable({ chart }: { readonly chart: MachineChart }) {
   const { definition } = chart;
@@ -14,15 +15,7 @@ export function ChartTable({ chart }: { readonly chart: MachineChart }) {
       <div class="twin-scroll" tabIndex={0} role="region" aria-label="Table of transitions">
         <table>
           <caption>{`Transitions of ${definition.id}`}</caption>
-          <thead>
-            <tr>
-              {["state", "event", "guard", "to", "actions", ...(counts === null ? [] : ["seen"])].map((name) => (
-                <th scope="col" key={name}>
-                  {name}
-                </th>
-              ))}
-            </tr>
-          </thead>
+          <TableHead columns={["state", "event", "guard", "to", "actions", ...(counts === null ? [] : ["seen"])]} />
           <tbody>
             {["", ...definition.states.map((state) => state.path)].map((path) => (
               <StateRows key={path} path={path} definition={definition} taken={taken} counts={counts} />

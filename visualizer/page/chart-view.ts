@@ -5,7 +5,7 @@ import { gridLayout } from "../chart/grid-layout.ts";
 import { isWithin, overviewOf, wholeView } from "../chart/parts.ts";
 import { askLayout } from "./connection.ts";
 import { steady } from "./memo.ts";
-import { phase } from "./model.ts";
+import { opening, phase } from "./model.ts";
 import { route } from "./route.ts";
 import { chart, hasTokens } from "./selection.ts";
 
@@ -23,7 +23,6 @@ const patienceMs = { empty: 500, drawn: 3000 };
 const machine = computed(() => chart.value?.name);
 const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
 const place = computed(() => `${isFirstPage.value} ${machine.value}`);
-const isConnected = computed(() => phase.value === "open" || phase.value === "connecting");
 const choices = signal<Readonly<Record<string, ChartView>>>({});
 
 export const view = steady<ChartView>(() => {
@@ -57,19 +56,28 @@ export function revealState(path: string): void {
   chooseView({ ...view.peek(), collapsed }, path);
 }
 
-effect(() => {
+const quickLayout = computed(() => {
   const [name, wanted, definition] = [machine.value, view.value, chart.peek()?.definition];
+  return name === undefined || definition === undefined ? null : gridLayout(definition, wanted);
+});
+
+effect(() => {
+  const [name, wanted, { layout: given }] = [machine.value, view.value, opening];
   if (drawn.peek()?.place !== place.value) [drawn.value, sought.value] = [null, null];
-  if (name === undefined || definition === undefined || !isConnected.value) return undefined;
   let isWanted = true;
   const show = (drawing: Drawing, layout: Drawn["layout"]): void => {
     if (isWanted) drawn.value = { place: place.peek(), drawing, layout };
   };
-  const quick = gridLayout(definition, wanted);
+  if (name === undefined) return undefined;
+  if (given?.machine === name && JSON.stringify(given.view) === JSON.stringify(wanted))
+    return show(given.drawing, "final");
+  const quick = quickLayout.value;
+  if (quick === null) return undefined;
   if (quick.isFinal) return show(quick.drawing, "final");
   const earlier = drawn.peek();
   // Only the charts of a cluster were laid out beforehand.
   if (earlier === null && !wanted.hasTokens) show(quick.drawing, "pending");
+  if (phase.value !== "open") return undefined;
   if (earlier !== null) show(earlier.drawing, "pending");
   const timer = setTimeout(() => show(quick.drawing, "pending"), patienceMs[earlier === null ? "empty" : "drawn"]);
   void askLayout(name, wanted).then((drawing) => {

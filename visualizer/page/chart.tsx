@@ -1,15 +1,18 @@
 /** The chart itself: a drawing, painted, with the active states and the last transition marked. */
 import { computed } from "@preact/signals";
+import type { VNode } from "preact";
+import { useMemo } from "preact/hooks";
 import { arrowHead, initialMark } from "../chart/arrow.ts";
 import { seatsOf, titleRow, titleY, token } from "../chart/boxes.ts";
 import type { Box, Drawing, Edge, Rectangle, TextLine } from "../chart/drawing.ts";
-import { overlap, passesThrough, roundedPath, segmentsOf } from "../chart/geometry.ts";
+import { overlap, roundedPath } from "../chart/geometry.ts";
 import { isWithin } from "../chart/parts.ts";
 import { shorten, titleLength } from "../chart/text.ts";
 import { readable, scale, sight } from "./camera.ts";
 import { sought, toggleState } from "./chart-view.ts";
 import { heatLevel, heatOf } from "./heat.ts";
-import { memo, steady } from "./memo.ts";
+import { memo, steady, useDerived } from "./memo.ts";
+import { Paced } from "./pace.ts";
 import { colourOf } from "./palette.ts";
 import { hasTokens, lastMove, lastTaken, places, shown } from "./selection.ts";
 
@@ -25,16 +28,12 @@ const recent = steady(() =>
   ),
 );
 
+/** Each shape watches what marks it, so a step renders only the shapes that it changes. */
 export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
   const part = drawing.boxes.length + drawing.edges.length > maxShapes ? sight.value : null;
-  const boxes = drawing.boxes.filter((box) => part === null || overlap(box, part));
-  const edges = drawing.edges.filter(
-    ({ points }) => part === null || segmentsOf(points).some(([from, to]) => passesThrough(from, to, part)),
-  );
-  const marks = edges.map((edge) => {
-    const has = (ids: readonly string[]): boolean => edge.transitions.some((id) => ids.includes(id));
-    return { edge, mark: has(lastTaken.value) ? " last" : has(recent.value) ? " recent" : "" };
-  });
+  const { states, arrows, labels } = useMemo(() => shapesOf(drawing, part), [drawing]);
+  const isInSight = (area: Rectangle): boolean => part === null || overlap(area, part);
+  const visible = (shapes: readonly Shape[]) => shapes.filter(({ area }) => isInSight(area)).map(({ node }) => node);
   return (
     <svg
       class={isFar.value ? "chart far" : "chart"}
@@ -44,45 +43,73 @@ export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
       role="group"
       aria-label={`Statechart ${drawing.machine}`}
     >
-      {boxes.map((box) => {
-        const here = places.value.filter(({ at }) => at.some((path) => isWithin(path, box.path)));
-        return (
-          <State
-            key={box.path}
-            box={box}
-            here={here.map(({ node }) => node).join(", ")}
-            isSought={sought.value === box.path}
-          />
-        );
-      })}
-      {drawing.chips.map((chip) => (
-        <g key={chip.id} class="chip" transform={at(chip)}>
-          <rect width={chip.width} height={chip.height} rx="13" />
-          <Lines lines={chip.lines} taken={lastTaken.value} />
-        </g>
-      ))}
-      {marks.map((props) => (
-        <Arrow key={props.edge.id} {...props} />
-      ))}
-      {marks.map(
-        ({ edge, mark }) =>
-          mark === " last" && (
-            <path
-              key={`${edge.id} ${lastMove.value?.serial}`}
-              class="pulse"
-              pathLength={1}
-              d={roundedPath(edge.points)}
-            />
-          ),
-      )}
-      {isFar.value ? (
-        <FarNames boxes={boxes} />
-      ) : (
-        marks.map((props) => props.edge.label.width > 0 && <Label key={props.edge.id} {...props} />)
-      )}
+      {visible(states)}
+      <Chips drawing={drawing} />
+      {visible(arrows)}
+      <Pulses drawing={drawing} />
+      {isFar.value ? <FarNames boxes={drawing.boxes.filter(isInSight)} /> : visible(labels)}
     </svg>
   );
 });
+
+interface Shape {
+  readonly area: Rectangle;
+  readonly node: VNode;
+}
+
+/** What is in sight at first is drawn at once. Other shapes are drawn a few in each frame, when they come near. */
+function shapesOf({ boxes, edges }: Drawing, first: Rectangle | null) {
+  const shape = (key: string, area: Rectangle, content: VNode): Shape => ({
+    area,
+    node:
+      first === null ? (
+        content
+      ) : (
+        <Paced key={key} perFrame={8} isUrgent={overlap(area, first)}>
+          {content}
+        </Paced>
+      ),
+  });
+  return {
+    states: boxes.map((box) => shape(box.path, box, <State key={box.path} box={box} />)),
+    arrows: edges.map((edge) => shape(edge.id, areaOf(edge), <Arrow key={edge.id} edge={edge} />)),
+    labels: edges
+      .filter(({ label }) => label.width > 0)
+      .map((edge) => shape(edge.id, edge.label, <Label key={edge.id} edge={edge} />)),
+  };
+}
+
+function areaOf({ points }: Edge): Rectangle {
+  const [xs, ys] = [points.map(({ x }) => x), points.map(({ y }) => y)];
+  const [x, y] = [Math.min(...xs), Math.min(...ys)];
+  return { x, y, width: Math.max(...xs) - x + 1, height: Math.max(...ys) - y + 1 };
+}
+
+function Chips({ drawing }: { readonly drawing: Drawing }) {
+  return drawing.chips.map((chip) => (
+    <g key={chip.id} class="chip" transform={at(chip)}>
+      <rect width={chip.width} height={chip.height} rx="13" />
+      <Lines lines={chip.lines} taken={lastTaken.value} />
+    </g>
+  ));
+}
+
+function Pulses({ drawing }: { readonly drawing: Drawing }) {
+  const [taken, serial] = [lastTaken.value, lastMove.value?.serial];
+  return drawing.edges
+    .filter((edge) => hasAny(edge, taken))
+    .map(({ id, points }) => <path key={`${id} ${serial}`} class="pulse" pathLength={1} d={roundedPath(points)} />);
+}
+
+function hasAny({ transitions }: Edge, ids: readonly string[]): boolean {
+  return transitions.some((id) => ids.includes(id));
+}
+
+function useMark(edge: Edge): string {
+  return useDerived(edge, () =>
+    hasAny(edge, lastTaken.value) ? " last" : hasAny(edge, recent.value) ? " recent" : "",
+  );
+}
 
 function at({ x, y }: Rectangle): string {
   return `translate(${x} ${y})`;
@@ -98,12 +125,8 @@ function heatClass(seen: number | undefined): string {
   return seen === undefined ? "" : ` heat${heatLevel(seen)}`;
 }
 
-interface EdgeProps {
-  readonly edge: Edge;
-  readonly mark: string;
-}
-
-const Arrow = memo(({ edge, mark }: EdgeProps) => {
+function Arrow({ edge }: { readonly edge: Edge }) {
+  const mark = useMark(edge);
   const seen = timesTaken(edge.transitions);
   return (
     <g class={`edge ${edge.kind}${mark}${heatClass(seen)}`} data-edge={edge.id} data-seen={seen}>
@@ -112,16 +135,19 @@ const Arrow = memo(({ edge, mark }: EdgeProps) => {
       <path class="head" d={arrowHead(edge.points)} />
     </g>
   );
-});
+}
 
-const Label = memo(({ edge: { label, title, transitions }, mark }: EdgeProps) => (
-  <g class={`edge-label${mark}`} transform={at(label)}>
-    <title>{title}</title>
-    <rect width={label.width} height={label.height} rx="6" />
-    <Lines lines={label.lines} taken={mark === " last" ? lastTaken.value : undefined} />
-    <Count seen={timesTaken(transitions)} x={label.width} />
-  </g>
-));
+function Label({ edge }: { readonly edge: Edge }) {
+  const [{ label, title, transitions }, mark] = [edge, useMark(edge)];
+  return (
+    <g class={`edge-label${mark}`} transform={at(label)}>
+      <title>{title}</title>
+      <rect width={label.width} height={label.height} rx="6" />
+      <Lines lines={label.lines} taken={mark === " last" ? lastTaken.value : undefined} />
+      {heatOf() !== null && <Count seen={timesTaken(transitions)} x={label.width} />}
+    </g>
+  );
+}
 
 function Count({ seen, x }: { readonly seen: number | undefined; readonly x: number }) {
   if (seen === undefined || isFar.value) return null;
@@ -132,54 +158,63 @@ function Count({ seen, x }: { readonly seen: number | undefined; readonly x: num
   );
 }
 
-const Lines = memo(
-  ({ lines, taken = [] }: { readonly lines: readonly TextLine[]; readonly taken: readonly string[] | undefined }) =>
-    (isFar.value ? [] : lines).map(({ x, y, spans, transitions }) => {
-      const isTaken = transitions.some((id) => taken.includes(id));
-      return (
-        <text key={y} x={x} y={y} class={isTaken ? "hit" : timesTaken(transitions) === 0 ? "never" : undefined}>
-          {spans.map(({ tone, text }) => (
-            <tspan key={tone} class={tone}>
-              {text}
-            </tspan>
-          ))}
-        </text>
-      );
-    }),
-);
-
-/** `here`: the nodes that are in it, as one string, so that an unchanged state is not painted again. */
-const State = memo(
-  ({ box, here, isSought }: { readonly box: Box; readonly here: string; readonly isSought: boolean }) => {
-    const { path, width, height } = box;
-    const heat = heatOf();
-    const seen = heat === null ? undefined : (heat.states[path] ?? 0);
-    const marks = `${box.isRegion ? " region" : ""}${here === "" ? "" : " on"}${isSought ? " sought" : ""}`;
+function Lines({
+  lines,
+  taken = [],
+}: {
+  readonly lines: readonly TextLine[];
+  readonly taken: readonly string[] | undefined;
+}) {
+  return (isFar.value ? [] : lines).map(({ x, y, spans, transitions }) => {
+    const isTaken = transitions.some((id) => taken.includes(id));
     return (
-      <g
-        class={`state ${box.children}${marks}${heatClass(seen)}`}
-        data-state={path}
-        transform={at(box)}
-        role="group"
-        aria-label={here === "" ? path : `${path}: ${hasTokens.value ? here : "active"}`}
-      >
-        <title>{box.title}</title>
-        <rect class="box" width={width} height={height} rx="8" />
-        {box.type === "final" && <rect class="box inner" x="3" y="3" width={width - 6} height={height - 6} rx="5" />}
-        {box.initial && <path class="head" d={initialMark} />}
-        {!isFar.value && (
-          <text class="title" x={box.labelX} y={titleY}>
-            {box.label}
-          </text>
-        )}
-        {box.lines.length > 0 && <Lines lines={box.lines} taken={here === "" ? undefined : lastTaken.value} />}
-        {box.children !== "none" && <Toggle box={box} />}
-        {hasTokens.value && here !== "" && <Tokens box={box} names={here.split(", ")} />}
-        {seen !== undefined && <Count seen={seen} x={width} />}
-      </g>
+      <text key={y} x={x} y={y} class={isTaken ? "hit" : timesTaken(transitions) === 0 ? "never" : undefined}>
+        {spans.map(({ tone, text }) => (
+          <tspan key={tone} class={tone}>
+            {text}
+          </tspan>
+        ))}
+      </text>
     );
-  },
-);
+  });
+}
+
+function State({ box }: { readonly box: Box }) {
+  const { path, width, height } = box;
+  const here = useDerived(box, () =>
+    places.value
+      .filter(({ at }) => at.some((active) => isWithin(active, path)))
+      .map(({ node }) => node)
+      .join(", "),
+  );
+  const isSought = useDerived(box, () => sought.value === path);
+  const heat = heatOf();
+  const seen = heat === null ? undefined : (heat.states[path] ?? 0);
+  const marks = `${box.isRegion ? " region" : ""}${here === "" ? "" : " on"}${isSought ? " sought" : ""}`;
+  return (
+    <g
+      class={`state ${box.children}${marks}${heatClass(seen)}`}
+      data-state={path}
+      transform={at(box)}
+      role="group"
+      aria-label={here === "" ? path : `${path}: ${hasTokens.value ? here : "active"}`}
+    >
+      <title>{box.title}</title>
+      <rect class="box" width={width} height={height} rx="8" />
+      {box.type === "final" && <rect class="box inner" x="3" y="3" width={width - 6} height={height - 6} rx="5" />}
+      {box.initial && <path class="head" d={initialMark} />}
+      {!isFar.value && (
+        <text class="title" x={box.labelX} y={titleY}>
+          {box.label}
+        </text>
+      )}
+      {box.lines.length > 0 && <Lines lines={box.lines} taken={here === "" ? undefined : lastTaken.value} />}
+      {box.children !== "none" && <Toggle box={box} />}
+      {hasTokens.value && here !== "" && <Tokens box={box} names={here.split(", ")} />}
+      {seen !== undefined && <Count seen={seen} x={width} />}
+    </g>
+  );
+}
 
 function Toggle({ box: { path, children, head } }: { readonly box: Box }) {
   return (

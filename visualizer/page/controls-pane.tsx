@@ -1,5 +1,5 @@
 /** Faults on purpose: processes and network of a local cluster. Only there when the inspector was started with controls. */
-import { signal } from "@preact/signals";
+import { signal, type Signal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
 import { placeOf } from "../place.ts";
 import { command } from "./connection.ts";
@@ -24,7 +24,7 @@ async function run(name: string, args: Readonly<Record<string, Json>>, what: str
 }
 
 export function ControlsPane() {
-  const { controls = false, commands = [], mode = "live" } = hello.value ?? {};
+  const { controls, commands, mode } = hello.value;
   if (!controls)
     return (
       <section class="pane controls" aria-label="Controls">
@@ -152,28 +152,8 @@ function Network({ names }: { readonly names: readonly string[] }) {
           </label>
         ))}
       </div>
-      <label>
-        delay each message, ms
-        <input
-          type="number"
-          min="0"
-          max="10000"
-          name="delay"
-          value={delayMs.value}
-          onInput={(event) => (delayMs.value = event.currentTarget.value)}
-        />
-      </label>
-      <label>
-        lose so many of 100
-        <input
-          type="number"
-          min="0"
-          max="100"
-          name="drop"
-          value={dropPercent.value}
-          onInput={(event) => (dropPercent.value = event.currentTarget.value)}
-        />
-      </label>
+      <Amount label="delay each message, ms" name="delay" max={10_000} text={delayMs} />
+      <Amount label="lose so many of 100" name="drop" max={100} text={dropPercent} />
       <div class="buttons">
         <button type="button" data-control="network" disabled={busy.value !== ""} onClick={apply}>
           Apply
@@ -183,5 +163,24 @@ function Network({ names }: { readonly names: readonly string[] }) {
         </button>
       </div>
     </fieldset>
+  );
+}
+
+function Amount({
+  label,
+  text,
+  ...field
+}: Readonly<{ label: string; name: string; max: number; text: Signal<string> }>) {
+  return (
+    <label>
+      {label}
+      <input
+        type="number"
+        min="0"
+        {...field}
+        value={text}
+        onInput={(event) => (text.value = event.currentTarget.value)}
+      />
+    </label>
   );
 }

@@ -4,7 +4,7 @@ import { differences } from "../difference.ts";
 import type { Entry, LogEntry } from "../stream.ts";
 import { charts, look, pastProblem, selected, stretch } from "./model.ts";
 import { findTransition, isProgram } from "./selection.ts";
-import { Author } from "./widgets.tsx";
+import { Author, TableHead } from "./widgets.tsx";
 import { cell, entryText, eventText, guardText, jsonText, timeText, wayText } from "./text.ts";
 
 export function DetailPane() {
@@ -54,13 +54,7 @@ function RecordDetail({ entry }: { readonly entry: LogEntry }) {
       <Pairs title="Event" data={Object.entries(record.data).filter(([name]) => isProgram.value || name !== "sent")} />
       <table class="difference">
         <caption>{before === null ? "Context (no step before it is known)" : "Context, what changed"}</caption>
-        <thead>
-          <tr>
-            <th scope="col">field</th>
-            <th scope="col">before</th>
-            <th scope="col">after</th>
-          </tr>
-        </thead>
+        {changes.length > 0 && <TableHead columns={["field", "before", "after"]} />}
         <tbody>
           {changes.map((change) => (
             <tr key={change.path}>

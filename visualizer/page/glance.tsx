@@ -102,7 +102,7 @@ const story = computed(() => {
 
 /** As `slowMaterial` knows them. */
 const slowNodes = computed(() => {
-  reads(moves.value);
+  reads(moves.value, cursor.value);
   return nodes.peek();
 });
 

@@ -5,11 +5,11 @@ import { useEffect } from "preact/hooks";
 import { grouped } from "../chart/boxes.ts";
 import { groupOf, placeOf, viewsOf, viewsText } from "../place.ts";
 import type { ActorNow } from "../stream.ts";
-import { memo, steady } from "./memo.ts";
+import { memo, steady, useDerived } from "./memo.ts";
 import { cursor, isLive, moves, nodes, shownTime, world } from "./model.ts";
 import { go } from "./route.ts";
 import { cell } from "./text.ts";
-import { Badge } from "./widgets.tsx";
+import { Badge, TableHead } from "./widgets.tsx";
 
 /** Narrower ones could not be read: the grid scrolls. Pixels. */
 const headWidth = 80;
@@ -34,7 +34,6 @@ export function GridPane() {
     const timer = setInterval(() => (tick.value += 1), 1000);
     return () => clearInterval(timer);
   }, []);
-  reads(tick.value);
   const actors = lasting.value;
   const byRow = grouped(actors, rowOf);
   const names = [...nodes.value.keys()].sort();
@@ -52,16 +51,7 @@ export function GridPane() {
       <div class="scroll-x" tabIndex={0} role="region" aria-label="Cluster grid, scrolls sideways">
         <table class="grid" style={{ minWidth: `${headWidth + names.length * cellWidth}px` }}>
           <caption class="hidden">Ensembles and machines by node</caption>
-          <thead>
-            <tr>
-              <th scope="col">ensemble</th>
-              {names.map((name) => (
-                <th scope="col" key={name}>
-                  <Badge name={name} />{" "}
-                </th>
-              ))}
-            </tr>
-          </thead>
+          <TableHead columns={["ensemble", ...names.map((name) => <Badge name={name} />)]} />
           <tbody>
             {rows.map((row) => (
               <tr key={row}>
@@ -149,7 +139,7 @@ function Cell({
         {actor.machine === "manager" && typeof known === "number" ? `knows ${known} nodes` : ""}
         {trusted === false ? " untrusted" : ""}
       </span>
-      <Strip letters={strips.value.get(actor.actor) ?? ""} />
+      <Strip actor={actor.actor} />
     </button>
   );
 }
@@ -180,10 +170,7 @@ const strips = computed<ReadonlyMap<string, string>>(() => {
   const from = end - buckets * bucketMs;
   const letters = new Map<string, string[]>();
   for (const actor of world.peek().actors.values()) {
-    letters.set(
-      actor.actor,
-      Array.from({ length: buckets }, () => settled(placeOf(actor.at)).slice(0, 1)),
-    );
+    letters.set(actor.actor, settled(placeOf(actor.at)).slice(0, 1).repeat(buckets).split(""));
   }
   // Backwards: before a move the actor was where the move says.
   for (const { record, time } of moves.peek().toReversed()) {
@@ -200,7 +187,8 @@ const strips = computed<ReadonlyMap<string, string>>(() => {
 const names = { l: "leading", s: "steady", m: "moving" } as const;
 
 /** The last minute of an actor: led, followed or ran, was on its way. */
-const Strip = memo(({ letters }: { readonly letters: string }) => {
+const Strip = memo(({ actor }: { readonly actor: string }) => {
+  const letters = useDerived(actor, () => strips.value.get(actor) ?? "");
   const parts = [...letters.matchAll(/(.)\1*/g)];
   const title = parts.map(([run]) => names[run[0] as keyof typeof names]).join(", ");
   return (

@@ -12,7 +12,7 @@ import { tests } from "./tests.ts";
 export const isHeatShown = signal(false);
 /** Null until a person chooses: the file, where there is one. */
 const chosen = signal<"here" | "file" | null>(null);
-export const countsFile = computed(() => hello.value?.counts ?? "");
+export const countsFile = computed(() => hello.value.counts);
 export const heatSource = computed(() => chosen.value ?? (countsFile.value === "" ? "here" : "file"));
 export function chooseHeat(source: "here" | "file"): void {
   chosen.value = source;

@@ -4,6 +4,7 @@ import { useEffect } from "preact/hooks";
 import type { Json } from "#machines/protocol/trace";
 import { shorten } from "../chart/text.ts";
 import { command } from "./connection.ts";
+import { Checkbox, TableHead } from "./widgets.tsx";
 
 /** As cli/inspector-commands.ts answers `kv.list`. */
 type Listing = {
@@ -52,14 +53,7 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
           value={prefix.value}
           onInput={(event) => (prefix.value = event.currentTarget.value)}
         />
-        <label class="toggle">
-          <input
-            type="checkbox"
-            checked={isWatching.value}
-            onChange={(event) => (isWatching.value = event.currentTarget.checked)}
-          />
-          watch for changes
-        </label>
+        <Checkbox label="watch for changes" state={isWatching} />
       </div>
       {problem.value !== "" && (
         <p class="problem" role="alert">
@@ -80,15 +74,7 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
 function KeyTable({ entries, choose }: Pick<Listing, "entries"> & { readonly choose: (key: string) => void }) {
   return (
     <table class="key-list">
-      <thead>
-        <tr>
-          {["key", "value", "version"].map((name) => (
-            <th scope="col" key={name}>
-              {name}
-            </th>
-          ))}
-        </tr>
-      </thead>
+      <TableHead columns={["key", "value", "version"]} />
       <tbody>
         {entries.map(({ key, version, value = null, hidden }) => (
           <tr key={key} data-key={key}>

@@ -6,7 +6,7 @@ import { hello } from "./model.ts";
 import { ensembles, group } from "./selection.ts";
 import { KeyList } from "./key-list.tsx";
 import { go, route } from "./route.ts";
-import { Choice } from "./widgets.tsx";
+import { Choice, TableHead } from "./widgets.tsx";
 
 const operations = ["get", "put", "create", "update", "delete"] as const;
 type Operation = (typeof operations)[number];
@@ -60,7 +60,7 @@ function parsed(text: string): Json {
 }
 
 export function KeysPane() {
-  const commands = hello.value?.commands ?? [];
+  const { commands } = hello.value;
   const owner = ensembles.value.includes(route.value.group ?? "")
     ? (route.value.group ?? "")
     : (ensembles.value[0] ?? group.value);
@@ -70,7 +70,7 @@ export function KeysPane() {
         <h2>Keys</h2>
         <p class="empty">
           This inspector has no client for keys
-          {hello.value?.mode === "recording"
+          {hello.value.mode === "recording"
             ? ": a recording answers nobody."
             : ". Start it with quorate up or quorate inspect."}
         </p>
@@ -97,20 +97,12 @@ export function KeysPane() {
         {!commands.includes("kv.put") && (
           <p class="empty">Reading only: the inspector was started without --controls.</p>
         )}
-        {hello.value?.values === false && (
+        {hello.value.values === false && (
           <p class="empty">Values are hidden: start the inspector with --show-values to see them.</p>
         )}
         <table class="results" hidden={lines.value.length === 0}>
           <caption>Results, newest first</caption>
-          <thead>
-            <tr>
-              {["call", "key", "result", "version", "ms"].map((name) => (
-                <th scope="col" key={name}>
-                  {name}
-                </th>
-              ))}
-            </tr>
-          </thead>
+          <TableHead columns={["call", "key", "result", "version", "ms"]} />
           <tbody>
             {lines.value.map((line) => (
               <Result key={line.id} line={line} />

@@ -1,15 +1,15 @@
 /** Entries as lines, newest first, filtered. */
 import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
-import { useEffect, useState } from "preact/hooks";
 import { filterFields, parseFilter } from "../filter.ts";
 import { groupOfRecord, isMove, nameOf } from "../place.ts";
-import type { Entry } from "../stream.ts";
-import { cursor, isLive, look, missed, moves, slow, slowStretch } from "./model.ts";
+import type { Entry, LogEntry } from "../stream.ts";
+import { cursor, isLive, look, missed, moves, news, slowStretch } from "./model.ts";
 import { chart, group, isProgram } from "./selection.ts";
+import { memo } from "./memo.ts";
 import { go, route } from "./route.ts";
 import { entryText, eventText, guardText, timeText, wayText } from "./text.ts";
-import { Author } from "./widgets.tsx";
+import { Author, Checkbox } from "./widgets.tsx";
 import { Windowed } from "./windowed.tsx";
 
 const rowHeight = 28;
@@ -20,7 +20,6 @@ const filter = computed(() => parseFilter(route.value.filter));
 
 /** Lines of the log beside a chart are that chart's; in its own view it shows everything. */
 const matching = computed<readonly Entry[]>(() => {
-  reads(slow.value);
   const isWhole = route.value.view === "log";
   const name = chart.value?.name;
   const isWanted = (entry: Entry): boolean => {
@@ -31,11 +30,13 @@ const matching = computed<readonly Entry[]>(() => {
     if (record.kind === "snapshot" || (!isEveryStepShown.value && !isMove(record))) return false;
     return isWhole || (record.machine === name && groupOfRecord(record) === group.value);
   };
-  const here = slowStretch.value;
+  reads(news.value);
+  // Heartbeats and messages add no line to a list of moves.
+  const here = isProgram.value || isEveryStepShown.value || !isLive.value ? slowStretch.value : slowStretch.peek();
   const from = here[0]?.serial ?? 0;
   const older = isEveryStepShown.value ? [] : moves.value.filter(({ serial }) => serial < from);
   const newer = isLive.value ? [] : moves.value.filter(({ serial }) => serial > (here.at(-1)?.serial ?? 0));
-  return [...older, ...here, ...newer].filter(isWanted);
+  return [older, here, newer].flatMap((part: readonly Entry[]) => part.filter(isWanted));
 });
 
 /** For stepping: the lines as they are listed, oldest first. */
@@ -43,37 +44,23 @@ export function listed(): readonly Entry[] {
   return matching.peek();
 }
 
-function useListed(): readonly Entry[] {
-  const [entries, setEntries] = useState<readonly Entry[]>(() => matching.peek());
-  // `matching` reads `slow`: at most ten times a second, and mostly with the same lines.
-  useEffect(
-    () =>
-      matching.subscribe((next) =>
-        setEntries((old) => (old.length === next.length && old.every((entry, at) => entry === next[at]) ? old : next)),
-      ),
-    [],
-  );
-  return entries;
-}
+/** The same array for as long as the lines are the same. */
+let lastLines: readonly Entry[] = [];
+const lines = computed(() => {
+  const next = matching.value;
+  if (next.length !== lastLines.length || next.some((entry, at) => entry !== lastLines[at])) lastLines = next;
+  return lastLines;
+});
 
 export function LogPane() {
-  const entries = useListed();
+  const entries = lines.value;
   const newestFirst = entries.toReversed();
   const at = cursor.value;
   return (
     <section class="pane log" aria-label="Log of transitions">
       <h2>
         Transitions <span class="count">{entries.length}</span>
-        {!isProgram.value && (
-          <label class="toggle">
-            <input
-              type="checkbox"
-              checked={isEveryStepShown.value}
-              onChange={(event) => (isEveryStepShown.value = event.currentTarget.checked)}
-            />
-            steps inside states too
-          </label>
-        )}
+        {!isProgram.value && <Checkbox label="steps inside states too" state={isEveryStepShown} />}
       </h2>
       <FilterBox />
       {missed.value > 0 && (
@@ -128,8 +115,6 @@ function Row({ entry, top, isChosen }: { readonly entry: Entry; readonly top: nu
     );
   }
   const { record } = entry;
-  const event = eventText(entry);
-  const guard = guardText(entry);
   const choose = (): void => {
     if (isProgram.value) go({ node: nameOf(record.actor) }, true);
     look(entry);
@@ -141,20 +126,29 @@ function Row({ entry, top, isChosen }: { readonly entry: Entry; readonly top: nu
       style={style}
     >
       <button type="button" class="row-button" aria-pressed={isChosen} onClick={choose}>
-        <time>{timeText(record.at)}</time>
-        <Author record={record} />
-        <span class="way" title={`${record.before.join(", ")} → ${record.after.join(", ")}`}>
-          {route.value.view === "log" && record.machine !== chart.value?.name ? `${record.machine}: ` : ""}
-          {wayText(entry)}
-        </span>
-        <span
-          class="cause"
-          title={`${event}${guard}${record.effects.length > 0 ? `\n${record.effects.join(", ")}` : ""}`}
-        >
-          {event}
-          <span class="guard">{guard}</span>
-        </span>
+        <Step entry={entry} />
       </button>
     </li>
   );
 }
+
+const Step = memo(({ entry }: { readonly entry: LogEntry }) => {
+  const [{ record }, event, guard] = [entry, eventText(entry), guardText(entry)];
+  return (
+    <>
+      <time>{timeText(record.at)}</time>
+      <Author record={record} />
+      <span class="way" title={`${record.before.join(", ")} → ${record.after.join(", ")}`}>
+        {route.value.view === "log" && record.machine !== chart.value?.name ? `${record.machine}: ` : ""}
+        {wayText(entry)}
+      </span>
+      <span
+        class="cause"
+        title={`${event}${guard}${record.effects.length > 0 ? `\n${record.effects.join(", ")}` : ""}`}
+      >
+        {event}
+        <span class="guard">{guard}</span>
+      </span>
+    </>
+  );
+});

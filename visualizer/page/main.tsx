@@ -1,6 +1,8 @@
+import "./browser-check.ts";
 import { render } from "preact";
 import { App } from "./app.tsx";
 import { connect } from "./connection.ts";
+import { afterPaint } from "./pace.ts";
 import "./styles/base.css";
 import "./styles/frame.css";
 import "./styles/chart.css";
@@ -11,11 +13,13 @@ import "./styles/history.css";
 if (new URLSearchParams(location.search).has("token")) history.replaceState(null, "", `/${location.hash}`);
 
 const root = document.getElementById("app");
-/** The youngest of what the page needs of a browser. */
-const isOld = !("toSorted" in Array.prototype);
-if (isOld) root?.querySelector("p")?.replaceChildren("This browser is too old for the page: use one of 2023 or later.");
-else if (root !== null) {
-  root.textContent = "";
-  render(<App />, root);
-  connect();
+if (root !== null) {
+  const start = (): void => {
+    root.textContent = "";
+    render(<App />, root);
+    afterPaint(connect);
+  };
+  // Each picture is painted before the work for the next begins: the server's chart, the live one, the other panes.
+  if (root.querySelector(".preview") === null) start();
+  else afterPaint(start);
 }

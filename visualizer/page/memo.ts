@@ -1,12 +1,13 @@
 /** Components that are painted again only when something changed. */
 import { computed, type ReadonlySignal } from "@preact/signals";
 import { Component, type ComponentChild, h } from "preact";
+import { useMemo } from "preact/hooks";
 
 export function memo<Props extends object>(paint: (props: Props) => ComponentChild) {
   return class Memo extends Component<Props> {
     override shouldComponentUpdate(next: Props): boolean {
-      const before: Record<string, unknown> = { ...this.props };
-      return Object.entries(next).some(([name, value]) => name !== "children" && before[name] !== value);
+      for (const name in next) if (next[name] !== (this.props as Props)[name]) return true;
+      return false;
     }
 
     override render(): ComponentChild {
@@ -20,4 +21,9 @@ export function memo<Props extends object>(paint: (props: Props) => ComponentChi
 export function steady<T>(compute: () => T): ReadonlySignal<T> {
   const text = computed(() => JSON.stringify(compute()));
   return computed(() => JSON.parse(text.value) as T);
+}
+
+/** Renders the component again only when the result changes. `derive` may depend on signals and on `subject`. */
+export function useDerived<T>(subject: unknown, derive: () => T): T {
+  return useMemo(() => computed(derive), [subject]).value;
 }

@@ -4,29 +4,23 @@ import { batch, computed, signal } from "@preact/signals";
 import { isMessageRecord } from "../causes.ts";
 import { History } from "../history.ts";
 import { isMove } from "../place.ts";
-import type {
-  ActorNow,
-  Entry,
-  Hello,
-  LogEntry,
-  Mark,
-  MachineChart,
-  NodeNow,
-  ServerFrame,
-  Snapshot,
-} from "../stream.ts";
+import type { ActorNow, Entry, LogEntry, Mark, NodeNow, Opening, ServerFrame, Snapshot } from "../stream.ts";
 import { entryOf, markOf, World } from "../world.ts";
 import { steady } from "./memo.ts";
+import { afterPaint } from "./pace.ts";
 import { go, route } from "./route.ts";
 import { tests } from "./tests.ts";
 
 /** How the page is connected, and what a person can do about it. */
 export type Phase = "connecting" | "open" | "unreachable" | "refused" | "full" | "outdated";
 
+export const opening = JSON.parse(document.getElementById("opening")?.textContent ?? "") as Opening;
+tests.value = opening.definitions.tests ?? null;
+
 export const phase = signal<Phase>("connecting");
-export const hello = signal<Hello | null>(null);
+export const hello = signal(opening.hello);
 export const link = signal<"connected" | "disconnected" | "closed">("connected");
-export const charts = signal<readonly MachineChart[]>([]);
+export const charts = signal(opening.definitions.machines);
 /** True once a snapshot has come and some seconds have passed without any node. */
 export const isNobodyThere = signal(false);
 /** Records that the page or its server left out, since the page was opened. */
@@ -39,9 +33,10 @@ const maxMarks = 2000;
 
 /** Changed in place, for speed; `version` counts the changes. */
 let tail = new History({ nodes: [], actors: [] }, []);
-let live = new World();
+let live = new World(opening.world);
 let movesList: LogEntry[] = [];
 let marksList: Mark[] = [];
+let newsCount = 0;
 export const version = signal(0);
 /** Counts the changes of `live`. Messages, which are most entries under load, are none. */
 const liveVersion = signal(0);
@@ -49,13 +44,20 @@ const liveVersion = signal(0);
 export const slow = signal(0);
 /** `version`, once a second: for overviews. */
 export const calm = signal(0);
+/** Changes with `slow`, but only after moves, notes, gaps, and nodes that come or go. */
+export const news = signal(0);
 let slowAt = -Infinity;
 let calmAt = -Infinity;
+/** When a replica last moved. */
+let movedAt = -Infinity;
 
 function renew(now: number): void {
+  // Lists wait until the chart has shown an election, but not for ever.
+  if (now - movedAt < 250 && now - slowAt < 750) return;
   if (now - slowAt >= 100 || now - calmAt >= 1000) {
     slowAt = now;
     slow.value = version.peek();
+    news.value = newsCount;
   }
   if (now - calmAt >= 1000) {
     calmAt = now;
@@ -143,7 +145,7 @@ export const nodes = computed(() => new Map(nodeList.value));
 
 /** All moves that the page has, oldest first. */
 export const moves = computed<readonly LogEntry[]>(() => {
-  reads(slow.value);
+  reads(news.value);
   return [...movesList];
 });
 
@@ -153,7 +155,12 @@ export const slowMaterial = computed<readonly Entry[]>(() => {
   const from = here[0]?.serial ?? 0;
   const to = here.at(-1)?.serial ?? 0;
   const older: Entry[] = [...moves.value, ...marksList.flatMap(entryOf)].filter(({ serial }) => serial < from);
-  return [...older.sort((a, b) => a.serial - b.serial), ...here, ...moves.value.filter(({ serial }) => serial > to)];
+  return older
+    .sort((a, b) => a.serial - b.serial)
+    .concat(
+      here,
+      moves.value.filter(({ serial }) => serial > to),
+    );
 });
 
 export const marks = computed<readonly Mark[]>(() => {
@@ -261,28 +268,27 @@ route.subscribe(({ at }) => {
 let queue: ServerFrame[] = [];
 let isScheduled = false;
 
-/** How long the last change took to apply and to paint. */
+/** How long the last change took to apply. Layout, paint and lists take about twice as long again. */
 let costMs = 0;
 let appliedAt = -Infinity;
-/** At most this share of the time goes into showing changes: a slow machine sees fewer of them, and stays fluent. */
-const share = 0.12;
+/** At most this share of the time goes into applying changes: a slow machine sees fewer of them, and stays fluent. */
+const share = 0.04;
 const longestWaitMs = 1000;
 
 /**
- * Frames are applied together, once a frame of the screen at most, and less often where that takes long: batching, not the
+ * Frames are applied together, and less often where that takes long: batching, not the
  * framework, decides how much is shown.
  */
 export function take(frame: ServerFrame): void {
-  // Only deltas come often. The others must not wait: the first chart needs them.
+  // Only deltas come often. The others do not wait.
   if (frame.type !== "alive") queue.push(frame);
   if (frame.type !== "delta") return queue.length > 0 ? run() : undefined;
   if (isScheduled) return;
   isScheduled = true;
-  // A hidden page gets no animation frames, but must not collect frames for ever.
-  if (document.hidden) return void setTimeout(run, longestWaitMs);
-  const waitMs = Math.min(longestWaitMs, appliedAt + costMs / share - performance.now());
-  if (waitMs > 1) setTimeout(() => requestAnimationFrame(run), waitMs);
-  else requestAnimationFrame(run);
+  setTimeout(
+    run,
+    document.hidden ? longestWaitMs : Math.min(longestWaitMs, appliedAt + costMs / share - performance.now()),
+  );
   return undefined;
 }
 
@@ -295,15 +301,13 @@ function run(): void {
   batch(() => {
     apply(frames);
     if (!frames.some(({ type }) => type === "snapshot")) return;
-    calmAt = -Infinity;
+    calmAt = slowAt = -Infinity;
     renew(began);
   });
   if (frames.at(-1)?.type !== "delta") return;
   // The chart is painted first. Lists follow in a task of their own, so that no task is long.
-  setTimeout(() => {
-    batch(() => renew(began));
-    queueMicrotask(() => (costMs = performance.now() - began));
-  });
+  afterPaint(() => batch(() => renew(began)));
+  queueMicrotask(() => (costMs = performance.now() - began));
 }
 
 function apply(frames: readonly ServerFrame[]): void {
@@ -330,6 +334,7 @@ function takeSnapshot(frame: Snapshot): void {
   liveVersion.value += 1;
   movesList = [...frame.moves, ...frame.entries.filter(isMoveEntry)];
   marksList = [...frame.marks];
+  newsCount += 1;
   for (const entry of frame.entries)
     if (entry.what === "gap" && entry.gap.by === "page") missed.value += entry.gap.missed;
 }
@@ -349,7 +354,9 @@ function takeEntry(entry: Entry): void {
   tail.push(entry);
   live.take(entry);
   if (!isMessageRecord(entry)) liveVersion.value += 1;
+  if (entry.what !== "record" || isMove(entry.record)) newsCount += 1;
   if (isMoveEntry(entry)) {
+    if (entry.record.machine === "peer") movedAt = performance.now();
     movesList.push(entry);
     if (movesList.length > 2 * maxMoves) movesList = movesList.slice(-maxMoves);
   }

@@ -6,7 +6,7 @@ import { LockList } from "./lock-list.tsx";
 import { RequestList } from "./request-list.tsx";
 import { route } from "./route.ts";
 import { cell } from "./text.ts";
-import { Badge } from "./widgets.tsx";
+import { Badge, TableHead } from "./widgets.tsx";
 
 const columns = ["epoch", "seq", "leader", "trusted", "nodes", "ensembles"] as const;
 
@@ -26,17 +26,7 @@ export function PeerList() {
       )}
       {rows.length > 0 && (
         <table>
-          <thead>
-            <tr>
-              <th scope="col">node</th>
-              <th scope="col">state</th>
-              {used.map((name) => (
-                <th scope="col" key={name}>
-                  {name}
-                </th>
-              ))}
-            </tr>
-          </thead>
+          <TableHead columns={["node", "state", ...used]} />
           <tbody>
             {rows.map((actor) => (
               <tr

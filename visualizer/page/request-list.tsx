@@ -5,6 +5,7 @@ import type { ActorNow } from "../stream.ts";
 import { shown } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 import { cell } from "./text.ts";
+import { TableHead } from "./widgets.tsx";
 
 const maxShown = 50;
 
@@ -22,13 +23,7 @@ export function RequestList() {
         <p class="empty">No request of the ring runs now. Filter the log by machine:request and choose a line.</p>
       ) : (
         <table>
-          <thead>
-            <tr>
-              <th scope="col">partition</th>
-              <th scope="col">node</th>
-              <th scope="col">reply</th>
-            </tr>
-          </thead>
+          <TableHead columns={["partition", "node", "reply"]} />
           <tbody>
             {actors.slice(0, maxShown).map((actor) => (
               <Request key={actor.actor} actor={actor} />

@@ -1,17 +1,17 @@
 /** Which chart is shown, and which actors are on it. */
 import { computed } from "@preact/signals";
 import type { LocksReport } from "#machines/protocol/trace";
-import { groupOf, locksMachine, nameOf, placeOf } from "../place.ts";
+import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../place.ts";
 import type { ActorNow, LogEntry } from "../stream.ts";
 import { steady } from "./memo.ts";
 import { charts, hello, world } from "./model.ts";
 import { route } from "./route.ts";
 import { played, tests } from "./tests.ts";
 
-export const cluster = computed(() => hello.value?.cluster ?? "");
+export const cluster = computed(() => hello.value.cluster);
 
 /** An application's machines are shown, not a cluster. */
-export const isProgram = computed(() => hello.value?.cluster === "");
+export const isProgram = computed(() => hello.value.cluster === "");
 
 /** Several actors share a chart only in a cluster. */
 export const hasTokens = computed(() => !isProgram.value && tests.value === null);
@@ -43,8 +43,7 @@ function groupsOf(wanted: string | undefined): string[] {
   ].sort();
 }
 
-/** Those of users first. */
-export const ensembles = steady(() => groupsOf("peer").sort((a, b) => Number(a === "root") - Number(b === "root")));
+export const ensembles = steady(() => usersFirst(groupsOf("peer")));
 
 /** Owners of the chosen machine's actors: ensembles, or peers and nodes; nobody's under an empty name. */
 export const groups = steady(() =>

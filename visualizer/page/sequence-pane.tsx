@@ -1,17 +1,20 @@
 /** Messages between nodes, in the order of cause: lanes across, time down. */
 import { computed, signal } from "@preact/signals";
+import { useRef } from "preact/hooks";
 import { isMove } from "../place.ts";
 import { parseFilter } from "../filter.ts";
-import { isOfGroup, isRoutine, sequenceOf, type SequenceRow } from "../sequence.ts";
+import { isOfGroup, isRoutine, sequenceOf, type SequenceRow, untoldOf } from "../sequence.ts";
 import type { Entry } from "../stream.ts";
 import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch } from "./model.ts";
-import { ensembles, group } from "./selection.ts";
+import { actors, ensembles, group } from "./selection.ts";
+import { steady } from "./memo.ts";
+import { Paced } from "./pace.ts";
 import { colourOf } from "./palette.ts";
 import { FilterBox } from "./log-pane.tsx";
 import { reads } from "./reads.ts";
 import { route, go } from "./route.ts";
 import { timeText } from "./text.ts";
-import { Choice } from "./widgets.tsx";
+import { Checkbox, Choice } from "./widgets.tsx";
 import { Windowed } from "./windowed.tsx";
 
 const rowHeight = 28;
@@ -24,11 +27,13 @@ const letterWidth = 7.3;
 /** Written across the next lane rather than cut. */
 const leastLetters = 26;
 /** What is written beside the last lane's dots. */
-const rightMargin = 140;
+const rightMargin = 170;
 /** Ordering reads all of them. */
 const maxEntries = 3000;
 /** While all of them rush by. */
 const maxLiveEntries = 300;
+/** Rows of a high window. */
+const screenful = 32;
 
 const areHeartbeatsShown = signal(false);
 const isEverythingShown = signal(false);
@@ -40,6 +45,12 @@ const entries = computed(() => {
     ? { all: slowMaterial.peek(), here: slowStretch.peek() }
     : { all: slowMaterial.value, here: slowStretch.value };
 });
+
+const members = steady(() =>
+  actors.value
+    .filter(({ actor }) => actor.startsWith(`peer:${route.value.group ?? group.value}/`))
+    .map(({ node }) => node),
+);
 
 const sequence = computed(() => {
   const holds = parseFilter(route.value.filter);
@@ -53,15 +64,31 @@ const sequence = computed(() => {
     );
   };
   const { all, here } = entries.value;
-  const material = areHeartbeatsShown.value ? all : all.filter((entry) => !isRoutine(entry));
-  const made = sequenceOf(newestUpTo(material, cursor.value), isWanted, here[0]?.serial ?? 0);
-  return { ...made, rows: areHeartbeatsShown.value ? made.rows : made.rows.filter((row) => !row.isHeartbeat) };
+  const diagramOf = (part: readonly Entry[]) => {
+    const { lanes, rows } = sequenceOf(part, isWanted, here[0]?.serial ?? 0);
+    // Lanes of members stay in their places while they are silent.
+    const own = [...new Set([...members.value, ...lanes.filter((lane) => nodes.value.has(lane))])].sort();
+    return {
+      lanes: [...new Set([...own, ...lanes])],
+      rows: rows.filter((row) => areHeartbeatsShown.value || !row.isHeartbeat),
+    };
+  };
+  const material = newestUpTo(all, cursor.value);
+  const untold = untoldOf(material);
+  // Under load all rows are replaced each second, so one screen of them is enough.
+  const few =
+    untold > 0 && isLive.value && route.value.filter === "" ? diagramOf(material.slice(-2 * screenful)) : null;
+  return { ...(few !== null && few.rows.length >= screenful ? few : diagramOf(material)), untold };
 });
 
 /** Around the moment that is looked at, or the newest. */
-function newestUpTo(material: readonly Entry[], at: number | null): readonly Entry[] {
-  if (at === null && route.value.filter === "") return material.slice(-maxLiveEntries);
-  if (at === null || material.length <= maxEntries) return material.slice(-maxEntries);
+function newestUpTo(all: readonly Entry[], at: number | null): readonly Entry[] {
+  const most = at !== null ? Infinity : route.value.filter === "" ? maxLiveEntries : maxEntries;
+  const material: Entry[] = [];
+  for (let index = all.length - 1; index >= 0 && material.length < most; index -= 1)
+    if (areHeartbeatsShown.value || !isRoutine(all[index]!)) material.push(all[index]!);
+  material.reverse();
+  if (at === null || material.length <= maxEntries) return material;
   const index = material.findIndex(({ serial }) => serial >= at);
   const end = Math.max(maxEntries, index + maxEntries / 2);
   return material.slice(Math.max(0, end - maxEntries), end);
@@ -70,27 +97,16 @@ function newestUpTo(material: readonly Entry[], at: number | null): readonly Ent
 export function SequencePane() {
   const { lanes, rows, untold } = sequence.value;
   const at = cursor.value;
+  // While it is live, each place on the screen keeps its elements. They get their new content a few in each frame.
+  const end = useRef(0);
+  if (at === null) end.current = rows.length;
   const width = leftMargin + Math.max(1, lanes.length) * laneWidth + rightMargin;
   return (
     <section class="pane sequence" aria-label="Sequence of messages">
       <h2>
         Sequence <span class="count">{rows.length}</span>
-        <label class="toggle">
-          <input
-            type="checkbox"
-            checked={areHeartbeatsShown.value}
-            onChange={(event) => (areHeartbeatsShown.value = event.currentTarget.checked)}
-          />
-          heartbeats
-        </label>
-        <label class="toggle near">
-          <input
-            type="checkbox"
-            checked={isEverythingShown.value}
-            onChange={(event) => (isEverythingShown.value = event.currentTarget.checked)}
-          />
-          every machine
-        </label>
+        <Checkbox label="heartbeats" state={areHeartbeatsShown} />
+        <Checkbox label="every machine" state={isEverythingShown} near />
       </h2>
       <div class="buttons">
         <Choice
@@ -105,7 +121,7 @@ export function SequencePane() {
         <p
           class="gap"
           data-untold
-        >{`${untold} more K/V messages were not told of: under load a node tells of the first ones of each second.`}</p>
+        >{`${untold} more messages are not shown. Under load, a node reports only the first ones of each second.`}</p>
       )}
       <div class="sequence-scroll" tabIndex={0} role="region" aria-label="Sequence, scrolls sideways">
         <div class="sequence-body" style={{ width: `${width}px` }}>
@@ -118,17 +134,23 @@ export function SequencePane() {
               </span>
             ))}
           </div>
-          <Windowed
-            rows={rows}
-            rowHeight={rowHeight}
-            label="Messages, oldest first"
-            empty="No message matches. Write a key under Keys, or show the heartbeats."
-            follow={isLive.value}
-            reveal={at === null ? -1 : rows.findIndex(({ entry }) => entry.serial >= at)}
-            row={(row, index, top) => (
-              <Row key={index} row={row} top={top} lanes={lanes} width={width} isChosen={row.entry.serial === at} />
-            )}
-          />
+          <Paced perFrame={1} isUrgent={at !== null}>
+            <Windowed
+              rows={rows}
+              rowHeight={rowHeight}
+              label="Messages, oldest first"
+              empty="No message matches. Write a key under Keys, or show the heartbeats."
+              follow={isLive.value}
+              reveal={at === null ? -1 : rows.findIndex(({ entry }) => entry.serial >= at)}
+              row={(row, index, top) => (
+                <li key={index - end.current} class="seq-row" style={{ top: `${top}px` }}>
+                  <Paced perFrame={2} isUrgent={at !== null}>
+                    <Row row={row} lanes={lanes} width={width} isChosen={row.entry.serial === at} />
+                  </Paced>
+                </li>
+              )}
+            />
+          </Paced>
         </div>
       </div>
     </section>
@@ -148,13 +170,12 @@ function shortened(label: string, width: number): string {
 
 interface RowProps {
   readonly row: SequenceRow;
-  readonly top: number;
   readonly lanes: readonly string[];
   readonly width: number;
   readonly isChosen: boolean;
 }
 
-function Row({ row, top, lanes, width, isChosen }: RowProps) {
+function Row({ row, lanes, width, isChosen }: RowProps) {
   const { entry, from, to, kind, isUnseen } = row;
   // The keys of locks begin with a character that no font has.
   const label = row.label.replace("\0", "");
@@ -165,44 +186,45 @@ function Row({ row, top, lanes, width, isChosen }: RowProps) {
   const middle = (start + end) / 2;
   const text = `${isArrow ? `${from} to ${to}: ` : `${from} `}${label}${isUnseen ? ", no step of the receiver is known" : ""}`;
   return (
-    <li
-      class={`seq-row ${kind}${isUnseen ? " unseen" : ""}${isChosen ? " chosen" : ""}`}
-      style={{ top: `${top}px` }}
+    <button
+      type="button"
+      title={text}
+
+      onClick={() => look(entry)}
+      class={`row-button ${kind}${isUnseen ? " unseen" : ""}${isChosen ? " chosen" : ""}`}
       data-arrow={isArrow ? `${from}>${to}` : undefined}
       data-label={label}
       data-serial={entry.serial}
     >
-      <button type="button" class="row-button" title={text} onClick={() => look(entry)}>
-        <span class="hidden">{text}</span>
-        <svg width={width} height={rowHeight} aria-hidden="true">
-          <path class="lane" d={lanes.map((lane) => `M${xOf(lane)} 0V${rowHeight}`).join("")} />
-          <text class="seq-time" x="2" y="18">
-            {timeText(entry.time).slice(0, isNarrow ? 8 : 12)}
-          </text>
-          {isArrow ? (
-            <>
-              <path class="arrow" d={`M${start} 16L${end - step * 8} 22`} />
-              {isUnseen ? (
-                <text x={end - step * 14} y="25" class="lost" text-anchor="middle">
-                  ?
-                </text>
-              ) : (
-                <path class="arrow-head" d={`M${end} 22.5l${-step * 10} -5.5v8Z`} />
-              )}
-              <text class="seq-label" x={middle} y="14" text-anchor="middle">
-                {shortened(label, Math.abs(end - start))}
+      <span class="hidden">{text}</span>
+      <svg width={width} height={rowHeight} aria-hidden="true">
+        <path class="lane" d={lanes.map((lane) => `M${xOf(lane)} 0V${rowHeight}`).join("")} />
+        <text class="seq-time" x="2" y="18">
+          {timeText(entry.time).slice(0, isNarrow ? 8 : 12)}
+        </text>
+        {isArrow ? (
+          <>
+            <path class="arrow" d={`M${start} 16L${end - step * 8} 22`} />
+            {isUnseen ? (
+              <text x={end - step * 14} y="25" class="lost" text-anchor="middle">
+                ?
               </text>
-            </>
-          ) : (
-            <>
-              <circle class={`seq-dot ${laneClass(from)}`} cx={start} cy="14" r="5" />
-              <text class="seq-label" x={start + 10} y="18">
-                {shortened(label, width - start - 10)}
-              </text>
-            </>
-          )}
-        </svg>
-      </button>
-    </li>
+            ) : (
+              <path class="arrow-head" d={`M${end} 22.5l${-step * 10} -5.5v8Z`} />
+            )}
+            <text class="seq-label" x={middle} y="14" text-anchor="middle">
+              {shortened(label, Math.abs(end - start))}
+            </text>
+          </>
+        ) : (
+          <>
+            <circle class={`seq-dot ${laneClass(from)}`} cx={start} cy="14" r="5" />
+            <text class="seq-label" x={start + 10} y="18">
+              {shortened(label, width - start - 10)}
+            </text>
+          </>
+        )}
+      </svg>
+    </button>
   );
 }

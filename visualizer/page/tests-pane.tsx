@@ -1,5 +1,5 @@
 /** The list of planned tests, and the steps of the one that is played. */
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import type { PlannedStep } from "../stream.ts";
 import { play, position, tests } from "./tests.ts";
 
@@ -18,7 +18,7 @@ function takeKey(event: KeyboardEvent): void {
 }
 
 export function TestsPane() {
-  useEffect(() => {
+  useLayoutEffect(() => {
     addEventListener("keydown", takeKey);
     return () => removeEventListener("keydown", takeKey);
   }, []);
@@ -75,7 +75,7 @@ interface StepsProps {
 
 function Steps({ steps, current, choose }: StepsProps) {
   const list = useRef<HTMLOListElement>(null);
-  useEffect(() => reveal(list.current?.querySelector("[aria-current]") ?? null));
+  useLayoutEffect(() => reveal(list.current?.querySelector("[aria-current]") ?? null));
   return (
     <ol class="test-steps" ref={list}>
       {steps.map((step, at) => (

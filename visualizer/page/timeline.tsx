@@ -42,7 +42,7 @@ export function Timeline() {
   const at = cursor.value ?? to;
   const violations = marks.value.filter(({ kind }) => kind === "violation");
   const share = (serial: number): string => `${(100 * (serial - from)) / (to - from)}%`;
-  const isRecording = hello.value?.mode === "recording";
+  const isRecording = hello.value.mode === "recording";
   return (
     <section class="timeline" aria-label="Timeline">
       <div class="timeline-buttons">

@@ -62,9 +62,13 @@ const release = ({ pointerId }: PointerEvent): void => void pointers.delete(poin
 export function Viewport({ children }: { readonly children: ComponentChildren }) {
   const element = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
-    const observer = new ResizeObserver(([entry]) => {
-      if (entry !== undefined) frame.value = { width: entry.contentRect.width, height: entry.contentRect.height };
-    });
+    const measure = (): void => {
+      const { clientWidth: width = 0, clientHeight: height = 0 } = element.current ?? {};
+      if (width !== frame.peek().width || height !== frame.peek().height) frame.value = { width, height };
+    };
+    // Before the chart is drawn: another scale would lay all its texts out again.
+    measure();
+    const observer = new ResizeObserver(measure);
     if (element.current !== null) observer.observe(element.current);
     return () => observer.disconnect();
   }, []);
@@ -84,7 +88,7 @@ export function Viewport({ children }: { readonly children: ComponentChildren })
       onPointerLeave={release}
     >
       <div class={isGliding ? "canvas gliding" : "canvas"} style={{ transform: `translate(${x}px, ${y}px)` }}>
-        {children}
+        {frame.value.width > 0 && children}
       </div>
     </div>
   );

@@ -1,7 +1,9 @@
 /** Why the leader changed, told step by step; each step is a link to its moment. */
-import { elections, storyOf } from "../story.ts";
-import { cursor, look, slowMaterial } from "./model.ts";
+import { computed } from "@preact/signals";
+import { elections, type Story, storyOf } from "../story.ts";
+import { cursor, isLive, look, news, slowMaterial } from "./model.ts";
 import { ensembles, findTransition, group } from "./selection.ts";
+import { reads } from "./reads.ts";
 import { go, route } from "./route.ts";
 import { timeText } from "./text.ts";
 import { Choice } from "./widgets.tsx";
@@ -9,32 +11,39 @@ import { Choice } from "./widgets.tsx";
 /** Elections told in full. */
 const maxStories = 20;
 
+const owner = computed(() => route.value.group ?? group.value);
+
+/** Each reads all entries, so heartbeats and messages do not renew them. */
+const stories = computed(() => {
+  reads(news.value);
+  const entries = isLive.value ? slowMaterial.peek() : slowMaterial.value;
+  return elections(entries, owner.value)
+    .slice(0, maxStories)
+    .map((election) => storyOf(election, entries, findTransition));
+});
+
 export function WhyPane() {
-  const owner = route.value.group ?? group.value;
-  const found = elections(slowMaterial.value, owner).slice(0, maxStories);
+  const found = stories.value;
   return (
     <section class="pane why" aria-label="Why the leader changed">
       <div class="buttons">
         <h2>Why did the leader change?</h2>
-        <Choice label="Ensemble" names={ensembles.value} chosen={owner} choose={(name) => go({ group: name })} />
+        <Choice label="Ensemble" names={ensembles.value} chosen={owner.value} choose={(name) => go({ group: name })} />
       </div>
       {found.length === 0 && (
         <p class="empty">No leader was elected since the inspector began to watch. Stop one under Controls.</p>
       )}
-      {found.map((election, index) => (
-        <StoryOf key={election.serial} serial={election.serial} isOpen={index === 0} />
+      {found.map((story, index) => (
+        <StoryOf key={story.election.serial} story={story} isOpen={index === 0} />
       ))}
     </section>
   );
 }
 
-function StoryOf({ serial, isOpen }: { readonly serial: number; readonly isOpen: boolean }) {
-  const election = elections(slowMaterial.value, "").find((entry) => entry.serial === serial);
-  if (election === undefined) return null;
-  const story = storyOf(election, slowMaterial.value, findTransition);
+function StoryOf({ story, isOpen }: { readonly story: Story; readonly isOpen: boolean }) {
   return (
     <details class="story" open={isOpen} data-story={story.election.record.node}>
-      <summary>{`${timeText(election.record.at)} ${story.title}`}</summary>
+      <summary>{`${timeText(story.election.record.at)} ${story.title}`}</summary>
       <ol>
         {story.lines.map((line) => (
           <li key={line.entry.serial} class={line.part}>

@@ -1,4 +1,6 @@
 /** Controls that several panes use. */
+import type { Signal } from "@preact/signals";
+import type { ComponentChild } from "preact";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { nameOf } from "../place.ts";
 import { colourOf } from "./palette.ts";
@@ -40,5 +42,27 @@ export function Choice({ label, names, chosen, choose }: ChoiceProps) {
         </option>
       ))}
     </select>
+  );
+}
+
+/** It stands at the end of its line, unless it is `near`. */
+export function Checkbox({ label, state, near }: Readonly<{ label: string; state: Signal<boolean>; near?: true }>) {
+  return (
+    <label class={near ? "toggle near" : "toggle"}>
+      <input type="checkbox" checked={state.value} onChange={(event) => (state.value = event.currentTarget.checked)} />
+      {label}
+    </label>
+  );
+}
+
+export function TableHead({ columns }: { readonly columns: readonly ComponentChild[] }) {
+  return (
+    <thead>
+      <tr>
+        {columns.map((column) => (
+          <th scope="col">{column}</th>
+        ))}
+      </tr>
+    </thead>
   );
 }

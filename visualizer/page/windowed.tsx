@@ -1,5 +1,5 @@
 /** A list of rows of one height of which only those in sight are in the document. */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { ComponentChildren } from "preact";
 
 const spareRows = 6;
@@ -18,18 +18,20 @@ interface Props<T> {
 
 export function Windowed<T>({ rows, rowHeight, label, empty, follow = false, reveal = -1, row }: Props<T>) {
   const view = useRef<HTMLDivElement>(null);
-  const [top, setTop] = useState(0);
+  const top = useRef(0);
+  const [, redraw] = useState({});
   const [height, setHeight] = useState(400);
   useEffect(() => {
     const observer = new ResizeObserver(([entry]) => setHeight(entry?.contentRect.height ?? 400));
     if (view.current !== null) observer.observe(view.current);
     return () => observer.disconnect();
   }, []);
-  useEffect(() => {
-    const element = view.current;
-    if (element === null || !follow) return;
-    element.scrollTop = element.scrollHeight;
-  }, [rows.length, follow]);
+  const end = follow ? Math.max(0, rows.length * rowHeight - height) : null;
+  // The rows at the end are rendered at once, without waiting for the scroll event.
+  useMemo(() => (top.current = end ?? top.current), [end]);
+  useLayoutEffect(() => {
+    if (end !== null) view.current?.scrollTo(0, end);
+  }, [end]);
   useEffect(() => {
     const element = view.current;
     if (element === null || reveal < 0) return;
@@ -37,7 +39,7 @@ export function Windowed<T>({ rows, rowHeight, label, empty, follow = false, rev
     if (at < element.scrollTop || at + rowHeight > element.scrollTop + element.clientHeight)
       element.scrollTop = at - element.clientHeight / 2;
   }, [reveal]);
-  const first = Math.max(0, Math.floor(top / rowHeight) - spareRows);
+  const first = Math.max(0, Math.floor(top.current / rowHeight) - spareRows);
   const count = Math.ceil(height / rowHeight) + 2 * spareRows;
   return (
     <div
@@ -46,7 +48,11 @@ export function Windowed<T>({ rows, rowHeight, label, empty, follow = false, rev
       tabIndex={0}
       role="region"
       aria-label={label}
-      onScroll={(event) => setTop(event.currentTarget.scrollTop)}
+      onScroll={({ currentTarget: { scrollTop } }) => {
+        if (Math.abs(scrollTop - top.current) < rowHeight) return;
+        top.current = scrollTop;
+        redraw({});
+      }}
     >
       {rows.length === 0 && <p class="empty">{empty}</p>}
       <ol style={{ height: `${rows.length * rowHeight}px` }}>
