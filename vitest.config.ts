@@ -19,8 +19,12 @@ const heavy = [
   "test/visualizer/**/*.test.ts",
 ];
 
-/** Tests that replace a module, or watch every actor of their process. */
-const isolated = ["test/services/node/restarts.test.ts", "test/coverage/recorder.test.ts"];
+/** Tests that replace a module or a global provider, or watch every actor of their process. */
+const isolated = [
+  "test/services/node/restarts.test.ts",
+  "test/coverage/recorder.test.ts",
+  "test/cli/open-telemetry.test.ts",
+];
 
 /** Measurements for docs/evidence/reliability.md, not checks: only when they are asked for. */
 const measurements = process.env["PLANTED_RANDOM"] === undefined ? ["test/planted/random-seeds.test.ts"] : [];
@@ -64,10 +68,12 @@ export default defineConfig({
         extends: true,
         test: {
           name: "processes",
-          include: [...heavy, ...isolated],
-          exclude: ["test/fixtures/**"],
+          include: heavy,
+          exclude: ["test/fixtures/**", ...isolated],
+          isolate: false,
         },
       },
+      { extends: true, test: { name: "isolated", include: isolated } },
     ],
   },
 });

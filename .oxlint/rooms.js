@@ -40,7 +40,7 @@ export const roomTable = [
     name: "services",
     path: /^services\//,
     rooms: ["#machines/"],
-    packages: ["xstate", "msgpackr", "abstract-level", "node:crypto", "node:path", "node:buffer"],
+    packages: ["xstate", "msgpackr", "abstract-level", "node:crypto", "node:zlib", "node:path", "node:buffer"],
   },
   {
     name: "transport",

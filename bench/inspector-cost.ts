@@ -2,6 +2,8 @@
  * What an inspector costs the nodes: CPU seconds an operation, in runs with and without one on the same cluster, in the
  * order without, with, with, without, so that what drifts meanwhile cancels out. The inspector is a process of its own, as
  * `quorate inspect` runs it: it shares the machine with the nodes, but neither their CPU seconds nor the caller's thread.
+ *
+ * A second cluster gets the same load at the same time, and is never watched. It shows how fast the machine is during each run.
  */
 import { once } from "node:events";
 import { resolve } from "node:path";
@@ -40,7 +42,7 @@ export interface Cost {
 const operations = 4000;
 /** Callers, when there is no rate. */
 const concurrency = 32;
-const warmUps = 4;
+const warmUps = 8;
 const idleMs = 5000;
 /** A busy machine changes no leader by itself: an election costs CPU too. */
 export const patient = ["leaseMs=3000", "followerTimeoutMs=5000", "quorumTimeoutMs=3000", "prefollowTimeoutMs=3000"];
@@ -55,8 +57,14 @@ type Begin = () => Promise<() => Promise<void>>;
 /** `rate`: puts a second, the same with and without an inspector; 0 for as many as 32 callers make. */
 export async function pairedCost(browser: Browser, blocks: number, rate: number): Promise<Cost> {
   const cluster = await startCluster((text) => process.stderr.write(`${text}\n`), patient);
+  let control: BenchCluster | undefined;
   try {
-    const load = makeLoad(cluster, rate);
+    control = await startCluster((text) => process.stderr.write(`${text}\n`), patient);
+    const [loadWatched, loadControl] = [makeLoad(cluster, rate), makeLoad(control, rate)];
+    const load = async () => {
+      const [run, beside] = await Promise.all([loadWatched(), loadControl()]);
+      return { ...run, relative: run.cpuSeconds / beside.cpuSeconds };
+    };
     for (let n = 0; n < warmUps; n += 1) await load();
     const rates: number[] = [];
     const alone: number[] = [];
@@ -66,9 +74,9 @@ export async function pairedCost(browser: Browser, blocks: number, rate: number)
       runs.push(await load(), await load());
       await end();
       runs.push(await load());
-      const [first, second, third, last] = runs.map(({ cpuSeconds }) => cpuSeconds) as [number, number, number, number];
+      const [first, second, third, last] = runs.map(({ relative }) => relative) as [number, number, number, number];
       rates.push(runs[0]!.perSecond, runs[3]!.perSecond);
-      alone.push(first, last);
+      alone.push(runs[0]!.cpuSeconds, runs[3]!.cpuSeconds);
       return (100 * (second + third)) / (first + last) - 100;
     };
     const kinds: Readonly<Record<"nothing" | "attached" | "absent" | "painted", Begin>> = {
@@ -95,7 +103,7 @@ export async function pairedCost(browser: Browser, blocks: number, rate: number)
       idle: await idleCost(cluster),
     };
   } finally {
-    await cluster.stop();
+    await Promise.all([cluster.stop(), control?.stop()]);
   }
 }
 

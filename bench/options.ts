@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { systems } from "./systems/all.ts";
 import type { Operation } from "./systems/system.ts";
 
-export const partNames = ["throughput", "failover", "stop", "start", "memory", "scale"] as const;
+export const partNames = ["throughput", "sizes", "warm-up", "failover", "stop", "start", "memory", "scale"] as const;
 export type Part = (typeof partNames)[number];
 
 const everySystem = systems.map(({ name }) => name).join(",");
@@ -16,6 +16,9 @@ throughput:
   --rounds N            every system in turn, N times; medians are printed, default 2
   --concurrency L       callers, default 1,64,256,1024
   --operations L        default put,get,update
+sizes:
+  --bytes L             of a value, default 128,1024,4096,16384,65536,262144
+warm-up: the first five seconds after a start and after an election
 failover and stop: the leader gets SIGKILL or SIGTERM
   --trials N            of each system, default 10
   --block N             so many before it is the next system's turn, default 5
@@ -28,7 +31,6 @@ memory: of nodes at rest and as keys of 128 bytes are added
 scale: of Quorate
   --nodes L             default 1,3,5
   --ensembles L         default 1,16,256
-  --bytes L             a value, default 128,4096,65536,262144
   --rest S              how long nodes are left alone before memory and processor time at rest are read, and how long the
                         latter is counted; default 10
   --out FILE            all figures as JSON, default bench.json
@@ -66,7 +68,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
       ...{ concurrency: text("1,64,256,1024"), operations: text("put,get,update"), trials: text("10") },
       ...{ block: text("5"), starts: text("3"), "data-keys": text("100000"), keys: text("10,1000,100000,1000000") },
       ...{ "memory-systems": text("quorate"), nodes: text("1,3,5"), ensembles: text("1,16,256") },
-      ...{ bytes: text("128,4096,65536,262144"), rest: text("10"), out: text("bench.json") },
+      ...{ bytes: text("128,1024,4096,16384,65536,262144"), rest: text("10"), out: text("bench.json") },
       pictures: { type: "string" },
       help: { type: "boolean", default: false },
     },

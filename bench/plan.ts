@@ -13,8 +13,13 @@ export function plan(options: BenchOptions, chosen: readonly System[], dir: stri
   });
   const electing = chosen.filter(({ elects }) => elects);
   const remembering = electing.filter(({ name }) => options.memorySystems.includes(name));
+  const sizes = electing.map(({ name }): Task => ({ system: name, dir, part: "sizes", bytes: options.bytes, ms }));
   return [
     ...inTurns(options.rounds, () => throughput),
+    ...inTurns(parts.includes("sizes") ? options.rounds : 0, () => sizes),
+    ...electing.flatMap(({ name }): Task[] =>
+      parts.includes("warm-up") ? [{ system: name, dir, part: "warm-up", ms }] : [],
+    ),
     ...outages(options, electing, dir),
     ...electing.flatMap(({ name }): Task[] =>
       parts.includes("start")
@@ -26,8 +31,8 @@ export function plan(options: BenchOptions, chosen: readonly System[], dir: stri
     ),
     ...electing.flatMap(({ name }): Task[] => {
       if (name !== "quorate" || !parts.includes("scale")) return [];
-      const { nodes, ensembles, bytes } = options;
-      return [{ system: name, dir, part: "scale", nodes, ensembles, bytes, ms, restMs }];
+      const { nodes, ensembles } = options;
+      return [{ system: name, dir, part: "scale", nodes, ensembles, ms, restMs }];
     }),
   ];
 }

@@ -7,12 +7,23 @@ export type Task = {
   readonly system: string;
   /** An existing folder: the worker's own is made in it. */
   readonly dir: string;
-} & (ThroughputTask | OutageTask | StartTask | MemoryTask | ScaleTask);
+} & (ThroughputTask | SizesTask | WarmUpTask | OutageTask | StartTask | MemoryTask | ScaleTask);
 
 export interface ThroughputTask {
   readonly part: "throughput";
   readonly operations: readonly Operation[];
   readonly levels: readonly number[];
+  readonly ms: number;
+}
+
+export interface SizesTask {
+  readonly part: "sizes";
+  readonly bytes: readonly number[];
+  readonly ms: number;
+}
+
+export interface WarmUpTask {
+  readonly part: "warm-up";
   readonly ms: number;
 }
 
@@ -45,7 +56,6 @@ export interface ScaleTask {
   readonly part: "scale";
   readonly nodes: readonly number[];
   readonly ensembles: readonly number[];
-  readonly bytes: readonly number[];
   readonly ms: number;
   readonly restMs: number;
 }
@@ -74,6 +84,13 @@ export type Told =
   | { readonly kind: "memory"; readonly serverMegabytes: number; readonly clientMegabytes: number }
   | { readonly kind: "outage"; readonly of: OutageKind; readonly firstPutMs: number; readonly gapMs: number }
   | { readonly kind: "start"; readonly keys: number; readonly ms: number }
+  /** Puts per second. */
+  | {
+      readonly kind: "warm-up";
+      readonly after: "start" | "election";
+      readonly first: readonly number[];
+      readonly steady: number;
+    }
   /** All of its nodes without load. */
   | {
       readonly kind: "rest";
@@ -89,7 +106,7 @@ export type Told =
 
 export type Sample = Told & { readonly system: string };
 
-const counted: readonly Told["kind"][] = ["result", "outage", "start", "rest", "point"];
+const counted: readonly Told["kind"][] = ["result", "outage", "start", "rest", "point", "warm-up"];
 
 /** Whether a progress bar moves by one. */
 export function isStep(told: Told): boolean {
@@ -108,6 +125,10 @@ export function stepsOf(task: Task): number {
     case "memory":
       return 1 + 3 * task.keys.length;
     case "scale":
-      return 3 * (task.nodes.length + task.ensembles.length) + 2 * task.bytes.length;
+      return 3 * (task.nodes.length + task.ensembles.length);
+    case "sizes":
+      return 2 * task.bytes.length;
+    case "warm-up":
+      return 2;
   }
 }

@@ -10,6 +10,8 @@ import { causeOutages } from "./parts/outage.ts";
 import { measureScale } from "./parts/scale.ts";
 import { measureStarts } from "./parts/start.ts";
 import { measureThroughput } from "./parts/throughput.ts";
+import { measureSizes } from "./parts/sizes.ts";
+import { measureWarmUp } from "./parts/warm-up.ts";
 import { systemNamed } from "./systems/all.ts";
 import { killAll } from "./systems/member.ts";
 import type { System } from "./systems/system.ts";
@@ -19,6 +21,10 @@ function run(system: System, task: Task, dir: string, tell: (what: Told) => void
   switch (task.part) {
     case "throughput":
       return measureThroughput(system, task, dir, tell);
+    case "sizes":
+      return measureSizes(system, task, dir, tell);
+    case "warm-up":
+      return measureWarmUp(system, task, dir, tell);
     case "outage":
       return causeOutages(system, task, dir, tell);
     case "start":

@@ -6,7 +6,7 @@ import type { ClientOptions, ConnectionOptions, Logger, QuorateClient } from "#s
 import { connectNatsBus } from "#transport/nats-bus";
 import { type Environment, natsTarget } from "./nats-target.ts";
 import { makeId, systemClock, systemRandom } from "./ports.ts";
-import { findTracing } from "./tracing.ts";
+import { findOpenTelemetry } from "./open-telemetry.ts";
 
 /** Makes the bus that a sender of this name and boot speaks on. A node's user is `nodes`; that of others is the one of the options unless given. */
 export type MakeBus = (name: string, boot: string, log: Log, user?: string) => Promise<Bus>;
@@ -32,7 +32,7 @@ export async function assembleClient(options: ClientOptions, makeBus: MakeBus): 
   const id = makeId("c", systemRandom);
   const boot = makeId("b", systemRandom);
   const log = logOf(options.log);
-  const [bus, observe] = await Promise.all([makeBus(id, boot, log), findTracing(options.cluster)]);
+  const [bus, observe] = await Promise.all([makeBus(id, boot, log), findOpenTelemetry(options.cluster)]);
   try {
     const timeoutMs = options.timeoutMs ?? 5000;
     return createClient({

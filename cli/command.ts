@@ -22,10 +22,12 @@ const parent: Parent | undefined =
       };
 
 // Each command loads only what it needs, so that it starts quickly.
-const startNode: StartNode = async (options) =>
-  parent === undefined
+const startNode: StartNode = async (options) => {
+  (await import("./heap-growth.ts")).tuneHeapGrowth();
+  return parent === undefined
     ? (await import("./quorate.ts")).startNode(options)
     : (await import("./fault-bus.ts")).startNodeWithFaults(options);
+};
 const up: Up = async (...args) => (await import("./up.ts")).up(...args);
 const inspect: Inspect = async (...args) => (await import("./inspect.ts")).inspect(...args);
 

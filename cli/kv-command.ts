@@ -179,7 +179,9 @@ function addWatch(kv: Command, terminal: Terminal, connect: Connect): void {
           if (event.type === "put") terminal.out(lineOf(event.entry, options));
           else if (event.type === "delete")
             terminal.out(
-              options.json === true ? `${toJson({ key: event.key, isDeleted: true })}\n` : `${event.key}  (deleted)\n`,
+              options.json === true
+                ? `${toJson({ key: event.key, isDeleted: true })}\n`
+                : `${event.key}  (${event.reason})\n`,
             );
         }
       }),

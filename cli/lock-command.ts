@@ -177,7 +177,13 @@ function codeOf(signal: NodeJS.Signals | null): number {
 
 function exitOf(child: ChildProcess, file: string): Promise<number> {
   return new Promise((resolve, reject) => {
-    child.once("error", (error) => reject(new UsageError(`${file} cannot be run: ${error.message}`)));
+    child.once("error", (error) =>
+      reject(
+        new UsageError(
+          `${file} cannot be run: ${error.message}. The command follows the name; an ensemble needs --ensemble`,
+        ),
+      ),
+    );
     child.once("exit", (code, signal) => resolve(code ?? codeOf(signal)));
   });
 }

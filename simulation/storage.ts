@@ -75,6 +75,12 @@ export class SimulatedStorage implements Storage {
     return { kind: "damaged", part: "object", what: "the object is not there as the tree names it" };
   }
 
+  /** All that the disk holds, however old it is. */
+  async scan(ensemble: EnsembleName): Promise<StoredObject[]> {
+    const { objects, damaged } = this.#disk.dataOf(ensemble);
+    return [...objects.values()].filter(({ key }) => !damaged.has(key));
+  }
+
   leaf(ensemble: EnsembleName, key: string): LeafResult {
     const named = this.#forest.tree(ensemble).get(key);
     return named.kind === "damaged" ? damagedTree(named) : named;

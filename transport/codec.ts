@@ -9,7 +9,7 @@
  * A message that is larger than a frame travels in parts (parts.ts).
  *
  * A frame is scanned before it is decoded and checked field by field afterwards, so hostile bytes cost no more than their
- * length and never throw. Byte strings are copied out of the frame, but for those of puts and requests: a value that is kept
+ * length and never throw. Byte strings are copied out of the frame, but for those of runs: a value that is kept
  * must not keep the network buffer of its whole batch alive.
  */
 // Not "msgpackr": that reads strings through a native call a frame, which costs more than it saves in frames like ours.

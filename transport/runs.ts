@@ -2,8 +2,7 @@
  * Messages of the data plane that come many at a time travel as runs: what they have in common once, then what differs side by
  * side in one flat list. `[kind, ...common, [first of one, second of one, ..., first of the next, ...]]`
  *
- * Values and hashes of puts and requests come out as views of the frame: their receivers encode them into their stores, or drop
- * them. Values of responses are the caller's own, who may keep them.
+ * Values and hashes come out as views of the frame. Their receivers store them, decode them, or drop them.
  */
 import type { ClientRequest, ClientResponse, Message, Put, Reply } from "#machines/protocol/messages";
 import { clientOps, responseCodes } from "#machines/protocol/messages";
@@ -178,7 +177,7 @@ const responses: Run<ClientResponse> = {
     for (let at = 0; at < list.length; at += 4) {
       const id = f.countIn(list[at]);
       const code = f.oneIn(responseCodes, list[at + 1]);
-      const value = f.value.decode(list[at + 2]);
+      const value = f.viewIn(list[at + 2]);
       const version = f.versionIn(list[at + 3]);
       into.push({ type: "response", id, code, value, version, message, leader, epoch, nodeTime });
     }

@@ -1,7 +1,8 @@
 /** What we want of Quorate, and what a run shows of it. */
 import { round } from "#cli/load";
-import { percent, type RestRow } from "./growth.ts";
+import { percent, type PointRow, type RestRow } from "./growth.ts";
 import type { OutageRow, StartRow } from "./outages.ts";
+import { ratioAt, type WarmUpRow } from "./sizes.ts";
 import type { Row } from "./throughput.ts";
 
 export interface Goal {
@@ -9,8 +10,6 @@ export interface Goal {
   readonly wanted: string;
   readonly figure: string;
   readonly outcome: "met" | "missed" | "not measured";
-  /** Whether what we hope for in the end is reached as well; absent where nothing more is hoped for. */
-  readonly isBeyond?: boolean;
 }
 
 export interface Figures {
@@ -18,34 +17,41 @@ export interface Figures {
   readonly outages: readonly OutageRow[];
   readonly starts: readonly StartRow[];
   readonly rests: readonly RestRow[];
+  readonly points: readonly PointRow[];
+  readonly warmUps: readonly WarmUpRow[];
 }
 
-interface Wish {
+interface Target {
   readonly goal: string;
   readonly least?: number;
   readonly most?: number;
-  /** The same bound, of what we hope for. */
-  readonly beyond?: number;
   readonly unit: string;
   readonly figure: number | null;
 }
 
 /** In the order of importance for a user. */
 export function goalsOf(figures: Figures): Goal[] {
-  return [...rateWishes(figures.rows), ...outageWishes(figures), ...restWishes(figures)].map(judge);
+  return [
+    ...rateTargets(figures.rows),
+    ...sizeTargets(figures),
+    ...outageTargets(figures),
+    ...restTargets(figures),
+  ].map(judge);
 }
 
-function rateWishes(rows: readonly Row[]): Wish[] {
+function rateTargets(rows: readonly Row[]): Target[] {
   const of = (system: string, operation: Row["operation"], concurrency: number) =>
     rows.find((row) => row.system === system && row.operation === operation && row.concurrency === concurrency);
-  const rate = (operation: "put" | "get", callers: number, system: string, least: number, beyond?: number): Wish => ({
+  const rate = (operation: "put" | "get", callers: number, system: string, least: number): Target => ({
     goal: `${operation}, ${callers} callers: rate to ${to[system]}`,
-    ...{ least, ...(beyond === undefined ? {} : { beyond }), unit: "times" },
+    least,
+    unit: "times",
     figure: of(system, operation, callers)?.rateRatio ?? null,
   });
-  const p50 = (operation: "put" | "get", system: string, most: number, beyond?: number): Wish => ({
+  const p50 = (operation: "put" | "get", system: string, most: number): Target => ({
     goal: `${operation}, one caller: p50 to ${to[system]}`,
-    ...{ most, ...(beyond === undefined ? {} : { beyond }), unit: "times" },
+    most,
+    unit: "times",
     figure: of(system, operation, 1)?.p50Ratio ?? null,
   });
   const swaps = rows.flatMap((row) => {
@@ -55,19 +61,36 @@ function rateWishes(rows: readonly Row[]): Wish[] {
   });
   return [
     rate("put", 256, "etcd", 4),
-    rate("put", 256, "jetstream", 1, 1.5),
-    rate("put", 256, "limit", 0.6, 0.85),
+    rate("put", 256, "jetstream", 1.5),
+    rate("put", 256, "limit", 0.5),
     rate("put", 64, "etcd", 3),
-    rate("put", 64, "jetstream", 0.8, 1.1),
-    p50("put", "limit", 1.35, 1.1),
+    p50("put", "limit", 1.2),
     p50("put", "etcd", 1.1),
     {
-      ...{ goal: "compare-and-swap: rate to our put, the lowest of all", least: 0.85, beyond: 0.95, unit: "times" },
+      ...{ goal: "compare-and-swap: rate to our put, the lowest of all", least: 0.85, unit: "times" },
       figure: swaps.length === 0 ? null : Math.min(...swaps),
     },
-    p50("get", "round-trip", 1.3, 1.1),
+    p50("get", "round-trip", 1.3),
     rate("get", 256, "etcd", 4),
-    rate("get", 256, "jetstream", 1.2, 2),
+    rate("get", 256, "jetstream", 1.5),
+  ];
+}
+
+function sizeTargets({ points, warmUps }: Figures): Target[] {
+  const sizes = [128, 1024, 4096, 16_384, 65_536, 262_144];
+  const rate = (operation: "put" | "get", size: number, system: string, least: number): Target => ({
+    goal: `${operation} of ${size.toLocaleString("en")} bytes: rate to ${to[system]}`,
+    least,
+    unit: "times",
+    figure: ratioAt(points, operation, size, system),
+  });
+  const start = warmUps.find(({ system, after }) => system === "quorate" && after === "start");
+  const share = start === undefined ? null : (start.first[1] ?? 0) / Math.max(1, start.steady);
+  return [
+    ...sizes.slice(1).map((size) => rate("put", size, "jetstream", size <= 4096 ? 1 : 0.7)),
+    ...sizes.map((size) => rate("put", size, "etcd", 2)),
+    ...sizes.map((size) => rate("get", size, "jetstream", 1.5)),
+    { goal: "the second second after a start: share of the steady rate", least: 0.7, unit: "%", figure: share },
   ];
 }
 
@@ -78,7 +101,7 @@ const to: Readonly<Record<string, string>> = {
   "round-trip": "a NATS round trip's",
 };
 
-function outageWishes({ outages, starts }: Figures): Wish[] {
+function outageTargets({ outages, starts }: Figures): Target[] {
   const of = (system: string, kind: OutageRow["of"]) =>
     outages.find((row) => row.system === system && row.of === kind) ?? null;
   const [killed, stopped] = [of("quorate", "kill"), of("quorate", "stop")];
@@ -87,38 +110,38 @@ function outageWishes({ outages, starts }: Figures): Wish[] {
   const other = of("etcd", "kill")?.firstPutMs.median;
   const kill = "kill -9 of the leader to the first put";
   return [
-    { goal: `${kill}: median`, most: 1000, beyond: 500, unit: "ms", figure: killed?.firstPutMs.median ?? null },
-    { goal: `${kill}: p99`, most: 1500, beyond: 800, unit: "ms", figure: killed?.firstPutMs.p99 ?? null },
+    { goal: `${kill}: median`, most: 400, unit: "ms", figure: killed?.firstPutMs.median ?? null },
+    { goal: `${kill}: p99`, most: 1500, unit: "ms", figure: killed?.firstPutMs.p99 ?? null },
     {
       ...{ goal: `${kill}: median to etcd's`, most: 1, unit: "times" },
       figure: killed === null || other === undefined ? null : killed.firstPutMs.median / other,
     },
     {
-      ...{ goal: "SIGTERM to the leader: longest gap of a writer, of all trials", most: 100, beyond: 20, unit: "ms" },
+      ...{ goal: "SIGTERM to the leader: longest gap of a writer, of all trials", most: 100, unit: "ms" },
       figure: stopped?.gapMs.most ?? null,
     },
     {
-      ...{ goal: "three processes to the first put: empty, median", most: 1500, beyond: 700, unit: "ms" },
+      ...{ goal: "three processes to the first put: empty, median", most: 1500, unit: "ms" },
       figure: started((keys) => keys === 0),
     },
     {
-      ...{ goal: "three processes to the first put: with data, median", most: 1500, beyond: 700, unit: "ms" },
+      ...{ goal: "three processes to the first put: with data, median", most: 800, unit: "ms" },
       figure: started((keys) => keys > 0),
     },
   ];
 }
 
-function restWishes({ rests }: Figures): Wish[] {
+function restTargets({ rests }: Figures): Target[] {
   const of = (dimension: RestRow["dimension"], size: number) =>
     rests.find((row) => row.system === "quorate" && row.dimension === dimension && row.size === size);
   const many = of("ensembles", 256);
   return [
     {
-      ...{ goal: "memory of a node at rest", most: 120, beyond: 80, unit: "MB" },
+      ...{ goal: "memory of a node at rest", most: 120, unit: "MB" },
       figure: of("keys", 0)?.largest.total ?? null,
     },
     {
-      ...{ goal: "memory of a node with 1,000,000 keys of 128 bytes", most: 600, beyond: 300, unit: "MB" },
+      ...{ goal: "memory of a node with 1,000,000 keys of 128 bytes", most: 300, unit: "MB" },
       figure: of("keys", 1_000_000)?.largest.total ?? null,
     },
     {
@@ -129,16 +152,12 @@ function restWishes({ rests }: Figures): Wish[] {
   ];
 }
 
-function judge({ goal, least, most, beyond, unit, figure }: Wish): Goal {
+function judge({ goal, least, most, unit, figure }: Target): Goal {
   const reaches = (bound: number, value: number) => (least === undefined ? value <= bound : value >= bound);
   const bound = least ?? most ?? Number.NaN;
-  const hoped = beyond === undefined ? "" : `; hoped for: ${shown(beyond, unit)}`;
-  const wanted = `at ${least === undefined ? "most" : "least"} ${shown(bound, unit)}${hoped}`;
+  const wanted = `at ${least === undefined ? "most" : "least"} ${shown(bound, unit)}`;
   if (figure === null || Number.isNaN(figure)) return { goal, wanted, figure: "", outcome: "not measured" };
-  return {
-    ...{ goal, wanted, figure: shown(figure, unit), outcome: reaches(bound, round(figure)) ? "met" : "missed" },
-    ...(beyond === undefined ? {} : { isBeyond: reaches(beyond, round(figure)) }),
-  };
+  return { goal, wanted, figure: shown(figure, unit), outcome: reaches(bound, round(figure)) ? "met" : "missed" };
 }
 
 function shown(value: number, unit: string): string {
@@ -149,7 +168,6 @@ function shown(value: number, unit: string): string {
 
 export function goalTable(goals: readonly Goal[]): string[] {
   const lines = ["", "**Goals**", "", "| goal | wanted | figure | |", "|---|---|---:|---|"];
-  for (const { goal, wanted, figure, outcome, isBeyond } of goals)
-    lines.push(`| ${goal} | ${wanted} | ${figure} | ${outcome}${isBeyond === true ? ", and what is hoped for" : ""} |`);
+  for (const { goal, wanted, figure, outcome } of goals) lines.push(`| ${goal} | ${wanted} | ${figure} | ${outcome} |`);
   return lines;
 }

@@ -1,5 +1,5 @@
 /** What more of something costs: memory and processor time at rest, and of each operation. */
-import { round } from "#cli/load";
+import { median, round } from "#cli/load";
 import type { System } from "../systems/system.ts";
 import type { Dimension, Resident, Result, Sample } from "../tasks.ts";
 
@@ -39,12 +39,20 @@ export function summarizeRests(chosen: readonly System[], samples: readonly Samp
   });
 }
 
+/** The rate is the median of all rounds. Other figures are those of the first round. */
 export function summarizePoints(chosen: readonly System[], samples: readonly Sample[]): PointRow[] {
-  return inOrder(chosen, samples, (one, title) =>
+  const rows = inOrder(chosen, samples, (one, title) =>
     one.kind === "point"
       ? [{ ...one.result, system: one.system, title, dimension: one.dimension, size: one.size }]
       : [],
   );
+  const nameOf = ({ system, dimension, size, operation }: PointRow) => [system, dimension, size, operation].join();
+  return rows.flatMap((row) => {
+    const rounds = rows.filter((other) => nameOf(other) === nameOf(row));
+    return row === rounds[0]
+      ? [{ ...row, perSecond: Math.round(median(rounds.map(({ perSecond }) => perSecond))) }]
+      : [];
+  });
 }
 
 function inOrder<T extends { readonly dimension: Dimension }>(

@@ -3,8 +3,9 @@ import type { Measured } from "#cli/load";
 import type { System } from "../systems/system.ts";
 import type { Sample } from "../tasks.ts";
 import { goalsOf, goalTable, type Figures, type Goal } from "./goals.ts";
-import { growthTables, summarizePoints, summarizeRests, type PointRow } from "./growth.ts";
+import { growthTables, summarizePoints, summarizeRests } from "./growth.ts";
 import { outageTables, summarizeOutages, summarizeStarts } from "./outages.ts";
+import { sizeTable, warmUpTable } from "./sizes.ts";
 import { summarize, throughputTables, type Summary } from "./throughput.ts";
 
 /** Of a run as a whole. */
@@ -20,7 +21,6 @@ export interface Circumstances {
 }
 
 export interface Report extends Circumstances, Summary, Figures {
-  readonly points: readonly PointRow[];
   readonly goals: readonly Goal[];
 }
 
@@ -36,9 +36,10 @@ export function reportOf(
     outages: summarizeOutages(chosen, samples),
     starts: summarizeStarts(chosen, samples),
     rests: summarizeRests(chosen, samples),
+    points: summarizePoints(chosen, samples),
+    warmUps: samples.filter((one) => one.kind === "warm-up"),
   };
-  const points = summarizePoints(chosen, samples);
-  return { ...circumstances, ...summary, ...figures, points, goals: goalsOf(figures) };
+  return { ...circumstances, ...summary, ...figures, goals: goalsOf(figures) };
 }
 
 /** As Markdown, for docs/evidence/performance.md and for people. */
@@ -47,6 +48,8 @@ export function tables(report: Report): string {
   const sync = Number.isNaN(disk.p50Ms) ? "" : ` append + fdatasync ${disk.p50Ms} ms (p99 ${disk.p99Ms});`;
   return [
     ...(report.rows.length === 0 ? [] : throughputTables(report)),
+    ...sizeTable(report.points),
+    ...warmUpTable(report.warmUps),
     ...outageTables(report.outages, report.starts),
     ...growthTables(report.rests, report.points),
     ...goalTable(report.goals),

@@ -115,7 +115,7 @@ export const etcd: System = {
     const began = performance.now();
     const { members, hosts } = await startMembers(dir);
     const cluster = new Watch(members, hosts);
-    const client = new Etcd3({ hosts });
+    const client = new Etcd3({ hosts, grpcOptions: { "grpc.max_receive_message_length": -1 } });
     const stop = async () => {
       client.close();
       cluster.close();
@@ -128,6 +128,7 @@ export const etcd: System = {
         store: {
           put: (key, bytes = value) => client.put(key).value(Buffer.from(bytes)).exec(),
           get: async (key) => (await client.get(key).exec()).kvs[0]?.mod_revision ?? "0",
+          list: async (prefix) => (await client.getAll().prefix(prefix).exec()).kvs.length,
           update: async (key, version) => {
             const change = client.put(key).value(value);
             const { succeeded, header } = await client.if(key, "Mod", "==", Number(version)).then(change).commit();

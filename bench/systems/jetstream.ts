@@ -129,6 +129,11 @@ export const jetstream: System = {
         store: {
           put: async (key, bytes = value) => (await kv()).put(key, bytes),
           get: async (key) => (await (await kv()).get(key))?.revision ?? 0,
+          list: async (prefix) => {
+            const entries = [];
+            for await (const entry of await (await kv()).history({ key: `${prefix}>` })) entries.push(entry);
+            return entries.length;
+          },
           update: async (key, version) => (await kv()).update(key, value, Number(version)),
         },
         firstPutMs,

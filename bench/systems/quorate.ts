@@ -111,6 +111,8 @@ function unlessItExists(error: unknown): void {
 export interface RunningQuorate extends Running {
   readonly cluster: Watch;
   readonly client: QuorateClient;
+  /** Of its NATS server. */
+  readonly url: string;
   /** When the nodes had formed their cluster, and the first ensemble was asked for: `performance.now()`. */
   readonly formedAtMs: number;
   /** Of the ensembles. */
@@ -141,7 +143,7 @@ export async function startQuorate(dir: string, options: QuorateOptions = {}): P
     const firstPutMs = await firstPutAfter(began, () => watch.put("ready"));
     const stores = names.map((name) => client.ensemble<Uint8Array>(name));
     const pids = () => [nats.pid, ...pidsOf(members)];
-    return { store: storeOf(stores), firstPutMs, cluster: watch, client, formedAtMs, names, pids, stop };
+    return { store: storeOf(stores), firstPutMs, cluster: watch, client, url: nats.url, formedAtMs, names, pids, stop };
   } catch (error) {
     await stop();
     throw error;
@@ -160,6 +162,7 @@ function storeOf(stores: readonly EnsembleClient<Uint8Array>[]): Required<Runnin
   return {
     put: (key, bytes = value) => of(key).put(key, bytes),
     get: async (key) => (await of(key).get(key))?.version ?? "",
+    list: async (prefix) => (await only.list({ prefix }).toArray()).length,
     update: async (key, version) => (await of(key).update(key, String(version), value)).version,
   };
 }
@@ -174,5 +177,5 @@ export const quorate: System = {
     (await findNatsServer({ fetch: false })) === null
       ? "no nats-server: apt-get install nats-server, or set NATS_SERVER_BIN"
       : null,
-  start: (dir) => startQuorate(dir),
+  start: (dir) => startQuorate(dir, { ensembles: 1 }),
 };

@@ -18,6 +18,8 @@ export interface Store {
   readonly get?: (key: string) => Promise<Version>;
   /** Compare and swap. Answers the new version. */
   readonly update?: (key: string, version: Version) => Promise<Version>;
+  /** Reads all entries with a prefix that ends in a dot. Answers their number. */
+  readonly list?: (prefix: string) => Promise<number>;
 }
 
 /** What can be done to a system whose members elect a leader. */

@@ -14,6 +14,8 @@ export interface ListRequest {
   readonly values: boolean;
   /** A digest of keys and versions. If the page has the same, its entries are not sent. */
   readonly unless?: string;
+  /** The client can read a joined head. Older clients cannot, and older leaders send none. */
+  readonly joined?: boolean;
 }
 
 export interface ListedEntry {
@@ -32,7 +34,7 @@ export interface ListPage {
 }
 
 export const mostListed = 1000;
-/** Reading a key takes up to 0.1 ms, and others wait meanwhile: a leader reads so many in a turn, and a page has so many at most. */
+/** Reading a key takes up to 0.1 ms, and others wait meanwhile: a leader reads so many in a turn one by one. */
 export const keysAtOnce = 200;
 
 /** Whether it can bound a selection: a key, or the place behind the longest one. */
@@ -42,20 +44,34 @@ export function isBound(text: unknown): boolean {
 
 export function readListRequest(bytes: Uint8Array | null): ListRequest | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { start, end, after, reverse, limit, values } = found;
-  if (![start, end, after].every(isBound)) return null;
+  const { start, end, after, reverse, limit, values, unless = "" } = found;
+  if (![start, end, after, unless].every(isBound)) return null;
   if (typeof reverse !== "boolean" || typeof values !== "boolean") return null;
   if (!Number.isInteger(limit) || (limit as number) < 1 || (limit as number) > mostListed) return null;
   return found as unknown as ListRequest;
 }
 
-/** Length of the head (32 bits), the head as JSON with the length of each value, and the values. */
-export function encodePage({ entries, next, isSame = false }: ListPage): Uint8Array {
-  const head = toJsonBytes([
-    next,
-    entries.map(({ key, version, value }) => [key, version, value?.length ?? -1]),
-    isSame,
-  ]);
+type Row = [key: string, version: string, length: number];
+
+/**
+ * The head of a page. For each entry it has key, version and length of the value. A joined one has three lengths instead, and all keys and versions
+ * as one text: many short texts take long to parse.
+ */
+type Head =
+  [next: string, entries: Row[], isSame?: boolean] | [next: string, lengths: number[], isSame: boolean, text: string];
+
+function headOf({ entries, next, isSame = false }: ListPage, isJoined: boolean): Head {
+  if (!isJoined)
+    return [next, entries.map(({ key, version, value }): Row => [key, version, value?.length ?? -1]), isSame];
+  const lengths: number[] = [];
+  for (const { key, version, value } of entries) lengths.push(key.length, version.length, value?.length ?? -1);
+  return [next, lengths, isSame, entries.map(({ key, version }) => key + version).join("")];
+}
+
+/** Length of the head (32 bits), the head as JSON, and the values. */
+export function encodePage(page: ListPage, isJoined = false): Uint8Array {
+  const { entries } = page;
+  const head = toJsonBytes(headOf(page, isJoined));
   const size = entries.reduce((sum, { value }) => sum + (value?.length ?? 0), 4 + head.length);
   const bytes = new Uint8Array(size);
   new DataView(bytes.buffer).setUint32(0, head.length);
@@ -73,14 +89,18 @@ export function encodePage({ entries, next, isSame = false }: ListPage): Uint8Ar
 export function decodePage(bytes: Uint8Array | null): ListPage | null {
   if (bytes === null || bytes.length < 4) return null;
   const headLength = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(0);
-  const head = fromJsonBytes(bytes.subarray(4, 4 + headLength)) as
-    [next: string, entries: [key: string, version: string, length: number][], isSame?: boolean] | undefined;
+  const head = fromJsonBytes(bytes.subarray(4, 4 + headLength)) as Head | undefined;
   if (!Array.isArray(head) || !Array.isArray(head[1])) return null;
   let at = 4 + headLength;
-  const entries = head[1].map(([key, version, length]): ListedEntry => {
-    if (length < 0) return { key, version, value: null };
-    at += length;
-    return { key, version, value: bytes.subarray(at - length, at) };
-  });
+  const entries: ListedEntry[] = [];
+  const add = (key: string, version: string, length = -1): void =>
+    void entries.push({ key, version, value: length < 0 ? null : bytes.subarray(at, (at += length)) });
+  if (head.length === 4) {
+    const [, lengths, , text] = head;
+    let read = 0;
+    const take = (length = 0): string => text.slice(read, (read += length));
+    if (typeof text !== "string") return null;
+    for (let n = 0; n < lengths.length; n += 3) add(take(lengths[n]), take(lengths[n + 1]), lengths[n + 2]);
+  } else for (const entry of head[1]) add(...entry);
   return at === bytes.length ? { entries, next: head[0], isSame: head[2] === true } : null;
 }

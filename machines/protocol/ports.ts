@@ -143,6 +143,8 @@ export interface WriteBatch {
   readonly dropped?: readonly { readonly ensemble: EnsembleName; readonly segment: number }[];
   /** `objects` and `removed` (null) again, for reads until the batch is durable. Nobody changes it any more. */
   readonly byKey?: WritesByKey;
+  /** No older version has to read this store again: the feature `value-log` is in use. */
+  readonly mayUseValueLog?: boolean;
   /** The manager's state, replacing the one before: opaque, and as precious as the records. */
   readonly manager?: Uint8Array;
 }
@@ -190,6 +192,13 @@ export interface Storage {
   read(ensemble: EnsembleName, key: string): ReadResult;
   /** As `read`, but for the object itself, which is not looked at. */
   leaf(ensemble: EnsembleName, key: string): LeafResult;
+  /**
+   * The first objects from the key `from` to the key `to`, about 256 KiB of them. It is faster than `read`, but the tree is not asked: an object can
+   * be old or missing. A store that is no faster this way need not offer it.
+   */
+  scan?(ensemble: EnsembleName, from: string, to: string, limit: number): Promise<StoredObject[]>;
+  /** Whether `open` has found damaged objects in a correct tree. `verify` names them. */
+  hasDamage?(ensemble: EnsembleName): boolean;
   /** Of the whole tree; zero bytes when it is empty. */
   topHash(ensemble: EnsembleName): Uint8Array;
   /** Inner pages (machines/protocol/tree), up to date with every `commit` that was called. */

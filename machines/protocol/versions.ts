@@ -15,11 +15,11 @@ export interface Versions {
  * 2: runs. 3: the cluster's id; newer fields and messages are skipped.
  *
  * `expiry`: entries that expire, alone or with a session. `parts`: messages larger than a frame. `exact-copies`: a follower that
- * copies its leader gives up writes of earlier epochs that the leader has not found.
+ * copies its leader gives up writes of earlier epochs that the leader has not found. `value-log`: large values lie in files of their own.
  */
 export const ownVersions: Versions = {
   oldest: 3,
   newest: 3,
-  features: ["exact-copies", "expiry", "parts"],
+  features: ["exact-copies", "expiry", "parts", "value-log"],
   release: "0.1.0",
 };

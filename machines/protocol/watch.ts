@@ -1,4 +1,5 @@
 /** What a client and a leader say to each other about watched keys. */
+import { type Ballot, compareBallots } from "./ballot.ts";
 import { isName, type EnsembleName } from "./identifiers.ts";
 import { isBound } from "./list.ts";
 import { fromJsonBytes } from "./lock.ts";
@@ -14,6 +15,17 @@ export interface WatchRequest {
   readonly isOver: boolean;
   /** Asks for the changes after this position, too. */
   readonly since?: number;
+  /** Asks for the changes that were missed at the end of the epoch before, too. */
+  readonly inherit?: Progress;
+}
+
+/** How far a watch has come in the ballots of one epoch. */
+export interface Progress {
+  readonly epoch: number;
+  /** It has all changes up to this seq. */
+  readonly frontier: number;
+  /** It has no change after this seq. */
+  readonly newest: number;
 }
 
 /** The answer to a `WatchRequest`. A leader of an older version has no history, and sends only the count. */
@@ -24,7 +36,9 @@ export interface WatchAnswer {
   readonly history?: string;
   /** Of the last change of any key. With `missed`: up to where these go. */
   readonly position?: number;
-  /** The first changes after `since`; none if there are no more. Absent if the history does not have them. */
+  /** Of a watch that has all changes up to `position`. */
+  readonly progress?: Progress;
+  /** The first changes that `since` or `inherit` asks for; none if there are no more. Absent if the leader does not have them. */
   readonly missed?: readonly MissedChange[];
 }
 
@@ -34,8 +48,8 @@ export type MissedChange = Omit<KeyChange, "value"> & { readonly value: string |
 /** What all watchers of a key are told alike. */
 export type KeyChange = Pick<Change, "key" | "version" | "isDeleted" | "value" | "position">;
 
-/** The key of a leader's last change, if it leaves no write in doubt. No entry has this key. */
-export const endOfEpoch = "\u0000end";
+/** No entry has this key. Its version is the ballot of the frontier. It has a value if the leader steps down. */
+export const frontierKey = "\u0000frontier";
 
 /** From a leader to a client: a quorum has this. */
 export interface Change {
@@ -58,14 +72,19 @@ export interface Change {
 export function readWatchRequest(bytes: Uint8Array | null): WatchRequest | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
   const { id, start, end, values, isOver, since = 0 } = found;
-  if (!Number.isSafeInteger(since)) return null;
+  const { inherit = { epoch: 0, frontier: 0, newest: 0 } } = found as { readonly inherit?: Partial<Progress> | null };
+  if (![since, inherit?.epoch, inherit?.frontier, inherit?.newest].every(Number.isSafeInteger)) return null;
   const areFlags = [values, isOver].every((flag) => typeof flag === "boolean");
   return isName(id) && [start, end].every(isBound) && areFlags ? (found as unknown as WatchRequest) : null;
 }
 
 /** Versions of one key: a later write has a higher one. */
 export function compareVersions(a: string, b: string): number {
-  const numbers = (version: string): number[] => version.split(".").map((part) => Number.parseInt(part, 36) || 0);
-  const [left, right] = [numbers(a), numbers(b)];
-  return (left[0] ?? 0) - (right[0] ?? 0) || (left[1] ?? 0) - (right[1] ?? 0);
+  return compareBallots(ballotOf(a), ballotOf(b));
+}
+
+/** The ballot of the write that has made this version. */
+export function ballotOf(version: string): Ballot {
+  const seq = Number.parseInt(version.slice(version.indexOf(".") + 1), 36) || 0;
+  return { epoch: Number.parseInt(version, 36) || 0, seq };
 }

@@ -1,9 +1,9 @@
 /** Lists of keys, page by page, and what a selection of keys is. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { decodePage, type ListPage, mostListed } from "#machines/protocol/list";
+import { decodePage, type ListedEntry, type ListPage, mostListed } from "#machines/protocol/list";
 import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
 import { QuorateError } from "#machines/protocol/errors";
-import { compareKeys } from "../kv/sorted-keys.ts";
+import { compareKeys } from "#machines/protocol/key-order";
 import { checkKey, checkOptions, invalid, shown } from "./arguments.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import type { CallOptions, Entry, Listing, ListOptions, Selector } from "./public-types.ts";
@@ -73,7 +73,7 @@ export async function readPage(
   options: PageOptions,
   call: CallOptions,
 ): Promise<ListPage> {
-  const value = toJsonBytes({ start, end, ...options });
+  const value = toJsonBytes({ start, end, joined: true, ...options });
   const command = commandOf(ensemble, "list", prefix, { value });
   return requests.call(command, call, (response) => {
     throwFailure(response, command);
@@ -100,19 +100,26 @@ export function listingOf<T>(
   const first = cursor === undefined ? "" : placeIn(cursor, range, reverse);
   let after = first;
 
-  async function* entries(): AsyncGenerator<Entry<T>, void> {
+  const read = (from: string, left: number): Promise<ListPage> =>
+    readPage(requests, ensemble, range, { after: from, reverse, limit: Math.min(left, mostListed), values }, call);
+  const take = ({ key, version, value }: ListedEntry): Entry<T> => {
+    after = key;
+    return value === null ? { key, version, value: undefined as T } : entryOf(key, value, version);
+  };
+
+  /** @param readsAhead asks for the next page while this one is used. */
+  async function* pages(readsAhead: boolean): AsyncGenerator<readonly ListedEntry[], void> {
     // Each loop over the list begins anew.
     after = first;
+    let ahead: Promise<ListPage> | undefined;
     for (let left = limit; left > 0;) {
-      const asked = { after, reverse, limit: Math.min(left, mostListed), values };
-      const page = await readPage(requests, ensemble, range, asked, call);
-      for (const { key, version, value } of page.entries) {
-        after = key;
-        left -= 1;
-        yield value === null ? { key, version, value: undefined as T } : entryOf(key, value, version);
-      }
-      if (page.next === "") return;
-      after = page.next;
+      const { entries, next } = await (ahead ?? read(after, left));
+      left -= entries.length;
+      ahead = readsAhead && left > 0 && next !== "" ? read(next, left) : undefined;
+      ahead?.catch(() => undefined);
+      yield entries;
+      if (next === "") return;
+      after = next;
     }
   }
 
@@ -120,10 +127,12 @@ export function listingOf<T>(
     get cursor() {
       return cursorOf(after, range, reverse);
     },
-    [Symbol.asyncIterator]: entries,
+    async *[Symbol.asyncIterator]() {
+      for await (const entries of pages(false)) for (const entry of entries) yield take(entry);
+    },
     toArray: async () => {
       const all: Entry<T>[] = [];
-      for await (const entry of entries()) all.push(entry);
+      for await (const entries of pages(true)) for (const entry of entries) all.push(take(entry));
       return all;
     },
   };

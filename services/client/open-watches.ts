@@ -1,6 +1,9 @@
 /** The open watches of a client. Watches of the same keys share an id, so the leader sends each change once. */
-import type { Change } from "#machines/protocol/watch";
+import type { Clock } from "#machines/protocol/ports";
+import type { Change, WatchAnswer } from "#machines/protocol/watch";
 import { closed } from "./call-errors.ts";
+
+export type Renewal = WatchAnswer & { readonly epoch: number };
 
 interface Watcher {
   readonly id: string;
@@ -13,6 +16,19 @@ interface Watcher {
 export class Watches {
   readonly #byId = new Map<string, Set<Watcher>>();
   readonly #idBySelection = new Map<string, string>();
+  readonly #unsent = new Map<string, Promise<Renewal>>();
+
+  /** Renewals of the same name in one turn become one request. */
+  share(name: string, clock: Clock, send: () => Promise<Renewal>): Promise<Renewal> {
+    const renewal =
+      this.#unsent.get(name) ??
+      new Promise<void>((resolve) => clock.defer(resolve)).then(() => {
+        this.#unsent.delete(name);
+        return send();
+      });
+    this.#unsent.set(name, renewal);
+    return renewal;
+  }
 
   idOf(selection: string): string | undefined {
     return this.#idBySelection.get(selection);

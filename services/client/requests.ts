@@ -39,6 +39,8 @@ const supersededGraceMs = 100;
 const requestOverheadBytes = 128;
 /** Frames are filled to this part, since sizes are estimated. */
 const frameFill = 0.9;
+/** Sockets are read 64 KiB at a time. The NATS client copies a frame several times if it needs many reads. */
+const mostBatchBytes = 48_000;
 
 export interface RequestPorts {
   readonly bus: Bus;
@@ -211,7 +213,10 @@ export class Requests {
     const bytes = sizeOf(operation.command) + leader.boot.length;
     let load = batches.get(leader.node);
     // One frame a publish: then an undelivered frame names exactly the requests that were in it.
-    if (load !== undefined && load.bytes + bytes > this.#ports.bus.maxFrameBytes * frameFill) {
+    if (
+      load !== undefined &&
+      load.bytes + bytes > Math.min(mostBatchBytes, this.#ports.bus.maxFrameBytes * frameFill)
+    ) {
       this.#publish(leader.node, load);
       load = undefined;
     }

@@ -12,7 +12,7 @@ import { countersStart, fromJsonBytes, isLockKey, nameOfLock, toJsonBytes } from
 import type { Clock, Random } from "#machines/protocol/ports";
 import type { Change } from "#machines/protocol/watch";
 import { drawId } from "../identity/draw-id.ts";
-import { compareKeys } from "../kv/sorted-keys.ts";
+import { compareKeys } from "#machines/protocol/key-order";
 import { isPassing } from "./call-errors.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import { entryOf } from "./expiry.ts";

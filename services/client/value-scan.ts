@@ -28,13 +28,11 @@ export function scanValue(bytes: Uint8Array): string | null {
 /** Each method moves `at` over what it is named after, and is false when that is not there as it should be. */
 class Scan {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
   #at = 0;
   #fault: string | null = null;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   whole(): string | null {
@@ -61,7 +59,9 @@ class Scan {
   #length(width: number): number {
     const at = this.#at;
     if (!this.#skip(width)) return -1;
-    return width === 1 ? this.#view.getUint8(at) : width === 2 ? this.#view.getUint16(at) : this.#view.getUint32(at);
+    let length = 0;
+    for (let n = at; n < at + width; n += 1) length = 256 * length + (this.#bytes[n] as number);
+    return length;
   }
 
   #sized(width: number): boolean {

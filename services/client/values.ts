@@ -54,6 +54,9 @@ export function encodeValue(value: unknown, maxBytes: number): Uint8Array {
 export function decodeValue(bytes: Uint8Array, key: string): unknown {
   const fault = scanValue(bytes);
   if (fault !== null) throw corrupt(key, fault);
+  // A Buffer: the decoder takes several times as long for it.
+  const token = bytes[0] as number;
+  if (token >= 0xc4 && token <= 0xc6) return Buffer.from(bytes.subarray(1 + (1 << (token - 0xc4))));
   try {
     return packr.unpack(bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
   } catch (cause) {

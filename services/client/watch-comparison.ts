@@ -1,7 +1,7 @@
 /** Finds how the leader's entries differ from those that a watch knows. Of a page without a difference only a digest travels. */
 import { keysAtOnce, type ListedEntry, type ListPage } from "#machines/protocol/list";
 import { pageDigest } from "../kv/page-digest.ts";
-import { compareKeys } from "../kv/sorted-keys.ts";
+import { compareKeys } from "#machines/protocol/key-order";
 import type { PageOptions, Range } from "./list.ts";
 
 type ReadPage = (bounds: Partial<Range>, options: PageOptions) => Promise<ListPage>;

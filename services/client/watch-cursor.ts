@@ -1,5 +1,5 @@
 /** The cursor of a watch: a place in a leader's history, with a checksum that also covers ensemble and selection. */
-import { hash } from "node:crypto";
+import { crc32 } from "node:zlib";
 import { invalid } from "./arguments.ts";
 
 /** All changes up to this one were told. */
@@ -9,12 +9,13 @@ export interface HistoryPlace {
 }
 
 export class WatchCursors {
-  readonly #selection: string;
+  /** Its checksum. */
+  readonly #selection: number;
   /** Makes each cursor another one, also while no key changes. */
   #made = 0;
 
   constructor(selection: string) {
-    this.#selection = selection;
+    this.#selection = crc32(selection);
   }
 
   /** @param place null: no history leads on from here. */
@@ -32,6 +33,6 @@ export class WatchCursors {
   }
 
   #sealed(text: string): string {
-    return `${text}.${hash("sha256", this.#selection + text).slice(0, 8)}`;
+    return `${text}.${crc32(text, this.#selection)}`;
   }
 }

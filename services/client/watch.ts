@@ -2,23 +2,35 @@
  * A watch. The leader tells it of each change. If it has missed some, it asks the leader's history. If that does not have them, it compares its
  * keys with the leader's. docs/decisions/0023-watches.md has the reasons.
  */
+import { compareBallots, zeroBallot } from "#machines/protocol/ballot";
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
+import { type ListPage, mostListed } from "#machines/protocol/list";
 import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
 import type { Clock, Random } from "#machines/protocol/ports";
-import { type Change, compareVersions, endOfEpoch, type KeyChange, type WatchAnswer } from "#machines/protocol/watch";
+import {
+  ballotOf,
+  type Change,
+  compareVersions,
+  frontierKey,
+  type KeyChange,
+  type MissedChange,
+  type Progress,
+  type WatchAnswer,
+  type WatchRequest,
+} from "#machines/protocol/watch";
 import { drawId } from "../identity/draw-id.ts";
-import { versionOf } from "../kv/answers.ts";
 import { checkOptions, invalid } from "./arguments.ts";
 import { onAbort } from "./abort.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import { type PageOptions, type Range, rangeOf, readPage } from "./list.ts";
-import type { Watches } from "./open-watches.ts";
+import type { Renewal, Watches } from "./open-watches.ts";
 import type { Entry, Selector, Watch, WatchEvent, WatchOptions } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
 import { entryOf } from "./expiry.ts";
 import { differencesTo } from "./watch-comparison.ts";
 import { type HistoryPlace, WatchCursors } from "./watch-cursor.ts";
+import { KnownVersions } from "./watch-versions.ts";
 
 export interface WatchPorts {
   readonly requests: Requests;
@@ -35,6 +47,8 @@ const underWayMs = 100;
 const spreadMs = 500;
 /** Events that wait for the reader. What does not fit is read again later. */
 const mostQueued = 10_000;
+/** Pages of versions that a watch lists between two renewals, after it has begun at a cursor. */
+const pagesAtOnce = 10;
 const timeoutMs = 10_000;
 /** The leader forgets a watch by itself, so nobody waits long to tell it. */
 const goodbyeMs = 1000;
@@ -42,8 +56,6 @@ const goodbyeMs = 1000;
 const final: ReadonlySet<string> = new Set(["INVALID_ARGUMENT", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "CLOSED"]);
 
 type Event<T> = WatchEvent<T>;
-
-type Renewal = WatchAnswer & { readonly epoch: number };
 
 export class OpenWatch<T> implements Watch<T> {
   readonly id: string;
@@ -54,7 +66,7 @@ export class OpenWatch<T> implements Watch<T> {
   readonly #values: boolean;
   readonly #isEvery: boolean;
   /** Versions that the reader knows, or will when it has read the queue. */
-  readonly #known = new Map<string, string>();
+  readonly #known: KnownVersions;
   /** By key for `latest`, in order; a symbol each for others. */
   readonly #queue = new Map<string | symbol, Event<T>>();
   /** What was told while the keys are compared, or have to be; null while nothing can have been missed. */
@@ -71,6 +83,8 @@ export class OpenWatch<T> implements Watch<T> {
   /** The leader's epoch and count of changes up to which everything was told, or is in `later`. */
   #epoch = -1;
   #count = 0;
+  /** Of the leader of that epoch. */
+  #history: string | undefined;
   /** The newest change that has arrived. */
   #heard: Pick<Change, "epoch" | "position"> = { epoch: 0, position: 0 };
   /** When the leader last answered. */
@@ -83,12 +97,12 @@ export class OpenWatch<T> implements Watch<T> {
   #place: HistoryPlace | null = null;
   /** A comparison may have shown changes up to this position. A cursor before it would show older values again. */
   #comparedUpTo = 0;
-  /** The leader of this epoch has told all its changes, and has gone. */
-  #endedEpoch: number | null = null;
+  /** From where the next leader can go on; null if that is not known. */
+  #progress: Progress | null = null;
+  /** Of the newest change that was taken. */
+  #newest = zeroBallot;
   /** A write that failed under an earlier leader may have appeared. No history has it. */
   #mayLackOldWrites = false;
-  /** It began at a cursor, so the reader knows more entries than `known` has. */
-  #isResumed = false;
   #endPause: () => void = () => undefined;
   readonly #forget: () => void;
 
@@ -106,7 +120,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#isEvery = changes === "every";
     this.#cursors = new WatchCursors(JSON.stringify([ensemble, this.#range]));
     if (isCursor) this.#place = this.#cursors.placeOf(from.cursor);
-    this.#isResumed = isCursor;
+    this.#known = new KnownVersions(isCursor);
     this.#isSilent = from === "now";
     this.#cursor = this.#nextCursor();
     this.selection = JSON.stringify([ensemble, this.#range, values]);
@@ -192,12 +206,19 @@ export class OpenWatch<T> implements Watch<T> {
       try {
         const renewal = await this.#renew();
         const { epoch, count, position = 0 } = renewal;
+        if (epoch <= this.#epoch && renewal.history !== this.#history) this.#forgetEnsemble();
         const isBehind = (): boolean => this.#later !== null || epoch !== this.#epoch || this.#count < count;
         if (isBehind() && this.#later === null && epoch === this.#epoch) await this.#pause(underWayMs);
         if (isBehind()) await this.#catchUp(renewal);
-        else this.#reach(position);
+        else {
+          this.#reach(position);
+          this.#confirm(renewal);
+        }
         if (this.#later === null) this.heardAtMs = this.#answeredAtMs;
         if (this.#queue.size === 0 && !this.#isOver) this.#cursor = this.#nextCursor();
+        const versions = (after: string) =>
+          this.#readPage({}, { after, reverse: false, limit: mostListed, values: false });
+        if (this.#isSynced && !this.#isOver && (await this.#known.list(pagesAtOnce, versions))) continue;
       } catch (error) {
         // Others pass: the cluster may have no leader now.
         if (error instanceof QuorateError && final.has(error.code)) this.fail(error);
@@ -208,29 +229,17 @@ export class OpenWatch<T> implements Watch<T> {
 
   /** All changes up to this renewal are in what is read now. Later ones are told by the leader. */
   async #catchUp(renewal: Renewal): Promise<void> {
-    const { epoch, count, history, position = 0 } = renewal;
+    const { epoch, count } = renewal;
     const later = (this.#later ?? []).filter((change) => change.epoch === epoch && change.count > count);
     this.#count = Math.max(count, epoch === this.#epoch ? this.#count : 0, later.at(-1)?.count ?? 0);
-    this.#epoch = epoch;
+    [this.#epoch, this.#history] = [epoch, renewal.history];
     this.#later = later;
     this.#misses = false;
-    if (this.#endedEpoch === epoch - 1 && history !== undefined && !this.#isResumed) {
-      this.#place = { history, position: 0 };
-      this.#comparedUpTo = 0;
-      this.#mayLackOldWrites = true;
-    }
-    this.#endedEpoch = null;
-    if (!(await this.#replay(renewal))) {
-      this.#place = null;
-      if (this.#isSynced) await this.#pause(this.#ports.random.below(spreadMs));
-      // Who wants each change has to begin anew: one that came and went leaves no trace.
-      if (this.#isResumed || (this.#isEvery && this.#isSynced)) this.#reset();
-      if (!(await this.#compare("all"))) return;
-      const after = await this.#renew();
-      this.#place = history === undefined ? null : { history, position };
-      this.#comparedUpTo = after.position ?? 0;
-      if (this.#comparedUpTo > position) await this.#replay(after);
-    } else if (this.#mayLackOldWrites && (this.#misses || !(await this.#compare("old writes")))) return;
+    await this.#inherit(renewal);
+    if (await this.#replay(renewal)) {
+      this.#confirm(renewal);
+      if (this.#mayLackOldWrites && (this.#misses || !(await this.#findOldWrites()))) return;
+    } else if (!(await this.#compareAll(renewal))) return;
     this.#mayLackOldWrites = false;
     // Once more, in the next turn.
     if (this.#misses || this.#isOver) return;
@@ -241,11 +250,78 @@ export class OpenWatch<T> implements Watch<T> {
     this.#put(Symbol("synced"), { type: "synced", cursor: this.#nextCursor() });
   }
 
+  /** Takes the leader's word on the progress, if the queue has all changes up to this renewal. */
+  #confirm({ history, position = 0, progress }: Renewal): void {
+    const place = this.#place;
+    if (place === null || place.history !== history || place.position < position || position < this.#comparedUpTo)
+      return;
+    this.#known.caughtUp();
+    this.#progress = progress ?? null;
+  }
+
+  /** Asks a new leader for the last changes of the one before. If it has them all, its history leads on from there. */
+  async #inherit({ epoch, history }: Renewal): Promise<void> {
+    while (this.#progress !== null && this.#progress.epoch < epoch && this.#known.isComplete && history !== undefined) {
+      this.#place = null;
+      await this.#room();
+      const newest = Math.max(
+        this.#progress.newest,
+        this.#newest.epoch === this.#progress.epoch ? this.#newest.seq : 0,
+      );
+      const { missed, ...answer } = await this.#renew({ inherit: { ...this.#progress, newest } });
+      if (missed === undefined || answer.history !== history) return;
+      if (!missed.every((change) => this.#take({ ...decoded(change), position: 0 }))) return;
+      const frontier = missed.at(-1)?.position;
+      this.#progress = frontier === undefined ? { epoch, frontier: 0, newest: 0 } : { ...this.#progress, frontier };
+      this.#place = frontier === undefined ? { history, position: 0 } : null;
+      this.#comparedUpTo = 0;
+      this.#mayLackOldWrites = true;
+    }
+  }
+
+  /** @returns false if not all differences could be told. */
+  async #compareAll({ history, position = 0 }: Renewal): Promise<boolean> {
+    [this.#place, this.#progress] = [null, null];
+    await this.#spread();
+    // Who wants each change has to begin anew: one that came and went leaves no trace.
+    if (!this.#known.isComplete || (this.#isEvery && this.#isSynced)) this.#reset();
+    // Of a key that was written meanwhile, the changes themselves tell.
+    const takeGone = (key: string) => this.#later?.some((change) => change.key === key) === true || this.#takeGone(key);
+    if (!(await this.#compare(() => true, takeGone))) return false;
+    const after = await this.#renew();
+    this.#place = history === undefined ? null : { history, position };
+    this.#comparedUpTo = after.position ?? 0;
+    if (this.#comparedUpTo > position) await this.#replay(after);
+    this.#confirm(after);
+    return true;
+  }
+
+  /** Tells puts and deletes of earlier epochs that have appeared late. @returns false if it has to be done again. */
+  async #findOldWrites(): Promise<boolean> {
+    await this.#spread();
+    const isOld = (version: string): boolean => ballotOf(version).epoch < this.#epoch;
+    const gone: string[] = [];
+    if (!(await this.#compare(isOld, (key) => gone.push(key) > 0))) return false;
+    // This leader's own deletes come from its history, in their order.
+    if (gone.length > 0 && (!(await this.#replay(await this.#renew())) || this.#misses)) return false;
+    return gone.every((key) => !isOld(this.#known.byKey.get(key) ?? "") || this.#takeGone(key));
+  }
+
+  async #spread(): Promise<void> {
+    if (this.#isSynced) await this.#pause(this.#ports.random.below(spreadMs));
+  }
+
+  /** A new ensemble has taken the name. It uses the same counts and versions for other writes. */
+  #forgetEnsemble(): void {
+    [this.#epoch, this.#place, this.#progress, this.#later] = [-1, null, null, []];
+    [this.#heard, this.#newest] = [{ epoch: 0, position: 0 }, zeroBallot];
+    this.#reset();
+  }
+
   #reset(): void {
     this.#known.clear();
     this.#queue.clear();
     this.#isSynced = false;
-    this.#isResumed = false;
     this.#put(Symbol("reset"), { type: "reset", cursor: this.#nextCursor() });
   }
 
@@ -257,9 +333,7 @@ export class OpenWatch<T> implements Watch<T> {
       await this.#room();
       const answer = await this.#renew({ since: this.#place.position });
       if (answer.history !== history || answer.missed === undefined) return false;
-      for (const change of answer.missed)
-        if (!this.#take({ ...change, value: change.value === null ? null : Buffer.from(change.value, "base64") }))
-          return true;
+      if (!answer.missed.every((change) => this.#take(decoded(change)))) return true;
       this.#reach(answer.position ?? 0);
       if (answer.missed.length === 0) break;
     } while (this.#place.position < last);
@@ -267,30 +341,29 @@ export class OpenWatch<T> implements Watch<T> {
   }
 
   /** Tells how the leader's entries differ from the known ones. @returns false if not all of it could be told. */
-  async #compare(what: "all" | "old writes"): Promise<boolean> {
+  async #compare(isWanted: (version: string) => boolean, takeGone: (key: string) => boolean): Promise<boolean> {
     const isSilent = this.#isSilent;
     if (isSilent) this.#known.clear();
-    const read = (bounds: Partial<Range>, asked: PageOptions) =>
-      readPage(this.#ports.requests, this.#ensemble, { ...this.#range, ...bounds }, asked, { timeoutMs });
     await this.#room();
-    for await (const { changed, gone } of differencesTo(this.#known, this.#values && !isSilent, read)) {
+    for await (const { changed, gone } of differencesTo(this.#known.byKey, this.#values && !isSilent, this.#readPage)) {
       for (const { key, version, value } of changed) {
-        if (what === "old writes" && this.#isOfThisEpoch(version)) continue;
+        if (!isWanted(version)) continue;
         // After `cluster recover` the leader's version can be the older one.
-        if (compareVersions(version, this.#known.get(key) ?? "") < 0) this.#known.set(key, "");
+        if (compareVersions(version, this.#known.byKey.get(key) ?? "") < 0) this.#known.set(key, "");
         if (isSilent) this.#known.set(key, version);
         else if (!this.#take({ key, version, value, isDeleted: false, position: 0 })) return false;
       }
-      if (what === "all" && !gone.every((key) => this.#takeGone(key))) return false;
+      if (!gone.every(takeGone)) return false;
       await this.#room();
       if (this.#isOver) return false;
     }
     return true;
   }
 
-  /** Of a key that was written meanwhile, the changes themselves tell. */
+  readonly #readPage = (bounds: Partial<Range>, asked: PageOptions): Promise<ListPage> =>
+    readPage(this.#ports.requests, this.#ensemble, { ...this.#range, ...bounds }, asked, { timeoutMs });
+
   #takeGone(key: string): boolean {
-    if (this.#later?.some((change) => change.key === key) === true) return true;
     return this.#take({ key, version: "", value: null, isDeleted: true, position: 0 });
   }
 
@@ -306,9 +379,10 @@ export class OpenWatch<T> implements Watch<T> {
   /** @param change with position 0 if a comparison has found it. @returns false if it could not be told. */
   #take({ key, version, value, isDeleted, position }: KeyChange): boolean {
     if (this.#isOver) return false;
-    if (key === endOfEpoch) {
-      this.#endedEpoch = this.#epoch;
-      this.#endPause();
+    const ballot = ballotOf(version);
+    if (key === frontierKey) {
+      if (this.#progress?.epoch === ballot.epoch) this.#progress = { ...this.#progress, frontier: ballot.seq };
+      if (value !== null) this.#endPause();
       return true;
     }
     if (position > 0 && position <= (this.#place?.position ?? 0)) return true;
@@ -328,26 +402,22 @@ export class OpenWatch<T> implements Watch<T> {
       return false;
     }
     this.#reach(position);
+    if (compareBallots(ballot, this.#newest) > 0) this.#newest = ballot;
     if (isOld) return true;
     // The newest value of a key takes the place of one that was not read: so the reader sees nothing without what came before.
     const cursor = this.#queue.get(slot)?.cursor ?? this.#nextCursor();
     const reason = value === null ? "deleted" : "expired";
-    if (entry === null) this.#known.delete(key);
-    else this.#known.set(key, version);
+    this.#known.set(key, entry && version);
     this.#put(slot, entry === null ? { type: "delete", key, reason, cursor } : { type: "put", entry, cursor });
     return true;
   }
 
   /** Also when a new leader has only written it again. @param version empty if a comparison has not found the key. */
   #isTold(key: string, version: string, isDeleted: boolean): boolean {
-    const known = this.#known.get(key);
+    const known = this.#known.byKey.get(key);
     if (known !== undefined) return version !== "" && compareVersions(version, known) <= 0;
     // Who has a cursor of this epoch has seen all entries of earlier ones.
-    return this.#isResumed ? !this.#isOfThisEpoch(version) : isDeleted;
-  }
-
-  #isOfThisEpoch(version: string): boolean {
-    return compareVersions(version, versionOf({ epoch: this.#epoch, seq: 0 })) > 0;
+    return this.#known.isComplete ? isDeleted : ballotOf(version).epoch < this.#epoch;
   }
 
   #reach(position: number): void {
@@ -370,15 +440,19 @@ export class OpenWatch<T> implements Watch<T> {
     return this.#cursors.at(isExact ? this.#place : null);
   }
 
-  #renew({ isOver = false, since }: { readonly isOver?: boolean; readonly since?: number } = {}): Promise<Renewal> {
-    const { prefix, start, end } = this.#range;
-    const value = toJsonBytes({ id: this.id, start, end, values: this.#values, isOver, since });
-    const command = commandOf(this.#ensemble, "watch", prefix, { value });
-    return this.#ports.requests.call(command, { timeoutMs: isOver ? goodbyeMs : timeoutMs }, (response) => {
-      throwFailure(response, command);
-      this.#answeredAtMs = this.#ports.clock.now();
-      return { epoch: response.epoch, ...(fromJsonBytes(response.value) as WatchAnswer) };
+  async #renew(more: Partial<Pick<WatchRequest, "isOver" | "since" | "inherit">> = {}): Promise<Renewal> {
+    const { requests, watches, clock } = this.#ports;
+    const renewal = await watches.share(this.id + JSON.stringify(more), clock, () => {
+      const { prefix, start, end } = this.#range;
+      const value = toJsonBytes({ id: this.id, start, end, values: this.#values, isOver: false, ...more });
+      const command = commandOf(this.#ensemble, "watch", prefix, { value });
+      return requests.call(command, { timeoutMs: more.isOver === true ? goodbyeMs : timeoutMs }, (response) => {
+        throwFailure(response, command);
+        return { epoch: response.epoch, ...(fromJsonBytes(response.value) as WatchAnswer) };
+      });
     });
+    this.#answeredAtMs = clock.now();
+    return renewal;
   }
 
   async #pause(ms: number): Promise<void> {
@@ -393,4 +467,8 @@ export class OpenWatch<T> implements Watch<T> {
     });
     this.#endPause = () => undefined;
   }
+}
+
+function decoded(change: MissedChange): KeyChange {
+  return { ...change, value: change.value === null ? null : Buffer.from(change.value, "base64") };
 }

@@ -50,12 +50,14 @@ export class Expiries {
   /** Keys by the step in which they end, and by their session. */
   readonly #bySteps = new Map<number, Set<string>>();
   readonly #bySession = new Map<string, Set<string>>();
-  readonly #overdue = new Set<string>();
+  /** Sets of keys, and how far each was worked through. A million keys are not even counted in one turn. */
+  readonly #overdue = new Map<Set<string>, Iterator<string>>();
   readonly #looking = new Set<string>();
   /** Could not be deleted: the next step tries again. */
-  readonly #again = new Set<string>();
+  #again = new Set<string>();
   #nextStep: number;
   #timer: TimerHandle | null = null;
+  #isWorkDue = false;
   #hasMarker = false;
   #isClosed = false;
 
@@ -84,6 +86,10 @@ export class Expiries {
   isOver({ key, value }: StoredObject): boolean {
     if (!isExpiring(value)) return false;
     const due = this.#entries.get(key) ?? this.#dueOf(value, this.#sinceMs);
+    return this.#hasEnded(due);
+  }
+
+  #hasEnded(due: Due | null): boolean {
     if (due === null) return false;
     return (due.atMs !== null && this.#ports.clock.now() >= due.atMs) || !this.#isSessionAlive(due);
   }
@@ -108,7 +114,7 @@ export class Expiries {
   }
 
   /** What a client gets to see: the value with the time that it has left. Copies leave out what ends with a session. */
-  shown({ key, value }: StoredObject): Uint8Array | null {
+  shown({ key, value }: Pick<StoredObject, "key" | "value">): Uint8Array | null {
     if (!isExpiring(value)) return value;
     const due = this.#entries.get(key) ?? this.#dueOf(value, this.#sinceMs);
     if (due === null) return valueIn(value);
@@ -141,6 +147,8 @@ export class Expiries {
     if (due === null) return;
     this.#entries.set(key, due);
     if (due.atMs !== null) add(this.#bySteps, stepOf(due.atMs), key);
+    // A new leader can find an entry after its step.
+    if (due.atMs !== null && stepOf(due.atMs) < this.#nextStep) this.#again.add(key);
     if (due.session !== "") add(this.#bySession, due.session, key);
     if (this.#timer === null && !this.#isClosed) {
       this.#nextStep = Math.min(this.#nextStep, stepOf(this.#ports.clock.now()));
@@ -155,10 +163,10 @@ export class Expiries {
     // After a long pause there may be more steps than keys.
     if (step - this.#nextStep > this.#bySteps.size) {
       for (const [of, keys] of this.#bySteps) if (of < step) this.#end(keys);
-    } else for (let of = this.#nextStep; of < step; of += 1) this.#end(this.#bySteps.get(of) ?? []);
+    } else for (let of = this.#nextStep; of < step; of += 1) this.#end(this.#bySteps.get(of));
     this.#nextStep = step;
     this.#end(this.#again);
-    this.#again.clear();
+    this.#again = new Set();
     for (const keys of this.#bySession.values()) {
       const [first = ""] = keys;
       const due = this.#entries.get(first);
@@ -167,22 +175,35 @@ export class Expiries {
     this.#work();
   }
 
-  #end(keys: Iterable<string>): void {
-    for (const key of keys) if (!this.#looking.has(key)) this.#overdue.add(key);
+  #end(keys: Set<string> | undefined): void {
+    if (keys !== undefined && keys.size > 0 && !this.#overdue.has(keys)) this.#overdue.set(keys, keys.values());
   }
 
   #work(): void {
-    for (const key of this.#overdue) {
-      if (this.#looking.size >= mostAtOnce || this.#isClosed) return;
-      this.#overdue.delete(key);
-      this.#looking.add(key);
-      this.#ports.look(key, () => {
-        this.#looking.delete(key);
-        if (this.#entries.has(key)) this.#again.add(key);
-        // In a turn of its own: requests that wait come first.
-        if (this.#overdue.size > 0) this.#ports.clock.defer(() => this.#work());
-      });
+    this.#isWorkDue = false;
+    let left = mostAtOnce - this.#looking.size;
+    for (const [keys, rest] of this.#overdue) {
+      while (this.#overdue.has(keys)) {
+        if (left === 0 || this.#isClosed) return;
+        left -= 1;
+        const next = rest.next();
+        if (next.done === true) this.#overdue.delete(keys);
+        else this.#look(next.value);
+      }
     }
+  }
+
+  #look(key: string): void {
+    if (this.#looking.has(key)) return;
+    this.#looking.add(key);
+    this.#ports.look(key, () => {
+      this.#looking.delete(key);
+      if (this.#hasEnded(this.#entries.get(key) ?? null)) this.#again.add(key);
+      if (this.#overdue.size === 0 || this.#isWorkDue) return;
+      // In a turn of its own: requests that wait come first.
+      this.#isWorkDue = true;
+      this.#ports.clock.defer(() => this.#work());
+    });
   }
 
   #find(after: string | null): void {

@@ -34,17 +34,39 @@ export class History {
   }
 
   /** The first changes after `since`; null if they are not here, or do not fit. @param show what the watcher sees of a change, if anything. */
-  after(since: number, show: (change: KeyChange) => KeyChange | null): Pick<WatchAnswer, "missed" | "position"> | null {
+  after(
+    since: number,
+    show: (change: KeyChange) => KeyChange | null,
+    maxReplyBytes = 0,
+  ): Pick<WatchAnswer, "missed" | "position"> | null {
     if (since < this.#last - this.#changes.size || since > this.#last) return null;
-    const missed: MissedChange[] = [];
-    let bytes = 0;
+    const first = firstOf(this.#shown(since, show), maxReplyBytes);
+    return first && { missed: first.missed, position: (first.next ?? this.#last + 1) - 1 };
+  }
+
+  *#shown(since: number, show: (change: KeyChange) => KeyChange | null): Generator<KeyChange> {
     for (let position = since + 1; position <= this.#last; position += 1) {
       const change = show(this.#changes.get(position) as KeyChange);
-      if (change === null) continue;
-      bytes += bytesOf(change);
-      if (bytes > mostAnswerBytes) return missed.length === 0 ? null : { missed, position: position - 1 };
-      missed.push({ ...change, value: change.value && Buffer.from(change.value).toString("base64") });
+      if (change !== null) yield change;
     }
-    return { missed, position: this.#last };
   }
+}
+
+/**
+ * As many changes as fit into an answer, and the position of the next one. Null if the first one does not fit.
+ * @param maxReplyBytes the largest value that travels alone.
+ */
+export function firstOf(
+  changes: Iterable<KeyChange>,
+  maxReplyBytes: number,
+): { readonly missed: MissedChange[]; readonly next?: number } | null {
+  const missed: MissedChange[] = [];
+  let bytes = 0;
+  for (const change of changes) {
+    bytes += bytesOf(change);
+    const fitsAlone = missed.length === 0 && (change.value?.length ?? 0) <= maxReplyBytes;
+    if (bytes > mostAnswerBytes && !fitsAlone) return missed.length === 0 ? null : { missed, next: change.position };
+    missed.push({ ...change, value: change.value && Buffer.from(change.value).toString("base64") });
+  }
+  return { missed };
 }

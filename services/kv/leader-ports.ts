@@ -1,17 +1,22 @@
 /** What a leader's data plane needs from its peer. */
-import type { PeerId } from "#machines/protocol/identifiers";
+import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
 import type { Views } from "#machines/protocol/fact";
 import type { Settings } from "#machines/protocol/settings";
 import type { PeerObjects } from "../peer/objects.ts";
+import type { Outbox } from "../runtime/outbox.ts";
 import type { Lease } from "./lease.ts";
 import type { ModifierTable } from "./modifiers.ts";
+import type { PageCache } from "./page-cache.ts";
 import type { Tombstone } from "./reaper.ts";
 
 export interface LeaderPorts {
   readonly self: PeerId;
   readonly epoch: number;
+  /** The last epoch before this one in which a quorum can have stored a write. */
+  readonly previousEpoch: number;
+  readonly pages: PageCache;
   /** The number of the write after which another epoch has to begin; `lastSeq` of ballots unless given. */
   readonly lastSeq?: number;
   /** In force when it begins. */
@@ -34,7 +39,7 @@ export interface LeaderPorts {
   whenDurable(callback: () => void): void;
   /** Most bytes of values in one answer. */
   maxReplyBytes(): number;
-  /** Counts what is collected to become durable together: what is asked for under the same number becomes durable at once. */
+  /** Id of the open write batch. Writes with equal ids are fsynced together. */
   collecting(): number;
   higherEpochSeen(epoch: number): void;
   leaseLost(): void;
@@ -49,4 +54,23 @@ export interface LeaderPorts {
   treeDamaged(reason: string): void;
   /** The leader's own copy of a key is damaged, and is about to be fetched from others. */
   objectDamaged(key: string, what: string): void;
+  /** It was fetched. */
+  repaired?(): void;
+}
+
+/** The ports that send messages to the other members. */
+export function leaderMessages(
+  outbox: Outbox,
+  ensemble: EnsembleName,
+  from: PeerId,
+  epoch: number,
+): Pick<LeaderPorts, keyof LeaderPorts & `send${string}`> {
+  return {
+    sendPut: (to, req, object) => outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object }),
+    sendCheck: (to, req) => outbox.send({ type: "checkEpoch", ensemble, from, to, req, epoch }),
+    sendFetch: (to, req, key) => outbox.send({ type: "fetch", ensemble, from, to, req, epoch, keys: [key] }),
+    sendReapCheck: (to, req, tombstones) =>
+      outbox.send({ type: "reapCheck", ensemble, from, to, req, epoch, tombstones }),
+    sendReap: (to, tombstones) => outbox.send({ type: "reap", ensemble, from, to, epoch, tombstones }),
+  };
 }

@@ -72,8 +72,8 @@ export class KvLeader {
   readonly #checks: EpochChecks;
   readonly #lanes: Lanes<Operation>;
   readonly #reaper: Reaper;
-  /** Keys whose last ballot of this epoch has not been acknowledged by a quorum. */
-  readonly #unsettled = new Set<string>();
+  /** Keys whose last ballot of this epoch has not been acknowledged by a quorum, with its seq. */
+  readonly #unsettled = new Map<string, number>();
   /** Keys that are being mended without a client asking. */
   readonly #mending = new Set<string>();
   #seq = 0;
@@ -132,17 +132,24 @@ export class KvLeader {
       put: (key, answer) => this.#submitOwn({ key, op: "put", value: new Uint8Array() }, answer),
     });
     this.#expiries.start();
-    const shown = (object: StoredObject): Uint8Array | null => this.#expiries.shown(object);
-    const ending = (operation: Operation, answer: Answer): void =>
-      this.#withAuthority(answer, (confirmed) => operation.answer(confirmed));
-    this.#lists = new Lists({
+    const reading = {
+      shown: this.#expiries.shown.bind(this.#expiries),
+      hold: this.#hold.bind(this),
+      answer: (operation: Operation, answer: Answer) => this.#withAuthority(answer, (sure) => operation.answer(sure)),
       ...ports,
+    };
+    this.#lists = new Lists({
+      ...reading,
       isSettled: (object) => this.#settlementOf(object) === "settled" && !this.#expiries.isOver(object),
-      shown,
-      hold: (key, deadline, held) => this.#hold(key, deadline, held),
-      answer: ending,
     });
-    this.#watches = new Watches({ ...ports, answer: ending, shown, settle: (key) => this.mend(key) });
+    this.#watches = new Watches({
+      unsettled: this.#unsettled,
+      seq: () => this.#seq,
+      settle: (key) => this.mend(key),
+      whenLoaded: (operation, then) => this.#lists.whenLoaded(operation, then),
+      write: (op, key) => this.#submitOwn({ op, key, value: new Uint8Array() }, () => undefined),
+      ...reading,
+    });
     this.#drain = new Drain({
       clock: ports.clock,
       isIdle: () => this.#lanes.isIdle,
@@ -223,7 +230,7 @@ export class KvLeader {
     this.locks.close();
     this.#expiries.close();
     this.#lists.close();
-    this.#watches.close(this.#unsettled.size === 0);
+    this.#watches.close();
     this.#reaper.stop();
     for (const operation of this.#lanes.clear()) operation.answer(steppedDown);
     this.#checks.stop();
@@ -478,6 +485,7 @@ export class KvLeader {
     return fetchNewest(this.#ports, this.#rounds, electorate, key, deadline, (end, newest) => {
       if (end !== "met" || newest === null)
         return then({ kind: "failed", answer: (end === "stopped" ? unavailable : corrupt)(notMended) });
+      this.#ports.repaired?.();
       if (this.#expiries.isOver(newest)) return this.#expire(key, deadline, then);
       const mended: StoredObject = { ...newest, ballot: this.#nextBallot() };
       return this.#settleWith(mended, deadline, "write", then);
@@ -490,8 +498,9 @@ export class KvLeader {
       then("damaged");
       return this.#ports.treeDamaged(`the segment of key ${JSON.stringify(key)}`);
     }
-    this.#unsettled.add(key);
-    this.#lists.written(key);
+    this.#unsettled.set(key, object.ballot.seq);
+    this.#lists.written(object);
+    this.#watches.written(object);
     const ended = (end: RoundEnd): void => {
       if (end === "met") {
         this.#unsettled.delete(key);

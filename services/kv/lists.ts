@@ -2,7 +2,11 @@
  * Lists of keys. Each page shows one moment: it is read in one turn. If some of its keys are not settled, all of them are held first.
  *
  * The leader keeps the keys in order from the first list on. It reads them from its tree, so a lost object is an error and no shorter list.
+ * See docs/decisions/0024-lists.md.
  */
+import { sameBallot } from "#machines/protocol/ballot";
+import { isExpiring } from "#machines/protocol/expiry";
+import { compareKeys } from "#machines/protocol/key-order";
 import {
   encodePage,
   keysAtOnce,
@@ -16,11 +20,19 @@ import type { StoredObject } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
 import type { PeerObjects } from "../peer/objects.ts";
 import { type Answer, steppedDown, treeDamaged, unavailable } from "./answers.ts";
-import type { Held, Operation } from "./operation.ts";
+import { type IndexedKey, KeyIndex } from "./key-index.ts";
+import { type Hold, holdAll, type Operation } from "./operation.ts";
+import type { PageCache } from "./page-cache.ts";
 import { pageDigest } from "./page-digest.ts";
-import { compareKeys, SortedKeys } from "./sorted-keys.ts";
 
-type Selection = ListRequest & { readonly prefix: string };
+/** A request for a page. `start` and `end` include its prefix and its cursor. */
+interface Selection extends ListRequest {
+  readonly operation: Operation;
+  /** In the cache. */
+  readonly name: string;
+  /** What the disk had a moment ago. An object counts only if the index names its ballot. */
+  readonly scanned: Map<string, StoredObject>;
+}
 
 export interface ListPorts {
   readonly clock: Clock;
@@ -29,8 +41,8 @@ export interface ListPorts {
   maxReplyBytes(): number;
   /** Whether the leader may answer from it, and nothing is written to its key. */
   isSettled(object: StoredObject): boolean;
-  /** Calls `held` when it is the key's turn. The next operation on it waits for `release`. @returns false when too many wait for the key. */
-  hold(key: string, deadline: number, held: (held: Held, release: () => void) => void): boolean;
+  readonly hold: Hold;
+  readonly pages: PageCache;
   /** The value as clients see it. */
   shown(object: StoredObject): Uint8Array | null;
   /** Answers with the authority of a read. */
@@ -40,6 +52,8 @@ export interface ListPorts {
 }
 
 const mostBytes = 256 * 1024;
+/** A page without values reads and checks them too, and others wait meanwhile. */
+const mostReadBytes = 4 * 2 ** 20;
 /** What an entry takes beside its key and value, and a character of its key, at most. */
 const entryBytes = 48;
 const characterBytes = 6;
@@ -49,17 +63,19 @@ const mostTries = 8;
 export class Lists {
   readonly #ports: ListPorts;
   /** Null until somebody asks for a list. */
-  #keys: SortedKeys | null = null;
-  #loading: Promise<SortedKeys> | null = null;
+  #keys: KeyIndex | null = null;
+  #loading: Promise<KeyIndex> | null = null;
   #isLoaded = false;
-  /** Pages that are asked for, and were not begun. */
-  readonly #pages: (() => void)[] = [];
+  readonly #owner: number;
+  /** Pages that are asked for. The first one is being read. */
+  readonly #waiting: Selection[] = [];
   /** Keys that were absent, and whose first write since then has not met its quorum: nobody knows of it yet. */
   readonly #fresh = new Set<string>();
   #isClosed = false;
 
   constructor(ports: ListPorts) {
     this.#ports = ports;
+    this.#owner = ports.pages.nextOwner();
   }
 
   close(): void {
@@ -67,42 +83,73 @@ export class Lists {
   }
 
   /** A write of this key has begun: it may or may not be there from now on. */
-  written(key: string): void {
+  written({ key, ballot }: StoredObject): void {
     if (this.#keys === null || !isData(key)) return;
-    const isNew = this.#keys.add(key);
+    const isNew = this.#keys.set(key, ballot);
     if (isNew && this.#isLoaded) this.#fresh.add(key);
   }
 
   /** A quorum has this object. */
-  settled({ key, value }: StoredObject): void {
-    this.#fresh.delete(key);
-    if (this.#keys !== null && value === null) this.#keys.delete(key);
+  settled({ key, value, ballot }: StoredObject): void {
+    if (!this.#isLoaded) return;
+    // Cached pages do not have the key.
+    if (this.#fresh.delete(key)) this.#keys?.set(key, ballot);
+    if (value === null) this.#keys?.delete(key);
   }
 
   list(operation: Operation): void {
-    const wanted = readListRequest(operation.request.value);
-    if (wanted === null) return operation.answer(malformed);
+    const asked = readListRequest(operation.request.value);
+    if (asked === null) return operation.answer(malformed);
+    const [start, end] = boundsOf(operation.request.key, asked);
+    const name = JSON.stringify([
+      this.#owner,
+      start,
+      end,
+      asked.reverse,
+      asked.limit,
+      asked.values,
+      asked.unless,
+      asked.joined === true,
+    ]);
+    return this.whenLoaded(operation, (keys) => {
+      if (this.#waiting.push({ ...asked, start, end, operation, name, scanned: new Map() }) === 1) this.#nextPage(keys);
+    });
+  }
+
+  /** Calls `then` when the leader has seen each key of its tree. If it cannot, it answers the operation. */
+  whenLoaded(operation: Operation, then: (keys: KeyIndex) => void): void {
     const { clock } = this.#ports;
     // In a turn of its own: what throws there ends this peer, and not its node.
     this.#load().then(
-      (keys) =>
-        this.#inTurn(() => this.#collect(operation, { ...wanted, prefix: operation.request.key }, keys, mostTries)),
+      (keys) => clock.defer(() => (this.#isClosed ? operation.answer(steppedDown) : then(keys))),
       (error: unknown) => clock.defer(() => this.#fail(operation, error)),
     );
-    return undefined;
   }
 
-  /** One page in each turn, however many are asked for at once. */
-  #inTurn(run: () => void): void {
-    this.#pages.push(run);
-    if (this.#pages.length === 1) this.#ports.clock.defer(() => this.#nextPage());
-  }
-
-  #nextPage(): void {
-    const [run] = this.#pages;
-    run?.();
-    this.#pages.shift();
-    if (this.#pages.length > 0) this.#ports.clock.defer(() => this.#nextPage());
+  /** One page at a time, however many are asked for at once. */
+  #nextPage(keys: KeyIndex): void {
+    const { clock, objects, pages } = this.#ports;
+    const wanted = this.#waiting[0] as Selection;
+    const goOn = (): void => {
+      this.#waiting.shift();
+      if (this.#waiting.length > 0) clock.defer(() => this.#nextPage(keys));
+    };
+    const cached = this.#isClosed ? undefined : pages.get(wanted.name);
+    if (cached !== undefined && !keys.mayHaveChanged(cached.first, cached.last, cached.revision)) {
+      this.#send(wanted, cached.bytes);
+      return goOn();
+    }
+    const { start, end, reverse, limit } = wanted;
+    const isWaitedFor = !this.#isClosed && clock.now() < wanted.operation.deadline;
+    const from = isWaitedFor ? keys.range(start, end, 1, reverse)[0]?.key : undefined;
+    const scan = from === undefined ? Promise.resolve([]) : objects.scan(from, reverse ? start : end, limit);
+    return void scan.then((scanned) =>
+      clock.defer(() => {
+        for (const object of scanned) wanted.scanned.set(object.key, object);
+        this.#collect(wanted, keys, mostTries);
+        goOn();
+      }),
+    );
   }
 
   #fail(operation: Operation, error: unknown): void {
@@ -110,7 +157,7 @@ export class Lists {
     if (!this.#isClosed) this.#ports.treeDamaged(`the keys cannot be listed: ${String(error)}`);
   }
 
-  #load(): Promise<SortedKeys> {
+  #load(): Promise<KeyIndex> {
     this.#loading ??= this.#read().catch((error: unknown) => {
       [this.#loading, this.#keys] = [null, null];
       throw error;
@@ -118,14 +165,14 @@ export class Lists {
     return this.#loading;
   }
 
-  async #read(): Promise<SortedKeys> {
-    const keys = new SortedKeys();
+  async #read(): Promise<KeyIndex> {
+    const keys = new KeyIndex();
     // What is written meanwhile goes in by itself.
     this.#keys = keys;
     for (let after: string | null = null; !this.#isClosed;) {
       const leaves = await this.#ports.objects.leaves(after, keysAtOnce);
       // Deleted ones too: a key is absent for certain once a quorum of this epoch has its tombstone (PROTOCOL R17).
-      for (const { key } of leaves) if (isData(key)) keys.add(key);
+      for (const { key, ballot } of leaves) if (isData(key)) keys.set(key, ballot, false);
       const last = leaves.at(-1);
       if (last === undefined) break;
       after = last.key;
@@ -134,75 +181,76 @@ export class Lists {
     return keys;
   }
 
-  #collect(operation: Operation, wanted: Selection, keys: SortedKeys, triesLeft: number): void {
+  #collect(wanted: Selection, keys: KeyIndex, triesLeft: number): void {
     const { clock, hold } = this.#ports;
+    const { operation } = wanted;
     if (this.#isClosed) return operation.answer(steppedDown);
     if (clock.now() >= operation.deadline || triesLeft === 0)
       return operation.answer(unavailable("the keys of the list are written to all the time; ask again"));
-    const found = new Map<string, StoredObject | null>();
-    const first = this.#readPage(wanted, keys, found);
-    if (first.isWhole) return this.#answer(operation, wanted, first);
-    const releases: (() => void)[] = [];
-    let failed: Answer | null = null;
-    let open = first.keys.length;
-    const finish = (): void => {
-      const page = failed === null ? this.#readPage(wanted, keys, found) : null;
-      for (const release of releases) release();
-      if (page === null) return operation.answer(failed ?? steppedDown);
-      if (page.isWhole || page.next !== "") return this.#answer(operation, wanted, page);
-      return this.#collect(operation, wanted, keys, triesLeft - 1);
-    };
-    for (const key of first.keys) {
-      const isHeld = hold(key, operation.deadline, (held, release) => {
-        releases.push(release);
-        if ("failed" in held) failed = held.failed;
-        else found.set(key, held.object);
-        open -= 1;
-        if (open === 0) finish();
-      });
-      if (isHeld) continue;
-      failed = unavailable("too many requests wait for a key of the list; ask again later");
-      open -= 1;
-      if (open === 0) finish();
-    }
-    return undefined;
+    const first = this.#readPage(wanted, keys, new Map());
+    if (first.isWhole) return this.#answer(wanted, keys, first);
+    return holdAll(hold, first.keys, operation.deadline, (held) => {
+      if ("failed" in held) return operation.answer(held.failed);
+      const page = this.#readPage(wanted, keys, held);
+      if (page.isWhole || page.next !== "") return this.#answer(wanted, keys, page);
+      return this.#collect(wanted, keys, triesLeft - 1);
+    });
   }
 
-  #answer(operation: Operation, { unless }: Selection, page: ListPage): void {
+  #answer(wanted: Selection, { revision }: KeyIndex, page: ReadPage): void {
+    const { unless, reverse, start, end, name } = wanted;
     const isSame = unless !== undefined && unless === pageDigest(page.entries);
-    const value = encodePage(isSame ? { entries: [], next: page.next, isSame } : page);
+    const bytes = encodePage(isSame ? { entries: [], next: page.next, isSame } : page, wanted.joined === true);
+    const [first, last] = reverse ? [page.next || start, end] : [start, page.next || end];
+    if (page.isWhole && !page.expires) this.#ports.pages.set(name, { bytes, first, last, revision });
+    this.#send(wanted, bytes);
+  }
+
+  #send({ operation }: Selection, value: Uint8Array): void {
     this.#ports.answer(operation, { code: "ok", value, version: "", message: "" });
   }
 
   /** Reads as many keys as fit into a page. @param held what the keys have that are held. */
-  #readPage(wanted: Selection, keys: SortedKeys, held: ReadonlyMap<string, StoredObject | null>): ReadPage {
-    const page = { keys: [] as string[], entries: [] as ListedEntry[], next: "", isWhole: true };
-    const gone: string[] = [];
-    const limit = Math.min(wanted.limit, keysAtOnce);
+  #readPage(wanted: Selection, keys: KeyIndex, held: ReadonlyMap<string, StoredObject | null>): ReadPage {
+    const page = { keys: [] as string[], entries: [] as ListedEntry[], next: "", isWhole: true, expires: false };
+    const candidates = keys.range(wanted.start, wanted.end, wanted.limit + 1, wanted.reverse);
     let bytesLeft = Math.min(mostBytes, this.#ports.maxReplyBytes());
-    let hasMore = false;
-    for (const key of keysOf(wanted, keys)) {
+    let slowKeys = 0;
+    let readBytes = 0;
+    for (const indexed of candidates.slice(0, wanted.limit)) {
+      const { key } = indexed;
       const known = held.get(key);
-      const { object, isSettled } = known === undefined ? this.#readNow(key) : { object: known, isSettled: true };
-      bytesLeft -= entryBytes + characterBytes * key.length + (wanted.values ? (object?.value?.length ?? 0) : 0);
-      hasMore = page.keys.length >= limit || (page.keys.length > 0 && bytesLeft < 0);
-      if (hasMore) break;
+      const { object, isSettled } =
+        known === undefined ? this.#readNow(indexed, wanted) : { object: known, isSettled: true };
+      const value = object?.value ?? null;
+      bytesLeft -= entryBytes + characterBytes * key.length + (wanted.values ? (value?.length ?? 0) : 0);
+      readBytes += value?.length ?? 0;
+      if (!wanted.scanned.has(key)) slowKeys += 1;
+      if (slowKeys > keysAtOnce || (page.keys.length > 0 && (bytesLeft < 0 || readBytes > mostReadBytes))) break;
+      // Each key that is held is read once more.
+      if (page.keys.length >= keysAtOnce && !(page.isWhole && isSettled)) break;
       page.keys.push(key);
       page.isWhole &&= isSettled;
       if (!page.isWhole) continue;
       page.next = key;
-      if (object !== null && object.value !== null)
+      page.expires ||= isExpiring(value);
+      if (object !== null && value !== null)
         page.entries.push({ key, version: object.version, value: wanted.values ? this.#ports.shown(object) : null });
-      else if (!this.#fresh.has(key)) gone.push(key);
+      else if (!this.#fresh.has(key)) keys.delete(key);
     }
-    for (const key of gone) keys.delete(key);
-    if (page.isWhole && !hasMore) page.next = "";
+    if (page.isWhole && page.keys.length === candidates.length) page.next = "";
     return page;
   }
 
-  #readNow(key: string): { readonly object: StoredObject | null; readonly isSettled: boolean } {
-    if (this.#fresh.has(key)) return { object: null, isSettled: true };
-    const read = this.#ports.objects.read(key);
+  #readNow(
+    indexed: IndexedKey,
+    { scanned }: Selection,
+  ): { readonly object: StoredObject | null; readonly isSettled: boolean } {
+    if (this.#fresh.has(indexed.key)) return { object: null, isSettled: true };
+    const object = scanned.get(indexed.key);
+    if (object !== undefined && sameBallot(object.ballot, indexed))
+      return { object, isSettled: this.#ports.isSettled(object) };
+    const read = this.#ports.objects.read(indexed.key);
     if (read.kind === "found") return { object: read.object, isSettled: this.#ports.isSettled(read.object) };
     return { object: null, isSettled: read.kind === "absent" };
   }
@@ -213,6 +261,8 @@ interface ReadPage extends ListPage {
   readonly keys: readonly string[];
   /** All of them are settled. Otherwise the entries end before the first one that is not, and the next page begins with that. */
   readonly isWhole: boolean;
+  /** It has an entry that expires, so it changes without a write. */
+  readonly expires: boolean;
 }
 
 const malformed: Answer = {
@@ -222,22 +272,11 @@ const malformed: Answer = {
   message: "the request for a list is malformed",
 };
 /** Behind every key that begins with a text. */
-const highest = "\u{10ffff}".repeat(256);
+const highest = "\u{10ffff}".repeat(257);
 
-function* keysOf({ prefix, start, end, after, reverse }: Selection, keys: SortedKeys): Generator<string> {
-  const first = (compareKeys(start, prefix) > 0 ? start : prefix) || firstUserKey;
-  if (!reverse) {
-    for (const key of keys.from(compareKeys(after, first) > 0 ? after : first)) {
-      if (key === after) continue;
-      if (!key.startsWith(prefix) || (end !== "" && compareKeys(key, end) >= 0)) return;
-      yield key;
-    }
-    return;
-  }
-  const bounds = [after, end, prefix === "" ? "" : prefix + highest].filter((bound) => bound !== "");
-  const bound = bounds.toSorted(compareKeys)[0] ?? null;
-  for (const key of keys.before(bound)) {
-    if (compareKeys(key, first) < 0) return;
-    yield key;
-  }
+/** The first key that the page may have, and the first one that it may not have. */
+function boundsOf(prefix: string, { start, end, after, reverse }: ListRequest): [start: string, end: string] {
+  const starts = [start || prefix || firstUserKey, prefix, reverse || after === "" ? "" : `${after}\u0000`];
+  const ends = [end, prefix + highest, reverse ? after : ""].filter((bound) => bound !== "");
+  return [starts.toSorted(compareKeys).at(-1) as string, ends.toSorted(compareKeys)[0] as string];
 }

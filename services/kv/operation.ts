@@ -3,7 +3,7 @@ import type { LockGranted } from "#machines/protocol/lock";
 import type { ClientRequest } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Change } from "#machines/protocol/watch";
-import type { Answer } from "./answers.ts";
+import { type Answer, unavailable } from "./answers.ts";
 
 /** What a key holds while nothing is written to it; or why that is not known. */
 export type Held = { readonly object: StoredObject | null } | { readonly failed: Answer };
@@ -30,4 +30,31 @@ export interface Operation {
   readonly hold?: (held: Held, release: () => void) => void;
   /** Why it may not be written any more, or null: asked in the turn in which it gets its ballot. */
   readonly refusedBy?: () => Answer | null;
+}
+
+/** Calls `held` when it is the key's turn. The next operation on it waits for `release`. @returns false when too many wait for the key. */
+export type Hold = (key: string, deadline: number, held: NonNullable<Operation["hold"]>) => boolean;
+
+/** Settles these keys, and calls `use` while nothing is written to any of them. */
+export function holdAll(
+  hold: Hold,
+  keys: readonly string[],
+  deadline: number,
+  use: (held: ReadonlyMap<string, StoredObject | null> | { readonly failed: Answer }) => void,
+): void {
+  const objects = new Map<string, StoredObject | null>();
+  const releases: (() => void)[] = [];
+  let failure: { readonly failed: Answer } | undefined;
+  if (keys.length === 0) use(objects);
+  for (const key of keys) {
+    const take = (held: Held, release: () => void): void => {
+      if ("failed" in held) failure = held;
+      else objects.set(key, held.object);
+      if (releases.push(release) < keys.length) return;
+      use(failure ?? objects);
+      for (const one of releases) one();
+    };
+    if (!hold(key, deadline, take))
+      take({ failed: unavailable("too many requests wait for a key; ask again later") }, () => undefined);
+  }
 }

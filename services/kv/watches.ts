@@ -4,24 +4,39 @@
  * A change can be lost on its way. Watchers count what they hear, and compare with the count in the answer to each renewal. If they differ, they
  * ask the history. If that does not have the changes, they compare all keys.
  */
-import { type Change, endOfEpoch, type KeyChange, readWatchRequest, type WatchAnswer } from "#machines/protocol/watch";
+import {
+  type Change,
+  frontierKey,
+  type KeyChange,
+  type Progress,
+  readWatchRequest,
+  type WatchAnswer,
+  type WatchRequest,
+} from "#machines/protocol/watch";
 import { firstUserKey, isData, toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import { type Answer, unavailable } from "./answers.ts";
+import { type Answer, unavailable, versionOf } from "./answers.ts";
 import { History } from "./history.ts";
 import type { Operation } from "./operation.ts";
+import { inheritedChanges, type InheritedPorts } from "./inherited-changes.ts";
+import { watchedKey } from "./recent-writes.ts";
 import { Shares } from "./shares.ts";
-import { compareKeys } from "./sorted-keys.ts";
+import { compareKeys } from "#machines/protocol/key-order";
 
 /** In the place of a value: it was deleted since its time was over. */
 const expired = Uint8Array.of(1);
 
-export interface WatchPorts {
+export interface WatchPorts extends InheritedPorts {
   readonly clock: Clock;
   readonly epoch: number;
-  /** The value as clients see it. */
-  shown(object: StoredObject): Uint8Array | null;
+  /** The seq of the last write that was begun, and by key those that no quorum has yet. */
+  seq(): number;
+  readonly unsettled: ReadonlyMap<string, number>;
+  /** Calls `then` when the leader has seen each of its keys. */
+  whenLoaded(operation: Operation, then: () => void): void;
+  /** Writes a key of the leader's own. */
+  write(op: "put" | "delete", key: string): void;
   /** Answers with the authority of a read. */
   answer(operation: Operation, answer: Answer): void;
   /** Finds out what became of a write in doubt. */
@@ -46,9 +61,9 @@ const keptMs = 10_000;
 const mostWatchers = 10_000;
 /** The history goes on for so long after the last watcher was heard: it may come back with a cursor. */
 const historyMs = 600_000;
-/** A new leader keeps so many changes, for so long, for the watchers of the leader before. */
-const firstChanges = 1000;
-const firstMs = 5000;
+/** Watchers hear the frontier after so many bytes of writes, so that the next leader still has all writes behind it. */
+const frontierBytes = 512 * 1024;
+const writeOverhead = 250;
 
 export class Watches {
   readonly #ports: WatchPorts;
@@ -58,7 +73,8 @@ export class Watches {
   /** No watcher was told a higher one. */
   #highestCount = 0;
   /** Null while nobody needs it. */
-  #history: History | null = new History(0);
+  #history: History | null = null;
+  #bytesSinceFrontier = 0;
   #historyUntilMs: number;
   /** With the time, since another cluster can have the same epoch. */
   readonly #historyName: string;
@@ -66,14 +82,13 @@ export class Watches {
 
   constructor(ports: WatchPorts) {
     this.#ports = ports;
-    this.#historyUntilMs = ports.clock.now() + firstMs;
+    ports.objects.recent.lead(ports.epoch);
+    this.#historyUntilMs = ports.clock.now() + historyMs;
     this.#historyName = `${ports.epoch.toString(36)}-${Math.floor(ports.clock.wall()).toString(36)}`;
   }
 
-  /** @param isComplete no write is in doubt, so watchers can go on with the next leader's history. */
-  close(isComplete: boolean): void {
-    const last = { key: endOfEpoch, version: "", isDeleted: true, value: null, position: this.#position + 1 };
-    if (isComplete) for (const [id, watcher] of this.#watchers) this.#tell(id, watcher, last);
+  close(): void {
+    this.#tellFrontier(true);
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
     this.#watchers.clear();
     this.#history = null;
@@ -90,7 +105,7 @@ export class Watches {
         version: "",
         message: "the watch is malformed",
       });
-    const { id, start, end, values, isOver, since } = wanted;
+    const { id, start, end, values, isOver } = wanted;
     if (isOver) this.#drop(id);
     let watcher = this.#watchers.get(id);
     if (watcher === undefined && !isOver) {
@@ -100,6 +115,8 @@ export class Watches {
       const { tellChange: tell } = operation;
       watcher = { user, prefix: key, start, end, values, tell, count: this.#highestCount, untilMs: 0 };
       this.#watchers.set(id, watcher);
+      // A write in doubt would hold the frontier back.
+      if (this.#watchers.size === 1) for (const open of this.#ports.unsettled.keys()) this.doubted(open);
     }
     // The selection too: this request is the one whose rights were checked.
     if (watcher !== undefined)
@@ -107,30 +124,48 @@ export class Watches {
         ...{ prefix: key, start, end, values, tell: operation.tellChange },
         untilMs: this.#ports.clock.now() + keptMs,
       });
-    const missed = isOver ? null : this.#missed(since, { prefix: key, start, end, values });
-    const told: WatchAnswer = {
-      count: watcher?.count ?? 0,
-      history: this.#historyName,
-      position: this.#position,
-      ...missed,
-    };
-    return this.#ports.answer(operation, { code: "ok", value: toJsonBytes(told), version: "", message: "" });
+    if (!isOver) this.#keepHistory();
+    return this.#answer(operation, wanted);
   }
 
-  /** Somebody watches, so the history goes on. */
-  #missed(since: number | undefined, selection: Selection): ReturnType<History["after"]> {
+  #answer(operation: Operation, { id, start, end, values, since, inherit }: WatchRequest): void {
+    const show = (change: KeyChange) => shownTo({ prefix: operation.request.key, start, end, values }, change);
+    const answer = (missed?: Pick<WatchAnswer, "missed" | "position"> | null): void => {
+      const count = this.#watchers.get(id)?.count ?? 0;
+      const told: WatchAnswer = {
+        count,
+        history: this.#historyName,
+        position: this.#position,
+        progress: this.#progress(),
+        ...missed,
+      };
+      this.#ports.answer(operation, { code: "ok", value: toJsonBytes(told), version: "", message: "" });
+    };
+    if (inherit === undefined)
+      return answer(since === undefined ? null : this.#history?.after(since, show, this.#ports.maxReplyBytes()));
+    return this.#ports.whenLoaded(operation, () =>
+      inheritedChanges(this.#ports, inherit, show, operation.deadline, (found) =>
+        found !== null && "failed" in found ? operation.answer(found.failed) : answer(found),
+      ),
+    );
+  }
+
+  /** Somebody watches, so the history goes on, and all members keep their last writes. */
+  #keepHistory(): void {
+    const { objects, clock, write } = this.#ports;
     this.#history ??= new History(this.#position);
-    this.#historyUntilMs = this.#ports.clock.now() + historyMs;
+    this.#historyUntilMs = clock.now() + historyMs;
     this.#forgetLater();
-    return since === undefined ? null : this.#history.after(since, (change) => shownTo(selection, change));
+    if (!objects.recent.isWatched) write("put", watchedKey);
   }
 
   /** A quorum has this object. */
   settled(object: StoredObject, isExpired: boolean): void {
     const { key, version } = object;
     if (!isData(key)) return;
+    // The watchers of the leader before may come.
+    if (this.#position === 0 && this.#ports.objects.recent.isWatched) this.#history ??= new History(0);
     this.#position += 1;
-    if (this.#highestCount === 0 && this.#position > firstChanges) this.#history = null;
     if (this.#history === null) return;
     const isDeleted = object.value === null;
     const value = isDeleted ? (isExpired ? expired : null) : this.#ports.shown(object);
@@ -138,6 +173,35 @@ export class Watches {
     this.#history.add(change);
     this.#forgetLater();
     for (const [id, watcher] of this.#watchers) this.#tell(id, watcher, shownTo(watcher, change));
+  }
+
+  /** The leader begins to send this object. */
+  written({ key, value }: StoredObject): void {
+    this.#bytesSinceFrontier += writeOverhead + key.length + (value?.length ?? 0);
+    if (this.#bytesSinceFrontier > frontierBytes) this.#tellFrontier(false);
+  }
+
+  /** Of a watch that has all changes so far. */
+  #progress(): Progress {
+    const { epoch, seq, unsettled } = this.#ports;
+    let frontier = seq();
+    for (const open of unsettled.values()) frontier = Math.min(frontier, open - 1);
+    return { epoch, frontier, newest: seq() };
+  }
+
+  #tellFrontier(isLast: boolean): void {
+    this.#bytesSinceFrontier = 0;
+    if (this.#watchers.size === 0) return;
+    const { epoch, frontier: seq } = this.#progress();
+    const value = isLast ? Uint8Array.of(1) : null;
+    const change = {
+      key: frontierKey,
+      version: versionOf({ epoch, seq }),
+      isDeleted: true,
+      value,
+      position: this.#position,
+    };
+    for (const [id, watcher] of this.#watchers) this.#tell(id, watcher, change);
   }
 
   #tell(id: string, watcher: Watcher, change: KeyChange | null): void {
@@ -148,7 +212,7 @@ export class Watches {
   }
 
   doubted(key: string): void {
-    if (this.#watchers.size > 0 && isData(key)) this.#ports.clock.defer(() => this.#ports.settle(key));
+    if (this.#watchers.size > 0) this.#ports.clock.defer(() => this.#ports.settle(key));
   }
 
   #drop(id: string): void {
@@ -161,8 +225,9 @@ export class Watches {
     const now = this.#ports.clock.now();
     for (const [id, { untilMs }] of this.#watchers) if (untilMs < now) this.#drop(id);
     this.#timer = null;
-    if (this.#historyUntilMs < now) this.#history = null;
-    else this.#forgetLater();
+    if (this.#historyUntilMs >= now) return this.#forgetLater();
+    this.#history = null;
+    return this.#ports.write("delete", watchedKey);
   }
 
   #forgetLater(): void {

@@ -315,6 +315,7 @@ class Node implements RunningNode {
     }
     this.#outbox = new Outbox({
       ...{ bus, clock, storage, metrics: this.#metrics },
+      mayUseValueLog: () => this.#manager?.state?.features.includes("value-log") === true,
       onSent: (node, frame, frames, messages) => this.#sent.note(node, frame, frames, messages),
       onFailure: (error) => this.#supervisor.failed("storage", error),
       onRefused: (channel, message, error) =>

@@ -14,6 +14,7 @@ import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { PeerHostOptions } from "../peer/host-options.ts";
 import { leaderLog } from "../peer/leader-log.ts";
+import { PageCache } from "../kv/page-cache.ts";
 import { ElectionQueue, mostElections } from "../peer/election-queue.ts";
 import { PeerHost } from "../peer/peer-host.ts";
 import { Supervisor } from "../runtime/supervision.ts";
@@ -55,6 +56,7 @@ export class PeerSet {
   readonly #options: PeerSetOptions;
   readonly #running = new Map<EnsembleName, Running>();
   readonly #hosts = new Map<EnsembleName, PeerHost>();
+  readonly #pages = new PageCache();
   readonly #elections: ElectionQueue;
 
   constructor(options: PeerSetOptions) {
@@ -201,6 +203,7 @@ export class PeerSet {
       tracer,
       liveness,
       elections: this.#elections,
+      pages: this.#pages,
       log,
       metrics,
       distrusted: this.#options.report().distrusted.get(label) ?? null,

@@ -30,6 +30,8 @@ export interface ExchangeRunnerPorts {
   timeoutMs(): number;
   ask(params: ExchangeAsk): void;
   whenDurable(callback: () => void): void;
+  /** A damaged object was fetched again. */
+  repaired?(): void;
   complete(job: number): void;
   failed(job: number, reason: string): void;
   damaged(reason: string): void;
@@ -270,6 +272,7 @@ export class ExchangeRunner {
       if (isDamaged && this.#isOutdated(object))
         return this.#running?.actor.send({ type: "failed", reason: `object ${object.key} was damaged again` });
       if (isHidden) this.#ports.damagedKeys.delete(object.key);
+      if (isDamaged) this.#ports.repaired?.();
       if (isDamaged || this.#isWanted(object)) this.#ports.objects.replace(object);
     }
     const keys = objects.map((object) => object.key);

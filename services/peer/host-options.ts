@@ -4,6 +4,7 @@ import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { Clock, Log, Storage } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { ModifierTable } from "../kv/modifiers.ts";
+import type { PageCache } from "../kv/page-cache.ts";
 import type { Liveness } from "../liveness/liveness.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
@@ -20,10 +21,11 @@ export interface PeerHostOptions {
   readonly outbox: Outbox;
   readonly liveness: Liveness;
   readonly elections: ElectionQueue;
+  readonly pages: PageCache;
   readonly storage: Storage;
   readonly tracer: Tracer;
   readonly log: Log;
-  readonly metrics: Pick<Metrics, "elections" | "damages" | "quorumRounds">;
+  readonly metrics: Pick<Metrics, "elections" | "damages" | "repairs" | "quorumRounds">;
   /** The store found damage or a lost tail: whatever the record says, this peer's objects are not to be trusted. */
   readonly distrusted: string | null;
   /** Request ids count up from here; the host uses 2^44 of them. */

@@ -5,6 +5,8 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { LeafEntry, StoredObject } from "#machines/protocol/object";
 import type { DamageReport, LeafResult, ReadResult, Storage } from "#machines/protocol/ports";
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/tree";
+import { RecentWrites, watchedKey } from "../kv/recent-writes.ts";
+import { isTombstoneHash } from "../storage/content-hash.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import { listEntries } from "../tree/listing.ts";
 import { segmentOf } from "../tree/shape.ts";
@@ -13,6 +15,10 @@ export class PeerObjects {
   readonly #ensemble: EnsembleName;
   readonly #storage: Storage;
   readonly #outbox: Outbox;
+  readonly recent = new RecentWrites(() => {
+    const leaf = this.leaf(watchedKey);
+    return leaf.kind === "found" && !isTombstoneHash(leaf.entry.hash);
+  });
 
   constructor(ensemble: EnsembleName, storage: Storage, outbox: Outbox) {
     this.#ensemble = ensemble;
@@ -48,13 +54,15 @@ export class PeerObjects {
     if (present.kind === "damaged") return false;
     if (present.kind === "found") {
       invariant(compareBallots(object.ballot, present.entry.ballot) > 0, "a replica's ballots rise");
+      this.recent.see(present.entry.ballot);
     }
-    this.#outbox.writeObject(this.#ensemble, object);
+    this.replace(object);
     return true;
   }
 
   /** Stores a fetched object, whatever ballot the key has here: the exchange has decided. */
   replace(object: StoredObject): void {
+    this.recent.add(object);
     this.#outbox.writeObject(this.#ensemble, object);
   }
 
@@ -85,7 +93,16 @@ export class PeerObjects {
       readPages: (level: number, indices: readonly number[]) => storage.pages(ensemble, level, indices),
       readSegments: (indices: readonly number[]) => storage.segments(ensemble, indices),
     };
-    return this.#durably(() => listEntries(tree, after, limit));
+    return this.#durably(() => {
+      const entries = listEntries(tree, after, limit);
+      for (const { ballot } of entries) this.recent.see(ballot);
+      return entries;
+    });
+  }
+
+  /** `Storage.scan`. If it fails, reads of single keys say why. */
+  scan(from: string, to: string, limit: number): Promise<StoredObject[]> {
+    return attempt(() => this.#storage.scan?.(this.#ensemble, from, to, limit) ?? []).catch(() => []);
   }
 
   /** Inner pages that include every write collected before the call; for another peer's question, or to compare with its answer. */

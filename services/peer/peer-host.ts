@@ -30,6 +30,7 @@ import { hosted, makeChart } from "../runtime/actors.ts";
 import { closedGate, gateOf, hasMoved, type Gate } from "../kv/gate.ts";
 import { redirected, type Answer } from "../kv/answers.ts";
 import { KvLeader } from "../kv/leader.ts";
+import { leaderMessages } from "../kv/leader-ports.ts";
 import { checkEpoch, checkReap, answerFetch, reap, replicate, showTree, type ReplicaPorts } from "../kv/replica.ts";
 import type { Tells } from "../kv/operation.ts";
 import { Lease, readInstant, type Instant } from "../kv/lease.ts";
@@ -77,6 +78,8 @@ export class PeerHost {
   #sentAt: { readonly req: number; readonly at: Instant; readonly ask: AskParams["ask"] }[] = [];
   /** The last fact of this leader that a quorum has accepted. */
   #committed: Fact | null = null;
+  /** Of the newest fact that this peer had before it led. */
+  #previousEpoch = 0;
   #nextKvReq: number;
   #stopped = false;
 
@@ -250,7 +253,7 @@ export class PeerHost {
   // ------------------------------------------------------------------------------------------------------- the chart
 
   #makeActor(): Actor<typeof peerMachine> {
-    const { options } = { options: this.#options };
+    const options = this.#options;
     const machine = hosted(peerMachine, {
       actions: {
         // A peer that crashed may have left a promise in the outbox: not before that is durable (PROTOCOL R7, R15).
@@ -288,12 +291,7 @@ export class PeerHost {
       clock: guardedClock(this.#clock, (run) =>
         this.#gate.state === "election" ? options.elections.add(this.#beats, () => this.#guard(run)) : run(),
       ),
-      input: {
-        self: this.self,
-        settings: options.settings(),
-        firstReq: options.firstReq,
-        seed: options.seed,
-      },
+      input: { self: this.self, settings: options.settings(), firstReq: options.firstReq, seed: options.seed },
       stepped: () => this.#stepped(),
       crashed: (error) => this.#crash(error),
     });
@@ -333,7 +331,8 @@ export class PeerHost {
     const before = this.#gate;
     this.#gate = gateOf(before, snapshot);
     this.#kv?.changeViews(dataViews(fact, leadership.committedSeq));
-    if (this.#kv !== null) this.#beats.lead(snapshot.context);
+    if (this.#kv === null) this.#previousEpoch = fact.epoch;
+    else this.#beats.lead(snapshot.context);
     if (!hasMoved(before, this.#gate)) return;
     this.#options.elections.moved(this.#beats, this.#gate.state, this.#gate.serving);
     this.#options.changed();
@@ -352,7 +351,8 @@ export class PeerHost {
     const record = found ?? { promised, fact: initialFact(members), trusted: isEmpty, restartWaitMs: 0 };
     this.#saved = record;
     this.#send({ type: "ready", record: distrusted === null ? record : { ...record, trusted: false } });
-    const isChecked = found !== undefined && settings().treeValidation === "always";
+    const isChecked =
+      found !== undefined && (settings().treeValidation === "always" || storage.hasDamage?.(this.ensemble) === true);
     if (distrusted !== null || found?.trusted === false || isChecked)
       this.#send({ type: "treeCorrupted", reason: distrusted ?? "checked at the start" });
   }
@@ -394,10 +394,11 @@ export class PeerHost {
   #lead(context: PeerContext, epoch: number): void {
     const { outbox, metrics } = this.#options;
     metrics.elections += 1;
-    const { ensemble, self: from } = this;
     this.#kv = new KvLeader({
       self: this.self,
       epoch,
+      previousEpoch: this.#previousEpoch,
+      pages: this.#options.pages,
       views: dataViews(context.fact, context.leadership.committedSeq),
       knowsViews: (peer) => holdsViews(this.context, peer),
       clock: this.#clock,
@@ -410,21 +411,17 @@ export class PeerHost {
         metrics.quorumRounds += 1;
         return this.#nextKvReq++;
       },
-      sendPut: (to, req, object) => outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object }),
-      sendCheck: (to, req) => outbox.send({ type: "checkEpoch", ensemble, from, to, req, epoch }),
-      sendFetch: (to, req, key) => outbox.send({ type: "fetch", ensemble, from, to, req, epoch, keys: [key] }),
       whenDurable: (callback) => this.#whenDurable(callback),
       collecting: () => outbox.number,
       higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
       leaseLost: () => this.#send({ type: "leaseLost", epoch }),
       isSettled: () => this.#gate.serving && isStable(this.context),
       isCopiedByAll: () => isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
-      sendReapCheck: (to, req, tombstones) =>
-        outbox.send({ type: "reapCheck", ensemble, from, to, req, epoch, tombstones }),
-      sendReap: (to, tombstones) => outbox.send({ type: "reap", ensemble, from, to, epoch, tombstones }),
       reaped: (count) => this.#options.log.write("debug", "reaped tombstones", { peer: this.label, count }),
       treeDamaged: (reason) => this.#foundDamage(reason),
       objectDamaged: (key, what) => this.#foundDamage(`object ${JSON.stringify(key)}: ${what}`, true),
+      repaired: () => void (metrics.repairs += 1),
+      ...leaderMessages(outbox, this.ensemble, this.self, epoch),
     });
   }
 
@@ -451,7 +448,7 @@ export class PeerHost {
   }
 
   #makeExchange(): ExchangeRunner {
-    const { options } = { options: this.#options };
+    const options = this.#options;
     return new ExchangeRunner(
       {
         self: this.self,
@@ -467,6 +464,7 @@ export class PeerHost {
             options.outbox.send({ ensemble: this.ensemble, from: this.self, to, req: params.req, ...params.ask });
         },
         whenDurable: (callback) => this.#whenDurable(callback),
+        repaired: () => void (options.metrics.repairs += 1),
         complete: (job) => this.#send({ type: "exchangeComplete", job }),
         failed: (job, reason) => {
           options.log.write("debug", "exchange failed", { peer: this.label, reason });
@@ -506,6 +504,7 @@ export class PeerHost {
   #restore(job: number, report: DamageReport): void {
     if (this.#gate.state !== "repair" || this.context.job !== job) return;
     restoreSegments(this.#objects, report, this.#options.log, this.label);
+    this.#options.metrics.repairs += report.segments.length;
     for (const key of report.keys) this.#damagedKeys.add(key);
     this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole: report.isWhole }));
   }

@@ -27,6 +27,8 @@ export class Metrics {
   elections = 0;
   /** Objects and pages that were found damaged. */
   damages = 0;
+  /** Damaged objects that were fetched again, and segments that were made anew. */
+  repairs = 0;
   /** Questions of its leaders to a quorum, for reads and writes. */
   quorumRounds = 0;
   connectionLosses = 0;
@@ -104,6 +106,7 @@ export class Metrics {
       counter("quorate_quorum_rounds_total", "How often its leaders have asked a quorum.", this.quorumRounds),
       counter("quorate_connection_losses_total", "Losses of the connection to NATS.", this.connectionLosses),
       counter("quorate_damages_total", "Damaged objects and pages that were found on the disk.", this.damages),
+      counter("quorate_repairs_total", "Damaged objects and segments that were repaired.", this.repairs),
       counter("quorate_foreign_frames_total", "Refused messages of other clusters with the same name.", refused),
       counter("quorate_sent_bytes_total", "Bytes sent to NATS.", bytes.sent),
       counter("quorate_received_bytes_total", "Bytes received from NATS.", bytes.received),

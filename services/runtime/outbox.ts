@@ -17,6 +17,10 @@ import type { Message, PeerMessage } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Bus, Channel, Clock, Storage, WriteBatch } from "#machines/protocol/ports";
 
+/** So much leaves before the end of its turn. Its receivers then work while this node does, and need no large buffers. */
+const mostEarlyBytes = 40_000;
+const messageOverhead = 40;
+
 /** The last write of each key: an object, or null for its removal. */
 type Objects = Map<EnsembleName, Map<string, StoredObject | null>>;
 
@@ -61,7 +65,7 @@ function hasWrites(turn: Turn): boolean {
 }
 
 /** Only the last write of a key counts: those before it were never shown to anybody. */
-function toBatch(turn: Turn): WriteBatch {
+function toBatch(turn: Turn, mayUseValueLog: boolean): WriteBatch {
   const objects: { readonly ensemble: EnsembleName; readonly object: StoredObject }[] = [];
   const removed: { readonly ensemble: EnsembleName; readonly key: string }[] = [];
   for (const [ensemble, keys] of turn.objects) {
@@ -75,6 +79,7 @@ function toBatch(turn: Turn): WriteBatch {
     records,
     objects,
     removed,
+    mayUseValueLog,
     byKey: turn.objects,
     dropped: [...turn.dropped].flatMap(([ensemble, segments]) =>
       [...segments].map((segment) => ({ ensemble, segment })),
@@ -100,6 +105,7 @@ export interface OutboxOptions {
   readonly clock: Clock;
   readonly storage: Storage;
   readonly metrics?: WriteTimes;
+  readonly mayUseValueLog?: () => boolean;
   /** A write failed: nothing of this outbox leaves any more. */
   readonly onFailure: (error: unknown) => void;
   /** The bus refused one message (too large for a frame): it is dropped, as a lossy bus may, and the rest goes on. */
@@ -113,6 +119,7 @@ export class Outbox {
   #turn: Turn = emptyTurn();
   #early = new Map<NodeName, PeerMessage[]>();
   #earlyReplies = new Map<string, Message[]>();
+  #earlyBytes = 0;
   #scheduled = false;
   #flushing = false;
   #closed = false;
@@ -177,7 +184,7 @@ export class Outbox {
   /** Leaves at the end of the turn, whatever the disk does. */
   sendEarly(message: PeerMessage): void {
     push(this.#early, nodeOf(message.to), message);
-    this.#schedule();
+    this.#addEarly(message.type === "put" ? message.object.value : null);
   }
 
   reply(client: string, message: Message): void {
@@ -188,6 +195,12 @@ export class Outbox {
   /** Leaves at the end of the turn, whatever the disk does: what a quorum holds needs no write of this node's. */
   replyEarly(client: string, message: Message): void {
     push(this.#earlyReplies, client, message);
+    this.#addEarly(message.type === "response" ? message.value : null);
+  }
+
+  #addEarly(value: Uint8Array | null): void {
+    this.#earlyBytes += messageOverhead + (value?.length ?? 0);
+    if (this.#earlyBytes >= mostEarlyBytes && !this.#closed) this.#publishEarly();
     this.#schedule();
   }
 
@@ -256,6 +269,7 @@ export class Outbox {
   }
 
   #publishEarly(): void {
+    this.#earlyBytes = 0;
     if (this.#early.size > 0) {
       const early = this.#early;
       this.#early = new Map();
@@ -306,7 +320,7 @@ export class Outbox {
   async #commit(turn: Turn): Promise<void> {
     const { storage, metrics } = this.#options;
     const stored = metrics?.storing();
-    await storage.commit(toBatch(turn));
+    await storage.commit(toBatch(turn, this.#options.mayUseValueLog?.() === true));
     stored?.();
   }
 

@@ -198,16 +198,16 @@ export class Tracer {
 
   /** For a message that no chart handles: whether a record is to be made of it. Under load nearly none is. */
   #mayTell(): boolean {
-    if (!this.#isWatched()) return false;
+    if (this.#timer === null) return false;
     this.#turnSecond();
-    if (this.#toldThisSecond < maxMessagesASecond) return true;
+    if (this.#toldThisSecond < maxMessagesASecond) return this.#isWatched();
     this.#untold += 1;
     return false;
   }
 
   #tell(event: string, data: { readonly [key: string]: Json }): void {
     this.#toldThisSecond += 1;
-    const untold = this.#untold > 0 ? { untold: this.#untold } : {};
+    const untold = this.#untold;
     this.#untold = 0;
     const actor = `messages:${this.#options.node}`;
     this.#withoutChart({
@@ -215,7 +215,7 @@ export class Tracer {
       machine: "messages",
       kind: "step",
       event,
-      data: { ...data, ...untold },
+      data: untold > 0 ? { untold, ...data } : data,
       cause: this.#cause,
     });
   }
@@ -224,8 +224,25 @@ export class Tracer {
   #withoutChart(parts: Pick<TraceRecord, "actor" | "machine" | "kind"> & Partial<TraceRecord>): void {
     const { node, boot, clock } = this.#options;
     this.#n += 1;
-    const empty = { event: "", data: {}, transitions: [], before: [], after: [], effects: [], cause: "", context: {} };
-    this.#buffered({ node, boot, n: this.#n, at: clock.wall(), ...empty, ...parts });
+    const { actor, machine, kind, event = "", data = {}, cause = "", context = {} } = parts;
+    // No spreads: V8 takes many times as long for them.
+    this.#buffered({
+      node,
+      boot,
+      n: this.#n,
+      at: clock.wall(),
+      actor,
+      machine,
+      kind,
+      event,
+      data,
+      cause,
+      context,
+      transitions: [],
+      before: [],
+      after: [],
+      effects: [],
+    });
   }
 
   #turnSecond(): void {

@@ -6,20 +6,20 @@
  * version, value. The lengths come first, so no two triples give the same bytes; the kind tells an empty value from none, and
  * is to be seen in the hash itself.
  */
-import { hash } from "node:crypto";
+import { createHash, hash } from "node:crypto";
 import { hashBytes } from "#machines/protocol/object";
 
 const headerBytes = 9;
 /** In a hash's first byte: set for a value, not for a tombstone. */
 const kindBit = 1;
 /** Up to this many bytes are gathered in one buffer and hashed by one call, which is what most objects take. */
-const scratchBytes = 8192;
+const scratchBytes = 32_768;
 const scratch = Buffer.allocUnsafe(scratchBytes);
 
 /** The whole digest, a character a byte, without the kind. */
 function digestOf(key: string, version: string, value: Uint8Array | null): string {
   // UTF-8 takes at most three bytes for a UTF-16 code unit.
-  const bound = headerBytes + 3 * (key.length + version.length) + (value?.length ?? 0);
+  const bound = headerBytes + 3 * (key.length + version.length);
   const buffer = bound <= scratchBytes ? scratch : Buffer.allocUnsafe(bound);
   const keyBytes = buffer.write(key, headerBytes);
   const versionBytes = buffer.write(version, headerBytes + keyBytes);
@@ -28,6 +28,8 @@ function digestOf(key: string, version: string, value: Uint8Array | null): strin
   buffer.writeUInt32BE(versionBytes, 5);
   let end = headerBytes + keyBytes + versionBytes;
   if (value !== null) {
+    if (end + value.length > buffer.length)
+      return createHash("sha256").update(buffer.subarray(0, end)).update(value).digest("binary");
     buffer.set(value, end);
     end += value.length;
   }

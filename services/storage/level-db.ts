@@ -5,8 +5,12 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "./files.ts";
 import { damageOfTables, salvage } from "./leveldb/salvage.ts";
 import { orUndo } from "./run-all.ts";
+import { type ReadValue, valueReader } from "./value-log.ts";
 
-export type Db = Level<Buffer, Buffer>;
+export type Db = Level<Buffer, Buffer> & {
+  /** Reads the value log that its records name. */
+  readValue?: ReadValue;
+};
 
 export interface OpenedDb {
   readonly db: Db;
@@ -20,8 +24,8 @@ interface LevelError {
   readonly cause?: LevelError;
 }
 
-/** @throws what LevelDB says: see `explain`. */
-export async function openLevel(path: string, createIfMissing: boolean): Promise<Db> {
+/** @param original the store that this one is a copy of. @throws what LevelDB says: see `explain`. */
+export async function openLevel(path: string, createIfMissing: boolean, original = path): Promise<Db> {
   const db: Db = new Level<Buffer, Buffer>(path, {
     keyEncoding: "buffer",
     valueEncoding: "buffer",
@@ -29,6 +33,7 @@ export async function openLevel(path: string, createIfMissing: boolean): Promise
     // Values are opaque bytes; and so its tables can be checked without knowing how to decompress.
     compression: false,
   });
+  db.readValue = valueReader(dirname(original));
   await db.open();
   return db;
 }
@@ -96,7 +101,7 @@ async function replace(files: Files, path: string, owner: () => Promise<string>,
 
 /** Makes a store at `saved`, where none is, of what verifies in the one at `path`. */
 export async function saveInto(files: Files, path: string, saved: string): Promise<Db> {
-  const db = await openLevel(saved, true);
+  const db = await openLevel(saved, true, path);
   const save = async (): Promise<void> => {
     let batch = db.batch();
     await salvage(files, path, {

@@ -10,6 +10,7 @@
  *   facts.a, facts.b   the save file; that they exist makes a directory known
  *   objects/           LevelDB: o objects, s segments, n inner tree pages, t turns, c clean marker; its lock is the lock of the whole directory, held before the facts are read
  *   objects.damaged/   a LevelDB that could not be opened, set aside
+ *   values/            the value log: large values
  *   high-water         how far both had come
  *   owner              the process that holds the lock, for people
  */
@@ -25,7 +26,9 @@ import { segmentOf } from "../tree/shape.ts";
 import { markerKey, readMarker } from "./clean-marker.ts";
 import type { Files } from "./files.ts";
 import { HighWater, type Mark, readMark } from "./high-water.ts";
+import { hasLargeValues, LargeValues } from "./large-values.ts";
 import { type Db, isCorruption, openDb } from "./level-db.ts";
+import { scanObjects } from "./level-scan.ts";
 import { checkEnsemble, closeTrees, type LevelForest, type OpenedTrees, openTrees } from "./level-trees.ts";
 import { damagedTree, encodeObject, inRecord, judge, objectKeyOf } from "./object-codec.ts";
 import { Overlay } from "./overlay.ts";
@@ -35,6 +38,7 @@ import { orUndo, runAll } from "./run-all.ts";
 import { SaveFile, saveFileNames } from "./save-file.ts";
 import type { StorageOptions } from "./storage-options.ts";
 import { checkTurns, encodeTurn, isFull, type Turn, type TurnReport } from "./turn-log.ts";
+import { ValueLog } from "./value-log.ts";
 
 type Batch = ReturnType<typeof startBatch>;
 
@@ -47,6 +51,7 @@ interface Opened {
   readonly forest: LevelForest;
   readonly saveFile: SaveFile;
   readonly highWater: HighWater;
+  readonly large: LargeValues;
 }
 
 /** What an open found. */
@@ -62,6 +67,8 @@ export interface LevelStorageOptions extends StorageOptions {
   readonly files: Files;
   /** Written beside the lock, so that LOCKED can name it. */
   readonly processId: number;
+  /** Size of a file of the value log; 16 MiB unless given. */
+  readonly valueFileBytes?: number;
 }
 
 export class LevelStorage implements Storage {
@@ -72,7 +79,7 @@ export class LevelStorage implements Storage {
   #opened: Opened | undefined;
   #turn: Turn = { turn: -1, chain: 0 };
   /** The commit before; each waits for it. */
-  #tail: Promise<void> = Promise.resolve();
+  #tail: Promise<unknown> = Promise.resolve();
   #failure: { readonly error: unknown } | undefined;
   #ahead: Promise<void> = Promise.resolve();
   /** Leftovers of damage that nothing names; the next commit deletes them. */
@@ -147,7 +154,7 @@ export class LevelStorage implements Storage {
     const { db } = this.#needOpen();
     const objectKey = objectKeyOf(ensemble, entry.key);
     try {
-      return judge(entry, objectKey, db.getSync(objectKey));
+      return judge(entry, objectKey, db.getSync(objectKey), db.readValue);
     } catch (error) {
       if (isCorruption(error)) return { kind: "damaged", part: "object", what: "the object store cannot read it" };
       throw error;
@@ -157,6 +164,14 @@ export class LevelStorage implements Storage {
   leaf(ensemble: EnsembleName, key: string): LeafResult {
     const named = this.#needOpen().forest.tree(ensemble).get(key);
     return named.kind === "damaged" ? damagedTree(named) : named;
+  }
+
+  scan(ensemble: EnsembleName, from: string, to: string, limit: number): Promise<StoredObject[]> {
+    return scanObjects(this.#needOpen().db, ensemble, from, to, limit);
+  }
+
+  hasDamage(ensemble: EnsembleName): boolean {
+    return this.#needOpen().large.damaged.has(ensemble);
   }
 
   topHash(ensemble: EnsembleName): Uint8Array {
@@ -192,15 +207,19 @@ export class LevelStorage implements Storage {
   async commit(batch: WriteBatch): Promise<void> {
     const opened = this.#needOpen();
     // Everything up to the first wait happens at the call: order of commits is order of calls, and reads see it from here on.
-    const { writes, applied } = this.#encode(opened, batch);
+    const isLarge = batch.mayUseValueLog === true && hasLargeValues(batch.objects);
+    const { writes, applied } = this.#encode(opened, batch, isLarge);
     const mustWriteSaveFile = this.#peers.take(batch, writes === undefined ? 0 : this.#turn.turn);
     const turn = this.#turn;
     const blob = mustWriteSaveFile ? this.#peers.encode() : undefined;
     const entered = this.#overlay.enter(batch);
-    const done = this.#tail.then(() => this.#write(opened, blob, writes, turn));
-    // The next one looks at #failure instead.
-    this.#tail = done.catch(() => undefined);
-    await done;
+    await this.#inTurn(async () => {
+      if (blob !== undefined) await opened.saveFile.save(blob);
+      if (writes !== undefined && isLarge) await opened.large.write(batch.objects, writes);
+      if (writes !== undefined) await writes.write({ sync: true });
+      opened.highWater.note({ turn: turn.turn, chain: turn.chain, generation: opened.saveFile.generation });
+    });
+    opened.large.committed(batch);
     this.#overlay.settle(entered);
     opened.forest.settle(applied);
   }
@@ -210,7 +229,9 @@ export class LevelStorage implements Storage {
     if (opened === undefined) return;
     this.#opened = undefined;
     await runAll([
+      () => opened.large.stopCompaction(),
       () => Promise.all([this.#tail, this.#ahead]),
+      () => opened.large.close(),
       () => this.#leaveClean(opened),
       () => opened.saveFile.close(),
       () => opened.highWater.close(),
@@ -232,8 +253,12 @@ export class LevelStorage implements Storage {
     }
   }
 
-  /** The turn's LevelDB batch; undefined when no object changes. Advances trees and turn. */
-  #encode({ db, forest }: Opened, batch: WriteBatch): { writes: Batch | undefined; applied: Applied } {
+  /** The turn's LevelDB batch; undefined when no object changes. Advances trees and turn. @param isLarge the objects are added later. */
+  #encode(
+    { db, forest }: Opened,
+    batch: WriteBatch,
+    isLarge: boolean,
+  ): { writes: Batch | undefined; applied: Applied } {
     const { objects, removed, dropped = [] } = batch;
     if (objects.length + removed.length + dropped.length + this.#unreferencedKeys.length === 0)
       return { writes: undefined, applied: [] };
@@ -247,7 +272,7 @@ export class LevelStorage implements Storage {
       seal = crc32(objectKey, seal);
       writes.del(objectKey);
     }
-    for (const { ensemble, object } of objects) {
+    for (const { ensemble, object } of isLarge ? [] : objects) {
       const objectKey = objectKeyOf(ensemble, object.key);
       const record = encodeObject(objectKey, object);
       writes.put(objectKey, record);
@@ -272,20 +297,14 @@ export class LevelStorage implements Storage {
     if (this.#recent.has(ensemble, segment)) this.#recent.keep(ensemble, segment, inRecord(object, record));
   }
 
-  async #write(opened: Opened, blob: Buffer | undefined, writes: Batch | undefined, turn: Turn): Promise<void> {
-    try {
-      if (this.#failure !== undefined) {
-        await writes?.close();
-        throw this.#failure.error;
-      }
-      if (blob !== undefined) await opened.saveFile.save(blob);
-      if (writes !== undefined) await writes.write({ sync: true });
-      opened.highWater.note({ turn: turn.turn, chain: turn.chain, generation: opened.saveFile.generation });
-    } catch (error) {
-      // After a failed write nobody knows what the disk holds: no later commit may build on it.
-      this.#failure ??= { error };
-      throw error;
-    }
+  /** One write after the other. After a failed one nobody knows what the disk holds, so no later one may build on it. */
+  #inTurn<T>(write: () => Promise<T>): Promise<T> {
+    const done = this.#tail.then(() => {
+      if (this.#failure !== undefined) throw this.#failure.error;
+      return write();
+    });
+    this.#tail = done.catch((error: unknown) => (this.#failure ??= { error }));
+    return done;
   }
 
   #needOpen(): Opened {
@@ -325,6 +344,7 @@ export class LevelStorage implements Storage {
       // Before anything else is written there: from now on a stop is not a clean one, until the next close.
       if (marker.present) await db.batch().del(markerKey).write({ sync: true });
       const distrusted = await this.#settleTrust(db, saveFile, { turns, trees, mark, problem });
+      const large = await this.#openLargeValues(db);
       const highWater = await HighWater.open(
         files,
         `${dir}/high-water`,
@@ -335,10 +355,23 @@ export class LevelStorage implements Storage {
         () => files.syncDirectory(dir),
         () => highWater.close(),
       );
-      this.#opened = { db, forest: trees.forest, saveFile, highWater };
+      this.#opened = { db, forest: trees.forest, saveFile, highWater, large };
       return { fresh: !known, distrusted };
     };
     return orUndo(load, () => saveFile.close());
+  }
+
+  async #openLargeValues(db: Db): Promise<LargeValues> {
+    const { files, dir, valueFileBytes, onEvent } = this.#options;
+    const large = new LargeValues({
+      db,
+      log: new ValueLog(files, dir, valueFileBytes),
+      inTurn: (write) => this.#inTurn(write),
+      compactionFailed: (error) => onEvent?.({ type: "compactionFailed", what: String(error) }),
+    });
+    await large.check();
+    for (const what of large.damaged) onEvent?.({ type: "valueDamaged", what });
+    return large;
   }
 
   /**

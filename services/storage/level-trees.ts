@@ -190,7 +190,7 @@ async function checkObjects(db: Db, tree: Tree, ensemble: EnsembleName, damaged:
       if (!isKey || tree.get(key).kind === "absent") strays.push(objectKey);
       else if (damaged.has(segment)) {
         push(orphans, segment, objectKey);
-        const sound = soundObject(key, objectKey, record);
+        const sound = soundObject(key, objectKey, record, db.readValue);
         if (sound.ok) push(salvaged, segment, sound.value);
       }
     }

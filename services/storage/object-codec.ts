@@ -5,7 +5,7 @@
  * Keys: kind (one letter), length of the ensemble's name, name, key in UTF-8. The length makes ensembles whose names are
  * prefixes of each other disjoint; the bytes order as UTF-8.
  * Record: format, CRC-32, 0 tombstone or 1 value, epoch, seq (doubles), content hash, length of version (16 bits),
- * version, value.
+ * version, value. Kind 2 has a place in the value log instead of the value: file, offset, length (32 bits each).
  */
 import { crc32 } from "node:zlib";
 import { type Ballot, sameBallot } from "#machines/protocol/ballot";
@@ -15,6 +15,7 @@ import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol
 import type { ReadResult } from "#machines/protocol/ports";
 import { treeHeight, type TreeDamage } from "#machines/protocol/tree";
 import { hasContentHash, sameHash } from "./content-hash.ts";
+import type { ReadValue, ValuePlace } from "./value-log.ts";
 
 /** What bytes say, or what is wrong with them. */
 export type Decoded<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly what: string };
@@ -28,6 +29,8 @@ const objectEpochAt = coveredAt + 1;
 const objectHashAt = objectEpochAt + 16;
 const versionLengthAt = objectHashAt + hashBytes;
 const versionAt = versionLengthAt + 2;
+const referenceKind = 2;
+const placeBytes = 12;
 
 // ---------------------------------------------------------------------------------------------------------------- keys
 
@@ -70,7 +73,7 @@ export function userKeyBytes(ensemble: EnsembleName, recordKeyBytes: Buffer): Bu
 
 // ------------------------------------------------------------------------------------------------------------- records
 
-function checksum(recordKeyBytes: Buffer, record: Buffer): number {
+function checksum(recordKeyBytes: Buffer | string, record: Buffer): number {
   return crc32(record.subarray(coveredAt), crc32(recordKeyBytes));
 }
 
@@ -83,20 +86,41 @@ function readBallot(record: Buffer, at: number): Ballot {
   return { epoch: record.readDoubleBE(at), seq: record.readDoubleBE(at + 8) };
 }
 
-export function encodeObject(recordKeyBytes: Buffer, object: StoredObject): Buffer {
+/** @param place of the value, if it is in the value log. */
+export function encodeObject(recordKeyBytes: Buffer, object: StoredObject, place?: ValuePlace): Buffer {
   invariant(object.hash.length === hashBytes, `a content hash has ${hashBytes} bytes`);
   const versionBytes = Buffer.byteLength(object.version);
   invariant(versionBytes < 65_536, "a version has less than 65,536 bytes");
-  const record = Buffer.allocUnsafe(versionAt + versionBytes + (object.value?.length ?? 0));
+  const record = Buffer.allocUnsafe(
+    versionAt + versionBytes + (place === undefined ? (object.value?.length ?? 0) : placeBytes),
+  );
   record[0] = format;
   record[coveredAt] = object.value === null ? 0 : 1;
   writeBallot(record, object.ballot, objectEpochAt);
   record.set(object.hash, objectHashAt);
   record.writeUInt16BE(versionBytes, versionLengthAt);
   record.write(object.version, versionAt);
+  if (place !== undefined) return movedTo(recordKeyBytes, record, place);
   if (object.value !== null) record.set(object.value, versionAt + versionBytes);
   record.writeUInt32BE(checksum(recordKeyBytes, record), crcAt);
   return record;
+}
+
+/** Writes a place into a record that has room for one. */
+export function movedTo(recordKeyBytes: Buffer, record: Buffer, { file, offset, length }: ValuePlace): Buffer {
+  record[coveredAt] = referenceKind;
+  for (const [n, number] of [file, offset, length].entries())
+    record.writeUInt32BE(number, record.length - placeBytes + 4 * n);
+  record.writeUInt32BE(checksum(recordKeyBytes, record), crcAt);
+  return record;
+}
+
+/** The place of a record's value. Undefined if the value is not in the value log, or the record is damaged. */
+export function placeIn(recordKeyBytes: Buffer | string, record: Buffer): ValuePlace | undefined {
+  const at = record.length - placeBytes;
+  if (record[coveredAt] !== referenceKind || at < versionAt) return undefined;
+  if (record.readUInt32BE(crcAt) !== checksum(recordKeyBytes, record)) return undefined;
+  return { file: record.readUInt32BE(at), offset: record.readUInt32BE(at + 4), length: record.readUInt32BE(at + 8) };
 }
 
 /** The same object, with its bytes in its record: those that it came with may be a small part of something large. */
@@ -107,7 +131,12 @@ export function inRecord(object: StoredObject, record: Buffer): StoredObject {
 }
 
 /** `key` is the user's key, which `recordKeyBytes` holds and the checksum covers. */
-export function decodeObject(recordKeyBytes: Buffer, key: string, record: Buffer): Decoded<StoredObject> {
+export function decodeObject(
+  recordKeyBytes: Buffer | string,
+  key: string,
+  record: Buffer,
+  readValue?: ReadValue,
+): Decoded<StoredObject> {
   if (record.length < versionAt) return { ok: false, what: "the object's record is too short" };
   if (record[0] !== format) return { ok: false, what: "the object's record has no known format" };
   if (record.readUInt32BE(crcAt) !== checksum(recordKeyBytes, record)) {
@@ -115,12 +144,15 @@ export function decodeObject(recordKeyBytes: Buffer, key: string, record: Buffer
   }
   const valueAt = versionAt + record.readUInt16BE(versionLengthAt);
   const kind = record[coveredAt];
-  if (valueAt > record.length || (kind !== 0 && kind !== 1)) {
+  const place = placeIn(recordKeyBytes, record);
+  if (valueAt > record.length || (kind !== 0 && kind !== 1 && place === undefined)) {
     return { ok: false, what: "the object's record is malformed" };
   }
+  const value = place === undefined ? record.subarray(valueAt) : readValue?.(place);
+  if (value === undefined) return { ok: false, what: "the object's value is missing from the value log" };
   const object: StoredObject = {
     key,
-    value: kind === 0 ? null : record.subarray(valueAt),
+    value: kind === 0 ? null : value,
     version: record.toString("utf8", versionAt, valueAt),
     ballot: readBallot(record, objectEpochAt),
     hash: record.subarray(objectHashAt, objectHashAt + hashBytes),
@@ -131,8 +163,13 @@ export function decodeObject(recordKeyBytes: Buffer, key: string, record: Buffer
 // ------------------------------------------------------------------------------------------------------------- reading
 
 /** The object in a record, when everything in it agrees with itself. */
-export function soundObject(key: string, objectKey: Buffer, record: Buffer): Decoded<StoredObject> {
-  const decoded = decodeObject(objectKey, key, record);
+export function soundObject(
+  key: string,
+  objectKey: Buffer | string,
+  record: Buffer,
+  readValue?: ReadValue,
+): Decoded<StoredObject> {
+  const decoded = decodeObject(objectKey, key, record, readValue);
   if (!decoded.ok) return decoded;
   const { version, value, hash } = decoded.value;
   if (hasContentHash(key, version, value, hash)) return decoded;
@@ -142,9 +179,14 @@ export function soundObject(key: string, objectKey: Buffer, record: Buffer): Dec
 const damaged = (what: string): ReadResult => ({ kind: "damaged", part: "object", what });
 
 /** What the record says of a key whose entry in the tree is `entry`: an object is returned only when everything about it agrees. */
-export function judge(entry: LeafEntry, objectKey: Buffer, record: Buffer | undefined): ReadResult {
+export function judge(
+  entry: LeafEntry,
+  objectKey: Buffer,
+  record: Buffer | undefined,
+  readValue?: ReadValue,
+): ReadResult {
   if (record === undefined) return damaged("the object is missing from the store");
-  const decoded = soundObject(entry.key, objectKey, record);
+  const decoded = soundObject(entry.key, objectKey, record, readValue);
   if (!decoded.ok) return damaged(decoded.what);
   const object = decoded.value;
   if (isNamedBy(object, entry)) return { kind: "found", object };

@@ -5,9 +5,9 @@ import { segmentCount } from "#machines/protocol/tree";
 import { Recent } from "../tree/recent.ts";
 
 /** Bytes in one generation. */
-const rememberedBytes = 4 * 2 ** 20;
-/** Of an object beside key and value. */
-const overhead = 400;
+const rememberedBytes = 16 * 2 ** 20;
+/** An object counts as so many bytes at least: many small ones keep the garbage collector busy. */
+const leastWeight = 2048;
 
 export class RecentObjects {
   /** By ensemble and segment, as one number: of keys that share a segment the last one is remembered. */
@@ -22,7 +22,7 @@ export class RecentObjects {
 
   /** What it holds must be its own: it is kept for long. */
   keep(ensemble: EnsembleName, segment: number, object: StoredObject): void {
-    const weight = overhead + object.key.length + (object.value?.length ?? 0);
+    const weight = Math.max(leastWeight, object.key.length + (object.value?.length ?? 0));
     this.#objects.set(this.#first(ensemble) + segment, object, weight);
   }
 

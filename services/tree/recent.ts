@@ -6,12 +6,14 @@
  */
 export class Recent<K, V> {
   readonly #most: number;
+  readonly #heaviest: number;
   #young = new Map<K, V>();
   #old = new Map<K, V>();
   #weight = 0;
 
-  /** @param most weight of a generation. */
-  constructor(most: number) {
+  /** @param most weight of a generation. @param heaviest what weighs more is not kept. */
+  constructor(most: number, heaviest = most / 16) {
+    this.#heaviest = heaviest;
     this.#most = most;
   }
 
@@ -23,7 +25,7 @@ export class Recent<K, V> {
 
   /** @param weight about how much memory it takes. */
   set(key: K, value: V, weight: number): void {
-    if (weight > this.#most / 16) return this.delete(key);
+    if (weight > this.#heaviest) return this.delete(key);
     if (this.#weight + weight > this.#most) {
       this.#old = this.#young;
       this.#young = new Map();

@@ -17,7 +17,7 @@ function optionsOf(...args: string[]) {
 
 it("measures everything by default", () => {
   const { parts, systems: names, trials, keys } = optionsOf();
-  expect(parts).toEqual(["throughput", "failover", "stop", "start", "memory", "scale"]);
+  expect(parts).toEqual(["throughput", "sizes", "warm-up", "failover", "stop", "start", "memory", "scale"]);
   expect(names).toEqual(systems.map(({ name }) => name));
   expect([trials, keys.at(-1)]).toEqual([10, 1_000_000]);
   expect(readOptions(["--help"])).toBeNull();

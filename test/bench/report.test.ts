@@ -96,16 +96,16 @@ it("judges every goal by its figure", () => {
   expect(outcomes.get("put, 256 callers: rate to etcd's")).toMatchObject({ figure: "", outcome: "not measured" });
   expect(outcomes.get("kill -9 of the leader to the first put: median")).toEqual({
     goal: "kill -9 of the leader to the first put: median",
-    wanted: "at most 1,000 ms; hoped for: 500 ms",
-    ...{ figure: "700 ms", outcome: "met", isBeyond: false },
+    wanted: "at most 400 ms",
+    ...{ figure: "700 ms", outcome: "missed" },
   });
   expect(outcomes.get("kill -9 of the leader to the first put: median to etcd's")).toMatchObject({
     ...{ figure: "0.48 times", outcome: "met" },
   });
   expect(outcomes.get("SIGTERM to the leader: longest gap of a writer, of all trials")).toMatchObject({
-    ...{ figure: "125 ms", outcome: "missed", isBeyond: false },
+    ...{ figure: "125 ms", outcome: "missed" },
   });
-  expect(outcomes.get("three processes to the first put: empty, median")).toMatchObject({ isBeyond: true });
+  expect(outcomes.get("three processes to the first put: empty, median")).toMatchObject({ outcome: "met" });
   expect(outcomes.get("three processes to the first put: with data, median")).toMatchObject({ outcome: "missed" });
   expect(outcomes.get("256 ensembles at rest: a node's share of a core")).toMatchObject({
     ...{ wanted: "at most 5 %", figure: "6 %", outcome: "missed" },
@@ -121,6 +121,19 @@ it("judges a figure as it is shown", () => {
   expect(goals.find(({ goal }) => goal.startsWith("compare-and-swap"))).toMatchObject({
     ...{ figure: "0.85 times", outcome: "met" },
   });
+});
+
+it("compares systems at each size, and the second second with the steady rate", () => {
+  const first = [1, 6, 7, 8, 9];
+  const text = tables(
+    report([
+      point(128, 1),
+      { ...point(128, 1), system: "etcd" },
+      { system: "quorate", kind: "warm-up", after: "start", first, steady: 10 },
+    ]),
+  );
+  expect(text).toContain("| put of 128 bytes: rate to etcd's | at least 2 times | 1 times | missed |");
+  expect(text).toContain("| at least 70 % | 60 % | missed |");
 });
 
 it("says what grows faster than linearly", () => {

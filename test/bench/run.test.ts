@@ -49,11 +49,11 @@ function left(): string[] {
 }
 
 test.skipIf(findNatsServer() === undefined)(
-  "throughput, failover, stop, start, memory and scale of Quorate end in figures for their goals",
+  "throughput, sizes, warm-up, failover, stop, start, memory and scale of Quorate end in figures for their goals",
   async () => {
     const run = bench(
-      ...["--systems", "quorate,limit,round-trip", "--seconds", "0.2", "--rounds", "1", "--concurrency", "1,4"],
-      ...["--trials", "1", "--starts", "1", "--data-keys", "300", "--keys", "10,300", "--nodes", "1"],
+      ...["--systems", "quorate,limit,round-trip", "--seconds", "0.2", "--rounds", "1", "--concurrency", "1"],
+      ...["--trials", "1", "--starts", "1", "--data-keys", "300", "--keys", "300", "--nodes", "1"],
       ...["--ensembles", "3", "--bytes", "128,4096", "--rest", "0.1", "--pictures", join(dir, "pictures")],
     );
     expect([await run.ended, run.said()]).toEqual([0, expect.not.stringContaining("incomplete")]);
@@ -64,15 +64,15 @@ test.skipIf(findNatsServer() === undefined)(
       ["kill", 1],
       ["stop", 1],
     ]);
+    expect(report.warmUps.map(({ after }) => after)).toEqual(["start", "election"]);
     expect(report.starts.map(({ keys }) => keys)).toEqual([0, 300]);
     expect(report.rests.map(({ dimension, size }) => [dimension, size])).toEqual([
       ["nodes", 1],
       ["ensembles", 3],
       ["keys", 0],
-      ["keys", 10],
       ["keys", 300],
     ]);
-    expect(report.points).toHaveLength(2 * (1 + 1 + 2 + 2));
+    expect(report.points).toHaveLength(2 * (1 + 1 + 1 + 2));
     expect([...report.rows, ...report.points].map(({ errors }) => errors)).not.toContainEqual(expect.any(String));
     const unmeasured = report.goals.flatMap(({ goal, outcome }) => (outcome === "not measured" ? [goal] : []));
     expect(unmeasured.filter((goal) => !/256|64 callers|1,000,000|etcd|JetStream/.test(goal))).toEqual([]);

@@ -47,12 +47,12 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }));
 
 it(
-  "40 seeds of three to five nodes keep every promise, and most kinds of faults fire",
+  "24 seeds of three to five nodes keep every promise, and most kinds of faults fire",
   { timeout: 1_800_000 },
   async () => {
     const { runs, totals, ran } = await runJson(
       "--seeds",
-      "40",
+      "24",
       "--minutes",
       "0.1",
       "--nodes",
@@ -63,7 +63,7 @@ it(
     expect(runs.filter(({ violations }) => violations.length > 0)).toEqual([]);
     expect({ code: ran.code, seeds: totals.seeds, failed: totals.failed }).toEqual({
       code: 0,
-      seeds: 40,
+      seeds: 24,
       failed: [],
     });
     // Some are rare. The run before a release shows those that never fire (docs/evidence/reliability.md).

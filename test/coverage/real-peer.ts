@@ -11,6 +11,7 @@ import { treeHeight } from "#machines/protocol/tree";
 import type { MemberChange } from "#machines/protocol/views";
 import type { AskParams, AnswerParams } from "#machines/peer/types";
 import type { Sut, Wanted, PlanStep } from "#coverage/coverage";
+import { PageCache } from "#services/kv/page-cache";
 import { bucketOf, Buckets, textOf } from "#services/liveness/buckets";
 import { Liveness } from "#services/liveness/liveness";
 import { Outbox } from "#services/runtime/outbox";
@@ -206,6 +207,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
       });
       liveness.open();
       const host = new PeerHost({
+        pages: new PageCache(),
         ensemble: "demo",
         self: "a",
         members,
@@ -215,7 +217,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         tracer,
         liveness,
         log: { write: () => undefined },
-        metrics: { elections: 0, damages: 0, quorumRounds: 0 },
+        metrics: { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 },
         modifiers: new Map(),
         uses: () => true,
         elections: new ElectionQueue(clock, { below: () => 0 }),

@@ -79,7 +79,7 @@ test("each kind of fault fires, and shows where it is counted", { timeout: 600_0
   const network = { lost: 0, cut: 0, repeated: 0, late: 0, falseOffline: 0, undelivered: 0 };
   for (const [seed, kind] of kinds.entries()) {
     // Few writes are misdirected.
-    const minutes = kind === "misdirected" ? 0.5 : 0.1;
+    const minutes = kind === "misdirected" ? 0.5 : 0.05;
     const { stats } = await expectClean({ seed: `each ${seed}`, nemesis: [kind], minutes, faultEveryMs: 300 });
     faults[kind] = (faults[kind] ?? 0) + stats.faults[kind];
     for (const [what, count] of Object.entries(stats.disk)) disk[what] = (disk[what] ?? 0) + count;

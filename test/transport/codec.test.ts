@@ -97,24 +97,20 @@ describe("round trip", () => {
 });
 
 describe("bytes", () => {
-  it("of a decoded value are a copy: neither alias the network buffer nor keep it alive", () => {
-    const response: Message = {
-      ...{ type: "response", id: 1, code: "ok", version: "1.1", message: "", leader: "n1", epoch: 1, nodeTime: 7 },
-      value: new Uint8Array([1, 2, 3]),
-    };
+  it("of a fetched object are a copy: neither alias the network buffer nor keep it alive", () => {
     const body = { kind: "objects", trusted: true, objects: [object], missing: [] } as const;
     const objects = { type: "reply", ensemble: "demo", from: "n1", to: "n2", req: 1, epoch: 1, body } as const;
-    const [bytes] = encode([response, objects]);
+    const [bytes] = encode([objects]);
     const network = Buffer.from(bytes as Uint8Array);
-    const [answer, reply] = decode(network) as [typeof response, typeof objects];
+    const [reply] = decode(network) as [typeof objects];
     network.fill(0xff);
-    expect([answer, reply]).toEqual([response, objects]);
+    expect(reply).toEqual(objects);
     const kept = reply.body.objects[0] as typeof object;
     expect(kept.hash.buffer.byteLength).toBe(hashBytes);
-    for (const { value } of [answer, kept]) expect(value?.buffer.byteLength).toBe(3);
+    expect(kept.value?.buffer.byteLength).toBe(3);
   });
 
-  it("of a put and of a request are views: whoever keeps them copies them (runs.ts)", () => {
+  it("of a run are views: whoever keeps them copies them (runs.ts)", () => {
     const network = Buffer.from(encode([put])[0] as Uint8Array);
     const [back] = decode(network) as [Put];
     expect(back.object.value).toEqual(object.value);

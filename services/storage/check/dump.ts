@@ -65,7 +65,7 @@ async function* readAll({ peers }: Saved, db: ReadCopy["db"]): AsyncGenerator<Du
     };
     for await (const [recordKey, bytes] of db.iterator(objectRange(ensemble))) {
       const key = userKeyBytes(ensemble, recordKey).toString();
-      const found = soundObject(key, recordKey, bytes);
+      const found = soundObject(key, recordKey, bytes, db.readValue);
       if (!found.ok) yield { damaged: `${ensemble}, key ${JSON.stringify(key)}: ${found.what}` };
       else if (found.value.value !== null) yield* dataIn(key, found.value.value);
     }

@@ -81,7 +81,7 @@ export async function openReadCopy(
     else if (copiedName.test(name)) await copyFile(join(path, name), join(copy, name));
   }
   try {
-    return { db: await openLevel(copy, false), refused: undefined };
+    return { db: await openLevel(copy, false, path), refused: undefined };
   } catch (error) {
     const { gone, text } = explain(error);
     if (!gone) throw new QuorateError("CONFIG", `a copy of ${path} cannot be opened: ${text}`, { cause: error });

@@ -107,7 +107,7 @@ async function checkObjectsOf(
 function readObject(db: Db, ensemble: EnsembleName, key: string, entry: Parameters<typeof judge>[0]): ReadResult {
   const objectKey = objectKeyOf(ensemble, key);
   try {
-    return judge(entry, objectKey, db.getSync(objectKey));
+    return judge(entry, objectKey, db.getSync(objectKey), db.readValue);
   } catch (error) {
     if (isCorruption(error)) return { kind: "damaged", part: "object", what: "the object store cannot read it" };
     throw error;

@@ -10,6 +10,8 @@ type LockOperations = typeof import("#services/kv/lock-operations");
 type Expiries = typeof import("#services/kv/expiries");
 type ExpiryPorts = import("#services/kv/expiries").ExpiryPorts;
 type Features = typeof import("#services/node/peer-messages");
+type KeyIndex = typeof import("#services/kv/key-index");
+type RecentWrites = typeof import("#services/kv/recent-writes");
 type Lists = typeof import("#services/kv/lists");
 type WatchMessages = typeof import("#machines/protocol/watch");
 type ClientWatch = typeof import("#services/client/watch");
@@ -149,6 +151,47 @@ export const w2: Plant = {
   judge: "watches",
 };
 
+export const w5: Plant = {
+  name: "W5",
+  what: "a new leader says that a watch has missed nothing of the leader before",
+  variant: [
+    replace<RecentWrites>("#services/kv/recent-writes", (original, ran) => ({
+      RecentWrites: class extends original.RecentWrites {
+        override after(): [] {
+          ran();
+          return [];
+        }
+      },
+    })),
+  ],
+  run: shared({ seconds: 6, keys: 2 }),
+  script: (script) =>
+    script.repeat(2000, 3000, 1, ({ leader }) => {
+      script.after(400, script.lose({ holding: isOf("change") }));
+      script.after(300, () => script.isolate(leader));
+    }),
+  seeds,
+  judge: "watches",
+};
+
+export const s1: Plant = {
+  name: "S1",
+  what: "a cached page is sent although one of its keys has changed",
+  variant: [
+    replace<KeyIndex>("#services/kv/key-index", (original, ran) => ({
+      KeyIndex: class extends original.KeyIndex {
+        override mayHaveChanged(): boolean {
+          ran();
+          return false;
+        }
+      },
+    })),
+  ],
+  run: shared({ seconds: 3 }),
+  seeds,
+  judge: "linearizability",
+};
+
 export const s2: Plant = {
   name: "S2",
   what: "a list does not know the keys that were written since the first list",
@@ -210,4 +253,4 @@ export const v1: Plant = {
   judge: "versions",
 };
 
-export const sharing: readonly Plant[] = [l3, l6, l8, l10, w1, w2, s2, t1, v1];
+export const sharing: readonly Plant[] = [l3, l6, l8, l10, w1, w2, w5, s1, s2, t1, v1];

@@ -1,5 +1,5 @@
 /** What a leader knows of entries that expire. */
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { withExpiry } from "#machines/protocol/expiry";
 import type { StoredObject } from "#machines/protocol/object";
 import { makeSettings } from "#machines/protocol/settings";
@@ -8,7 +8,10 @@ import type { PeerObjects } from "#services/peer/objects";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { objectOf } from "../core/fakes.ts";
 
-it("a leader that has to copy others first looks for expiring entries afterwards", async () => {
+const value = withExpiry({ ttlMs: 3000, session: "", sessionTtlMs: 0 }, Uint8Array.of(1));
+
+/** `find` ends the sync of this leader, which has copied an entry that expires. @param next what a key has after a look. */
+function newLeader(next: Uint8Array | null = null) {
   const clock = new VirtualClock();
   const stored = new Map<string, StoredObject>();
   const objects = {
@@ -28,20 +31,54 @@ it("a leader that has to copy others first looks for expiring entries afterwards
     isSessionAlive: () => true,
     look: (key, done) => {
       looked.push(key);
-      expiries.written(key, null);
+      expiries.written(key, next);
       done();
     },
     put: () => undefined,
   });
   expiries.start();
+  const find = (): void => {
+    for (const key of [markerKey, "kept"]) stored.set(key, objectOf(key, 1, 1));
+    stored.set("k", { ...objectOf("k", 1, 2), value });
+    isSettled = true;
+  };
+  return { clock, expiries, looked, find };
+}
+
+it("an entry that a new leader finds after its time is deleted without a read", async () => {
+  const { clock, expiries, looked, find } = newLeader();
+  await clock.advance(3000);
+  expiries.written("later", value);
   await clock.advance(1000);
-  const value = withExpiry({ ttlMs: 3000, session: "", sessionTtlMs: 0 }, Uint8Array.of(1));
-  for (const key of [markerKey, "kept"]) stored.set(key, objectOf(key, 1, 1));
-  stored.set("k", { ...objectOf("k", 1, 2), value });
-  isSettled = true;
+  find();
+  await clock.advance(500);
+  expect(looked).toEqual(["k"]);
+});
+
+it("of 100,000 entries that expire together, one turn deletes at most 128 (T3)", async () => {
+  const { clock, expiries, looked } = newLeader();
+  for (let n = 0; n < 100_000; n += 1) expiries.written(`k${n}`, value);
+  const defer = vi.spyOn(clock, "defer").mockImplementationOnce(() => undefined);
+  await clock.advance(3100);
+  expect([looked.length, defer.mock.calls.length]).toEqual([128, 1]);
+  await clock.advance(100);
+  expect(looked).toHaveLength(100_000);
+});
+
+it("a leader that has to copy others first looks for expiring entries afterwards", async () => {
+  const { clock, expiries, looked, find } = newLeader();
+  await clock.advance(1000);
+  find();
   await clock.advance(1500);
   expect(looked).toEqual([]);
   await clock.advance(1000);
   expect(looked).toEqual(["k"]);
   expiries.close();
+});
+
+it("an entry that got more time while it was looked at is left alone until then", async () => {
+  const { clock, expiries, looked } = newLeader(value);
+  expiries.written("k", value);
+  await clock.advance(5000);
+  expect(looked).toEqual(["k"]);
 });

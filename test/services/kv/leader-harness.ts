@@ -3,6 +3,7 @@ import type { PeerId } from "#machines/protocol/identifiers";
 import type { ClientOp, ClientRequest, ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
+import { PageCache } from "#services/kv/page-cache";
 import type { Answer } from "#services/kv/answers";
 import { KvLeader } from "#services/kv/leader";
 import type { Tombstone } from "#services/kv/reaper";
@@ -65,6 +66,8 @@ export class LeaderHarness {
     });
     this.objects = new PeerObjects("demo", this.storage, outbox);
     this.leader = new KvLeader({
+      pages: new PageCache(),
+      previousEpoch: leaderEpoch - 1,
       self: "a",
       epoch: leaderEpoch,
       lastSeq,

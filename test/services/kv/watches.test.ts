@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import type { Answer } from "#services/kv/answers";
 import { nobodysGet } from "#services/kv/answers";
+import { RecentWrites } from "#services/kv/recent-writes";
 import { Shares } from "#services/kv/shares";
 import { Watches } from "#services/kv/watches";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -18,6 +19,14 @@ it("who renews a watch is told of what that request selects: only its rights wer
   const watches = new Watches({
     clock: new VirtualClock(),
     epoch: 1,
+    previousEpoch: 0,
+    objects: { recent: new RecentWrites(() => true) },
+    unsettled: new Map(),
+    seq: () => 0,
+    maxReplyBytes: () => 0,
+    hold: () => false,
+    write: () => undefined,
+    whenLoaded: () => undefined,
     answer: (operation, answer) => operation.answer(answer),
     settle: () => undefined,
     shown: ({ value }) => value,

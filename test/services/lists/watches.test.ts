@@ -253,6 +253,49 @@ describe("after a change of leader", () => {
     expect(each).toEqual(["synced", ...Array.from({ length: 10 }, (_, n) => `k=${n}`)]);
   });
 
+  /** The leader is killed before any watch has heard of its last writes. */
+  async function crashAfterWrites({ isResumed = false, losesPut = false }) {
+    const cluster = await serving();
+    const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b").store];
+    await ended(cluster, a.put("old", 0));
+    const first = b.watch({}, { changes: "every" });
+    let each = told(first);
+    await cluster.until(() => each.includes("synced"));
+    if (isResumed) each = told(b.watch({}, { changes: "every", from: { cursor: first.cursor } }));
+    await cluster.clock.advance(100);
+    each.length = 0;
+    for (const write of [() => a.put("k", 0), () => a.delete("k")]) await ended(cluster, write().then(String));
+    await cluster.until(() => each.includes("-k"));
+    cluster.loses = (_, { sender, messages }) => sender === "b" || messages.some(({ type }) => type === "change");
+    const { loses } = cluster;
+    if (losesPut) {
+      cluster.loses = (channel, frame) => loses(channel, frame) || frame.messages.some(({ type }) => type === "put");
+      await ended(cluster, a.put("k", -1, { timeoutMs: 100 }).catch(String));
+    }
+    const writes = ended(cluster, Promise.all([a.put("k", 1), a.put("k", 2)]));
+    cluster.loses = (channel, frame) =>
+      loses(channel, frame) ||
+      frame.messages.some((one) => losesPut && one.type === "put" && one.object.value?.[0] === 0xff);
+    await writes;
+    await ended(cluster, a.delete("old"));
+    cluster.kill((await cluster.serving()).name);
+    await ended(cluster, a.put("k", 3));
+    cluster.loses = () => false;
+    await cluster.clock.advance(15_000);
+    return each;
+  }
+
+  it.each([false, true])(
+    "by a crash, a watch gets each change once, without `reset` (W5); from a cursor: %s",
+    async (isResumed) => {
+      expect(await crashAfterWrites({ isResumed })).toEqual(["k=0", "-k", "k=1", "k=2", "-old", "k=3"]);
+    },
+  );
+
+  it("a watch gets `reset` if the new leader has never seen one of the last writes (W2)", async () => {
+    expect(await crashAfterWrites({ losesPut: true })).toEqual(["k=0", "-k", "reset", "k=3", "synced"]);
+  });
+
   it("only differences travel to a watch", async () => {
     const cluster = await serving();
     const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b")];

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { ClientRequest, PeerMessage, Reply } from "#machines/protocol/messages";
 import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
+import { PageCache } from "#services/kv/page-cache";
 import type { Answer } from "#services/kv/answers";
 import { Liveness } from "#services/liveness/liveness";
 import { Outbox } from "#services/runtime/outbox";
@@ -57,6 +58,7 @@ class HostHarness {
       crashed: (error) => void this.crashes.push(error),
     });
     this.host = new PeerHost({
+      pages: new PageCache(),
       modifiers: new Map(),
       uses: () => true,
       elections: new ElectionQueue(this.clock, { below: () => 0 }),
@@ -69,7 +71,7 @@ class HostHarness {
       tracer,
       liveness: this.liveness,
       log: { write: () => undefined },
-      metrics: { elections: 0, damages: 0, quorumRounds: 0 },
+      metrics: { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 },
       distrusted: found.distrusted,
       firstReq: 1,
       seed: 1,

@@ -31,7 +31,7 @@ it("holds no more than some megabytes, and nothing that is large by itself", () 
   const recent = new RecentObjects();
   const first = makeObject("first", "1");
   recent.keep("a", 1000, first);
-  for (let n = 0; n < 200; n += 1) recent.keep("a", n, { ...makeObject(`k${n}`, "1"), value: bytes(100_000) });
+  for (let n = 0; n < 200; n += 1) recent.keep("a", n, { ...makeObject(`k${n}`, "1"), value: bytes(200_000) });
   expect(recent.get("a", 1000, "first")).toBeUndefined();
   expect(recent.get("a", 199, "k199")).toBeDefined();
   recent.keep("a", 199, { ...makeObject("k199", "2"), value: bytes(10_000_000) });

@@ -1,9 +1,10 @@
 /** What an application can see of its own client: traces, metrics, and the connection. */
 import { readFileSync } from "node:fs";
-import { context, trace } from "@opentelemetry/api";
+import { context, metrics, trace } from "@opentelemetry/api";
+import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from "@opentelemetry/sdk-metrics";
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { findTracing } from "#cli/tracing";
+import { findOpenTelemetry } from "#cli/open-telemetry";
 import { createClient } from "#services/client/client";
 import type { QuorateClient } from "#services/client/public-types";
 import { TestCluster } from "../services/node/cluster.ts";
@@ -17,7 +18,7 @@ beforeAll(async () => {
   cluster = new TestCluster(["n1", "n2", "n3"]);
   cluster.start();
   await cluster.serving();
-  const observe = await findTracing("test");
+  const observe = await findOpenTelemetry("test");
   const [bus, random] = [cluster.network.bus("app", "b"), { below: (bound: number) => bound >> 1 }];
   client = createClient({
     ...{ cluster: "test", id: "app", boot: "b", bus, clock: cluster.clock, random, timeoutMs: 3000 },
@@ -54,6 +55,19 @@ test("a put is a span with its quorum round; a refused one says why", async () =
   exporter.reset();
   await done(client.ensemble("demo").create("k", 1));
   expect(exporter.getFinishedSpans().at(-1)?.attributes["error.type"]).toBe("PRECONDITION_FAILED");
+});
+
+test("a meter provider that comes later gets the time of each request", async () => {
+  const reader = new PeriodicExportingMetricReader({ exporter: new InMemoryMetricExporter(1) });
+  metrics.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }));
+  await done(client.ensemble("demo").get("k"));
+  const [metric] = (await reader.collect()).resourceMetrics.scopeMetrics[0]?.metrics ?? [];
+  await reader.shutdown();
+  metrics.disable();
+  expect(metric).toMatchObject({
+    descriptor: { name: "db.client.operation.duration" },
+    dataPoints: [{ attributes: { "db.operation.name": "get" }, value: { count: 1 } }],
+  });
 });
 
 test("metrics count from the first look on", async () => {

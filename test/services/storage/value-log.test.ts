@@ -1,0 +1,92 @@
+/** Large values in files of their own: docs/decisions/0025-value-log.md. */
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { checkStore } from "#services/storage/check/store-check";
+import type { Files } from "#services/storage/files";
+import { LevelStorage } from "#services/storage/level-storage";
+import { nodeFiles } from "#services/storage/node-files";
+import { makeObject, makeRecord } from "#test/suites/storage-parts";
+
+let dir: string;
+let store: LevelStorage;
+let seq = 0;
+
+async function open(files: Files = nodeFiles) {
+  store = new LevelStorage({ dir, cluster: "c", node: "n1", files, processId: 1, valueFileBytes: 200_000 });
+  return store.open();
+}
+
+beforeEach(async () => {
+  dir = mkdtempSync(join(tmpdir(), "quorate-values-"));
+  await open();
+  await store.commit({ records: new Map([["demo/n1", makeRecord(1)]]), objects: [], removed: [] });
+});
+
+afterEach(async () => {
+  await store.close();
+  rmSync(dir, { recursive: true });
+});
+
+function put(key: string, text: string, mayUseValueLog = true): Promise<void> {
+  const object = makeObject(key, text.padEnd(40_000), 1, (seq += 1));
+  return store.commit({ records: new Map(), objects: [{ ensemble: "demo", object }], removed: [], mayUseValueLog });
+}
+
+function get(key: string): string {
+  const read = store.read("demo", key);
+  return read.kind === "found" ? new TextDecoder().decode(read.object.value ?? undefined).trim() : read.kind;
+}
+
+it("is not used while an older version may have to read the store", async () => {
+  await put("a", "1", false);
+  expect([get("a"), existsSync(join(dir, "values"))]).toEqual(["1", false]);
+});
+
+it("frees the space of old values, and keeps each newest one, while they are written", async () => {
+  const newest = new Map<string, string>();
+  for (let round = 0; round < 60; round += 1) {
+    const keys = [`cold${round % 12}`, "hot", "hot", "hot", "hot"];
+    await Promise.all(keys.map((key, n) => put(key, newest.set(key, `${round}.${n}`).get(key) ?? "")));
+    expect([...newest.keys()].map(get)).toEqual([...newest.values()]);
+  }
+  while (readdirSync(join(dir, "values")).length > 12) await put("hot", newest.get("hot") ?? "");
+  await store.close();
+  expect((await checkStore(dir)).findings).toEqual([]);
+  await open();
+  expect([store.hasDamage("demo"), ...[...newest.keys()].map(get)]).toEqual([false, ...newest.values()]);
+});
+
+it("a value whose fsync fails does not replace the one before", async () => {
+  await put("a", "1");
+  await store.close();
+  const failing: Files["open"] = async (path) => {
+    const file = await nodeFiles.open(path);
+    return path.endsWith(".vlog") ? Object.assign(file, { datasync: () => Promise.reject(new Error("full")) }) : file;
+  };
+  await open({ ...nodeFiles, open: failing });
+  await expect(put("a", "2")).rejects.toThrow("full");
+  await store.close();
+  expect([(await open()).distrusted.size, get("a")]).toEqual([0, "1"]);
+});
+
+it.each([
+  ["a changed byte", (file: string) => writeFileSync(file, readFileSync(file).fill(0, 50_000, 50_001)), ["b"]],
+  ["a file that is cut off", (file: string) => truncateSync(file, 79_999), ["b"]],
+  ["a missing folder", (file: string) => rmSync(join(file, ".."), { recursive: true }), ["a", "b"]],
+])("%s is found at the start, and by `quorate verify`", async (_, damage, keys) => {
+  await Promise.all([put("a", "1"), put("b", "2")]);
+  await store.close();
+  damage(join(dir, "values", "000001.vlog"));
+  expect((await checkStore(dir)).findings).toHaveLength(keys.length);
+  expect([(await open()).distrusted.size, store.hasDamage("demo"), get("b")]).toEqual([0, true, "damaged"]);
+  expect((await store.verify("demo")).keys.toSorted()).toEqual(keys);
+});
+
+it("a scan reads about 256 KiB of them, in both directions", async () => {
+  await Promise.all(Array.from("abcdefghi", (key) => put(key, key)));
+  const scan = async (from: string, to: string) =>
+    (await store.scan("demo", from, to, 100)).map(({ key }) => key).join("");
+  expect([await scan("a", "z"), await scan("d", "b")]).toEqual(["abcdefg", "dcb"]);
+});
