@@ -7,7 +7,8 @@ import type { Db } from "./level-db.ts";
 import { encodeObject, movedTo, objectKeyOf, objectKind, placeIn, soundObject } from "./object-codec.ts";
 import type { ValueLog, ValuePlace } from "./value-log.ts";
 
-const leastValueBytes = 2048;
+/** At 4 KiB the value log was a tenth slower than LevelDB alone. */
+const leastValueBytes = 8192;
 /** For less, a second fsync costs more than it saves. */
 const leastBatchBytes = 32 * 1024;
 /** A compaction moves so many bytes between two commits. */
