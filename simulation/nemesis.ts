@@ -353,10 +353,7 @@ export class Nemesis {
         this.#putBack(name, this.#copies.get(name));
         return this.#startUnlessHeld(name);
       case "twin":
-        if (amount === 0) return void cluster.endTwin(name);
-        cluster.crash(name);
-        this.#putBack(name, cluster.endTwin(name));
-        return this.#startUnlessHeld(name);
+        return this.#endTwin(name, amount !== 0);
       case "crashWriting":
         // It may not have happened; and something else may keep the node down.
         disk.onceWriting(() => {});
@@ -399,11 +396,28 @@ export class Nemesis {
 
   /** A copy that nobody could know to be old would break promises by design (docs/decisions/0016): that one stays where it is. */
   #putBack(name: NodeName, copy: DirectoryCopy | undefined): void {
-    const { nodeNames } = this.#cluster;
-    const others = nodeNames.filter((other) => other !== name).map((other) => this.#cluster.host(other).disk.manager);
-    if (copy === undefined || !others.every((manager) => isKnownAsOld(copy.manager, manager))) return;
+    if (copy === undefined || this.#knownAsOld(name, copy).includes(false)) return;
     this.losses.note(name);
     this.#cluster.replaceDisk(name, copy);
+  }
+
+  /** If the twin has taken over, the first directory is an old copy. It comes back only as `putBack` allows it. */
+  #endTwin(name: NodeName, putsBack: boolean): void {
+    const cluster = this.#cluster;
+    const known = this.#knownAsOld(name, cluster.host(name).disk);
+    const copy = cluster.endTwin(name);
+    const stays = copy !== undefined && known.includes(true) && known.includes(false);
+    if (!putsBack && !stays) return;
+    cluster.crash(name);
+    if (stays) cluster.replaceDisk(name, copy);
+    else this.#putBack(name, copy);
+    this.#startUnlessHeld(name);
+  }
+
+  /** For each other node, whether it would refuse this directory. */
+  #knownAsOld(name: NodeName, { manager }: Pick<DirectoryCopy, "manager">): boolean[] {
+    const others = this.#cluster.nodeNames.filter((other) => other !== name);
+    return others.map((other) => isKnownAsOld(manager, this.#cluster.host(other).disk.manager));
   }
 
   #startUnlessHeld(name: NodeName): void {

@@ -113,3 +113,7 @@ test("a failing schedule shrinks to what it takes", { timeout: 600_000 }, async 
   expect(eventsOf(failing.schedule)).toBeGreaterThan(100);
   expect(eventsOf(result.schedule)).toBe(2);
 });
+
+test("after a twin has taken over, the first directory comes back only if all other nodes know that it is old", async () => {
+  await expectClean({ seed: 7_002_486, minutes: 0.15, nodes: 3 });
+});
