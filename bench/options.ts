@@ -8,7 +8,7 @@ export type Part = (typeof partNames)[number];
 
 const everySystem = systems.map(({ name }) => name).join(",");
 
-export const help = `usage: npm run bench -- [options]     all goals in some 20 minutes; L is a list, like a,b
+export const help = `usage: npm run bench -- [options]     all goals in some 25 minutes; L is a list, like a,b
   --parts L             default ${partNames.join(",")}
   --systems L           default ${everySystem}
 throughput:
