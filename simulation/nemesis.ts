@@ -55,6 +55,8 @@ export class Nemesis {
   readonly #rules = new Map<Fault, () => () => void>();
   /** Copies of directories that will be put back. */
   readonly #copies = new Map<NodeName, DirectoryCopy>();
+  /** The last start of each node that was asked to stop. */
+  readonly #stopping = new Map<NodeName, number>();
   #isHealed = false;
 
   /** @param network and `disk`: the conditions while nothing else is wrong. */
@@ -148,6 +150,9 @@ export class Nemesis {
       this.#cluster.resume(name);
       this.#cluster.setConnected(name, true);
       this.#restoreTrust(name);
+      // Otherwise it would end after the healing, and nobody would start it.
+      if (this.#cluster.node(name) !== undefined && this.#stopping.get(name) === this.#cluster.host(name).starts)
+        this.#cluster.crash(name);
       if (!this.losses.gone.has(name)) this.#cluster.start(name);
     }
   }
@@ -250,7 +255,10 @@ export class Nemesis {
       case "depose":
         return this.#restartOthers(name);
       case "restart":
-        return this.#hold(`down ${name}`, () => cluster.stop(name));
+        return this.#hold(`down ${name}`, () => {
+          this.#stopping.set(name, cluster.host(name).starts);
+          cluster.stop(name);
+        });
       case "loseObjects":
         this.#hold(`down ${name}`, () => cluster.crash(name));
         return disk.loseObjects(amount);

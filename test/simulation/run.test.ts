@@ -117,3 +117,7 @@ test("a failing schedule shrinks to what it takes", { timeout: 600_000 }, async 
 test("after a twin has taken over, the first directory comes back only if all other nodes know that it is old", async () => {
   await expectClean({ seed: 7_002_486, minutes: 0.15, nodes: 3 });
 });
+
+test("a node that is still stopping when all faults end is started again", async () => {
+  await expectClean({ seed: 7_006_259, minutes: 1, nodes: 3 });
+});
