@@ -66,8 +66,13 @@ function isTree({ states }: ChartDefinition): boolean {
   );
 }
 
+const definition: Check = (one) => chart(one) && isTree(one as ChartDefinition);
+
+/** Whether it is a list of named charts, as a recording holds it. */
+export const isChartList = listOf(shaped({ name: text, definition }));
+
 const frames = [
-  shaped({ type: oneOf("machine"), key: text, definition: (one) => chart(one) && isTree(one as ChartDefinition) }),
+  shaped({ type: oneOf("machine"), key: text, definition }),
   shaped({ type: oneOf("records"), records: listOf(isTraceRecord), gap: Number.isSafeInteger }),
   shaped({ type: oneOf("sent"), id: Number.isSafeInteger, outcome: oneOf(...outcomes) }),
 ];

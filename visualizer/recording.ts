@@ -7,6 +7,7 @@ import { readFile } from "node:fs/promises";
 import { createInterface } from "node:readline";
 import { QuorateError } from "#machines/protocol/errors";
 import type { TraceRecord } from "#machines/protocol/trace";
+import { isChartList } from "./application-frames.ts";
 import { LiveState } from "./live-state.ts";
 import { type Definitions, type Delta, type Hello, type Snapshot, streamVersion } from "./stream.ts";
 
@@ -109,6 +110,7 @@ class Reader {
         this.#hello = frame;
         return;
       case "definitions":
+        if (!isChartList(frame.machines)) throw new Error("a chart is malformed");
         this.#definitions = frame;
         return;
       case "snapshot":

@@ -3,10 +3,15 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { createMachine } from "xstate";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { simulate } from "#simulation/run";
+import { chartDefinition, type ChartDefinition } from "#visualizer/chart/definition";
+import { gridLayout } from "#visualizer/chart/grid-layout";
+import { wholeView } from "#visualizer/chart/parts";
 import { History } from "#visualizer/history";
 import { LiveState } from "#visualizer/live-state";
+import { withOpening } from "#visualizer/opening";
 import { readRecording, recordingLines } from "#visualizer/recording";
 import { type Entry, type Hello, streamVersion } from "#visualizer/stream";
 import { Script } from "./entries.ts";
@@ -136,5 +141,30 @@ describe("what is no recording", () => {
       code: "CONFIG",
       message: expect.stringContaining("none.ndjson"),
     });
+  });
+});
+
+describe("a hostile recording", () => {
+  const markup = '"><meta http-equiv="refresh" content="0;url=//example.org">';
+  const sound = chartDefinition(createMachine({ initial: "a", states: { a: { on: { go: "b" } }, b: {} } }));
+  const hostile = { ...sound, transitions: sound.transitions.map((each) => ({ ...each, kind: markup })) };
+
+  it("puts no markup into the first response", () => {
+    const view = { ...wholeView, hasTokens: true };
+    const html = withOpening("<!-- preview --><!-- opening -->", {
+      hello,
+      definitions: { type: "definitions", machines: [] },
+      world: { nodes: [], actors: [] },
+      layout: { machine: "peer", view, drawing: gridLayout(hostile as ChartDefinition, view).drawing },
+    });
+    expect(html).toContain("data-edge");
+    expect(html).not.toContain("<meta");
+  });
+
+  it("is refused when a chart is malformed", async () => {
+    const read = (machines: unknown) => readRecording(file("bad.ndjson", [hello, { type: "definitions", machines }]));
+    await read([{ name: "peer", definition: sound }]);
+    for (const machines of [null, [null], [{ name: "peer", definition: {} }], [{ name: "peer", definition: hostile }]])
+      await expect(read(machines)).rejects.toMatchObject({ code: "CONFIG" });
   });
 });

@@ -96,14 +96,14 @@ function boxSvg(
 }
 
 function edgeSvg(edge: Edge, isLast: boolean, heat: string): string {
-  return `<g class="${edge.kind}${isLast ? " last" : ""}${heat}" data-edge="${escape(edge.id)}"><path class="edge" d="${roundedPath(edge.points)}"/><path class="head" d="${arrowHead(edge.points)}"/></g>`;
+  return `<g class="${escape(edge.kind)}${isLast ? " last" : ""}${heat}" data-edge="${escape(edge.id)}"><path class="edge" d="${roundedPath(edge.points)}"/><path class="head" d="${arrowHead(edge.points)}"/></g>`;
 }
 
 function labelSvg(edge: Edge, isLast: boolean, heat: string): string {
   const { label } = edge;
   if (label.width === 0) return "";
   return (
-    `<g class="${edge.kind}${isLast ? " last" : ""}${heat}" transform="translate(${label.x} ${label.y})"><title>${escape(edge.title)}</title>` +
+    `<g class="${escape(edge.kind)}${isLast ? " last" : ""}${heat}" transform="translate(${label.x} ${label.y})"><title>${escape(edge.title)}</title>` +
     `<rect class="label" width="${label.width}" height="${label.height}" rx="4"/>${label.lines.map(lineSvg).join("")}</g>`
   );
 }
