@@ -5,8 +5,12 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { checkStore } from "#services/storage/check/store-check";
 import type { Files } from "#services/storage/files";
+import { LargeValues } from "#services/storage/large-values";
+import { openLevel } from "#services/storage/level-db";
 import { LevelStorage } from "#services/storage/level-storage";
 import { nodeFiles } from "#services/storage/node-files";
+import { objectKeyOf } from "#services/storage/object-codec";
+import { ValueLog } from "#services/storage/value-log";
 import { makeObject, makeRecord } from "#test/suites/storage-parts";
 
 let dir: string;
@@ -56,6 +60,34 @@ it("frees the space of old values, and keeps each newest one, while they are wri
   expect((await checkStore(dir)).findings).toEqual([]);
   await open();
   expect([store.hasDamage("demo"), ...[...newest.keys()].map(get)]).toEqual([false, ...newest.values()]);
+});
+
+it("a compaction does not bring back a record that was removed after its pass", async () => {
+  for (let n = 0; n < 5; n += 1)
+    await store
+      .close()
+      .then(() => open())
+      .then(() => put(`k${n}`, "1"));
+  await store.close();
+  const db = await openLevel(join(dir, "objects"), false);
+  const key = objectKeyOf("demo", "k0");
+  let turns = 0;
+  let moved = (): void => undefined;
+  const large = new LargeValues({
+    db,
+    log: new ValueLog(nodeFiles, dir, 10 ** 7),
+    // The first turn lists the files, and the second one moves values.
+    inTurn: (write) => ((turns += 1) === 2 ? db.del(key).then(write).finally(moved) : write()),
+    compactionFailed: () => moved(),
+  });
+  await large.check();
+  await new Promise<void>((resolve) => {
+    moved = resolve;
+    large.committed({ records: new Map(), objects: [], removed: [] });
+  });
+  await large.stopCompaction();
+  expect([turns, db.getSync(key)]).toEqual([2, undefined]);
+  await Promise.all([large.close(), db.close()]);
 });
 
 it("a value whose fsync fails does not replace the one before", async () => {
