@@ -121,3 +121,7 @@ test("after a twin has taken over, the first directory comes back only if all ot
 test("a node that is still stopping when all faults end is started again", async () => {
   await expectClean({ seed: 7_006_259, minutes: 1, nodes: 3 });
 });
+
+test("a twin of the new version is not judged by the version of a process that has ended", async () => {
+  await expectClean({ seed: 7_001_689, minutes: 1, nodes: 4 });
+});
