@@ -181,7 +181,7 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** Leaves at the end of the turn, whatever the disk does. */
+  /** Leaves by the end of the turn, whatever the disk does. */
   sendEarly(message: PeerMessage): void {
     push(this.#early, nodeOf(message.to), message);
     this.#addEarly(message.type === "put" ? message.object.value : null);
@@ -192,7 +192,7 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** Leaves at the end of the turn, whatever the disk does: what a quorum holds needs no write of this node's. */
+  /** Leaves by the end of the turn, whatever the disk does: what a quorum holds needs no write of this node's. */
   replyEarly(client: string, message: Message): void {
     push(this.#earlyReplies, client, message);
     this.#addEarly(message.type === "response" ? message.value : null);

@@ -1,4 +1,4 @@
-/** Puts large values into the value log, checks them at a start, and frees the space of those that no record names any more. */
+/** Puts large values into the value log, and checks them at a start. Frees the space of old values. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { WriteBatch } from "#machines/protocol/ports";

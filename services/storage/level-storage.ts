@@ -1,7 +1,8 @@
 /**
  * The store of a production node: promises and facts in the save file, objects and the segments of their trees in LevelDB.
  *
- * One commit, in order: trees and overlay show it to reads at once; the records go through the save file; then one synced LevelDB
+ * One commit, in order: trees and overlay show it to reads at once; the records go through the save file; large values go
+ * into the value log; then one synced LevelDB
  * batch takes objects, segments (for a put exactly these two) and the turn's record with the trees' sums; then the commit resolves and the high-water mark is noted. A stop between the two
  * leaves newer promises and facts without that turn's objects, which nobody was told of. That is harmless but for trust:
  * a trust raised by those objects counts only when they arrived (`trustedFromTurn`).
