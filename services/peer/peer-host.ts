@@ -504,6 +504,7 @@ export class PeerHost {
   #restore(job: number, report: DamageReport): void {
     if (this.#gate.state !== "repair" || this.context.job !== job) return;
     restoreSegments(this.#objects, report, this.#options.log, this.label);
+    this.#options.metrics.damages += report.keys.length + report.segments.length;
     this.#options.metrics.repairs += report.segments.length;
     for (const key of report.keys) this.#damagedKeys.add(key);
     this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole: report.isWhole }));

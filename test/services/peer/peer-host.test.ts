@@ -23,6 +23,7 @@ class HostHarness {
   readonly host: PeerHost;
   readonly liveness: Liveness;
   readonly crashes: unknown[] = [];
+  readonly metrics = { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 };
   removals = 0;
   settings: Settings;
 
@@ -71,7 +72,7 @@ class HostHarness {
       tracer,
       liveness: this.liveness,
       log: { write: () => undefined },
-      metrics: { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 },
+      metrics: this.metrics,
       distrusted: found.distrusted,
       firstReq: 1,
       seed: 1,
@@ -385,4 +386,10 @@ describe("a throw", () => {
     await x.clock.settle();
     expect(durable).toBe(true);
   });
+});
+
+it("counts the damaged objects that it finds at its start", async () => {
+  const x = new HostHarness({}, { treeValidation: "always" }, { distrusted: null, damaged: ["k", "l"] });
+  await x.clock.settle();
+  expect(x.metrics.damages).toBe(2);
 });
