@@ -279,6 +279,7 @@ const shapes = {
     isBeginning: f.bool,
     wantsAnswer: f.bool,
     versions,
+    incarnation: f.since(f.orNull(f.uint), null),
   } satisfies Fields<Hello>,
   staleStart: { instance: f.name, start } satisfies Fields<StaleStart>,
   beat: { number: f.uint, sums: f.bytes(beatBuckets * beatSumBytes) } satisfies Fields<Beat>,

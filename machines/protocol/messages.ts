@@ -419,6 +419,8 @@ export interface Hello {
   /** The receiver is to introduce itself too, on the reply channel of the sender. */
   readonly wantsAnswer: boolean;
   readonly versions: Versions;
+  /** Of that directory in its cluster; 0 if it is no member. Older versions do not send it: null. */
+  readonly incarnation: number | null;
 }
 
 /** To the node of a directory that has not seen one of its own starts: it is an old copy, or has been copied. */

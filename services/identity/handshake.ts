@@ -144,23 +144,31 @@ export class Handshake {
     this.#heardOf(sender);
   }
 
-  /**
-   * Another process has this node's name. The one that runs stays; of two that start at once, the one whose directory was started more
-   * often: an empty one must not take its place.
-   */
-  #meetTwin({ boot, replyTo }: Batch, { isBeginning, wantsAnswer, starts }: Hello): void {
-    const { node, record } = this.#ports;
-    const more = record.starts.length - starts.length;
-    const isFirst = this.#end === null && (isBeginning || more > 0 || (more === 0 && this.#ports.boot < boot));
-    if (!isFirst)
+  /** Another process has this node's name. One of the two ends. */
+  #meetTwin({ boot, replyTo }: Batch, hello: Hello): void {
+    const { node } = this.#ports;
+    if (!this.#outranks(boot, hello))
       return this.#refuse(
         new QuorateError(
           "DUPLICATE_NODE",
           `another process runs as node ${node} (boot ${boot}): a copy of its data directory, or a second node of that name. Stop one of them`,
         ),
       );
-    if (wantsAnswer && replyTo !== "")
+    if (hello.wantsAnswer && replyTo !== "")
       this.#ports.bus.publish({ kind: "reply", id: replyTo }, [this.#hello({ wantsAnswer: false })]);
+  }
+
+  /** Whether this process stays. The first rule that tells the two apart decides. */
+  #outranks(boot: string, twin: Hello): boolean {
+    const { instance, incarnation, starts } = this.#ports.record;
+    const newer = twin.instance === instance ? 0 : incarnation - (twin.incarnation ?? incarnation);
+    // The cluster has replaced one directory by the other.
+    if (newer !== 0 && incarnation > 0 && twin.incarnation !== 0) return newer > 0;
+    // The one that runs stays.
+    if (this.#end !== null || twin.isBeginning) return this.#end === null;
+    // An empty directory must not take the place of a full one.
+    const more = newer || starts.length - twin.starts.length;
+    return more === 0 ? this.#ports.boot < boot : more > 0;
   }
 
   #beRefused({ instance, start }: StaleStart): void {
@@ -191,8 +199,8 @@ export class Handshake {
 
   #hello(parts: Partial<Hello> = {}): Hello {
     const { record, versions } = this.#ports;
-    const { instance, starts } = record;
-    return { type: "hello", instance, starts, isBeginning: false, wantsAnswer: true, versions, ...parts };
+    const { instance, starts, incarnation } = record;
+    return { type: "hello", instance, starts, isBeginning: false, wantsAnswer: true, versions, incarnation, ...parts };
   }
 
   #send(node: NodeName, message: Message): void {

@@ -66,6 +66,12 @@ export class NodeRecord {
     return this.#content.manager;
   }
 
+  /** Of this directory in its cluster; 0 if it is no member. */
+  get incarnation(): number {
+    const { manager, instance } = this.#content;
+    return manager?.state.members.nodes.find((member) => member.instance === instance)?.incarnation ?? 0;
+  }
+
   get firstCluster(): string {
     return this.#content.firstCluster;
   }

@@ -77,6 +77,8 @@ export interface ManagerOptions {
   identify(cluster: string): void;
   /** Its state changed. */
   changed(): void;
+  /** The cluster has removed this node. */
+  removed(): void;
   crashed(error: unknown): void;
   /** At each interval of gossip, while it is a member. */
   onGossipTick(): void;
@@ -342,6 +344,7 @@ export class Manager {
         reportRemoval: ({ context }) => {
           const message = removedMessage(context.self, context.record?.state.id ?? "");
           this.#options.log.write("error", message, { code: "NOT_A_MEMBER" });
+          this.#options.removed();
         },
         close: () => undefined,
       },

@@ -440,6 +440,11 @@ class Node implements RunningNode {
         this.#manager = undefined;
         this.#supervisor.failed("manager", error);
       },
+      // Another process may take its name. This one must not answer for it.
+      removed: () => {
+        this.#router.close();
+        this.#identity.close();
+      },
       onGossipTick: () => this.#calls.tend(),
     });
     try {

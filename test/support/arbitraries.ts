@@ -291,6 +291,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     isBeginning: fc.boolean(),
     wantsAnswer: fc.boolean(),
     versions,
+    incarnation: fc.option(fc.nat()),
   }),
   staleStart: record({ type: constant("staleStart"), instance: name, start }),
   request: record({

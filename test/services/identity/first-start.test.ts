@@ -146,6 +146,30 @@ describe("lost disks", () => {
     expect((await cluster.put("balance", "3", { ensemble: "kv" })).code).toBe("ok");
   });
 
+  it.each([0, 3])(
+    "a replaced node that comes back ends, and its successor stays (%i restarts before)",
+    async (restarts) => {
+      const cluster = await made();
+      for (let time = 0; time < restarts; time += 1) {
+        cluster.kill("n2");
+        restart(cluster, "n2");
+        await cluster.clock.advance(1000);
+      }
+      const old = cluster.member("n2");
+      const reason = old.node.whenRemoved();
+      const resume = cluster.pause(old);
+      cluster.disks.delete("n2");
+      restart(cluster, "n2");
+      await cluster.until(() => membership(cluster, "n2").incarnation === 2);
+      resume();
+      expect(await endOf(cluster, () => reason)).toBe("ok");
+      await cluster.clock.advance(5000);
+      expect(cluster.states("kv")["n2"]).toMatch(/leading|following/);
+      cluster.kill("n3");
+      expect((await cluster.put("k", "v", { ensemble: "kv" })).code).toBe("ok");
+    },
+  );
+
   it("of two of three, while the third is down: nothing is made, and nothing of the third is lost", async () => {
     const cluster = await made();
     expect((await cluster.put("balance", "2", { ensemble: "kv" })).code).toBe("ok");

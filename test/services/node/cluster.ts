@@ -51,6 +51,8 @@ export class TrickyStorage extends MemoryStorage {
 class NodeClock implements Clock {
   readonly #clock: VirtualClock;
   wallError: Error | null = null;
+  /** While its node is paused: what is due. */
+  waiting: (() => void)[] | null = null;
   constructor(clock: VirtualClock) {
     this.#clock = clock;
   }
@@ -61,7 +63,8 @@ class NodeClock implements Clock {
     if (error !== null) throw error;
     return this.#clock.wall();
   };
-  setTimer = (callback: () => void, ms: number) => this.#clock.setTimer(callback, ms);
+  run = (callback: () => void) => (this.waiting === null ? callback() : void this.waiting.push(callback));
+  setTimer = (callback: () => void, ms: number) => this.#clock.setTimer(() => this.run(callback), ms);
   clearTimer = (handle: unknown) => this.#clock.clearTimer(handle);
   defer = (callback: () => void) => this.#clock.defer(callback);
 }
@@ -156,6 +159,8 @@ export class TestCluster {
     });
     const bus = this.#counted(name, this.network.bus(name, boot, nodesUser));
     const clock = new NodeClock(this.clock);
+    const subscribe = bus.subscribe.bind(bus);
+    bus.subscribe = (channel, onBatch) => subscribe(channel, (batch) => clock.run(() => onBatch(batch)));
     const logs: string[] = [];
     const trace: TraceRecord[] = [];
     const node = createNode({
@@ -210,6 +215,16 @@ export class TestCluster {
     this.disks.get(name)?.cutOff();
     void member?.bus.close();
     this.members.delete(name);
+  }
+
+  /** Its timers, and the frames for it, wait. @returns lets it go on. */
+  pause({ clock }: Member): () => void {
+    const waiting: (() => void)[] = [];
+    clock.waiting = waiting;
+    return () => {
+      clock.waiting = null;
+      for (const run of waiting) run();
+    };
   }
 
   member(name: NodeName): Member {
