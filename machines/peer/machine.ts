@@ -214,6 +214,8 @@ export const peerMachine = peerSetup.createMachine({
             inContact: {
               after: { followerTimeout: { target: "#peer.probe" } },
               on: {
+                // A probe may have named this leader. Without the pause, the next probe names it again at once.
+                leaderGone: { guard: "isLeaderGone", target: "#peer.probe.delaying" },
                 commit: [
                   removal,
                   { guard: "mayBeCarried", target: "carried", actions: [...acceptCommitActions] },

@@ -171,7 +171,7 @@ describe("R11: the promise to a leader's lease", () => {
   const places: readonly (readonly [string, (peer: PeerHarness) => void])[] = [
     ["following", () => {}],
     ["probe", (peer) => peer.send({ type: "leaderGone", leader: "b" })],
-    ["election", (peer) => void (peer.send({ type: "leaderGone", leader: "b" }), peer.probed("c", "", 5))],
+    ["election", (peer) => void (peer.send({ type: "backendReset" }), peer.probed("c", "", 5))],
     ["repair", (peer) => peer.send({ type: "treeCorrupted", reason: "x" })],
     [
       "exchange",
@@ -202,6 +202,7 @@ describe("R11: the promise to a leader's lease", () => {
   it("binds the peer as a candidate itself: it waits in election", async () => {
     const peer = owing();
     peer.send({ type: "leaderGone", leader: "b" });
+    await peer.pass(100);
     peer.probed("c", "", 5);
     await peer.pass(2000);
     expect(peer.state).toBe("election");

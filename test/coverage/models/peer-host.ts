@@ -113,6 +113,7 @@ const beyondReach: Readonly<Record<string, string>> = {
   "guard repair|repairComplete|1 = false": over,
   "transition following|leaderGone|1": foreign,
   "guard following|leaderGone|0 = false": foreign,
+  "guard following.leader.inContact|leaderGone|0 = false": foreign,
   "state leading.views.leaving": leaves,
   "transition leading.views.settling||0": leaves,
   "guard leading.views.settling||0 = true": leaves,

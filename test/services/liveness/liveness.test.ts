@@ -78,6 +78,21 @@ describe("a node that is gone", () => {
     expect((await costOf(cluster, 1000)).steps).toEqual({});
   });
 
+  it("a peer that is told of the dead leader again and again pauses between its probes", async () => {
+    const cluster = await clusterOf(1);
+    for (const { node } of cluster.members.values()) node.configure({ followerTimeoutMs: 2000 });
+    await cluster.clock.advance(1000);
+    const leader = cluster.leader("e0")?.name ?? "";
+    const unaware = three.find((name) => name !== leader);
+    cluster.loses = (channel, { sender }) => sender === unaware && channel.kind === "peer" && channel.node === leader;
+    cluster.kill(leader);
+    await cluster.until(() => cluster.leader("e0") !== undefined);
+    const losses = [...cluster.members.values()].flatMap(({ trace }) =>
+      trace.filter((step) => step.event === "leaderGone"),
+    );
+    expect(losses.length).toBeLessThan(12);
+  });
+
   it("leaders that are left without a quorum stop leading", async () => {
     const cluster = await clusterOf(8);
     const leader = cluster.leader("e0")?.name ?? "";
