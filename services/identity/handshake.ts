@@ -167,7 +167,7 @@ export class Handshake {
     // The one that runs stays.
     if (this.#end !== null || twin.isBeginning) return this.#end === null;
     // An empty directory must not take the place of a full one.
-    const more = newer || starts.length - twin.starts.length;
+    const more = newer || (starts.at(-1)?.age ?? 0) - (twin.starts.at(-1)?.age ?? 0);
     return more === 0 ? this.#ports.boot < boot : more > 0;
   }
 

@@ -150,20 +150,24 @@ export class Identity {
     );
   }
 
+  /** If the node has written since the last time, the other nodes refuse each copy from before now. */
+  grow(): void {
+    const outbox = this.#ports.outbox();
+    if (outbox === null || outbox.written === this.#written) return;
+    const { bytes, saved } = this.record.grow(this.#ports.boot);
+    outbox.saveManager(bytes);
+    outbox.whenDurable(() => {
+      saved();
+      this.#handshake.announce(false);
+    });
+    this.#written = outbox.written;
+  }
+
   #growLater(): void {
-    const { clock, outbox, boot } = this.#ports;
+    const { clock } = this.#ports;
     if (this.#timer !== null) clock.clearTimer(this.#timer);
     this.#timer = clock.setTimer(() => {
-      const now = outbox();
-      if (now !== null && now.written !== this.#written) {
-        const { bytes, saved } = this.record.grow(boot);
-        now.saveManager(bytes);
-        now.whenDurable(() => {
-          saved();
-          this.#handshake.announce(false);
-        });
-        this.#written = now.written;
-      }
+      this.grow();
       this.#growLater();
     }, this.#ports.growMs());
   }

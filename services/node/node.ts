@@ -295,6 +295,7 @@ class Node implements RunningNode {
     // A successor may read this node's data before it serves. Without an answer it would step down.
     if (hasSuccessors) await this.#waits.untilTimeout(() => false, this.#settings.tickMs);
     await this.#router.refuseRequests();
+    if (this.#manager?.phase !== "removed") this.#identity.grow();
     await this.#outbox?.drained();
   }
 

@@ -65,6 +65,16 @@ describe("a copy of a directory", () => {
     expect(await endOf(cluster, () => cluster.make("n1").node.start())).toBe("STALE_DATA");
   });
 
+  it("that was made a moment before a clean stop is refused", async () => {
+    const cluster = await serving();
+    const copy = copyDisk(diskOf(cluster, "n1"));
+    await cluster.put("k", "two");
+    await endOf(cluster, () => cluster.member("n1").node.stop());
+    await cluster.clock.advance(100);
+    cluster.disks.set("n1", copy);
+    expect(await endOf(cluster, () => cluster.make("n1").node.start())).toBe("STALE_DATA");
+  });
+
   it("that was started while nobody else was up stops when others come", async () => {
     const cluster = await serving();
     const copy = copyDisk(diskOf(cluster, "n1"));
