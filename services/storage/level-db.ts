@@ -1,9 +1,10 @@
 /** Opening LevelDB so that it never starts empty in silence. */
 import { dirname } from "node:path";
+import { crc32 } from "node:zlib";
 import { Level } from "level";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "./files.ts";
-import { damageOfTables, salvage } from "./leveldb/salvage.ts";
+import { damageOfLogs, damageOfTables, salvage } from "./leveldb/salvage.ts";
 import { orUndo } from "./run-all.ts";
 import { type ReadValue, valueReader } from "./value-log.ts";
 
@@ -16,6 +17,8 @@ export interface OpenedDb {
   readonly db: Db;
   /** Set when a known store was damaged and a new one was made of what could be saved: what was wrong with it. */
   readonly lost: string | undefined;
+  /** Blocks within its files were damaged. Its turns and trees may prove which records are missing. */
+  readonly isBlockDamage?: boolean;
 }
 
 interface LevelError {
@@ -53,7 +56,7 @@ export function explain(error: unknown): { readonly locked: boolean; readonly go
 
 /**
  * Opens the store at `path`. A known store that is missing or damaged is set aside (`<path>.damaged`, replacing an older
- * one) and a new one made of what verifies; the caller must then distrust it. Table files are checked before LevelDB sees
+ * one) and a new one made of what verifies; the caller must then check it. Table files are checked before LevelDB sees
  * them: damage there would hide keys, or end the process.
  * @throws QuorateError LOCKED, or CONFIG when the system refuses.
  */
@@ -64,11 +67,11 @@ export async function openDb(
   owner: () => Promise<string>,
 ): Promise<OpenedDb> {
   if (known) await finishReplacing(files, path);
-  const damage = known ? await damageOfTables(files, path) : undefined;
+  const damage = known ? ((await damageOfTables(files, path)) ?? (await damageOfLogs(files, path))) : undefined;
   if (damage !== undefined) {
     // What another process is writing looks like damage.
     await refuseIfLocked(path, owner);
-    return replace(files, path, owner, `the object store is damaged (${damage})`);
+    return { ...(await replace(files, path, owner, `the object store is damaged (${damage})`)), isBlockDamage: true };
   }
   try {
     return { db: await openLevel(path, !known), lost: undefined };
@@ -105,6 +108,8 @@ export async function saveInto(files: Files, path: string, saved: string): Promi
   const save = async (): Promise<void> => {
     let batch = db.batch();
     await salvage(files, path, {
+      // If a deletion is wrong, the trees show that its record is missing.
+      accepts: (key, value) => value === null || hasOwnChecksum(key, value),
       put: (key, value) => void batch.put(key, value),
       del: (key) => void batch.del(key),
       flush: async () => {
@@ -116,6 +121,12 @@ export async function saveInto(files: Files, path: string, saved: string): Promi
   };
   await orUndo(save, () => db.close());
   return db;
+}
+
+/** Objects, pages and turns have a CRC-32 over their key and their content. It begins at their first or second byte. */
+function hasOwnChecksum(key: Buffer, record: Buffer): boolean {
+  const isAt = (at: number): boolean => record.readUInt32BE(at) === crc32(record.subarray(at + 4), crc32(key));
+  return record.length > 5 && (isAt(0) || isAt(1));
 }
 
 /** Once the damaged store is set aside the saved one is whole: a stop in between is made up for here. */

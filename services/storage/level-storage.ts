@@ -28,9 +28,16 @@ import { markerKey, readMarker } from "./clean-marker.ts";
 import type { Files } from "./files.ts";
 import { HighWater, type Mark, readMark } from "./high-water.ts";
 import { hasLargeValues, LargeValues } from "./large-values.ts";
-import { type Db, isCorruption, openDb } from "./level-db.ts";
+import { type Db, isCorruption, openDb, type OpenedDb } from "./level-db.ts";
 import { scanObjects } from "./level-scan.ts";
-import { checkEnsemble, closeTrees, type LevelForest, type OpenedTrees, openTrees } from "./level-trees.ts";
+import {
+  checkEnsemble,
+  closeTrees,
+  type LevelForest,
+  type OpenedTrees,
+  openTrees,
+  saveRestored,
+} from "./level-trees.ts";
 import { damagedTree, encodeObject, inRecord, judge, objectKeyOf } from "./object-codec.ts";
 import { Overlay } from "./overlay.ts";
 import { PeerRecords } from "./peer-records.ts";
@@ -53,6 +60,8 @@ interface Opened {
   readonly saveFile: SaveFile;
   readonly highWater: HighWater;
   readonly large: LargeValues;
+  /** Objects may be missing that the trees name. */
+  readonly isSalvaged: boolean;
 }
 
 /** What an open found. */
@@ -118,13 +127,13 @@ export class LevelStorage implements Storage {
     await files.makeDirectory(dir);
     const names = await files.list(dir);
     const known = saveFileNames.some((name) => names.includes(name));
-    const { db, lost } = await openDb(files, `${dir}/objects`, known, () => this.#readOwner());
+    const opened = await openDb(files, `${dir}/objects`, known, () => this.#readOwner());
     const open = async (): Promise<OpenReport> => {
       await files.syncDirectory(dir);
       await this.#writeOwner();
-      return this.#openLocked(db, known, lost);
+      return this.#openLocked(opened, known);
     };
-    const report = await orUndo(open, () => db.close());
+    const report = await orUndo(open, () => opened.db.close());
     this.#ahead = this.#loadAhead().catch(() => undefined);
     return report;
   }
@@ -172,7 +181,8 @@ export class LevelStorage implements Storage {
   }
 
   hasDamage(ensemble: EnsembleName): boolean {
-    return this.#needOpen().large.damaged.has(ensemble);
+    const { large, isSalvaged } = this.#needOpen();
+    return isSalvaged || large.damaged.has(ensemble);
   }
 
   topHash(ensemble: EnsembleName): Uint8Array {
@@ -315,15 +325,18 @@ export class LevelStorage implements Storage {
 
   // ---------------------------------------------------------------------------------------------------------- opening
 
-  async #openLocked(db: Db, known: boolean, lost: string | undefined): Promise<OpenReport> {
+  async #openLocked({ db, lost, isBlockDamage }: OpenedDb, known: boolean): Promise<OpenReport> {
     const { dir, files, onEvent } = this.#options;
     const mark = await readMark(files, `${dir}/high-water`);
     const turns = await checkTurns(db, mark);
     const marker = await readMarker(db, turns);
-    const problem = known ? (lost ?? turns.problem) : undefined;
+    // If all turns up to the mark were saved, their sums say whether the trees are complete.
+    const isSalvaged = isBlockDamage === true && mark !== undefined && turns.problem === undefined;
+    const problem = known && !isSalvaged ? (lost ?? turns.problem) : undefined;
+    if (isSalvaged) onEvent?.({ type: "salvaged", what: `${lost}; its other records were saved` });
     const trees = await openTrees(
       db,
-      problem === undefined ? marker.trees : undefined,
+      problem === undefined && !isSalvaged ? marker.trees : undefined,
       problem === undefined && known ? turns.sums : undefined,
     );
     this.#unreferencedKeys.push(...trees.strays);
@@ -345,6 +358,7 @@ export class LevelStorage implements Storage {
       // Before anything else is written there: from now on a stop is not a clean one, until the next close.
       if (marker.present) await db.batch().del(markerKey).write({ sync: true });
       const distrusted = await this.#settleTrust(db, saveFile, { turns, trees, mark, problem });
+      await saveRestored(db, trees);
       const large = await this.#openLargeValues(db);
       const highWater = await HighWater.open(
         files,
@@ -356,7 +370,7 @@ export class LevelStorage implements Storage {
         () => files.syncDirectory(dir),
         () => highWater.close(),
       );
-      this.#opened = { db, forest: trees.forest, saveFile, highWater, large };
+      this.#opened = { db, forest: trees.forest, saveFile, highWater, large, isSalvaged };
       return { fresh: !known, distrusted };
     };
     return orUndo(load, () => saveFile.close());
@@ -371,7 +385,7 @@ export class LevelStorage implements Storage {
       compactionFailed: (error) => onEvent?.({ type: "compactionFailed", what: String(error) }),
     });
     await large.check();
-    for (const what of large.damaged) onEvent?.({ type: "valueDamaged", what });
+    for (const name of large.damaged) onEvent?.({ type: "valueDamaged", what: `a large value of ${name} is damaged` });
     return large;
   }
 

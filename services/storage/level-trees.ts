@@ -70,6 +70,11 @@ export async function openTrees(
   let isOff = false;
   for (const ensemble of new Set([...builders.keys(), ...(expected?.keys() ?? [])])) {
     if (expected === undefined || sameHash(forest.tree(ensemble).sum, expected.get(ensemble) ?? zeroSum)) continue;
+    if (await restoreMissing(db, forest.tree(ensemble), ensemble, expected.get(ensemble) ?? zeroSum)) {
+      restored.set(ensemble, "segments of the tree were missing, or older than their objects");
+      problems.delete(ensemble);
+      continue;
+    }
     isOff = true;
     if (!problems.has(ensemble))
       problems.set(
@@ -78,6 +83,30 @@ export async function openTrees(
       );
   }
   return { forest, problem, problems, restored, isOff, strays };
+}
+
+/** Writes the segments that an open has made again. An idle ensemble has no next commit that would take them. */
+export async function saveRestored(db: Db, { forest, restored }: OpenedTrees): Promise<void> {
+  for (const ensemble of restored.keys()) {
+    const { token, writes } = forest.tree(ensemble).takeSegmentWrites();
+    const batch = db.batch();
+    for (const write of writes) forest.pages(ensemble).addSegment(batch, write);
+    await batch.write({ sync: true });
+    forest.tree(ensemble).settle(token);
+  }
+}
+
+/** Makes each segment again that does not name one of its objects, if the tree then has the expected sum. */
+async function restoreMissing(db: Db, tree: Tree, ensemble: EnsembleName, expected: Uint8Array): Promise<boolean> {
+  const wrong = new Set<number>();
+  for await (const [key, objectKey, record] of objectRecords(db, ensemble)) {
+    const sound = soundObject(key, objectKey, record, db.readValue);
+    if (sound.ok && !tree.names(segmentOf(key), sound.value)) wrong.add(segmentOf(key));
+  }
+  const { salvaged } = await checkObjects(db, tree, ensemble, wrong);
+  if (!sameHash(tree.sumWith(salvaged), expected)) return false;
+  for (const [segment, objects] of salvaged) restoreSegment(tree, segment, objects);
+  return true;
 }
 
 async function scanSegments(db: Db, memories: SegmentMemories) {
@@ -181,24 +210,26 @@ async function checkObjects(db: Db, tree: Tree, ensemble: EnsembleName, damaged:
   const strays: Buffer[] = [];
   const orphans = new Map<number, Buffer[]>();
   const salvaged = new Map<number, StoredObject[]>();
+  for await (const [key, objectKey, record] of objectRecords(db, ensemble)) {
+    const isKey = objectKeyOf(ensemble, key).equals(objectKey);
+    const segment = segmentOf(key);
+    if (isKey && damaged.has(segment)) {
+      push(orphans, segment, objectKey);
+      const sound = soundObject(key, objectKey, record, db.readValue);
+      if (sound.ok) push(salvaged, segment, sound.value);
+    } else if (!isKey || tree.get(key).kind === "absent") strays.push(objectKey);
+  }
+  return { strays, orphans, salvaged };
+}
+
+async function* objectRecords(db: Db, ensemble: EnsembleName) {
   try {
-    for await (const [objectKey, record] of records(db, objectRange(ensemble))) {
-      const bytes = userKeyBytes(ensemble, objectKey);
-      const key = bytes.toString();
-      const isKey = objectKeyOf(ensemble, key).equals(objectKey);
-      const segment = segmentOf(key);
-      if (!isKey || tree.get(key).kind === "absent") strays.push(objectKey);
-      else if (damaged.has(segment)) {
-        push(orphans, segment, objectKey);
-        const sound = soundObject(key, objectKey, record, db.readValue);
-        if (sound.ok) push(salvaged, segment, sound.value);
-      }
-    }
+    for await (const [objectKey, record] of records(db, objectRange(ensemble)))
+      yield [userKeyBytes(ensemble, objectKey).toString(), objectKey, record] as const;
   } catch (error) {
     // What cannot be read through is missing where the tree names it.
     if (!(error instanceof QuorateError)) throw error;
   }
-  return { strays, orphans, salvaged };
 }
 
 function push<T>(lists: Map<number, T[]>, segment: number, item: T): void {

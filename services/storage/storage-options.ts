@@ -7,10 +7,17 @@ export interface StorageEvent {
    * a tree was made again from its objects. `distrusted`: a peer's objects may be incomplete.
    * `markFailed`: the high-water mark could not be written; later loss may go unnoticed. `notClean`: what a clean stop leaves
    * could not be written; the next open reads all segments. `valueDamaged`: the value log lacks a value of this ensemble.
-   * `compactionFailed`: space in the value log could not be freed.
+   * `compactionFailed`: space in the value log could not be freed. `salvaged`: LevelDB had damaged blocks, and was made again.
    */
   readonly type:
-    "copyDamaged" | "segmentRestored" | "distrusted" | "markFailed" | "notClean" | "valueDamaged" | "compactionFailed";
+    | "copyDamaged"
+    | "segmentRestored"
+    | "distrusted"
+    | "markFailed"
+    | "notClean"
+    | "valueDamaged"
+    | "compactionFailed"
+    | "salvaged";
   readonly what: string;
 }
 

@@ -6,7 +6,7 @@
  * vanished value is ever answered: every call is recorded and judged. With QUORATE_FULL=1 all of them; the table is that of
  * docs/evidence/reliability.md.
  */
-import { cpSync, rmSync, statSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { StoreReport } from "#services/storage/check/findings";
@@ -62,7 +62,8 @@ const cases: readonly Case[] = [
       // Not at the end: the last turn may be one that was never acknowledged.
       flipByte(log, statSync(log).size >> 1);
     },
-    noticed: /turn \d+ of \d+ is missing|the object store ends at turn \d+, but turn \d+ was written/,
+    noticed:
+      /a batch fails its checksum|turn \d+ of \d+ is missing|the object store ends at turn \d+, but turn \d+ was written/,
     inShort: true,
   },
   {
@@ -188,7 +189,7 @@ const cases: readonly Case[] = [
     stop: "SIGKILL",
     was: "leader",
     damage: (dir) => flipPage(dir, { ...page, kind: "segment", sealed: true }),
-    noticed: /segments of the tree are missing from the object store, or are older/,
+    noticed: /segments of the tree were missing, or older/,
   },
   {
     name: "a segment after a clean stop, with a checksum that fits",
@@ -373,6 +374,18 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
   /** What checksums find. Of lost records, two of three members cannot heal by themselves: docs/decisions/0015. */
   const everywhere: readonly (readonly [name: string, damage: (dir: string, nth: number) => unknown])[] = [
     [
+      "bits of different values in LevelDB's files",
+      (dir, nth) => {
+        const value = written.get(`base ${60 + nth}`) ?? "";
+        for (const name of readdirSync(join(dir, "objects"))) {
+          const path = join(dir, "objects", name);
+          // Only a part: the value may lie across two blocks.
+          const at = readFileSync(path).lastIndexOf(value.slice(0, 40));
+          if (at >= 0) flipByte(path, at);
+        }
+      },
+    ],
+    [
       "objects of different keys",
       (dir, nth) =>
         flipObjects(
@@ -394,6 +407,8 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
       load.nextKeys();
       await operator.lead(subject);
       await writeBase(baseKeys.slice(60, 120));
+      // Now each member has each of these values.
+      for (const node of nodes) await operator.lead(node);
       const from = nodes.map((node) => cluster.log(node).length);
       for (const node of nodes) await cluster.kill(node, "SIGTERM");
       for (const [nth, node] of nodes.entries()) await damage(dirOf(node), nth);
@@ -409,7 +424,7 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
       }
       const said = nodes.map((node, nth) => saidSince(node, from[nth] as number));
       // What a leader stamps anew is replaced at a follower before anybody has read it.
-      const noticed = said.filter((text) => /damage found|"type":"distrusted"/.test(text));
+      const noticed = said.filter((text) => /damage found|"type":"(distrusted|salvaged)"/.test(text));
       expect(noticed.length).toBeGreaterThanOrEqual(1);
       rows.push([`all three: ${name}`, "SIGTERM", "all", "all", "nobody", mended(said.join("\n")), tookMs.toFixed(0)]);
       expect(cluster.crashed).toEqual([]);
@@ -446,6 +461,7 @@ function mended(said: string): string {
   const dropped = /"objects":(\d+),"segments":(\d+),"msg":"repair dropped/.exec(said);
   const ways: string[] = [];
   if (said.includes('"type":"copyDamaged"')) ways.push("from the other copies");
+  if (said.includes('"type":"salvaged"')) ways.push("saved all but the damaged record");
   if (said.includes('"type":"segmentRestored"')) ways.push("made again from its objects");
   if (/object .*"msg":"damage found"/.test(said)) ways.push("key by key, as they were read");
   else if (/"what":"page .*"msg":"damage found"/.test(said)) ways.push("pages rebuilt, exchange");

@@ -15,28 +15,48 @@ const first = 2;
 const last = 4;
 const batchHeaderBytes = 12;
 
-/** Every write in batches that are whole and verify. What follows damage in a block is passed over, as LevelDB does. */
+/** Every write that can be read. Damaged batches at the end are left out: a power cut can tear a write that nobody has acknowledged. */
 export function* readLog(file: Uint8Array): Generator<LevelEntry> {
-  for (const batch of readRecords(file)) if (batch !== null) yield* batchEntries(batch);
+  for (const batch of completedBatches(file)) if (batch !== null) yield* batchEntries(batch);
 }
 
-/** Records that are whole and verify; null where something is missing. */
-export function* readRecords(file: Uint8Array): Generator<Buffer | null> {
+/** Whether a batch fails its checksum although a later one was written. LevelDB would silently drop it, with the rest of its block. */
+export function hasDamagedBatch(file: Uint8Array): boolean {
+  return completedBatches(file).some((batch) => batch?.isUnverified === true);
+}
+
+function completedBatches(file: Uint8Array): (LogRecord | null)[] {
+  const all = [...readRecords(file)];
+  return all.slice(0, all.findLastIndex((batch) => batch?.isUnverified === false) + 1);
+}
+
+interface LogRecord {
+  readonly content: Buffer;
+  /** It fails its checksum. */
+  readonly isUnverified: boolean;
+}
+
+/** Records with all their parts; null where something is missing. */
+export function* readRecords(file: Uint8Array): Generator<LogRecord | null> {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
-  let parts: Buffer[] | null = null;
+  let parts: LogRecord[] | null = null;
   for (const record of records(bytes)) {
     if (record === null) {
       parts = null;
       yield null;
       continue;
     }
-    const { type, content } = record;
+    const { type } = record;
     if (type === full || type === first) parts = [];
-    parts?.push(content);
-    if (type === full || type === last) {
-      if (parts !== null) yield Buffer.concat(parts);
-      parts = null;
-    }
+    parts?.push(record);
+    if (type !== full && type !== last) continue;
+    yield (
+      parts && {
+        content: Buffer.concat(parts.map((part) => part.content)),
+        isUnverified: parts.some((part) => part.isUnverified),
+      }
+    );
+    parts = null;
   }
 }
 
@@ -62,7 +82,7 @@ export function checkLog(file: Uint8Array): LogReport {
 function* records(
   bytes: Buffer,
   onDamage?: (at: number, isEnd: boolean) => void,
-): Generator<{ readonly type: number; readonly content: Buffer } | null> {
+): Generator<(LogRecord & { readonly type: number }) | null> {
   for (let block = 0; block < bytes.length; block += blockBytes) {
     const limit = Math.min(block + blockBytes, bytes.length);
     for (let at = block; at + headerBytes <= limit;) {
@@ -70,19 +90,21 @@ function* records(
       const type = bytes[at + 6] as number;
       // Preallocated, or the filling at the end of a block.
       if (type === 0 && end === at + headerBytes) break;
-      if (end > limit || type > last || unmask(bytes.readUInt32LE(at)) !== crc32c(bytes, at + 6, end)) {
+      if (end > limit || type > last) {
         onDamage?.(at, end > limit && limit === bytes.length);
         yield null;
         break;
       }
-      yield { type, content: bytes.subarray(at + headerBytes, end) };
+      const isUnverified = unmask(bytes.readUInt32LE(at)) !== crc32c(bytes, at + 6, end);
+      if (isUnverified) onDamage?.(at, false);
+      yield { type, content: bytes.subarray(at + headerBytes, end), isUnverified };
       at = end;
     }
   }
 }
 
 /** Nothing of a batch that is malformed. */
-function batchEntries(batch: Buffer): LevelEntry[] {
+function batchEntries({ content: batch, isUnverified }: LogRecord): LevelEntry[] {
   if (batch.length < batchHeaderBytes) return [];
   const entries: LevelEntry[] = [];
   let sequence = batch.readUIntLE(0, 6) + batch.readUInt16LE(6) * 2 ** 48;
@@ -95,7 +117,7 @@ function batchEntries(batch: Buffer): LevelEntry[] {
     if (valueSize === undefined || valueSize.end + valueSize.value > batch.length) return [];
     const key = batch.subarray(keySize.end, keyEnd);
     at = valueSize.end + valueSize.value;
-    entries.push({ key, sequence, value: isPut ? batch.subarray(valueSize.end, at) : null });
+    entries.push({ key, sequence, value: isPut ? batch.subarray(valueSize.end, at) : null, isUnverified });
   }
   return entries;
 }

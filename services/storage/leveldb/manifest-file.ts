@@ -2,7 +2,7 @@
  * Which table files belong to a LevelDB store, by its manifest: a stop in the middle of a compaction leaves others behind, half
  * written, which it removes when it is opened next. Source: LevelDB doc/impl.md, db/version_edit.cc.
  */
-import { readRecords } from "./log-file.ts";
+import { checkLog, readRecords } from "./log-file.ts";
 import { readVarint } from "./varint.ts";
 
 /** How the parts of an edit are laid out: whole numbers (n) and bytes with their length before them (b), by tag. */
@@ -21,9 +21,10 @@ const newFile = 7;
 
 /** Numbers of the tables in use; undefined when the manifest cannot be read to its end. */
 export function liveTables(manifest: Uint8Array): Set<number> | undefined {
+  if (checkLog(manifest).damagedAt.length > 0) return undefined;
   const live = new Set<number>();
   for (const edit of readRecords(manifest)) {
-    if (edit === null || !applyEdit(edit, live)) return undefined;
+    if (edit === null || !applyEdit(edit.content, live)) return undefined;
   }
   return live;
 }

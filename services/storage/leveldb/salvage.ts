@@ -1,6 +1,6 @@
 /** Looks through a LevelDB directory that nobody has open, and saves what can be saved of a damaged one. */
 import type { Files, Room } from "../files.ts";
-import { checkLog, type LogReport, readLog } from "./log-file.ts";
+import { checkLog, hasDamagedBatch, type LogReport, readLog } from "./log-file.ts";
 import { liveTables } from "./manifest-file.ts";
 import { readTable, type LevelEntry } from "./table-file.ts";
 
@@ -47,6 +47,15 @@ export async function damageOfTables(files: Files, dir: string): Promise<string 
   return `${damages.slice(0, 3).join(", ")}${more}`;
 }
 
+/** As `damageOfTables`, of its logs. A torn last write is no damage. */
+export async function damageOfLogs(files: Files, dir: string): Promise<string | undefined> {
+  for (const name of await files.list(dir)) {
+    const bytes = logName.test(name) ? await files.read(`${dir}/${name}`) : undefined;
+    if (bytes !== undefined && hasDamagedBatch(bytes)) return `${name}: a batch fails its checksum`;
+  }
+  return undefined;
+}
+
 /** Numbers of the tables that the store in `dir` consists of; undefined when CURRENT or the manifest cannot be read. */
 export async function readLiveTables(files: Files, dir: string): Promise<Set<number> | undefined> {
   const current = Buffer.from((await files.read(`${dir}/CURRENT`)) ?? []).toString();
@@ -57,6 +66,8 @@ export async function readLiveTables(files: Files, dir: string): Promise<Set<num
 
 /** Where what was saved goes. */
 export interface SalvageTarget {
+  /** Whether a write from a damaged block is taken. */
+  accepts(key: Buffer, value: Buffer | null): boolean;
   put(key: Buffer, value: Buffer): void;
   del(key: Buffer): void;
   /** Called now and then: what was given so far may be written. */
@@ -68,7 +79,7 @@ const entriesPerFlush = 2000;
 
 /**
  * Of each key the newest write that verifies, from tables and logs alike. That need not be the newest there was: whoever asks
- * for this must not trust what comes of it. @returns how many keys there were.
+ * for this must check what comes of it. @returns how many keys there were.
  */
 export async function salvage(files: Files, dir: string, target: SalvageTarget): Promise<number> {
   const newest = new Map<string, number>();
@@ -79,6 +90,7 @@ export async function salvage(files: Files, dir: string, target: SalvageTarget):
     const bytes = await files.read(`${dir}/${name}`);
     if (bytes === undefined) continue;
     for (const entry of isTable ? readTable(bytes).entries() : readLog(bytes)) {
+      if (entry.isUnverified && !target.accepts(entry.key, entry.value)) continue;
       if (!isNewer(newest, entry)) continue;
       if (entry.value === null) target.del(entry.key);
       else target.put(entry.key, entry.value);

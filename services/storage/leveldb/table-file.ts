@@ -20,25 +20,32 @@ interface Handle {
   readonly size: number;
 }
 
+interface Block {
+  readonly handle: Handle;
+  readonly isUnverified: boolean;
+}
+
 /** A write as LevelDB ordered it: of two for one key, the one with the higher `sequence` counts. */
 export interface LevelEntry {
   readonly key: Buffer;
   readonly sequence: number;
   /** Null for a deletion. */
   readonly value: Buffer | null;
+  /** It lies in a block or a batch that fails its checksum. */
+  readonly isUnverified: boolean;
 }
 
 export interface Table {
   /** What does not verify, for people. */
   readonly damages: readonly string[];
-  /** Everything in blocks that verify, in order. */
+  /** Everything that can be read, in order. */
   entries(): Generator<LevelEntry>;
 }
 
 export function readTable(file: Uint8Array): Table {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
   const damages: string[] = [];
-  const good: Handle[] = [];
+  const blocks: Block[] = [];
   const verify = (name: string, handle: Handle | undefined): handle is Handle => {
     const what = handle === undefined ? "has no place in the file" : problemOf(bytes, handle);
     if (what !== undefined) damages.push(`${name} ${what}`);
@@ -53,20 +60,24 @@ export function readTable(file: Uint8Array): Table {
     const places: (Handle | undefined)[] = [];
     const isWhole = eachEntry(bytes, footer.index, ({ valueAt }) => places.push(readHandle(bytes, valueAt)));
     if (!isWhole) damages.push("the index is malformed");
-    for (const place of isWhole ? places : []) if (verify("a data block", place)) good.push(place);
+    for (const handle of isWhole ? places : []) {
+      const isInside = handle !== undefined && handle.at + handle.size <= bytes.length;
+      if (isInside) blocks.push({ handle, isUnverified: !verify("a data block", handle) });
+      else verify("a data block", handle);
+    }
   }
-  return { damages, entries: () => entriesOf(bytes, good) };
+  return { damages, entries: () => entriesOf(bytes, blocks) };
 }
 
-function* entriesOf(bytes: Buffer, handles: readonly Handle[]): Generator<LevelEntry> {
-  for (const handle of handles) {
+function* entriesOf(bytes: Buffer, blocks: readonly Block[]): Generator<LevelEntry> {
+  for (const { handle, isUnverified } of blocks) {
     for (const { key, value } of blockEntries(bytes, handle) ?? []) {
       if (key.length < internalBytes) continue;
       const at = key.length - internalBytes;
       // The kind lies in the lowest byte, the sequence above it.
       const isDeletion = key[at] === 0;
       const sequence = key.readUIntLE(at + 1, 6) + (key[at + 7] as number) * 2 ** 48;
-      yield { key: key.subarray(0, at), sequence, value: isDeletion ? null : value };
+      yield { key: key.subarray(0, at), sequence, value: isDeletion ? null : value, isUnverified };
     }
   }
 }

@@ -21,6 +21,7 @@ import { openLevel } from "#services/storage/level-db";
 import { openStorage } from "#services/storage/open";
 import type { StorageEvent } from "#services/storage/storage-options";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
+import { flipByte } from "#test/support/damage";
 
 const turns = 12;
 const keys = Array.from({ length: turns }, (_, at) => `k${at}`);
@@ -42,7 +43,7 @@ describe("a damaged directory", () => {
     });
   }
 
-  it("is not trusted if a flipped byte brings back a key that was deleted and reaped", async () => {
+  it("is not trusted if an erased block brings back a key that was deleted and reaped", async () => {
     const store = make();
     await store.open();
     const write = (key: string, value: string | null, seq: number) =>
@@ -64,7 +65,7 @@ describe("a damaged directory", () => {
     );
     const bytes = readFileSync(log);
     // In the block of 32 KiB that holds the deletion.
-    bytes.writeUInt8(bytes.readUInt8(35_000) ^ 0x10, 35_000);
+    bytes.fill(0, 32_768, 65_536);
     writeFileSync(log, bytes);
     const again = make(killed);
     const { distrusted } = await again.open();
@@ -135,7 +136,7 @@ describe("a damaged directory", () => {
     expect(events).toEqual([]);
   });
 
-  it("is distrusted, for good, when a flipped byte of the log drops turns", async () => {
+  it("is distrusted, for good, when an erased part of the log drops turns", async () => {
     await fill(0, turns);
     const original = readFileSync(logFile());
     const copy = `${root}/copy`;
@@ -145,7 +146,7 @@ describe("a damaged directory", () => {
       rmSync(copy, { recursive: true, force: true });
       cpSync(dir, copy, { recursive: true });
       const bytes = Buffer.from(original);
-      bytes[at] = (bytes[at] ?? 0) ^ 0x10;
+      bytes.fill(0, at, Math.min(bytes.length, at + 12_000));
       writeFileSync(logFile(copy), bytes);
       const first = await look(copy);
       expect(first.whole || first.reason !== undefined, `byte ${at}`).toBe(true);
@@ -215,6 +216,45 @@ describe("a damaged directory", () => {
       if (seen.told + seen.damaged <= 5) throw new Error(`too little was noticed: ${JSON.stringify(seen)}`);
     },
   );
+
+  describe.each([".log", ".ldb"])("with a flipped bit in its %s file", (ending) => {
+    const { hash } = makeObject("k5", valueOf("k5"));
+    const places = {
+      value: (bytes: Buffer) => bytes.indexOf("k5....") + 3,
+      segment: (bytes: Buffer) => bytes.lastIndexOf(hash),
+    };
+    it.each([
+      ["value", ["k5"]],
+      ["segment", []],
+    ] as const)("in a %s: stays trusted, and lacks only %j", async (place, lacking) => {
+      await fill(0, turns);
+      if (ending === ".ldb") await compact(true);
+      const path = `${dir}/objects/${readdirSync(`${dir}/objects`).find((name) => name.endsWith(ending))}`;
+      flipByte(path, places[place](readFileSync(path)));
+      const store = make();
+      expect((await store.open()).distrusted.size).toBe(0);
+      expect(store.hasDamage?.("demo")).toBe(true);
+      await store.close();
+      await store.open();
+      expect(await store.verify("demo")).toEqual({ keys: lacking, segments: [], isWhole: true });
+      await store.close();
+    });
+  });
+
+  it("takes nothing of a last write that a power cut has torn", async () => {
+    await fill(0, turns - 1);
+    const store = make();
+    await store.open();
+    const cut = `${root}/cut`;
+    cpSync(dir, cut, { recursive: true });
+    await store.commit(makeBatch({ objects: [["demo", makeObject("k11", valueOf("k11"))]] }));
+    copyFileSync(logFile(), logFile(cut));
+    await store.close();
+    flipByte(logFile(cut), 5000);
+    const again = make(cut);
+    expect([(await again.open()).distrusted.size, shown(again.read("demo", "k11"))]).toEqual([0, "absent"]);
+    await again.close();
+  });
 
   it("is distrusted when a table is gone", async () => {
     await fill(0, turns);
