@@ -160,7 +160,7 @@ function read<T>(response: ClientResponse, command: Command): Entry<T> | undefin
   throwFailure(response, command);
   const { key } = command;
   if (response.value === null) throw new QuorateError("CORRUPT", `${nameOf(command)}: the answer holds no value`);
-  return entryOf(key, response.value, response.version);
+  return entryOf(key, response.value, response.version, true);
 }
 
 function modified<T>(response: ClientResponse, command: Command): Entry<T> {

@@ -10,9 +10,9 @@ import { decodeValue } from "./values.ts";
 export const writeOptions = ["guard", "ttlMs", "session"];
 
 /** @throws QuorateError CORRUPT when the bytes are no value that a client writes. */
-export function entryOf<T>(key: string, bytes: Uint8Array, version: string): Entry<T> {
+export function entryOf<T>(key: string, bytes: Uint8Array, version: string, isOwn = false): Entry<T> {
   const expiry = expiryIn(bytes);
-  const value = decodeValue(expiry === null ? bytes : valueIn(bytes), key) as T;
+  const value = decodeValue(expiry === null ? bytes : valueIn(bytes), key, isOwn) as T;
   return expiry === null || expiry.ttlMs === 0
     ? { key, value, version }
     : { key, value, version, expiresInMs: expiry.ttlMs };

@@ -26,6 +26,7 @@ import type { Observers } from "./observers.ts";
 import { type Attempt, Operation, type Overseer, type SentFrames } from "./operation.ts";
 import * as ends from "./call-errors.ts";
 import { writeOptions } from "./expiry.ts";
+import { InFlight } from "../runtime/in-flight.ts";
 
 /** Requests that may be without an answer at a time; further ones wait in order. */
 export const maxInFlight = 4096;
@@ -67,13 +68,13 @@ interface RequestBatch {
 export class Requests {
   readonly #ports: RequestPorts;
   /** By request id. */
-  readonly #open = new Map<number, Attempt>();
+  readonly #open = new InFlight<number, Attempt>();
   /** By frame number. */
-  readonly #frames = new Map<number, SentFrames>();
+  readonly #frames = new InFlight<number, SentFrames>();
   /** Operations to send, in order, from `#readyFrom`. */
   #ready: Operation[] = [];
   #readyFrom = 0;
-  readonly #all = new Set<Operation>();
+  readonly #all = new InFlight<Operation, true>();
   #flushScheduled = false;
   /** The last request left alone, with none before it without an answer: there is one caller, which waits for each answer. */
   #isAlone = false;
@@ -136,7 +137,7 @@ export class Requests {
   #make(command: Command, deadlineMs: number, answered: Operation["answered"], failed: Operation["failed"]): Operation {
     const operation = new Operation(this.#overseer, command, deadlineMs, answered, failed);
     operation.deadline = this.#ports.deadlines.set(deadlineMs, () => this.#expire(operation));
-    this.#all.add(operation);
+    this.#all.set(operation, true);
     return operation;
   }
 
@@ -456,14 +457,14 @@ export class Requests {
 
   /** Ends calls that cannot have been executed. A write that was sent before the permission was lost may still be answered. */
   refused(error: QuorateError): void {
-    for (const operation of [...this.#all])
+    for (const operation of [...this.#all.keys()])
       if (!operation.isWrite || operation.open.length === 0) this.#fail(operation, error);
   }
 
   /** Ends every call: writes under way UNKNOWN_OUTCOME, the others CLOSED. */
   close(): void {
     this.#closed = true;
-    for (const operation of [...this.#all]) {
+    for (const operation of [...this.#all.keys()]) {
       const isUnknown = operation.isWrite && operation.open.length > 0;
       this.#fail(operation, isUnknown ? ends.unknown(operation.command, "the client was closed") : ends.closed());
     }

@@ -50,13 +50,21 @@ export function encodeValue(value: unknown, maxBytes: number): Uint8Array {
   return bytes;
 }
 
-/** @throws QuorateError CORRUPT when the bytes are no value that `encodeValue` makes. */
-export function decodeValue(bytes: Uint8Array, key: string): unknown {
+/**
+ * @param isOwn nobody else reads these bytes, so the value may share them.
+ * @throws QuorateError CORRUPT when the bytes are no value that `encodeValue` makes.
+ */
+export function decodeValue(bytes: Uint8Array, key: string, isOwn = false): unknown {
   const fault = scanValue(bytes);
   if (fault !== null) throw corrupt(key, fault);
   // A Buffer: the decoder takes several times as long for it.
   const token = bytes[0] as number;
-  if (token >= 0xc4 && token <= 0xc6) return Buffer.from(bytes.subarray(1 + (1 << (token - 0xc4))));
+  if (token >= 0xc4 && token <= 0xc6) {
+    const head = 1 + (1 << (token - 0xc4));
+    // A small value must not keep a large frame alive.
+    const isShared = isOwn && bytes.length > 8192 && 8 * bytes.length > bytes.buffer.byteLength;
+    return isShared ? Buffer.from(bytes.buffer, bytes.byteOffset + head, bytes.length - head) : Buffer.from(bytes.subarray(head));
+  }
   try {
     return packr.unpack(bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
   } catch (cause) {

@@ -2,6 +2,8 @@
  * One lane a key: operations on one key run one after the other, in order of arrival; keys run side by side (PROTOCOL R2).
  * A lane exists only while its key has something to do.
  */
+import { InFlight } from "../runtime/in-flight.ts";
+
 export class Lane<T> {
   readonly key: string;
   /** Of those that came while another one ran; made when the first comes. */
@@ -19,7 +21,7 @@ export class Lane<T> {
 }
 
 export class Lanes<T> {
-  readonly #lanes = new Map<string, Lane<T>>();
+  readonly #lanes = new InFlight<string, Lane<T>>();
   readonly #begin: (operation: T, lane: Lane<T>) => void;
 
   /** `begin` starts an operation; `done` is to be called once with the lane, then or later. */

@@ -51,6 +51,7 @@ import { repairDivergent } from "./read-repair.ts";
 import { Replication } from "./replication.ts";
 import { type RoundEnd, Rounds } from "./rounds.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
+import { InFlight } from "../runtime/in-flight.ts";
 
 /** How a write of the leader's went. `damaged`: it was not begun. */
 type ReplicationEnd = "met" | "doubt" | "damaged";
@@ -73,7 +74,7 @@ export class KvLeader {
   readonly #lanes: Lanes<Operation>;
   readonly #reaper: Reaper;
   /** Keys whose last ballot of this epoch has not been acknowledged by a quorum, with its seq. */
-  readonly #unsettled = new Map<string, number>();
+  readonly #unsettled = new InFlight<string, number>();
   /** Keys that are being mended without a client asking. */
   readonly #mending = new Set<string>();
   #seq = 0;

@@ -9,6 +9,7 @@ import type { ReplyBody } from "#machines/protocol/messages";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Views } from "#machines/protocol/fact";
 import { bitOf, countDurableVotes, maxMembers, widenElectorate, type Electorate } from "#machines/protocol/quorum";
+import { InFlight } from "../runtime/in-flight.ts";
 
 /** How a round ended. `stopped`: leadership ended first. */
 export type RoundEnd = "met" | "failed" | "stopped";
@@ -58,7 +59,7 @@ export interface RoundPorts {
 
 export class Rounds {
   readonly #ports: RoundPorts;
-  readonly #open = new Map<number, OpenRound>();
+  readonly #open = new InFlight<number, OpenRound>();
   #timer: TimerHandle | null = null;
   #stopped = false;
 

@@ -23,6 +23,7 @@ import { inheritedChanges, type InheritedPorts } from "./inherited-changes.ts";
 import { watchedKey } from "./recent-writes.ts";
 import { Shares } from "./shares.ts";
 import { compareKeys } from "#machines/protocol/key-order";
+import type { InFlight } from "../runtime/in-flight.ts";
 
 /** In the place of a value: it was deleted since its time was over. */
 const expired = Uint8Array.of(1);
@@ -32,7 +33,7 @@ export interface WatchPorts extends InheritedPorts {
   readonly epoch: number;
   /** The seq of the last write that was begun, and by key those that no quorum has yet. */
   seq(): number;
-  readonly unsettled: ReadonlyMap<string, number>;
+  readonly unsettled: InFlight<string, number>;
   /** Calls `then` when the leader has seen each of its keys. */
   whenLoaded(operation: Operation, then: () => void): void;
   /** Writes a key of the leader's own. */

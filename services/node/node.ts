@@ -37,7 +37,7 @@ import { RingHost } from "../ring/ring-host.ts";
 import { RingPart } from "../ring/ring-part.ts";
 import { ringOfEnsembles } from "../ring/static-ring.ts";
 import { Router } from "./router.ts";
-import { SentFrames } from "../runtime/sent-frames.ts";
+import { isRemembered, SentFrames } from "../runtime/sent-frames.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import { publishTrace } from "../runtime/trace-publisher.ts";
 import { Tracer } from "../runtime/tracer.ts";
@@ -317,7 +317,7 @@ class Node implements RunningNode {
     this.#outbox = new Outbox({
       ...{ bus, clock, storage, metrics: this.#metrics },
       mayUseValueLog: () => this.#manager?.state?.features.includes("value-log") === true,
-      onSent: (node, frame, frames, messages) => this.#sent.note(node, frame, frames, messages),
+      onSent: (node, frame, frames, messages) => this.#sent.note(node, frame, frames, messages.filter(isRemembered)),
       onFailure: (error) => this.#supervisor.failed("storage", error),
       onRefused: (channel, message, error) =>
         this.#deps.log.write("error", "the bus refused a message", {

@@ -11,11 +11,12 @@
 import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
 import type { Clock } from "#machines/protocol/ports";
 import { sharedName } from "./quota.ts";
+import { InFlight } from "../runtime/in-flight.ts";
 
 interface ClientMemory {
   floor: number;
   /** null while it runs, and when the answer is too large to be kept. */
-  readonly answers: Map<number, ClientResponse | null>;
+  readonly answers: InFlight<number, ClientResponse | null>;
   /** By ensemble and key: requests with a lower id are never run any more. */
   readonly settled: Map<string, number>;
   /** In the node's time, seconds: the client may have been forgotten then. What it sent until then is never run. */
@@ -151,7 +152,7 @@ export class RequestMemory {
     if (memory === undefined) {
       if (!this.#hasRoom(seenAt)) return null;
       memory = {
-        ...{ floor: 0, answers: new Map(), settled: new Map() },
+        ...{ floor: 0, answers: new InFlight(), settled: new Map() },
         ...{ forgottenAt: this.#forgottenAt, refusedAt: this.#refusedAt, seenAt, hasReturned: false },
       };
       this.#clients.set(client, memory);

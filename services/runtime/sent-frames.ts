@@ -11,6 +11,11 @@ interface Sent<M> {
 /** A bus reports within a round trip; what is older has ended by its own timeout. */
 const remembered = 32;
 
+/** Puts and their acknowledgements are not. A put is sent again anyway, and thousands of old ones would keep the garbage collector busy. */
+export function isRemembered(message: PeerMessage): boolean {
+  return message.type !== "put" && !(message.type === "reply" && message.body.kind === "stored");
+}
+
 export class SentFrames<M = PeerMessage> {
   readonly #rings = new Map<NodeName, { readonly sent: (Sent<M> | undefined)[]; next: number }>();
 

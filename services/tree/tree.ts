@@ -30,6 +30,7 @@ import { loadPages, problemOfPage } from "./loading.ts";
 import type { NodeWrite, PageRead, SegmentWrite, TreePages } from "./pages.ts";
 import { decodeSegment, findEntry, hasEntry, withEntry, withoutEntry } from "./segment.ts";
 import { parentOf, segmentOf, slotOf } from "./shape.ts";
+import { InFlight } from "../runtime/in-flight.ts";
 
 export type Lookup =
   | { readonly kind: "found"; readonly entry: LeafEntry }
@@ -73,7 +74,7 @@ export class Tree {
   readonly #pages: TreePages;
   #inner: InnerPages;
   #sum: Sum;
-  readonly #unsettled = new Map<number, Unsettled>();
+  readonly #unsettled = new InFlight<number, Unsettled>();
   /** What `takeSegmentWrites` gave out, by token. */
   readonly #taken = new Map<number, readonly number[]>();
   #changed = new Set<number>();

@@ -1,0 +1,59 @@
+/**
+ * A map for entries that come and go with each request.
+ *
+ * Once a Map is old, V8 puts each new table of it into the old generation. The discarded tables then keep their entries alive until a full
+ * collection. So this one moves its entries into a new Map from time to time.
+ */
+export class InFlight<K, V> {
+  #entries = new Map<K, V>();
+  #deletes = 0;
+  /** While a loop runs, the Map stays: the loop must see what is added and deleted. */
+  #loops = 0;
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  has(key: K): boolean {
+    return this.#entries.has(key);
+  }
+
+  get(key: K): V | undefined {
+    return this.#entries.get(key);
+  }
+
+  set(key: K, value: V): void {
+    this.#entries.set(key, value);
+  }
+
+  delete(key: K): boolean {
+    if (!this.#entries.delete(key)) return false;
+    this.#deletes += 1;
+    if (this.#deletes > 16 * (this.size + 1) && this.#loops === 0) {
+      this.#entries = new Map(this.#entries);
+      this.#deletes = 0;
+    }
+    return true;
+  }
+
+  clear(): void {
+    this.#entries.clear();
+  }
+
+  *[Symbol.iterator](): Generator<[K, V]> {
+    this.#loops += 1;
+    try {
+      yield* this.#entries;
+    } finally {
+      this.#loops -= 1;
+    }
+  }
+
+  *keys(): Generator<K> {
+    for (const [key] of this) yield key;
+  }
+
+  *values(): Generator<V> {
+    for (const [, value] of this) yield value;
+  }
+}
