@@ -63,7 +63,9 @@ export function decodeValue(bytes: Uint8Array, key: string, isOwn = false): unkn
     const head = 1 + (1 << (token - 0xc4));
     // A small value must not keep a large frame alive.
     const isShared = isOwn && bytes.length > 8192 && 8 * bytes.length > bytes.buffer.byteLength;
-    return isShared ? Buffer.from(bytes.buffer, bytes.byteOffset + head, bytes.length - head) : Buffer.from(bytes.subarray(head));
+    return isShared
+      ? Buffer.from(bytes.buffer, bytes.byteOffset + head, bytes.length - head)
+      : Buffer.from(bytes.subarray(head));
   }
   try {
     return packr.unpack(bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));

@@ -208,7 +208,8 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await show("log");
     await filter(`node:${next} machine:peer to:leading`);
     await page.locator("[data-log]", { hasText: "prelead → leading" }).first().waitFor();
-    await filter(`${killed} gone`);
+    // Without the peers' own steps: only the rows in sight are in the page.
+    await filter(`${killed} gone -machine:peer`);
     await page
       .locator('[data-note="node"]', { hasText: `${killed} is gone` })
       .first()

@@ -101,6 +101,19 @@ describe("a node that is gone", () => {
   });
 });
 
+it("a leader whose event loop is blocked for 300 ms keeps its office, at any moment between two beats", async () => {
+  const cluster = await clusterOf(1);
+  const leader = await cluster.serving("e0");
+  const before = leader.node.status().peers;
+  for (let time = 0; time < 10; time += 1) {
+    const resume = cluster.pause(leader);
+    await cluster.clock.advance(300);
+    resume();
+    await cluster.clock.advance(711);
+  }
+  expect(leader.node.status().peers).toEqual(before);
+});
+
 describe("one peer that does not follow", () => {
   it("is found although its node beats, and no other ensemble loses its leader", async () => {
     const cluster = await clusterOf(8);
