@@ -82,6 +82,8 @@ export type Told =
   | { readonly kind: "started"; readonly ms: number }
   | { readonly kind: "result"; readonly result: Result }
   | { readonly kind: "memory"; readonly serverMegabytes: number; readonly clientMegabytes: number }
+  /** The leader's process stood still for 300 ms. */
+  | { readonly kind: "pause"; readonly keptOffice: boolean }
   | { readonly kind: "outage"; readonly of: OutageKind; readonly firstPutMs: number; readonly gapMs: number }
   | { readonly kind: "start"; readonly keys: number; readonly ms: number }
   /** Puts per second. */

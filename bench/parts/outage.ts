@@ -1,4 +1,5 @@
 /** The leader killed, or told to stop, under a writing client; each time it is back and has caught up before the next. */
+import { setTimeout as delay } from "node:timers/promises";
 import { round } from "#cli/load";
 import type { Cluster, System } from "../systems/system.ts";
 import type { OutageKind, OutageTask, Told } from "../tasks.ts";
@@ -23,9 +24,22 @@ export async function causeOutages(
     if (cluster === undefined) throw new Error(`${system.title} has no leader`);
     for (let trial = 0; trial < task.trials; trial += 1)
       for (const kind of task.kinds) tell({ kind: "outage", of: kind, ...(await outage(cluster, kind)) });
+    const pauses = system.name === "quorate" && task.kinds.includes("kill") ? task.trials : 0;
+    for (let trial = 0; trial < pauses; trial += 1) tell({ kind: "pause", keptOffice: await keepsOffice(cluster) });
   } finally {
     await running.stop();
   }
+}
+
+async function keepsOffice(cluster: Cluster): Promise<boolean> {
+  await cluster.settled();
+  const leader = await cluster.leader();
+  process.kill(leader.pid, "SIGSTOP");
+  await delay(300);
+  process.kill(leader.pid, "SIGCONT");
+  // Time for an election.
+  await delay(600);
+  return (await cluster.leader()) === leader;
 }
 
 /**

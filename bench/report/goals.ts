@@ -18,6 +18,8 @@ export interface Figures {
   readonly starts: readonly StartRow[];
   readonly rests: readonly RestRow[];
   readonly points: readonly PointRow[];
+  /** For each pause of the leader. */
+  readonly keptOffice: readonly boolean[];
   readonly warmUps: readonly WarmUpRow[];
 }
 
@@ -101,7 +103,7 @@ const to: Readonly<Record<string, string>> = {
   "round-trip": "a NATS round trip's",
 };
 
-function outageTargets({ outages, starts }: Figures): Target[] {
+function outageTargets({ outages, starts, keptOffice }: Figures): Target[] {
   const of = (system: string, kind: OutageRow["of"]) =>
     outages.find((row) => row.system === system && row.of === kind) ?? null;
   const [killed, stopped] = [of("quorate", "kill"), of("quorate", "stop")];
@@ -115,6 +117,10 @@ function outageTargets({ outages, starts }: Figures): Target[] {
     {
       ...{ goal: `${kill}: median to etcd's`, most: 1, unit: "times" },
       figure: killed === null || other === undefined ? null : killed.firstPutMs.median / other,
+    },
+    {
+      ...{ goal: "a leader that stands still for 300 ms keeps its office", least: 1, unit: "%" },
+      figure: keptOffice.filter(Boolean).length / keptOffice.length,
     },
     {
       ...{ goal: "SIGTERM to the leader: longest gap of a writer, of all trials", most: 100, unit: "ms" },
