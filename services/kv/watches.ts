@@ -33,7 +33,7 @@ export interface WatchPorts extends InheritedPorts {
   readonly epoch: number;
   /** The seq of the last write that was begun, and by key those that no quorum has yet. */
   seq(): number;
-  readonly unsettled: InFlight<string, number>;
+  readonly unsettled: Pick<InFlight<string, number>, "keys" | "values">;
   /** Calls `then` when the leader has seen each of its keys. */
   whenLoaded(operation: Operation, then: () => void): void;
   /** Writes a key of the leader's own. */

@@ -49,11 +49,11 @@ export class InFlight<K, V> {
     }
   }
 
-  *keys(): Generator<K> {
+  *keys(): Iterable<K> {
     for (const [key] of this) yield key;
   }
 
-  *values(): Generator<V> {
+  *values(): Iterable<V> {
     for (const [, value] of this) yield value;
   }
 }

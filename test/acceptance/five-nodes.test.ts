@@ -4,7 +4,7 @@
  */
 import { afterEach, expect, test } from "vitest";
 import type { ClusterStatus } from "#services/client/public-types";
-import { eventually, findNatsServer, ProcessCluster } from "#test/support/cluster";
+import { eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";
 import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
@@ -22,7 +22,10 @@ test.skipIf(findNatsServer() === undefined)(
     const history = new History();
     const values = Array.from({ length: 20 }, (_, key) => [`v${key}`, `value ${key}`] as const);
     const operate = async (...args: string[]): Promise<void> =>
-      expect(await running.run("cluster", ...args, "--json")).toMatchObject({ code: 0, stdout: "null\n" });
+      expect(await running.run("cluster", ...args, "--json", "--timeout", "120000")).toMatchObject({
+        code: 0,
+        stdout: "null\n",
+      });
     /** What the command says: nobody but `members` runs a peer, one of them leads, and the others follow it. */
     const settled = async (nodes: readonly string[], members: readonly string[]): Promise<void> => {
       const isTrue = ({ enabled, nodes: known, ensembles }: ClusterStatus): boolean => {
@@ -50,7 +53,7 @@ test.skipIf(findNatsServer() === undefined)(
     };
 
     await operate("create-ensemble", "accounts", "--members", "n1,n2,n3");
-    for (const [key, value] of values) await ensemble.put(key, value);
+    for (const [key, value] of values) await putSurely(ensemble, key, value);
     await settled(["n1", "n2", "n3", "n4", "n5"], ["n1", "n2", "n3"]);
     const load = new Load({ history, ensemble, processes: 6, keys: 6, timeoutMs: 20_000, pauseMs: 10 });
     await load.moreWrites(20);

@@ -29,7 +29,7 @@ describe.skipIf(findNatsServer() === undefined)(
 
     beforeAll(async () => {
       cluster = await ProcessCluster.form(names);
-      await cluster.run("cluster", "create-ensemble", "kv", "--members", names.join());
+      await cluster.run("cluster", "create-ensemble", "kv", "--members", names.join(), "--timeout", "120000");
       kv = (await cluster.client(20_000)).ensemble<number>("kv");
       await putSurely(kv, "balance", 1);
       await whole();
@@ -59,7 +59,7 @@ describe.skipIf(findNatsServer() === undefined)(
 
     it("a directory is copied, and the copy is started: it is refused, and the first node works on", async () => {
       cpSync(dirOf("n2"), dirOf("copy"), { recursive: true });
-      cluster.startProcess("copy", "n2", "--members", names.join(), "--json");
+      cluster.startProcess("copy", "n2", "--members", names.join(), "--json", "--set", "quorumTimeoutMs=10000");
       await ended("copy");
       expect(cluster.log("copy")).toContain("DUPLICATE_NODE");
       expect(cluster.crashed.splice(0)).toEqual(["copy ended with 1"]);

@@ -79,9 +79,9 @@ class Watch {
   /** Until what it was told last is what the leader says of itself. */
   async knowsLeader(): Promise<void> {
     await eventually(`the watcher knows the leader; it was told ${JSON.stringify(this.events)}`, async () => {
-      const { leader, epoch } = await this.#client.pingQuorum(this.#ensemble, { timeoutMs: 30_000 });
+      const now = await this.#client.pingQuorum(this.#ensemble, { timeoutMs: 30_000 }).catch(() => undefined);
       const told = this.events.at(-1);
-      return told?.leader === leader && told.epoch === epoch;
+      return now !== undefined && told?.leader === now.leader && told.epoch === now.epoch;
     });
   }
 

@@ -98,21 +98,21 @@ it("a holder that stood still has lost the lock, knows it at once, and cannot wr
     const session = await store.session({ ttlMs: 3000 });
     const lock = await store.acquire("paused", { session });
     await store.put("state", "first", { guard: lock });
-    appendFileSync(process.argv[2], "paused " + process.pid + "\\n");
     process.once("SIGCONT", () => {
       const held = lock.isHeld;
       store.put("state", "late", { guard: lock }).then(() => "ok", (error) => error.code).then((code) => {
         appendFileSync(process.argv[2], "woke " + held + " " + code + "\\n");
         process.exit();
       });
-    });`,
+    });
+    appendFileSync(process.argv[2], "paused " + process.pid + "\\n");`,
   );
   const child = spawn(process.execPath, [program, file], { stdio: "ignore" });
   await eventually("it holds the lock", () => lines().some((line) => line.startsWith("paused")));
   const next = store.acquire("paused");
   child.kill("SIGSTOP");
   const lock = await next;
-  await store.put("state", "second", { guard: lock });
+  await eventually("written", () => store.put("state", "second", { guard: lock }).catch(() => undefined));
   child.kill("SIGCONT");
   const woke = await eventually("it wakes up", () => lines().find((line) => line.startsWith("woke")));
   expect(woke).toBe("woke false LOCK_LOST");

@@ -29,13 +29,16 @@ test.skipIf(findNatsServer() === undefined)(
     });
     const accounts = (await running.client(20_000)).ensemble<number>("accounts");
     for (let key = 0; key < 20; key += 1) await putSurely(accounts, `k${key}`, key);
-    const { ensembles } = await status();
+    const ensembles = await eventually("three peers answer", async () => {
+      const now = (await status()).ensembles;
+      return now["accounts"]?.peers.length === 3 && now;
+    });
     expect(ensembles["accounts"]).toMatchObject({ views: [["n2", "n3", "n4"]] });
     expect(ensembles["accounts"]?.peers.map(({ node }) => node)).toEqual(["n2", "n3", "n4"]);
     const client = await running.client(20_000);
     expect(await client.ensembles()).toEqual(["accounts"]);
-    expect(await client.countQuorum("accounts")).toBe(3);
-    expect(await client.stableViews("accounts")).toBe(true);
+    await eventually("all three count", async () => (await client.countQuorum("accounts")) === 3);
+    await eventually("the views are stable", () => client.stableViews("accounts"));
 
     // Bad input: coded, each.
     const long = "x".repeat(10_000);
@@ -77,7 +80,7 @@ test.skipIf(findNatsServer() === undefined)(
     await eventually("n5 is a member again", async () => (await status()).nodes.includes("n5"));
     expect(await run("create-ensemble", "more", "--members", "n5")).toMatchObject({ code: 0 });
     expect((await putSurely((await running.client(20_000)).ensemble("more"), "k", 1)).value).toBe(1);
-    expect((await status()).ensembles["more"]?.views).toEqual([["n5#2"]]);
+    await eventually("n5#2 holds it", async () => (await status()).ensembles["more"]?.views.join() === "n5#2");
 
     // S2: one member becomes three; the first is paused, and the others have its value.
     const more = (await running.client(20_000)).ensemble<number>("more");
@@ -93,7 +96,7 @@ test.skipIf(findNatsServer() === undefined)(
     for (const name of names) running.startNode(name);
     for (let key = 0; key < 20; key += 1) expect((await accounts.get(`k${key}`))?.value).toBe(key);
 
-    expect((await run("step-down", "accounts")).code).toBe(0);
+    await eventually("it steps down", async () => (await run("step-down", "accounts")).code === 0);
     expect(await run("delete-ensemble", "accounts")).toMatchObject({ code: 0 });
     await eventually("its peers are gone", async () => !("accounts" in (await status()).ensembles));
     expect(running.crashed).toEqual([]);

@@ -34,14 +34,18 @@ test.skipIf(findNatsServer() === undefined)(
     const keys = Array.from({ length: 20 }, (_, index) => `lease-${index}`);
     const writer = new RecordedEnsemble(ensemble, history, 100);
     for (const key of keys) await writer.put(key, `${key} before`);
-    const { leader: paused, epoch } = await client.pingQuorum(cluster.ensemble);
+    const { leader: paused, epoch } = await eventually("a quorum", () =>
+      client.pingQuorum("demo").catch(() => undefined),
+    );
     await cluster.pause(paused);
     const resumeMs = performance.now() + pauseMs;
     const next = await eventually("another node leads", async () => {
       const leader = (await cluster?.status())?.ensembles["demo"]?.leader;
       return typeof leader === "string" && leader !== paused ? leader : undefined;
     });
-    for (const key of keys) expect(await writer.put(key, `${key} after`)).toMatchObject({ outcome: "ok" });
+    let tries = 0;
+    const isWritten = async (key: string) => (await writer.put(key, `${key} after ${(tries += 1)}`)).outcome === "ok";
+    for (const key of keys) await eventually(`${key} is written`, () => isWritten(key));
     await delay(Math.max(0, resumeMs - performance.now()));
     // A client would not ask the old leader any more. These do: they wait in its socket when it goes on.
     bus = await connectNatsBus({

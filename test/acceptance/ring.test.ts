@@ -38,7 +38,7 @@ describe.skipIf(findNatsServer() === undefined)("the ring of processes that form
           answers.map(({ partition, node }) => `${partition} ${node}`).sort(),
         );
       const nodes = async (): Promise<string> =>
-        [...new Set((await owners()).map((one) => one.split(" ")[1] ?? ""))].sort().join();
+        [...new Set((await owners().catch(() => [])).map((one) => one.split(" ")[1] ?? ""))].sort().join();
       await eventually("all three serve", async () => (await nodes()) === "n1,n2,n3");
       cluster.startNode("n4");
       await eventually("n4 serves its share", async () => (await nodes()) === "n1,n2,n3,n4");

@@ -4,6 +4,9 @@ import { findNatsServer, isFull, ProcessCluster } from "#test/support/cluster";
 import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
+import { usePatientNodes } from "#test/support/patience";
+
+usePatientNodes();
 
 const trials = Number(process.env["QUORATE_TRIALS"] ?? (isFull ? 30 : 6));
 

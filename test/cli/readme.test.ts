@@ -6,6 +6,9 @@ import { describe, expect, it } from "vitest";
 import { findNatsServer } from "#cli/nats-server";
 import { connect } from "#cli/quorate";
 import { ProcessCluster } from "#test/support/cluster";
+import { usePatientNodes } from "#test/support/patience";
+
+usePatientNodes();
 
 const root = join(import.meta.dirname, "../..");
 const natsServer = await findNatsServer();

@@ -9,6 +9,7 @@ import { isAlive } from "#cli/process-identity";
 import type { UpFile } from "#cli/up-file";
 import { eventually } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
+import { patientSettings } from "#test/support/patience";
 
 const command = join(import.meta.dirname, "../../dist/cli/main.js");
 const natsServer = await findNatsServer();
@@ -49,7 +50,8 @@ afterEach(async () => {
 });
 
 function startUp(...args: readonly string[]): Up {
-  const all = [command, "up", "--data", directory, "--no-inspector", ...args];
+  const set = patientSettings.split(" ").flatMap((one) => ["--set", one]);
+  const all = [command, "up", "--data", directory, "--no-inspector", ...set, ...args];
   const child = spawn(process.execPath, all, { stdio: ["ignore", "pipe", "pipe"], env });
   const ended = new Promise<number | string | null>((resolve) => {
     child.once("close", (code, signal) => resolve(code ?? signal));
@@ -141,7 +143,10 @@ describe.skipIf(natsServer === null)("quorate up over NATS", () => {
     expect((await kv("put", "demo", "alice", "again")).code).toBe(0);
     expect((await kv("delete", "demo", "alice")).code).toBe(0);
 
-    const status = await run("cluster", "status", "--data", directory, "--json");
+    const status = await eventually("all leaders answer", async () => {
+      const ran = await run("cluster", "status", "--data", directory, "--json");
+      return ran.code === 0 && !ran.out.includes('"leader":null') && ran;
+    });
     const { ensembles, nodes } = JSON.parse(status.out) as {
       ensembles: Record<string, { leader: string }>;
       nodes: string[];

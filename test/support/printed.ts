@@ -111,9 +111,12 @@ export class PrintedPage {
       });
   }
 
-  async #finish(line: string): Promise<void> {
+  async #finish(line: string, tries = 10): Promise<void> {
     const one = this.#spawn(line);
     const code = await one.ended;
+    // A node was too slow, and nothing was done. An operator would ask again, too.
+    if (code !== 0 && tries > 1 && one.output.includes("did not say which version it runs"))
+      return this.#finish(line, tries - 1);
     this.outputs.push({ line, output: one.output });
     if (code !== 0) throw new Error(`${line}\nexit code ${code}\n${one.output}`);
   }

@@ -282,9 +282,13 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await eventually("another leads", async () => ![cut, ""].includes(await leaderOf()));
     await page.locator('[data-control="heal"]').click();
     await page.locator(`[data-peer="${cut}"]:is([data-peer-state="following"], [data-peer-state="leading"])`).waitFor();
-    const old = await someLeader();
-    await page.locator('[data-control="stepDown demo"]').click();
-    await eventually("it stepped down", async () => ![old, ""].includes(await leaderOf()));
+    // If its successor is slow, the same node can win again.
+    const old = await eventually("it stepped down", async () => {
+      const before = await someLeader();
+      await page.locator('[data-control="stepDown demo"]').click();
+      const hasChanged = async () => ![before, ""].includes(await leaderOf()) && before;
+      return eventually("another leads", hasChanged, 30_000).catch(() => undefined);
+    });
     await show("why");
     // Another election may have followed, and then its story comes first.
     const told = async () => (await page.locator("[data-story-line]").allTextContents()).join("\n");

@@ -1,0 +1,13 @@
+/** For tests in which no leader may change by accident, however long a busy machine stalls a node. */
+import { beforeAll, vi } from "vitest";
+
+/** A value for QUORATE_SET. */
+export const patientSettings = "followerTimeoutMs=3000 quorumTimeoutMs=2000 prefollowTimeoutMs=1500";
+
+/** Every node process of this test file gets these settings. */
+export function usePatientNodes(): void {
+  beforeAll(() => {
+    vi.stubEnv("QUORATE_SET", patientSettings);
+    return () => void vi.unstubAllEnvs();
+  });
+}
