@@ -61,8 +61,8 @@ export function decodeValue(bytes: Uint8Array, key: string, isOwn = false): unkn
   const token = bytes[0] as number;
   if (token >= 0xc4 && token <= 0xc6) {
     const head = 1 + (1 << (token - 0xc4));
-    // A small value must not keep a large frame alive.
-    const isShared = isOwn && bytes.length > 8192 && 8 * bytes.length > bytes.buffer.byteLength;
+    // A frame has at most one value of this size. It must not keep a much larger buffer alive.
+    const isShared = isOwn && bytes.length > 40_000 && 8 * bytes.length > bytes.buffer.byteLength;
     return isShared
       ? Buffer.from(bytes.buffer, bytes.byteOffset + head, bytes.length - head)
       : Buffer.from(bytes.subarray(head));

@@ -4,7 +4,7 @@ import { crc32 } from "node:zlib";
 import { Level } from "level";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "./files.ts";
-import { damageOfLogs, damageOfTables, salvage } from "./leveldb/salvage.ts";
+import { type Damage, findDamage, salvage } from "./leveldb/salvage.ts";
 import { orUndo } from "./run-all.ts";
 import { type ReadValue, valueReader } from "./value-log.ts";
 
@@ -18,7 +18,7 @@ export interface OpenedDb {
   /** Set when a known store was damaged and a new one was made of what could be saved: what was wrong with it. */
   readonly lost: string | undefined;
   /** Blocks within its files were damaged. Its turns and trees may prove which records are missing. */
-  readonly isBlockDamage?: boolean;
+  readonly isBlockDamage: boolean;
 }
 
 interface LevelError {
@@ -65,33 +65,58 @@ export async function openDb(
   path: string,
   known: boolean,
   owner: () => Promise<string>,
+  isCommit: (key: Buffer) => boolean = () => true,
 ): Promise<OpenedDb> {
   if (known) await finishReplacing(files, path);
-  const damage = known ? ((await damageOfTables(files, path)) ?? (await damageOfLogs(files, path))) : undefined;
+  const damage = known ? await findDamage(files, path, isCommit) : undefined;
   if (damage !== undefined) {
     // What another process is writing looks like damage.
     await refuseIfLocked(path, owner);
-    return { ...(await replace(files, path, owner, `the object store is damaged (${damage})`)), isBlockDamage: true };
+    return replace(files, path, owner, { ...damage, what: `the object store is damaged (${damage.what})` });
   }
+  const names = await files.list(path);
+  const isBlockDamage = names.includes(noteName(true));
+  const lost =
+    isBlockDamage || names.includes(noteName(false))
+      ? "an earlier start has found the object store damaged"
+      : undefined;
   try {
-    return { db: await openLevel(path, !known), lost: undefined };
+    return { db: await openLevel(path, !known), lost, isBlockDamage };
   } catch (error) {
     const { locked, gone, text } = explain(error);
     if (locked) throw await lockedError(path, error, owner);
     if (!gone) throw new QuorateError("CONFIG", `${path} cannot be opened: ${text}`, { cause: error });
-    return replace(files, path, owner, `the object store could not be opened (${text})`);
+    return replace(files, path, owner, {
+      what: `the object store could not be opened (${text})`,
+      isBlockDamage: false,
+    });
   }
+}
+
+/** An empty file of this name lies in a salvaged store. So a crash does not hide the damage. */
+const noteName = (isBlockDamage: boolean): string => (isBlockDamage ? "SALVAGED" : "INCOMPLETE");
+
+/** The caller has durably dealt with `lost`. Until then, each open reports it. */
+export async function forgetDamage(files: Files, path: string): Promise<void> {
+  for (const isBlockDamage of [true, false]) await files.remove(`${path}/${noteName(isBlockDamage)}`);
+  await files.syncDirectory(path);
 }
 
 export const savedName = (path: string): string => `${path}.saved`;
 
 /** A store of what can be saved takes the place of the damaged one. */
-async function replace(files: Files, path: string, owner: () => Promise<string>, lost: string): Promise<OpenedDb> {
+async function replace(
+  files: Files,
+  path: string,
+  owner: () => Promise<string>,
+  { what: lost, isBlockDamage }: Damage,
+): Promise<OpenedDb> {
   const [saved, aside] = [savedName(path), `${path}.damaged`];
   await refuseIfLocked(saved, owner);
   await files.remove(saved);
   const db = await saveInto(files, path, saved);
   await db.close();
+  await (await files.open(`${saved}/${noteName(isBlockDamage)}`)).close();
   await files.syncDirectory(saved);
   if ((await files.list(path)).length > 0) {
     await files.remove(aside);
@@ -99,7 +124,7 @@ async function replace(files: Files, path: string, owner: () => Promise<string>,
     await files.syncDirectory(dirname(path));
   }
   await finishReplacing(files, path);
-  return { db: await openLevel(path, false), lost };
+  return { db: await openLevel(path, false), lost, isBlockDamage };
 }
 
 /** Makes a store at `saved`, where none is, of what verifies in the one at `path`. */

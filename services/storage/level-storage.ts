@@ -28,7 +28,7 @@ import { markerKey, readMarker } from "./clean-marker.ts";
 import type { Files } from "./files.ts";
 import { HighWater, type Mark, readMark } from "./high-water.ts";
 import { hasLargeValues, LargeValues } from "./large-values.ts";
-import { type Db, isCorruption, openDb, type OpenedDb } from "./level-db.ts";
+import { type Db, forgetDamage, isCorruption, openDb, type OpenedDb } from "./level-db.ts";
 import { scanObjects } from "./level-scan.ts";
 import {
   checkEnsemble,
@@ -45,7 +45,7 @@ import { RecentObjects } from "./recent-objects.ts";
 import { orUndo, runAll } from "./run-all.ts";
 import { SaveFile, saveFileNames } from "./save-file.ts";
 import type { StorageOptions } from "./storage-options.ts";
-import { checkTurns, encodeTurn, isFull, type Turn, type TurnReport } from "./turn-log.ts";
+import { checkTurns, encodeTurn, isFull, isTurnKey, type Turn, type TurnReport } from "./turn-log.ts";
 import { ValueLog } from "./value-log.ts";
 
 type Batch = ReturnType<typeof startBatch>;
@@ -127,7 +127,7 @@ export class LevelStorage implements Storage {
     await files.makeDirectory(dir);
     const names = await files.list(dir);
     const known = saveFileNames.some((name) => names.includes(name));
-    const opened = await openDb(files, `${dir}/objects`, known, () => this.#readOwner());
+    const opened = await openDb(files, `${dir}/objects`, known, () => this.#readOwner(), isTurnKey);
     const open = async (): Promise<OpenReport> => {
       await files.syncDirectory(dir);
       await this.#writeOwner();
@@ -331,7 +331,7 @@ export class LevelStorage implements Storage {
     const turns = await checkTurns(db, mark);
     const marker = await readMarker(db, turns);
     // If all turns up to the mark were saved, their sums say whether the trees are complete.
-    const isSalvaged = isBlockDamage === true && mark !== undefined && turns.problem === undefined;
+    const isSalvaged = isBlockDamage && mark !== undefined && turns.problem === undefined;
     const problem = known && !isSalvaged ? (lost ?? turns.problem) : undefined;
     if (isSalvaged) onEvent?.({ type: "salvaged", what: `${lost}; its other records were saved` });
     const trees = await openTrees(
@@ -359,6 +359,7 @@ export class LevelStorage implements Storage {
       if (marker.present) await db.batch().del(markerKey).write({ sync: true });
       const distrusted = await this.#settleTrust(db, saveFile, { turns, trees, mark, problem });
       await saveRestored(db, trees);
+      if (lost !== undefined) await forgetDamage(files, `${dir}/objects`);
       const large = await this.#openLargeValues(db);
       const highWater = await HighWater.open(
         files,

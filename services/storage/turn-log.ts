@@ -49,6 +49,10 @@ function slotKey(slot: number): Buffer {
   return Buffer.from([turnKind, slot >> 8, slot & 255]);
 }
 
+export function isTurnKey(key: Buffer): boolean {
+  return key[0] === turnKind;
+}
+
 /** Whether the turn with that number carries the sums of all trees. */
 export function isFull(turn: number): boolean {
   return turn % fullEvery === 0;

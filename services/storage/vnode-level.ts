@@ -6,7 +6,8 @@
 import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { VnodeRead, VnodeStore, VnodeWrite } from "#machines/protocol/vnode-store";
 import type { Files } from "./files.ts";
-import { type Db, isCorruption, openDb } from "./level-db.ts";
+import { type Db, forgetDamage, isCorruption, openDb } from "./level-db.ts";
+import { orUndo } from "./run-all.ts";
 import { decodeEntry, encodeEntry, parseVnodeKey, vnodeKey } from "./vnode-codec.ts";
 import { PendingWrites } from "./vnode-pending.ts";
 
@@ -37,6 +38,11 @@ export class LevelVnodeStore implements VnodeStore {
     const isKnown = (await files.list(dir)).length > 0;
     if (!isKnown) await files.makeDirectory(dir);
     const { db, lost } = await openDb(files, dir, isKnown, async () => "");
+    if (lost !== undefined)
+      await orUndo(
+        () => forgetDamage(files, dir),
+        () => db.close(),
+      );
     if (lost !== undefined)
       onLost(`the vnodes hold only what could be saved: ${lost}; what was there is in ${dir}.damaged`);
     this.#db = db;

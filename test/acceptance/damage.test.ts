@@ -6,7 +6,7 @@
  * vanished value is ever answered: every call is recorded and judged. With QUORATE_FULL=1 all of them; the table is that of
  * docs/evidence/reliability.md.
  */
-import { cpSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { StoreReport } from "#services/storage/check/findings";
@@ -57,13 +57,10 @@ const cases: readonly Case[] = [
     name: "a byte of LevelDB's log",
     stop: "SIGKILL",
     was: "leader",
-    damage: async (dir) => {
-      const log = await logFile(dir);
-      // Not at the end: the last turn may be one that was never acknowledged.
-      flipByte(log, statSync(log).size >> 1);
-    },
+    // In its first turn. The last one may fill most of the log, and may never have been acknowledged.
+    damage: async (dir) => flipByte(await logFile(dir), 100),
     noticed:
-      /a batch fails its checksum|turn \d+ of \d+ is missing|the object store ends at turn \d+, but turn \d+ was written/,
+      /a batch fails its checksum|a header is damaged|turn \d+ of \d+ is missing|the object store ends at turn \d+, but turn \d+ was written/,
     inShort: true,
   },
   {
@@ -330,6 +327,7 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
     async ({ name, stop, was, damage, noticed, isRefused, isUnseen }) => {
       load.nextKeys();
       await operator.lead(was === "leader" ? subject : (others[0] as string));
+      await load.moreWrites(15);
       await writeBase(baseKeys.slice(60, 90));
       await cluster.kill(subject, stop);
       putBack(dirOf(subject), copyOf("stopped"));

@@ -25,6 +25,24 @@ export function hasDamagedBatch(file: Uint8Array): boolean {
   return completedBatches(file).some((batch) => batch?.isUnverified === true);
 }
 
+/**
+ * Writes in whole batches behind the last record that can be reached. They show that a damaged header is no torn end of the log.
+ * They are only evidence: a value can look like a batch.
+ */
+export function* unreachableWrites(file: Uint8Array): Generator<LevelEntry> {
+  const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
+  const reached = [...records(bytes)].findLast((one) => one?.isUnverified === false)?.content;
+  const from = reached === undefined ? 0 : reached.byteOffset - bytes.byteOffset + reached.length;
+  // A later block begins with a header, so its records are reached.
+  const limit = Math.min(bytes.length, from + 2 * blockBytes);
+  for (let at = from; at + headerBytes <= limit; at += 1) {
+    if (bytes[at + 6] !== full) continue;
+    const end = at + headerBytes + bytes.readUInt16LE(at + 4);
+    if (end <= bytes.length && unmask(bytes.readUInt32LE(at)) === crc32c(bytes, at + 6, end))
+      yield* batchEntries({ content: bytes.subarray(at + headerBytes, end), isUnverified: true });
+  }
+}
+
 function completedBatches(file: Uint8Array): (LogRecord | null)[] {
   const all = [...readRecords(file)];
   return all.slice(0, all.findLastIndex((batch) => batch?.isUnverified === false) + 1);

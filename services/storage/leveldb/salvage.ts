@@ -1,6 +1,6 @@
 /** Looks through a LevelDB directory that nobody has open, and saves what can be saved of a damaged one. */
 import type { Files, Room } from "../files.ts";
-import { checkLog, hasDamagedBatch, type LogReport, readLog } from "./log-file.ts";
+import { checkLog, hasDamagedBatch, type LogReport, readLog, unreachableWrites } from "./log-file.ts";
 import { liveTables } from "./manifest-file.ts";
 import { readTable, type LevelEntry } from "./table-file.ts";
 
@@ -15,13 +15,18 @@ export interface CheckedFile {
 }
 
 /** The table files in `dir` that the store consists of, one after the other. None when its manifest cannot be read. */
-export async function* checkTables(files: Files, dir: string): AsyncGenerator<CheckedFile> {
+export async function* checkTables(
+  files: Files,
+  dir: string,
+): AsyncGenerator<CheckedFile & { readonly isReadable: boolean }> {
   const live = await readLiveTables(files, dir);
   const room: Room = { bytes: new Uint8Array(0) };
   for (const name of live === undefined ? [] : await files.list(dir)) {
     if (!tableName.test(name) || !live?.has(Number.parseInt(name, 10))) continue;
     const bytes = await files.read(`${dir}/${name}`, room);
-    if (bytes !== undefined) yield { name, bytes: bytes.length, damages: readTable(bytes).damages };
+    if (bytes === undefined) continue;
+    const { damages, isReadable } = readTable(bytes);
+    yield { name, bytes: bytes.length, damages, isReadable };
   }
 }
 
@@ -47,13 +52,30 @@ export async function damageOfTables(files: Files, dir: string): Promise<string 
   return `${damages.slice(0, 3).join(", ")}${more}`;
 }
 
-/** As `damageOfTables`, of its logs. A torn last write is no damage. */
-export async function damageOfLogs(files: Files, dir: string): Promise<string | undefined> {
+export interface Damage {
+  /** For people. */
+  readonly what: string;
+  /** It lies within blocks that can be found. Otherwise the newest writes may be gone without a trace. */
+  readonly isBlockDamage: boolean;
+}
+
+/** Of tables and logs. A torn end of a log is no damage. @param isCommit whether only a commit writes this key. */
+export async function findDamage(
+  files: Files,
+  dir: string,
+  isCommit: (key: Buffer) => boolean,
+): Promise<Damage | undefined> {
+  let what = await damageOfTables(files, dir);
+  if (what !== undefined)
+    for await (const { isReadable } of checkTables(files, dir)) if (!isReadable) return { what, isBlockDamage: false };
   for (const name of await files.list(dir)) {
     const bytes = logName.test(name) ? await files.read(`${dir}/${name}`) : undefined;
-    if (bytes !== undefined && hasDamagedBatch(bytes)) return `${name}: a batch fails its checksum`;
+    if (bytes === undefined) continue;
+    if ([...unreachableWrites(bytes)].some(({ key }) => isCommit(key)))
+      return { what: `${name}: a header is damaged`, isBlockDamage: false };
+    if (hasDamagedBatch(bytes)) what ??= `${name}: a batch fails its checksum`;
   }
-  return undefined;
+  return what === undefined ? undefined : { what, isBlockDamage: true };
 }
 
 /** Numbers of the tables that the store in `dir` consists of; undefined when CURRENT or the manifest cannot be read. */

@@ -38,6 +38,8 @@ export interface LevelEntry {
 export interface Table {
   /** What does not verify, for people. */
   readonly damages: readonly string[];
+  /** False if footer or index are damaged: then all of it is lost. */
+  readonly isReadable: boolean;
   /** Everything that can be read, in order. */
   entries(): Generator<LevelEntry>;
 }
@@ -66,7 +68,7 @@ export function readTable(file: Uint8Array): Table {
       else verify("a data block", handle);
     }
   }
-  return { damages, entries: () => entriesOf(bytes, blocks) };
+  return { damages, isReadable: blocks.length > 0, entries: () => entriesOf(bytes, blocks) };
 }
 
 function* entriesOf(bytes: Buffer, blocks: readonly Block[]): Generator<LevelEntry> {

@@ -17,7 +17,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Level } from "level";
-import { openLevel } from "#services/storage/level-db";
+import { openDb, openLevel } from "#services/storage/level-db";
+import { nodeFiles } from "#services/storage/node-files";
 import { openStorage } from "#services/storage/open";
 import type { StorageEvent } from "#services/storage/storage-options";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
@@ -238,6 +239,32 @@ describe("a damaged directory", () => {
       await store.open();
       expect(await store.verify("demo")).toEqual({ keys: lacking, segments: [], isWhole: true });
       await store.close();
+    });
+  });
+
+  describe("whose high-water mark a power cut has left behind", () => {
+    beforeEach(async () => {
+      await fill(0, 6);
+      const mark = readFileSync(`${dir}/high-water`);
+      const store = make();
+      await store.open();
+      for (const key of ["a", "b", "c"]) await store.commit(makeBatch({ objects: [["demo", makeObject(key, "new")]] }));
+      await store.close();
+      writeFileSync(`${dir}/high-water`, mark);
+    });
+
+    it("is distrusted if a header in its log is erased", async () => {
+      writeFileSync(logFile(), readFileSync(logFile()).fill(0, 0, 64));
+      expect((await look()).reason).toMatch(/a header is damaged/);
+    });
+
+    it("is distrusted if its newest table cannot be read, also if the first start after that crashes", async () => {
+      await (await openLevel(`${dir}/objects`, false)).close();
+      const tables = readdirSync(`${dir}/objects`).filter((name) => name.endsWith(".ldb"));
+      flipByte(`${dir}/objects/${tables.toSorted().at(-1)}`, -1);
+      await (await openDb(nodeFiles, `${dir}/objects`, true, async () => "")).db.close();
+      expect((await look()).reason).toMatch(/an earlier start has found/);
+      expect((await look()).reason).toBeUndefined();
     });
   });
 

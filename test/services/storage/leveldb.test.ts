@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Level } from "level";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { openDb } from "#services/storage/level-db";
+import { forgetDamage, openDb } from "#services/storage/level-db";
 import { crc32c } from "#services/storage/leveldb/crc32c";
 import { readLog } from "#services/storage/leveldb/log-file";
 import { damageOfTables } from "#services/storage/leveldb/salvage";
@@ -45,6 +45,7 @@ const named = (suffix: string): string[] =>
 
 async function contents(): Promise<Map<string, string>> {
   const { db, lost } = await openDb(nodeFiles, dir, true, nobody);
+  await forgetDamage(nodeFiles, dir);
   expect(lost).toContain("the object store");
   const found = new Map<string, string>();
   for await (const [key, value] of db.iterator()) found.set(key.toString(), value.toString());
