@@ -1,7 +1,7 @@
 /** A backup under load is one moment of the history, and another cluster can go on from it. */
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import type { EnsembleClient } from "#services/client/public-types";
+import type { EnsembleClient, Watch } from "#services/client/public-types";
 import { eventually, findNatsServer, isFull, ProcessCluster, putSurely } from "#test/support/cluster";
 
 const count = isFull ? 100_000 : 3000;
@@ -28,6 +28,15 @@ async function writeInOrder(store: EnsembleClient<number>, isOver: () => boolean
   for (let n = 0; !isOver() || n < 2 * ordered; n += 1) await putSurely(store, keyOf(n), n);
 }
 
+async function typesUntilSynced(watch: Watch<number>): Promise<string[]> {
+  const types: string[] = [];
+  for await (const { type } of watch) {
+    types.push(type);
+    if (type === "synced") break;
+  }
+  return types;
+}
+
 test.skipIf(findNatsServer() === undefined)(
   `${count} keys, saved while clients write, and restored into a new cluster`,
   async () => {
@@ -50,10 +59,20 @@ test.skipIf(findNatsServer() === undefined)(
     await writing;
     expect([saved.code, saved.stderr]).toEqual([0, ""]);
 
+    const listing = store.list({}, { limit: 1 });
+    await listing.toArray();
+    const watch = store.watch({ key: keyOf(0) });
+    await typesUntilSynced(watch);
+
     const second = await form("m1");
     const restored = await second.run("restore", file, "--members", "m1");
     expect([restored.code, restored.stderr]).toEqual([0, ""]);
-    const entries = await (await second.client(30_000)).ensemble<number>("orders").list().toArray();
+    const again = (await second.client(30_000)).ensemble<number>("orders");
+    const entries = await again.list().toArray();
+    // With cursors from before the restore, a list goes on, and a watch begins anew.
+    expect(await again.list({}, { cursor: listing.cursor, limit: 1 }).toArray()).toEqual([entries[1]]);
+    const resumed = again.watch({ key: keyOf(0) }, { from: { cursor: watch.cursor } });
+    expect((await typesUntilSynced(resumed)).slice(-3)).toEqual(["reset", "put", "synced"]);
     const inOrder = entries.filter(({ key }) => key.endsWith("/ordered"));
     const others = entries.filter(({ key }) => !key.endsWith("/ordered"));
     expect(others.map(({ value }) => value)).toEqual(Array.from({ length: count }, (_, n) => n));
