@@ -306,8 +306,8 @@ export function showStatus(status: ClusterStatus): string {
       id,
       node,
       state,
-      String(epoch),
-      trusted ? "yes" : "no",
+      state === "offline" ? "-" : String(epoch),
+      state === "offline" ? "-" : trusted ? "yes" : "no",
       node === leader ? "leader" : "",
     ]);
   });

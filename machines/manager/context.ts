@@ -152,7 +152,7 @@ export function refuseCall(
 }
 
 export const removedMessage = (self: string, cluster: string): string =>
-  `node ${self} was removed from cluster ${cluster}: it holds nothing that counts any more. To join again start it with an ` +
+  `node ${self} was removed from cluster ${cluster}: it holds nothing that counts any more. If a newer directory has replaced this one, put that back. Otherwise start it with an ` +
   "empty data directory";
 
 /** Why a node that is in a cluster does not join `target`. Source: riak_ensemble_manager `join_allowed`. */
