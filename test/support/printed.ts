@@ -9,6 +9,7 @@ import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { findNatsServer } from "#cli/nats-server";
 import { eventually, freePort } from "./cluster.ts";
+import { patientSettings } from "./patience.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -21,6 +22,9 @@ interface Process {
   readonly ended: Promise<number>;
   output: string;
 }
+
+/** Tests run side by side, so none can have the inspector's usual port. */
+const upOptions = ["--port 0", ...patientSettings.split(" ")].join(" --set ");
 
 /** Code blocks of a page in their order. `info` is what stands behind the three backticks. */
 export function blocksOf(page: string): { info: string; text: string }[] {
@@ -85,7 +89,7 @@ export class PrintedPage {
     for (const line of block.split("\n").filter((one) => one !== "")) {
       const sign = this.#lasting.find(([command]) => line.startsWith(command))?.[1];
       if (sign !== undefined) {
-        begun.push([this.#spawn(line), sign]);
+        begun.push([this.#spawn(line.startsWith("quorate up") ? `${line} ${upOptions}` : line), sign]);
         continue;
       }
       await this.#haveBegun(begun);

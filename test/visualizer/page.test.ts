@@ -130,12 +130,13 @@ describe.skipIf(chromium === undefined)(
         ["n2", "following"],
         ["n3", "following"],
       ]) {
-        const token = (await page.locator(`[data-token="${node}"]`).boundingBox())!;
-        const box = (await page.locator(`[data-state="${state}"] .box`).boundingBox())!;
-        expect(token.x).toBeGreaterThanOrEqual(box.x);
-        expect(token.x + token.width).toBeLessThanOrEqual(box.x + box.width);
-        expect(token.y).toBeGreaterThanOrEqual(box.y);
-        expect(token.y + token.height).toBeLessThanOrEqual(box.y + box.height);
+        // The chart may still move between the two measurements.
+        await eventually(`${node} lies within ${state}`, async () => {
+          const token = await page.locator(`[data-token="${node}"]`).boundingBox();
+          const box = await page.locator(`[data-state="${state}"] .box`).boundingBox();
+          if (token === null || box === null || token.x < box.x || token.y < box.y) return false;
+          return token.x + token.width <= box.x + box.width && token.y + token.height <= box.y + box.height;
+        });
       }
       // The overview fills its pane.
       await eventually("all of the chart", async () => {
@@ -159,11 +160,11 @@ describe.skipIf(chromium === undefined)(
       n1.step("probe.asking|quorumMet|3", ["election"]);
       await page.locator('[data-token="n1"][data-at="election"]').waitFor();
       const marked = page.locator(".edge.last");
-      expect(await marked.getAttribute("data-edge")).toBe("probe->election");
+      await page.locator('.edge.last[data-edge="probe->election"]').waitFor({ state: "attached" });
       n1.send([n1.record({ event: "reply", transitions: ["|reply|0"] })]);
       n1.step("election|xstate.after.electionTimeout.peer.election|0", ["prepare"]);
       await page.locator('[data-token="n1"][data-at="prepare"]').waitFor();
-      expect(await marked.getAttribute("data-edge")).toBe("election->prepare");
+      await page.locator('.edge.last[data-edge="election->prepare"]').waitFor({ state: "attached" });
       expect(await marked.count()).toBe(1);
       n2.step("|prepare|1", ["prefollow"]);
       n3.step("|prepare|1", ["prefollow"]);
@@ -189,8 +190,8 @@ describe.skipIf(chromium === undefined)(
       await page.locator('[data-leader="n1"]').waitFor();
       silent.add("n1");
       await page.locator('[data-node="n1"]', { hasText: "n1: gone" }).waitFor();
-      expect(await page.locator('[data-token="n1"]').count()).toBe(0);
-      expect(await page.locator('[data-leader=""]').count()).toBe(1);
+      await page.locator('[data-token="n1"]').waitFor({ state: "detached" });
+      await page.locator('[data-leader=""]').waitFor({ state: "attached" });
       await page.getByRole("region", { name: "Last change" }).getByText("n1 is gone").waitFor();
       n2.step("following.leader.inContact|xstate.after.followerTimeout.peer.following.leader.inContact|0", asking);
       for (const state of ["probe", "election", "prepare", "prelead", "leading"]) {
@@ -228,7 +229,7 @@ describe.skipIf(chromium === undefined)(
       const { port } = inspector;
       await inspector.close();
       await page.locator("[data-notice]", { hasText: "start it again" }).waitFor();
-      expect(await page.locator("[data-token]").count()).toBe(0);
+      await eventually("no token", async () => (await page.locator("[data-token]").count()) === 0);
       inspector = await start({ port });
       await page.locator("[data-notice]", { hasText: "from an earlier start" }).waitFor();
       expect(await page.locator('[data-connection="refused"]').count()).toBe(1);
