@@ -62,6 +62,8 @@ export class RawClient {
     this.send(node, request);
     for (;;) {
       const response = this.responses.find(({ id }) => id === request.id);
+      // A stall of the node counts against this user's share of its time. Nothing was done, so it asks again.
+      if (response?.code === "UNAVAILABLE") return this.ask(ensemble, parts, node);
       if (response !== undefined) return response;
       await new Promise((resolve) => setTimeout(resolve, 2));
     }
