@@ -96,9 +96,6 @@ export const roomTable = [
   { name: "test", path: /^(test|bench)\//, rooms: ["#"], packages: "any" },
 ];
 
-const roomNames = "machines|services|transport|visualizer|coverage|simulation|cli|test|bench";
-const leavesRoom = new RegExp(`^(?:\\.\\./)+(?:${roomNames})(?:/|$)`);
-
 /** What is wrong with importing `specifier` in the file `path` (relative to the root), or undefined. */
 export function judgeImport(path, specifier) {
   const room = roomTable.find((entry) => entry.path.test(path));
@@ -120,7 +117,7 @@ function judgeRelative(path, specifier, room) {
   if (room.up === false && specifier.startsWith("../")) return `${room.name} imports nothing from outside itself`;
   const depth = path.split("/").length - 1;
   const ups = specifier.split("/").filter((part) => part === "..").length;
-  if (ups >= depth || leavesRoom.test(specifier)) return `${specifier} leaves the room: write #room/... instead`;
+  if (ups >= depth) return `${specifier} leaves the room: write #room/... instead`;
   if (!/\.(ts|tsx|css|svg|json)$/.test(specifier))
     return `${specifier}: a relative import names the file with its extension`;
   return undefined;

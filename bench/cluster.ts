@@ -4,7 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { connect, type QuorateClient } from "#cli/quorate";
-import { findNatsServer, startNatsServer } from "#cli/nats-server";
+import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
 
 export interface BenchCluster {
   readonly url: string;

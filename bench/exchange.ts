@@ -18,7 +18,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { systemClock, systemRandom } from "#cli/ports";
+import { systemClock, systemRandom } from "#cli/wiring/system-ports";
 import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { Message } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
@@ -29,7 +29,7 @@ import { contentHash } from "#services/storage/content-hash";
 import { openStorage } from "#services/storage/open";
 import { encodeFrame, splitMessages } from "#transport/codec";
 import { MemoryNetwork } from "#transport/memory-bus";
-import { median } from "#cli/load";
+import { median } from "#cli/commands/bench-load";
 
 const members = ["n1", "n2", "n3"];
 const away = "n1";

@@ -9,14 +9,14 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { Put } from "#machines/protocol/messages";
 import type { Bus } from "#machines/protocol/ports";
-import { systemClock } from "#cli/ports";
+import { systemClock } from "#cli/wiring/system-ports";
 import { replicate, type ReplicaPorts } from "#services/kv/replica";
 import { Outbox } from "#services/runtime/outbox";
 import { PeerObjects } from "#services/peer/objects";
 import { contentHash } from "#services/storage/content-hash";
 import { openStorage } from "#services/storage/open";
 import { decodeFrame, encodeFrame, splitMessages } from "#transport/codec";
-import { round } from "#cli/load";
+import { round } from "#cli/commands/bench-load";
 import { cpuSecondsOf } from "./processes.ts";
 
 const { values } = parseArgs({

@@ -11,7 +11,7 @@ import { gzipSync } from "node:zlib";
 import { chromium, type Browser, type Page } from "playwright-core";
 import { catalogue } from "#machines/catalogue";
 import type { TraceRecord } from "#machines/protocol/trace";
-import { systemClock, systemRandom } from "#cli/ports";
+import { systemClock, systemRandom } from "#cli/wiring/system-ports";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { countCrossings, findFaults } from "#visualizer/chart/geometry";
 import { drawingOf } from "#visualizer/drawings";
@@ -20,7 +20,7 @@ import { startInspector, type Inspector } from "#visualizer/server";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { pairedCost, type Share } from "./inspector-cost.ts";
 import { besideCluster, type Finding, withLargeMachine } from "./inspector-trace.ts";
-import { median, round } from "#cli/load";
+import { median, round } from "#cli/commands/bench-load";
 
 const { values } = parseArgs({
   options: {

@@ -6,7 +6,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { forEachOf, measure, median, round } from "#cli/load";
+import { forEachOf, measure, median, round } from "#cli/commands/bench-load";
 import { residentOf, untilQuiet } from "./processes.ts";
 import { systems } from "./systems/all.ts";
 import { type RunningQuorate, startQuorate } from "./systems/quorate.ts";

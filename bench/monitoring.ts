@@ -2,8 +2,8 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { forEachOf, measure } from "#cli/load";
-import { systemClock } from "#cli/ports";
+import { forEachOf, measure } from "#cli/commands/bench-load";
+import { systemClock } from "#cli/wiring/system-ports";
 import type { NodeStatus } from "#services/client/public-types";
 import { Metrics } from "#services/runtime/metrics";
 import { type BenchCluster, ensemble, startCluster } from "./cluster.ts";

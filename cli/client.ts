@@ -3,11 +3,11 @@
  * docs/API.md describes it all.
  */
 import type { ClientOptions, QuorateClient } from "#services/client/public-types";
-import { assembleClient, natsBus } from "./client-wiring.ts";
-import { checkClientOptions } from "./validate.ts";
+import { assembleClient, natsBus } from "./wiring/client-wiring.ts";
+import { checkClientOptions } from "./wiring/validate.ts";
 
 export { type ErrorCode, QuorateError } from "#machines/protocol/errors";
-export { atom } from "#machines/protocol/term";
+export { atom } from "#machines/protocol/ring-key";
 export type {
   AccessRules,
   AdminClient,

@@ -1,11 +1,11 @@
 /** All commands, and what they need. */
 import process from "node:process";
-import type { Parent, StartNode } from "./node-command.ts";
+import type { Parent, StartNode } from "./commands/node.ts";
 import { connect } from "./client.ts";
-import type { Inspect } from "./inspect-command.ts";
+import type { Inspect } from "./commands/inspect.ts";
 import { runCli } from "./program.ts";
 import { runProcess } from "./run-process.ts";
-import type { Up } from "./up-command.ts";
+import type { Up } from "./commands/up.ts";
 
 /** `quorate up` starts nodes with an IPC channel; nobody else does. */
 const parent: Parent | undefined =
@@ -23,13 +23,13 @@ const parent: Parent | undefined =
 
 // Each command loads only what it needs, so that it starts quickly.
 const startNode: StartNode = async (options) => {
-  (await import("./heap-growth.ts")).tuneHeapGrowth();
+  (await import("./node/heap-growth.ts")).tuneHeapGrowth();
   return parent === undefined
     ? (await import("./quorate.ts")).startNode(options)
-    : (await import("./fault-bus.ts")).startNodeWithFaults(options);
+    : (await import("./up/fault-bus.ts")).startNodeWithFaults(options);
 };
-const up: Up = async (...args) => (await import("./up.ts")).up(...args);
-const inspect: Inspect = async (...args) => (await import("./inspect.ts")).inspect(...args);
+const up: Up = async (...args) => (await import("./up/up.ts")).up(...args);
+const inspect: Inspect = async (...args) => (await import("./inspect/inspect.ts")).inspect(...args);
 
 await runProcess((args, version, terminal) =>
   runCli(args, version, terminal, { connect, startNode, up, inspect, parent }),

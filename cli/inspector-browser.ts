@@ -5,7 +5,7 @@
 import type { AnyActorRef } from "xstate";
 import { QuorateError } from "#machines/protocol/errors";
 import type { SendFrame } from "#visualizer/application-frames";
-import { type ActorOptions, checkActor, InspectedActors } from "./inspected-actors.ts";
+import { type ActorOptions, checkActor, InspectedActors } from "./inspect/inspected-actors.ts";
 
 export { QuorateError } from "#machines/protocol/errors";
 

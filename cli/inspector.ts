@@ -4,9 +4,9 @@
  */
 import type { AnyActorRef } from "xstate";
 import { forApplications, type Inspector, startInspector } from "#visualizer/server";
-import { type ActorOptions, checkActor, InspectedActors } from "./inspected-actors.ts";
-import { makeLog } from "./log.ts";
-import { systemClock, systemRandom } from "./ports.ts";
+import { type ActorOptions, checkActor, InspectedActors } from "./inspect/inspected-actors.ts";
+import { makeLog } from "./wiring/log.ts";
+import { systemClock, systemRandom } from "./wiring/system-ports.ts";
 
 export { QuorateError } from "#machines/protocol/errors";
 

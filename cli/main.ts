@@ -6,6 +6,6 @@ import process from "node:process";
 const unbundled = ["up", "inspect", "simulate"];
 
 const [name] = process.argv.slice(2);
-if (name === "coverage") await import("./coverage-main.ts");
+if (name === "coverage") await import("./coverage/main.ts");
 else if (name === undefined || name.startsWith("-") || unbundled.includes(name)) await import("./command.ts");
 else await import("./bundled-command.ts");

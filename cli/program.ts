@@ -1,20 +1,20 @@
 /** The command line as a whole: all commands. */
 import type { Command } from "commander";
-import { addBackupCommands } from "./backup-command.ts";
-import { addBenchCommand } from "./bench-command.ts";
-import { addClusterCommand } from "./cluster-command.ts";
-import { addInspectCommand, type Inspect } from "./inspect-command.ts";
-import { addKvCommand } from "./kv-command.ts";
-import { addLockCommands } from "./lock-command.ts";
-import { addNatsConfigCommand } from "./nats-config-command.ts";
-import { addNodeCommand, type Parent, type StartNode } from "./node-command.ts";
+import { addBackupCommands } from "./commands/backup.ts";
+import { addBenchCommand } from "./commands/bench.ts";
+import { addClusterCommand } from "./commands/cluster.ts";
+import { addInspectCommand, type Inspect } from "./commands/inspect.ts";
+import { addKvCommand } from "./commands/kv.ts";
+import { addLockCommands } from "./commands/lock.ts";
+import { addNatsConfigCommand } from "./commands/nats-config.ts";
+import { addNodeCommand, type Parent, type StartNode } from "./commands/node.ts";
 import type { Terminal } from "./output.ts";
-import { addRingCommand } from "./ring-command.ts";
+import { addRingCommand } from "./commands/ring.ts";
 import { runProgram } from "./run-program.ts";
-import { addShellCommand, type ShellInput } from "./shell-command.ts";
+import { addShellCommand, type ShellInput } from "./commands/shell.ts";
 import type { Connect } from "./target.ts";
-import { addUpCommand, type Up } from "./up-command.ts";
-import { addVerifyCommand } from "./verify-command.ts";
+import { addUpCommand, type Up } from "./commands/up.ts";
+import { addVerifyCommand } from "./commands/verify.ts";
 
 export interface Actions {
   readonly connect: Connect;
@@ -91,8 +91,8 @@ const withoutTools = new Set([
 
 async function addTools(program: Command, terminal: Terminal, version: string): Promise<void> {
   const [{ addSimulateCommand }, { addCoverageCommand }] = await Promise.all([
-    import("./simulate-command.ts"),
-    import("./coverage-command.ts"),
+    import("./commands/simulate.ts"),
+    import("./commands/coverage.ts"),
   ]);
   addSimulateCommand(program, terminal, version);
   addCoverageCommand(program, terminal);

@@ -1,8 +1,8 @@
 /** The package's entry: runs a node in this process, or connects a client to a cluster. docs/API.md describes it all. */
 import type { NodeOptions, QuorateNode } from "#services/client/public-types";
-import { natsBus } from "./client-wiring.ts";
-import { assembleNode } from "./node-wiring.ts";
-import { checkNodeOptions } from "./validate.ts";
+import { natsBus } from "./wiring/client-wiring.ts";
+import { assembleNode } from "./wiring/node-wiring.ts";
+import { checkNodeOptions } from "./wiring/validate.ts";
 
 export { atom, connect, type ErrorCode, QuorateError, RingError } from "./client.ts";
 export type { Settings } from "#machines/protocol/settings";
@@ -44,6 +44,6 @@ export type {
  */
 export async function startNode(options: NodeOptions): Promise<QuorateNode> {
   checkNodeOptions(options);
-  if (options.thread === true) return (await import("./node-thread.ts")).startInThread(options);
+  if (options.thread === true) return (await import("./node/thread.ts")).startInThread(options);
   return assembleNode(options, natsBus(options));
 }

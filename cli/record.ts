@@ -9,7 +9,7 @@ import { threadId } from "node:worker_threads";
 import { Actor } from "xstate";
 import { CoverageRecorder } from "#coverage/recorder";
 import { watchActors } from "#coverage/watch-actors";
-import { makeId, systemRandom } from "./ports.ts";
+import { makeId, systemRandom } from "./wiring/system-ports.ts";
 
 /** A process that is killed loses no more than what it did in this time. */
 const writeEveryMs = 250;

@@ -1,7 +1,7 @@
 /** Runs a command line as this process: its arguments, what it prints, and its exit code. */
 import { readFileSync } from "node:fs";
 import process from "node:process";
-import { shownArguments } from "./nats-target.ts";
+import { shownArguments } from "./wiring/nats-target.ts";
 import type { Terminal } from "./output.ts";
 
 /** From cli/ and from dist/cli/ alike. */

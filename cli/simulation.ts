@@ -7,7 +7,7 @@ import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { faultKinds, type FaultKind } from "#simulation/nemesis";
 import { type Schedule, simulate as run, type SimulationResult } from "#simulation/run";
 import { shrink as makeSmaller } from "#simulation/shrink";
-import { optionsOf, type Seed } from "./simulate-seed.ts";
+import { optionsOf, type Seed } from "./simulate/seed.ts";
 
 export { QuorateError } from "#machines/protocol/errors";
 export type { TraceRecord } from "#machines/protocol/trace";

@@ -2,10 +2,10 @@
 import type { Command } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
 import type { ClientOptions, ConnectionOptions, QuorateClient } from "#services/client/public-types";
-import { readConfiguration } from "./nats-target.ts";
+import { readConfiguration } from "./wiring/nats-target.ts";
 import type { Terminal } from "./output.ts";
 import { name, wholeNumber } from "./parse.ts";
-import { readUpFile } from "./up-file.ts";
+import { readUpFile } from "./up/up-file.ts";
 
 export type Connect = (options: ClientOptions) => Promise<QuorateClient>;
 

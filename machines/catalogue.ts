@@ -1,15 +1,15 @@
 /** Every machine of Quorate, by the name that traces call it. */
 import type { AnyStateMachine } from "xstate";
-import { candidateMachine } from "./candidate.ts";
+import { candidateMachine } from "./candidate/machine.ts";
 import { exchangeMachine } from "./exchange/machine.ts";
-import { leaseMachine } from "./lease.ts";
-import { livenessMachine } from "./liveness.ts";
-import { lockMachine } from "./lock.ts";
+import { leaseMachine } from "./lease/machine.ts";
+import { livenessMachine } from "./liveness/machine.ts";
+import { lockMachine } from "./lock/machine.ts";
 import { managerMachine } from "./manager/machine.ts";
 import { peerMachine } from "./peer/machine.ts";
 import { requestMachine } from "./request/machine.ts";
-import { sessionMachine } from "./session.ts";
-import { supervisorMachine } from "./supervisor.ts";
+import { sessionMachine } from "./session/machine.ts";
+import { supervisorMachine } from "./supervisor/machine.ts";
 
 export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   peer: peerMachine,

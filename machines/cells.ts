@@ -2,17 +2,17 @@
  * What an event means in a state that has no transition for it, for every machine of the catalogue. What a chart handles is
  * read from the chart; only the meaning of its empty cells is written down, in a table beside each (STYLE habit 6).
  */
-import { candidateEmptyCells } from "./candidate-cells.ts";
+import { candidateEmptyCells } from "./candidate/cells.ts";
 import type { EmptyCells } from "./empty-cells.ts";
 import { exchangeEmptyCells } from "./exchange/cells.ts";
-import { leaseEmptyCells } from "./lease-cells.ts";
-import { livenessEmptyCells } from "./liveness-cells.ts";
-import { lockEmptyCells } from "./lock-cells.ts";
+import { leaseEmptyCells } from "./lease/cells.ts";
+import { livenessEmptyCells } from "./liveness/cells.ts";
+import { lockEmptyCells } from "./lock/cells.ts";
 import { managerEmptyCells } from "./manager/cells.ts";
 import { peerEmptyCells, peerFallThrough } from "./peer/cells.ts";
 import { requestEmptyCells, requestFallThrough } from "./request/cells.ts";
-import { sessionEmptyCells } from "./session-cells.ts";
-import { supervisorEmptyCells } from "./supervisor-cells.ts";
+import { sessionEmptyCells } from "./session/cells.ts";
+import { supervisorEmptyCells } from "./supervisor/cells.ts";
 
 /** By machine and event. Each is typed by its machine's own events and configurations. */
 export const emptyCells: Readonly<Record<string, Readonly<Record<string, readonly EmptyCells[]>>>> = {

@@ -19,7 +19,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import type { Message } from "#machines/protocol/messages";
 import type { Batch, Clock } from "#machines/protocol/ports";
-import { ownVersions } from "#machines/protocol/versions";
+import { ownVersions } from "#machines/protocol/features";
 import { Malformed, takeExtraFields, unknownNumber } from "./fields.ts";
 import { maxElements, scanFrame } from "./frame-scan.ts";
 import { cut, maxMessageBytes, type Part, partIn, PartJoiner } from "./parts.ts";

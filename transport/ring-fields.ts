@@ -11,8 +11,8 @@ import {
   type VnodeReply,
 } from "#machines/protocol/ring-messages";
 import { maxPartitions } from "#machines/protocol/ring";
-import type { Stamp } from "#machines/protocol/stamp";
-import { isAtomText, type RingTerm } from "#machines/protocol/term";
+import type { Stamp } from "#machines/protocol/ring-stamp";
+import { isAtomText, type RingTerm } from "#machines/protocol/ring-key";
 import * as f from "./fields.ts";
 
 type Fields<T> = { readonly [K in Exclude<keyof T, "type">]-?: f.Field<T[K]> };

@@ -57,7 +57,7 @@ import {
 import type { LockGranted } from "#machines/protocol/lock";
 import { maxMembers } from "#machines/protocol/quorum";
 import { maxPartitions } from "#machines/protocol/ring";
-import type { Versions } from "#machines/protocol/versions";
+import type { Versions } from "#machines/protocol/features";
 import type { MemberChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
 import * as f from "./fields.ts";

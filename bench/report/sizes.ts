@@ -1,5 +1,5 @@
 /** All systems side by side at each size of value, and in their first seconds. */
-import { round } from "#cli/load";
+import { round } from "#cli/commands/bench-load";
 import type { Operation } from "../systems/system.ts";
 import type { Sample } from "../tasks.ts";
 import type { PointRow } from "./growth.ts";

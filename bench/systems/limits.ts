@@ -4,7 +4,7 @@
  */
 import { join, resolve } from "node:path";
 import { connect } from "@nats-io/transport-node";
-import { findNatsServer, startNatsServer } from "#cli/nats-server";
+import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
 import { endProcess, startProcess } from "./member.ts";
 import { untilItWorks, value, type System } from "./system.ts";
 

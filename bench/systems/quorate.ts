@@ -1,8 +1,8 @@
 /** Quorate nodes, a process each, over one nats-server. */
 import { join, resolve } from "node:path";
-import { forEachOf } from "#cli/load";
-import { findNatsServer, startNatsServer } from "#cli/nats-server";
-import { nodeFlags } from "#cli/node-flags";
+import { forEachOf } from "#cli/commands/bench-load";
+import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
+import { nodeFlags } from "#cli/node/v8-flags";
 import { connect, QuorateError, type EnsembleClient, type QuorateClient } from "#cli/quorate";
 import { firstPutAfter } from "../writer.ts";
 import { Member, startProcess } from "./member.ts";

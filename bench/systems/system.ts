@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { bytesOf } from "#cli/load";
+import { bytesOf } from "#cli/commands/bench-load";
 import type { Member } from "./member.ts";
 
 export type Operation = "put" | "get" | "update";

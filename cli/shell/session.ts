@@ -3,10 +3,10 @@
  * terminal: a line goes in, text comes out.
  */
 import { QuorateError } from "#machines/protocol/errors";
-import { isAtomText, type RingTerm } from "#machines/protocol/term";
+import { isAtomText, type RingTerm } from "#machines/protocol/ring-key";
 import type { QuorateClient, RingCallOptions, RingClient, VnodeAnswer } from "#services/client/public-types";
 import { RingError } from "#services/client/ring-error";
-import { clusterCommandNames } from "../cluster-command.ts";
+import { clusterCommandNames } from "../commands/cluster.ts";
 import { type Expression, parseStatements, type Statement, SyntaxFault, Unfinished } from "./parser.ts";
 import {
   atomTerm,

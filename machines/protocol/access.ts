@@ -3,7 +3,7 @@
  * everybody may do everything. See docs/ACCESS.md.
  */
 import { type EnsembleName, isName, nodesUser } from "./identifiers.ts";
-import type { RingKey, RingTerm } from "./term.ts";
+import type { RingKey, RingTerm } from "./ring-key.ts";
 
 /** What a user may do. What it may write it may read, too. */
 export interface Rights {

@@ -16,7 +16,7 @@
  */
 import { type AccessRule, faultOfAccess } from "./access.ts";
 import { type Ballot, compareBallots, zeroBallot } from "./ballot.ts";
-import { claim } from "./claim.ts";
+import { claim } from "./ring-claim.ts";
 import { membersOf, type View, type Views } from "./fact.ts";
 import {
   incarnationOf,
@@ -28,7 +28,7 @@ import {
   type PeerId,
 } from "./identifiers.ts";
 import { maxMembers } from "./quorum.ts";
-import { ownVersions } from "./versions.ts";
+import { ownVersions } from "./features.ts";
 import { defaultPartitions, emptyRing, isPartitionCount, maxPartitions, type Ring } from "./ring.ts";
 
 /** The ensemble that keeps the cluster state. Source: riak_ensemble "Root ensemble". */
@@ -98,7 +98,7 @@ export interface ClusterState {
   readonly ensembles: readonly EnsembleInfo[];
   readonly pending: readonly PendingViews[];
   readonly removed: readonly Fence[];
-  /** What nodes may use beyond the oldest version, in order (versions.ts). It only grows: data on disks may need it. */
+  /** What nodes may use beyond the oldest version, in order (features.ts). It only grows: data on disks may need it. */
   readonly features: readonly string[];
 }
 

@@ -2,6 +2,7 @@
  * Locks, elections, semaphores and counters: what clients ask a leader about them. All of them are objects of the ensemble under keys that no
  * client can write by itself. docs/LOCKS.md describes them, docs/decisions/0019 says why they are built like this.
  */
+import type { Token } from "./fencing-token.ts";
 import { isName, type EnsembleName } from "./identifiers.ts";
 
 /** Begins the keys of these objects. Keys of users begin with another character. */
@@ -77,9 +78,6 @@ export type LockCommand =
   | { readonly do: "add"; readonly by: number; readonly once: string }
   /** A leader's own: holders whose session has ended go, and the next one comes. */
   | { readonly do: "sweep" };
-
-/** Epoch and seq of the write that granted it: it only ever grows. */
-export type Token = readonly [epoch: number, seq: number];
 
 export type LockOutcome =
   | { readonly state: "granted"; readonly token: Token }

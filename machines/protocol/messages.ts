@@ -17,7 +17,7 @@ import type { StoredObject } from "./object.ts";
 import type { RingRequest, RingResponse, VnodeCommand, VnodeReply } from "./ring-messages.ts";
 import type { TraceRecord } from "./trace.ts";
 import type { InnerPage, SegmentPage } from "./tree.ts";
-import type { Versions } from "./versions.ts";
+import type { Versions } from "./features.ts";
 import type { Change } from "./watch.ts";
 import type { MemberChange } from "./views.ts";
 

@@ -1,7 +1,7 @@
 /** What crosses the bus for the ring: between clients and nodes, and between nodes. */
 import type { NodeName } from "./identifiers.ts";
-import type { Stamp } from "./stamp.ts";
-import type { RingTerm } from "./term.ts";
+import type { Stamp } from "./ring-stamp.ts";
+import type { RingTerm } from "./ring-key.ts";
 
 export const ringOps = ["get", "put", "delete", "ping"] as const;
 export type RingOp = (typeof ringOps)[number];

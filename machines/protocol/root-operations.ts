@@ -6,7 +6,7 @@
 import type { Rights } from "./access.ts";
 import type { Ballot } from "./ballot.ts";
 import { compareBallots } from "./ballot.ts";
-import { claim } from "./claim.ts";
+import { claim } from "./ring-claim.ts";
 import {
   ensemblesIn,
   fenceOf,

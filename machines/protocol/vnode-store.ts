@@ -1,5 +1,5 @@
 /** The port behind a node's vnodes: what each of them keeps, apart from the ensembles' store. */
-import type { Stamp } from "./stamp.ts";
+import type { Stamp } from "./ring-stamp.ts";
 
 export interface VnodeEntry {
   /** Null says that the key was deleted: kept for a while, so that an older write that comes late does not bring it back. */

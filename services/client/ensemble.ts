@@ -13,7 +13,7 @@ import { mirrorOf } from "./mirror.ts";
 import type { Watches } from "./open-watches.ts";
 import { OpenWatch } from "./watch.ts";
 import { lockCalls, type LockAccess } from "./locks/calls.ts";
-import { guardOf } from "./locks/guard.ts";
+import { guardOf } from "./locks/guarded-write.ts";
 import { commandOf, nameOf, throwFailure } from "./command.ts";
 import type { Command } from "./command.ts";
 import type { Requests } from "./requests.ts";

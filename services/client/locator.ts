@@ -9,7 +9,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
 import type { Batch, Bus, Clock, Random } from "#machines/protocol/ports";
-import { type Instant, readInstant } from "../kv/lease.ts";
+import { type Instant, readInstant } from "../lease/lease.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
 
 /** First pause of a search; doubles up to `maxPauseMs`. Up to half of it again is added at random. */

@@ -8,8 +8,8 @@ import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Views } from "#machines/protocol/fact";
 import type { PeerStatus } from "#machines/protocol/messages";
 import type { Settings } from "#machines/protocol/settings";
-import type { RingTerm } from "#machines/protocol/term";
-import type { Versions } from "#machines/protocol/versions";
+import type { RingTerm } from "#machines/protocol/ring-key";
+import type { Versions } from "#machines/protocol/features";
 
 export interface EnsembleConfig {
   /** Nodes that hold a peer each, in order. Every one of them must be started with the same list. */

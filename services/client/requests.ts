@@ -17,7 +17,7 @@ import type { ClientOp, ClientRequest, ClientResponse } from "#machines/protocol
 import type { Batch, Bus, Channel, Clock, Random } from "#machines/protocol/ports";
 import { onAbort } from "./abort.ts";
 import { checkOptions, invalid } from "./arguments.ts";
-import { elapsedBetween, type Instant, readInstant } from "../kv/lease.ts";
+import { elapsedBetween, type Instant, readInstant } from "../lease/lease.ts";
 import type { CallOptions } from "./public-types.ts";
 import type { Deadlines } from "./deadlines.ts";
 import { type Leader, type Locator, maxPauseMs, minPauseMs } from "./locator.ts";

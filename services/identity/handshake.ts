@@ -13,7 +13,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Hello, Message, StaleStart } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock, Subscription } from "#machines/protocol/ports";
-import type { Versions } from "#machines/protocol/versions";
+import type { Versions } from "#machines/protocol/features";
 import { hasSeen, type NodeRecord } from "./node-record.ts";
 
 export interface HandshakePorts {

@@ -4,7 +4,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Hello, KnownCluster, Message, StaleStart } from "#machines/protocol/messages";
 import type { Batch, Bus, Clock, Log, Storage } from "#machines/protocol/ports";
-import type { Versions } from "#machines/protocol/versions";
+import type { Versions } from "#machines/protocol/features";
 import type { Outbox } from "../runtime/outbox.ts";
 import { Handshake } from "./handshake.ts";
 import { NodeRecord } from "./node-record.ts";

@@ -6,7 +6,7 @@ import type { Views } from "#machines/protocol/fact";
 import type { Settings } from "#machines/protocol/settings";
 import type { PeerObjects } from "../peer/objects.ts";
 import type { Outbox } from "../runtime/outbox.ts";
-import type { Lease } from "./lease.ts";
+import type { Lease } from "../lease/lease.ts";
 import type { ModifierTable } from "./modifiers.ts";
 import type { PageCache } from "./page-cache.ts";
 import type { Tombstone } from "./reaper.ts";

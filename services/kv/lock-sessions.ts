@@ -5,7 +5,8 @@
  * A session never ends early. While the process stands still its clock hardly counts, since renewals may be waiting to be read.
  */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import { maxSessionMs, type LockGranted, type Renewal, type Renewed, type Token } from "#machines/protocol/lock";
+import type { Token } from "#machines/protocol/fencing-token";
+import { maxSessionMs, type LockGranted, type Renewal, type Renewed } from "#machines/protocol/lock";
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { Shares } from "./shares.ts";
 

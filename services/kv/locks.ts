@@ -6,6 +6,7 @@
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { QuorateError } from "#machines/protocol/errors";
+import type { Token } from "#machines/protocol/fencing-token";
 import {
   fromJsonBytes,
   kindOfLock,
@@ -19,7 +20,6 @@ import {
   type Renewal,
   type Renewed,
   type ShownHolder,
-  type Token,
 } from "#machines/protocol/lock";
 import type { LocksReport } from "#machines/protocol/trace";
 import { LockSessions, type Session, type SessionTime, type Waiter } from "./lock-sessions.ts";

@@ -8,7 +8,7 @@ import type { Clock, Log, OpenReport, Random, Storage } from "#machines/protocol
 import type { Settings } from "#machines/protocol/settings";
 import type { ModifierTable } from "../kv/modifiers.ts";
 import { rootModifiers } from "./user-modifiers.ts";
-import type { Liveness } from "../liveness/liveness.ts";
+import type { Liveness } from "../liveness/beats.ts";
 import type { Placement } from "../manager/membership.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";

@@ -27,7 +27,7 @@ import {
 import { isLockKey, nameOfLock, type LockGranted } from "#machines/protocol/lock";
 import type { Batch, Bus, Channel, Clock, Inbox, Subscription } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
-import type { Versions } from "#machines/protocol/versions";
+import type { Versions } from "#machines/protocol/features";
 import type { MemberChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
 import { type Answer, unavailable } from "../kv/answers.ts";
@@ -35,7 +35,7 @@ import { faultOf, heldBack, isInvitation, isPeerMessage, isSender, responseTo } 
 import { isWriteOp } from "../client/write-ops.ts";
 import type { Identity } from "../identity/identity.ts";
 import type { ClusterCalls } from "../manager/cluster-calls.ts";
-import type { Liveness } from "../liveness/liveness.ts";
+import type { Liveness } from "../liveness/beats.ts";
 import type { Manager } from "../manager/manager.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";

@@ -4,7 +4,7 @@ import type { View } from "#machines/protocol/fact";
 import type { Bus, Clock, Log, Random, Storage } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { TraceRecord } from "#machines/protocol/trace";
-import type { Versions } from "#machines/protocol/versions";
+import type { Versions } from "#machines/protocol/features";
 import type { VnodeStore } from "#machines/protocol/vnode-store";
 import type { EnsembleConfig, Modifier, QuorateNode } from "../client/public-types.ts";
 import type { PeerChange, PeerMembership } from "../manager/membership.ts";

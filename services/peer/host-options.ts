@@ -5,7 +5,7 @@ import type { Clock, Log, Storage } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { ModifierTable } from "../kv/modifiers.ts";
 import type { PageCache } from "../kv/page-cache.ts";
-import type { Liveness } from "../liveness/liveness.ts";
+import type { Liveness } from "../liveness/beats.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { Tracer } from "../runtime/tracer.ts";
@@ -34,7 +34,7 @@ export interface PeerHostOptions {
   maxReplyBytes(): number;
   /** What `modify` requests may name. */
   readonly modifiers: ModifierTable;
-  /** Whether all members know this feature: machines/protocol/versions.ts. */
+  /** Whether all members know this feature: machines/protocol/features.ts. */
   uses(feature: string): boolean;
   settings(): Settings;
   crashed(error: unknown): void;

@@ -7,7 +7,7 @@
  * One long file: it is the one place that knows all effects of the peer's chart; what any of them needs is in files of its own.
  */
 import type { Actor } from "xstate";
-import { leaseMachine } from "#machines/lease";
+import { leaseMachine } from "#machines/lease/machine";
 import { peerMachine } from "#machines/peer/machine";
 import { holdsViews, isCopiedByAll, isStable, successorOf } from "#machines/peer/members";
 import type {
@@ -33,13 +33,13 @@ import { KvLeader } from "../kv/leader.ts";
 import { leaderMessages } from "../kv/leader-ports.ts";
 import { checkEpoch, checkReap, answerFetch, reap, replicate, showTree, type ReplicaPorts } from "../kv/replica.ts";
 import type { Tells } from "../kv/operation.ts";
-import { Lease, readInstant, type Instant } from "../kv/lease.ts";
+import { Lease, readInstant, type Instant } from "../lease/lease.ts";
 import { ExchangeRunner } from "./exchange-runner.ts";
 import type { PeerHostOptions } from "./host-options.ts";
 import { guardedClock } from "./guarded-clock.ts";
 import { MemberChanges, type MembersOutcome } from "./member-changes.ts";
 import { PeerObjects } from "./objects.ts";
-import { PeerBeats } from "./peer-beats.ts";
+import { PeerBeats } from "./carried.ts";
 import { restoreSegments } from "./repair.ts";
 import { peerDelays } from "./ticks.ts";
 import { offlineNack } from "./offline.ts";

@@ -1,6 +1,6 @@
 /** Where a key lies on the ring: SHA-1, as riak_core's `chash:key_of`. It spreads keys; it protects nothing. */
 import { createHash } from "node:crypto";
-import { encodeRingKey, type RingKey } from "#machines/protocol/term";
+import { encodeRingKey, type RingKey } from "#machines/protocol/ring-key";
 
 export function hashOf(key: RingKey): Uint8Array {
   return createHash("sha1").update(encodeRingKey(key)).digest();

@@ -6,7 +6,7 @@ import type { Actor } from "xstate";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { RingEnd, RingReply, RingRequest, VnodeCommand, VnodeReply } from "#machines/protocol/ring-messages";
 import type { Clock, Log } from "#machines/protocol/ports";
-import type { RingTerm } from "#machines/protocol/term";
+import type { RingTerm } from "#machines/protocol/ring-key";
 import type { Json } from "#machines/protocol/trace";
 import { openPlacements, remainingOf } from "#machines/request/counting";
 import { type RequestMachine, requestMachine } from "#machines/request/machine";

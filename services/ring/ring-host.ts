@@ -21,7 +21,7 @@ import type { VnodeStore } from "#machines/protocol/vnode-store";
 import { Supervisor } from "../runtime/supervision.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import { hashOf } from "./key-hash.ts";
-import { Liveness } from "./liveness.ts";
+import { Liveness } from "./failure-detector.ts";
 import { type RequestResult, RingRequests } from "./requests.ts";
 import { RingOutbox, type VnodeMessage } from "./ring-outbox.ts";
 import { Vnodes } from "./vnodes.ts";

@@ -1,5 +1,5 @@
 /** The ring of a cluster whose members are fixed: of all nodes that any ensemble names, claimed in one go. */
-import { claim } from "#machines/protocol/claim";
+import { claim } from "#machines/protocol/ring-claim";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { emptyRing, type Ring } from "#machines/protocol/ring";
 import type { Settings } from "#machines/protocol/settings";

@@ -8,7 +8,7 @@
 import type { VnodeBody, VnodeCommand } from "#machines/protocol/ring-messages";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
-import { compareStamps, maxStampAheadMs } from "#machines/protocol/stamp";
+import { compareStamps, maxStampAheadMs } from "#machines/protocol/ring-stamp";
 import type { VnodeEntry, VnodeRead, VnodeStore, VnodeWrite } from "#machines/protocol/vnode-store";
 import { keyText } from "./key-hash.ts";
 

@@ -1,6 +1,6 @@
 /** Runs a supervisor chart over real children. Source: riak_ensemble "Process hierarchy"; DESIGN section 3 "Supervision". */
 import type { Actor } from "xstate";
-import { supervisorMachine } from "#machines/supervisor";
+import { supervisorMachine } from "#machines/supervisor/machine";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { hosted, makeChart } from "./actors.ts";

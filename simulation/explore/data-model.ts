@@ -423,7 +423,7 @@ export class DataModel implements Model<Move, Fault> {
     return trusted === 1 && !(wasOutside && this.#has("joined"));
   }
 
-  /** R11, R19: services/kv/lease.ts, services/kv/epoch-checks.ts. */
+  /** R11, R19: services/lease/lease.ts, services/kv/epoch-checks.ts. */
   #hasAuthority(state: State, leader: Member): boolean {
     const followers = membersThat(state, ({ promised }) => promised === leader.promised);
     const { stage } = leader;

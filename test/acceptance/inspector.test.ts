@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { findNatsServer } from "#cli/nats-server";
-import type { UpFile } from "#cli/up-file";
+import { findNatsServer } from "#cli/up/nats-server";
+import type { UpFile } from "#cli/up/up-file";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
 import { eventually } from "#test/support/cluster";
 

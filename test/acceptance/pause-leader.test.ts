@@ -5,7 +5,7 @@ import type { ClientResponse } from "#machines/protocol/messages";
 import type { Bus } from "#machines/protocol/ports";
 import { decodeValue } from "#services/client/values";
 import { connectNatsBus } from "#transport/nats-bus";
-import { systemClock, systemRandom } from "#cli/ports";
+import { systemClock, systemRandom } from "#cli/wiring/system-ports";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Entry } from "#services/client/public-types";
 import { eventually, findNatsServer, isFull, ProcessCluster } from "#test/support/cluster";

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
-import { makeId, systemClock, systemRandom } from "#cli/ports";
+import { makeId, systemClock, systemRandom } from "#cli/wiring/system-ports";
 import { createClient } from "#services/client/client";
 import type { QuorateClient } from "#services/client/public-types";
 import { MemoryNetwork } from "#transport/memory-bus";

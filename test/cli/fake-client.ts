@@ -1,7 +1,7 @@
 /** A client over a map, for what the command line does with answers and errors; the real one is tested in test/services. */
 import { onlySingleKeys } from "#test/support/single-keys";
 import { QuorateError } from "#machines/protocol/errors";
-import { ownVersions } from "#machines/protocol/versions";
+import { ownVersions } from "#machines/protocol/features";
 import type { ClientOptions, ClusterStatus, EnsembleClient, Entry, QuorateClient } from "#services/client/public-types";
 
 export interface FakeCluster {

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { serveHealth } from "#cli/health";
+import { serveHealth } from "#cli/node/health";
 import { connect, startNode } from "#cli/quorate";
 import { eventually, freePort, putSurely } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";

@@ -2,10 +2,10 @@
 import { createWebSocketReceiver, type StatelyInspectionEvent } from "@statelyai/inspect";
 import { createActor, createMachine, fromPromise } from "xstate";
 import { describe, expect, it, vi } from "vitest";
-import { faultBus, noFaults, type NodeFaults } from "#cli/fault-bus";
+import { faultBus, noFaults, type NodeFaults } from "#cli/up/fault-bus";
 import { inspectActor } from "#cli/inspector";
-import { kvCommands, localCommands } from "#cli/inspector-commands";
-import { otherSide } from "#cli/node-processes";
+import { kvCommands, localCommands } from "#cli/inspect/inspector-commands";
+import { otherSide } from "#cli/up/node-processes";
 import type { Message } from "#machines/protocol/messages";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";

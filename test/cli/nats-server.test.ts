@@ -5,8 +5,8 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { findNatsServer, type NatsServer, startNatsServer } from "#cli/nats-server";
-import { isAlive } from "#cli/process-identity";
+import { findNatsServer, type NatsServer, startNatsServer } from "#cli/up/nats-server";
+import { isAlive } from "#cli/up/process-identity";
 import { eventually } from "#test/support/cluster";
 
 const canFetch = ["/usr/bin/apt-get", "/usr/bin/dpkg"].every((path) => {
@@ -158,7 +158,7 @@ describe.skipIf(bin === null)("starting", () => {
   });
 
   test.skipIf(process.platform !== "linux")("with diesWithParent it goes with a parent that is killed", async () => {
-    const module = new URL("../../dist/cli/nats-server.js", import.meta.url).href;
+    const module = new URL("../../dist/cli/up/nats-server.js", import.meta.url).href;
     const text =
       `const { startNatsServer } = await import(${JSON.stringify(module)});` +
       `const server = await startNatsServer({ bin: ${JSON.stringify(bin)}, diesWithParent: true });` +

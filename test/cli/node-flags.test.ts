@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { flagsFor, nodeFlags } from "#cli/node-flags";
+import { flagsFor, nodeFlags } from "#cli/node/v8-flags";
 
 test("this Node.js takes what its nodes are told", () => {
   expect(execFileSync(process.execPath, [...nodeFlags, "--print", "1 + 1"], { encoding: "utf8" })).toBe("2\n");

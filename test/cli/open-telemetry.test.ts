@@ -4,7 +4,7 @@ import { context, metrics, trace } from "@opentelemetry/api";
 import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from "@opentelemetry/sdk-metrics";
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { findOpenTelemetry } from "#cli/open-telemetry";
+import { findOpenTelemetry } from "#cli/wiring/open-telemetry";
 import { createClient } from "#services/client/client";
 import type { QuorateClient } from "#services/client/public-types";
 import { TestCluster } from "../services/node/cluster.ts";

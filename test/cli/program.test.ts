@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
-import type { UpOptions } from "#cli/up-command";
+import type { UpOptions } from "#cli/commands/up";
 import { QuorateError } from "#machines/protocol/errors";
 import type { NodeOptions } from "#services/client/public-types";
 import { type FakeCluster, fakeCluster, fakeConnect, status } from "./fake-client.ts";

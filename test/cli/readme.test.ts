@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { findNatsServer } from "#cli/nats-server";
+import { findNatsServer } from "#cli/up/nats-server";
 import { connect } from "#cli/quorate";
 import { ProcessCluster } from "#test/support/cluster";
 import { usePatientNodes } from "#test/support/patience";

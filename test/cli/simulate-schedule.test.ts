@@ -1,6 +1,6 @@
 /** What `quorate simulate` prints of a failing schedule. Source: issue "Simulator". */
 import { expect, it } from "vitest";
-import { linesOf } from "#cli/simulate-schedule";
+import { linesOf } from "#cli/simulate/schedule";
 import type { Fault } from "#simulation/faults";
 
 const fault = (more: Partial<Fault>): Fault => ({

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { SeedRun } from "#cli/simulate-seed";
-import type { Totals } from "#cli/simulate-totals";
+import type { SeedRun } from "#cli/simulate/seed";
+import type { Totals } from "#cli/simulate/totals";
 import { shortRunFlags } from "#test/support/short-run";
 
 const main = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));

@@ -1,7 +1,7 @@
 /** `quorate/simulation`: the simulator as a library. Source: DESIGN.md "Public entries", issue "Simulator". */
 import { describe, expect, it } from "vitest";
 import { simulate, shrink, type SimulationOptions } from "#cli/simulation";
-import { runSeed } from "#cli/simulate-seed";
+import { runSeed } from "#cli/simulate/seed";
 
 describe("simulate", () => {
   it("runs a seed as the command does", async () => {

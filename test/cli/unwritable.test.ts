@@ -4,7 +4,7 @@ import { closeSync, existsSync, mkdtempSync, openSync, rmSync, writeFileSync } f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { findNatsServer } from "#cli/nats-server";
+import { findNatsServer } from "#cli/up/nats-server";
 import { connect, startNode } from "#cli/quorate";
 import { eventually } from "#test/support/cluster";
 import { startTestNats, type TestNats } from "#test/support/nats-server";

@@ -4,8 +4,15 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { processIdentity } from "#cli/process-identity";
-import { lockDirectory, readClusterFile, readUpFile, removeUpFile, writeClusterFile, writeUpFile } from "#cli/up-file";
+import { processIdentity } from "#cli/up/process-identity";
+import {
+  lockDirectory,
+  readClusterFile,
+  readUpFile,
+  removeUpFile,
+  writeClusterFile,
+  writeUpFile,
+} from "#cli/up/up-file";
 
 let directory: string;
 

@@ -4,9 +4,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { findNatsServer } from "#cli/nats-server";
-import { isAlive } from "#cli/process-identity";
-import type { UpFile } from "#cli/up-file";
+import { findNatsServer } from "#cli/up/nats-server";
+import { isAlive } from "#cli/up/process-identity";
+import type { UpFile } from "#cli/up/up-file";
 import { eventually } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
 import { patientSettings } from "#test/support/patience";

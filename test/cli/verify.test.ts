@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
-import { ProgressBar } from "#cli/progress-bar";
+import { ProgressBar } from "#cli/commands/progress-bar";
 import type { Finding, StoreReport } from "#services/storage/check/findings";
 import type { Storage } from "#machines/protocol/ports";
 import { openStorage } from "#services/storage/open";

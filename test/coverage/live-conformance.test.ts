@@ -6,7 +6,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { systemClock, systemRandom } from "#cli/ports";
+import { systemClock, systemRandom } from "#cli/wiring/system-ports";
 import { connect, startNode, type QuorateNode } from "#cli/quorate";
 import { checkConformance, CoverageRecorder } from "#coverage/coverage";
 import { catalogue } from "#machines/catalogue";

@@ -12,7 +12,7 @@ it("docs/COVERAGE.md: the example covers everything once it has payloads", async
     await page.run("quorate coverage gate.mjs --threshold 100 --out test");
     const shown = blocks.find(({ info }) => info === "js gate.coverage.test.mjs")?.text;
     expect(page.read("test/gate.coverage.test.mjs").trim()).toBe(shown?.trim());
-    const session = new URL("../../dist/machines/session.js", import.meta.url).pathname;
+    const session = new URL("../../dist/machines/session/machine.js", import.meta.url).pathname;
     page.save("session.mjs", `export { sessionMachine } from ${JSON.stringify(session)};`);
     await page.run("quorate coverage session.mjs --out test");
     expect(page.read("test/session.coverage.test.mjs")).toContain(

@@ -5,15 +5,15 @@
 import { describe, expect, it } from "vitest";
 import type { AnyStateMachine } from "xstate";
 import { cellTable, configurationsOf } from "#coverage/cells";
-import { candidateConfigurations } from "#machines/candidate-cells";
+import { candidateConfigurations } from "#machines/candidate/cells";
 import { catalogue } from "#machines/catalogue";
 import { emptyCells, fallThrough } from "#machines/cells";
 import { exchangeConfigurations } from "#machines/exchange/cells";
-import { leaseConfigurations } from "#machines/lease-cells";
-import { livenessConfigurations } from "#machines/liveness-cells";
-import { lockConfigurations } from "#machines/lock-cells";
-import { sessionConfigurations } from "#machines/session-cells";
-import { supervisorConfigurations } from "#machines/supervisor-cells";
+import { leaseConfigurations } from "#machines/lease/cells";
+import { livenessConfigurations } from "#machines/liveness/cells";
+import { lockConfigurations } from "#machines/lock/cells";
+import { sessionConfigurations } from "#machines/session/cells";
+import { supervisorConfigurations } from "#machines/supervisor/cells";
 
 const nothing = { taken: new Map<string, number>(), left: new Map<string, number>() };
 

@@ -4,19 +4,19 @@
  */
 import { createActor, type AnyStateMachine, type AnyStateNode } from "xstate";
 import { describe, expect, it } from "vitest";
-import { candidateMachine } from "#machines/candidate";
+import { candidateMachine } from "#machines/candidate/machine";
 import { exchangeMachine } from "#machines/exchange/machine";
-import { leaseMachine } from "#machines/lease";
-import { livenessMachine } from "#machines/liveness";
+import { leaseMachine } from "#machines/lease/machine";
+import { livenessMachine } from "#machines/liveness/machine";
 import { managerMachine } from "#machines/manager/machine";
 import { peerMachine } from "#machines/peer/machine";
-import { claim } from "#machines/protocol/claim";
+import { claim } from "#machines/protocol/ring-claim";
 import { emptyRing } from "#machines/protocol/ring";
 import { requestMachine } from "#machines/request/machine";
 import { defaultSettings } from "#machines/protocol/settings";
-import { lockMachine } from "#machines/lock";
-import { sessionMachine } from "#machines/session";
-import { backOffMs, supervisorMachine } from "#machines/supervisor";
+import { lockMachine } from "#machines/lock/machine";
+import { sessionMachine } from "#machines/session/machine";
+import { backOffMs, supervisorMachine } from "#machines/supervisor/machine";
 import { transitionId } from "#machines/transition-id";
 import { VirtualClock } from "#test/support/virtual-clock";
 

@@ -2,7 +2,7 @@
 import { createActor } from "xstate";
 import { describe, expect, it } from "vitest";
 import type { VnodeBody } from "#machines/protocol/ring-messages";
-import { claim } from "#machines/protocol/claim";
+import { claim } from "#machines/protocol/ring-claim";
 import { emptyRing, type Placement } from "#machines/protocol/ring";
 import { requestEmptyCells, requestFallThrough, requestStates } from "#machines/request/cells";
 import { remainingOf } from "#machines/request/counting";

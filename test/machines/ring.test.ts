@@ -1,7 +1,7 @@
 /** The ring: hashing, partitions, preference lists, claim. Sources: seed "Quorum Requests"; riak_core; vectors made with OTP 25. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { claim, conflictsOf, hasArrangement } from "#machines/protocol/claim";
+import { claim, conflictsOf, hasArrangement } from "#machines/protocol/ring-claim";
 import {
   emptyRing,
   firstPartition,
@@ -13,7 +13,7 @@ import {
   primaryPartitions,
   type Ring,
 } from "#machines/protocol/ring";
-import { type Atom, encodeRingKey, isAtom, type RingTerm } from "#machines/protocol/term";
+import { type Atom, encodeRingKey, isAtom, type RingTerm } from "#machines/protocol/ring-key";
 import { hashOf, keyText } from "#services/ring/key-hash";
 
 const atom = (text: string): Atom => ({ atom: text });

@@ -18,8 +18,8 @@ import {
 } from "#machines/protocol/messages";
 import { ringEnds, ringOps, type VnodeBody, vnodeErrors } from "#machines/protocol/ring-messages";
 import { hashBytes, type StoredObject } from "#machines/protocol/object";
-import type { Stamp } from "#machines/protocol/stamp";
-import type { RingTerm } from "#machines/protocol/term";
+import type { Stamp } from "#machines/protocol/ring-stamp";
+import type { RingTerm } from "#machines/protocol/ring-key";
 import type { Json, TraceRecord } from "#machines/protocol/trace";
 import { segmentCount, treeHeight, treeWidth } from "#machines/protocol/tree";
 

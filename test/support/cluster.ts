@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { findNatsServer as findOrFetch } from "#cli/nats-server";
+import { findNatsServer as findOrFetch } from "#cli/up/nats-server";
 import { connect } from "#cli/quorate";
 import type { ClusterStatus, EnsembleClient, Entry, QuorateClient } from "#services/client/public-types";
 import { shortRunFlags } from "./short-run.ts";

@@ -1,6 +1,6 @@
 /** Clients that keep working on a few keys while a test does something to the cluster; every call is recorded. */
 import { setTimeout as delay } from "node:timers/promises";
-import { percentile, round } from "#cli/load";
+import { percentile, round } from "#cli/commands/bench-load";
 import type { EnsembleClient } from "#services/client/public-types";
 import { eventually } from "./cluster.ts";
 import { type History, type HistoryRecord, RecordedEnsemble } from "./histories.ts";

@@ -1,5 +1,5 @@
 /** A real nats-server for tests, found or fetched as `quorate up` does; it ends with the test's process at the latest. */
-import { findNatsServer, type NatsServer, startNatsServer } from "#cli/nats-server";
+import { findNatsServer, type NatsServer, startNatsServer } from "#cli/up/nats-server";
 
 export interface TestNats {
   readonly url: string;

@@ -1,5 +1,5 @@
 /** What an operator may ask of a node over NATS. */
-import { natsBus } from "#cli/client-wiring";
+import { natsBus } from "#cli/wiring/client-wiring";
 import type { Bus } from "#machines/protocol/ports";
 import { eventually, type ProcessCluster } from "./cluster.ts";
 

@@ -7,7 +7,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, w
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { findNatsServer } from "#cli/nats-server";
+import { findNatsServer } from "#cli/up/nats-server";
 import { eventually, freePort } from "./cluster.ts";
 import { patientSettings } from "./patience.ts";
 

@@ -6,7 +6,7 @@ import { shorten } from "../chart/text.ts";
 import { command } from "./connection.ts";
 import { Checkbox, TableHead } from "./widgets.tsx";
 
-/** As cli/inspector-commands.ts answers `kv.list`. */
+/** As cli/inspect/inspector-commands.ts answers `kv.list`. */
 type Listing = {
   readonly entries: readonly {
     readonly key: string;

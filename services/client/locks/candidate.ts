@@ -1,5 +1,5 @@
 /** `election.run`: runs the chart of a candidate, and does what it asks for. */
-import { candidateMachine, type CandidateEvent } from "#machines/candidate";
+import { candidateMachine, type CandidateEvent } from "#machines/candidate/machine";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock } from "#machines/protocol/ports";
 import { hosted, makeChart } from "../../runtime/actors.ts";

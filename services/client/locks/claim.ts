@@ -1,15 +1,9 @@
 /** One claim for a lock: runs its chart, and asks the leader what the chart wants. */
 import type { Actor } from "xstate";
-import { lockMachine, type LockEvent } from "#machines/lock";
+import { lockMachine, type LockEvent } from "#machines/lock/machine";
 import { answerError, QuorateError } from "#machines/protocol/errors";
-import {
-  fromJsonBytes,
-  nameOfLock,
-  toJsonBytes,
-  type LockCommand,
-  type LockOutcome,
-  type Token,
-} from "#machines/protocol/lock";
+import type { Token } from "#machines/protocol/fencing-token";
+import { fromJsonBytes, nameOfLock, toJsonBytes, type LockCommand, type LockOutcome } from "#machines/protocol/lock";
 import { hosted, makeChart } from "../../runtime/actors.ts";
 import { commandOf, throwFailure } from "../command.ts";
 import { drawId, type OpenSession, type SessionPorts } from "./session.ts";

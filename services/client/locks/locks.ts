@@ -1,6 +1,7 @@
 /** Sessions, locks, elections, semaphores and counters of an ensemble, as users call them. Loaded by the first call of any of them. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
+import { fencingTokenOf } from "#machines/protocol/fencing-token";
 import {
   fromJsonBytes,
   lockKey,
@@ -13,7 +14,6 @@ import {
   type LockKind,
   type LockOutcome,
   type ShownHolder,
-  type Token,
 } from "#machines/protocol/lock";
 import type { ClientResponse } from "#machines/protocol/messages";
 import { maxKeyBytes } from "#machines/protocol/object";
@@ -24,7 +24,7 @@ import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "../p
 import { decodeValue, encodeValue } from "../values.ts";
 import { type Candidacy, runCandidate } from "./candidate.ts";
 import { Claim, type Wanted } from "./claim.ts";
-import { noteLock } from "./guard.ts";
+import { noteLock } from "./guarded-write.ts";
 import { OpenSession, Sessions, type SessionPorts } from "./session.ts";
 
 const defaultSessionMs = 10_000;
@@ -166,7 +166,7 @@ export class ClientLocks {
     };
     const lock: Term = {
       name,
-      fencingToken: tokenOf(claim.token ?? [0, 0]),
+      fencingToken: fencingTokenOf(claim.token ?? [0, 0]),
       signal: claim.signal,
       get isHeld() {
         return claim.isHeld;
@@ -208,7 +208,7 @@ export async function whileHeld<R>(
 
 export function leaderOf(holder: ShownHolder | null): Leader | undefined {
   if (holder === null) return undefined;
-  return { value: decodeValue(fromText(holder.value), "the leader"), fencingToken: tokenOf(holder.token) };
+  return { value: decodeValue(fromText(holder.value), "the leader"), fencingToken: fencingTokenOf(holder.token) };
 }
 
 export function sizeOf({ mode = "exclusive" }: LockOptions): { readonly permits: number; readonly weight: number } {
@@ -238,11 +238,6 @@ function cancelled(name: string): QuorateError {
 
 function lost(name: string): QuorateError {
   return new QuorateError("LOCK_LOST", `${name} was lost while it was in use: others may hold it now`);
-}
-
-/** 31 bits of the epoch, 32 of the number in it: fits a signed column of 64 bits. */
-function tokenOf([epoch, seq]: Token): bigint {
-  return (BigInt(epoch) << 32n) | BigInt(seq);
 }
 
 function callOf({ timeoutMs, signal }: CallOptions): CallOptions {

@@ -4,9 +4,10 @@
  * A session counts from the moment at which a renewal was sent, and ends on this side before the leader may give its locks to others.
  */
 import type { Actor } from "xstate";
-import { sessionMachine } from "#machines/session";
+import { sessionMachine } from "#machines/session/machine";
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { Token } from "#machines/protocol/fencing-token";
 import {
   fromJsonBytes,
   lockKey,
@@ -14,11 +15,10 @@ import {
   toJsonBytes,
   type LockGranted,
   type Renewed,
-  type Token,
 } from "#machines/protocol/lock";
 import type { Clock, Random, TimerHandle } from "#machines/protocol/ports";
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
-import { elapsedMs, type Instant, readInstant } from "../../kv/lease.ts";
+import { elapsedMs, type Instant, readInstant } from "../../lease/lease.ts";
 import { hosted, makeChart } from "../../runtime/actors.ts";
 import { closed } from "../call-errors.ts";
 import { commandOf, throwFailure } from "../command.ts";

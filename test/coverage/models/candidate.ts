@@ -1,5 +1,5 @@
 /** What happens to a candidate of an election. */
 import { defineModel } from "#coverage/coverage";
-import { candidateMachine } from "#machines/candidate";
+import { candidateMachine } from "#machines/candidate/machine";
 
 export const candidateModel = defineModel(candidateMachine, { name: "candidate" });

@@ -1,6 +1,6 @@
 /** The lease with what can be told to it. */
 import { defineModel } from "#coverage/coverage";
-import { leaseMachine } from "#machines/lease";
+import { leaseMachine } from "#machines/lease/machine";
 
 export const leaseModel = defineModel(leaseMachine, {
   name: "lease",

@@ -1,6 +1,6 @@
 /** What a leader answers to a claim for a lock, and what its owner and its session do. */
 import { defineModel } from "#coverage/coverage";
-import { lockMachine } from "#machines/lock";
+import { lockMachine } from "#machines/lock/machine";
 
 export const lockModel = defineModel(lockMachine, {
   name: "lock",

@@ -1,6 +1,6 @@
 /** What a leader and the client say to a session. */
 import { defineModel } from "#coverage/coverage";
-import { sessionMachine } from "#machines/session";
+import { sessionMachine } from "#machines/session/machine";
 
 export const sessionModel = defineModel(sessionMachine, {
   name: "session",

@@ -1,6 +1,6 @@
 /** A supervisor of three children, and what they may do. */
 import { criteria, defineModel } from "#coverage/coverage";
-import { supervisorMachine } from "#machines/supervisor";
+import { supervisorMachine } from "#machines/supervisor/machine";
 
 export const supervisorModel = defineModel(supervisorMachine, {
   name: "supervisor",

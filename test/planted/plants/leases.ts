@@ -6,7 +6,7 @@ import { firstSeeds, isReply, readers, scripted, withCommits } from "../script.t
 
 type Guards = typeof import("#machines/peer/guards");
 type Context = typeof import("#machines/peer/context");
-type LeaseModule = typeof import("#services/kv/lease");
+type LeaseModule = typeof import("#services/lease/lease");
 type Checks = typeof import("#services/kv/epoch-checks");
 
 const seeds = firstSeeds(8);
@@ -67,7 +67,7 @@ export const r19Lease: Plant = {
   name: "R19 lease",
   what: "a lease that was once granted is taken for valid until it is given up",
   variant: [
-    replace<LeaseModule>("#services/kv/lease", (original, ran) => ({
+    replace<LeaseModule>("#services/lease/lease", (original, ran) => ({
       Lease: class extends original.Lease {
         #held = false;
         override renew(...args: Parameters<InstanceType<LeaseModule["Lease"]>["renew"]>): number {
@@ -141,7 +141,7 @@ export const p4: Plant = {
   name: "P4",
   what: "the lease runs from the moment its confirmation is processed",
   variant: [
-    replace<LeaseModule>("#services/kv/lease", (original, ran) => ({
+    replace<LeaseModule>("#services/lease/lease", (original, ran) => ({
       Lease: class extends original.Lease {
         readonly #clock: Clock;
         constructor(clock: Clock) {

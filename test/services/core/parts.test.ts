@@ -9,7 +9,7 @@ import {
   restartWaitMs,
   settingRelations,
 } from "#machines/protocol/settings";
-import { Lease, readInstant } from "#services/kv/lease";
+import { Lease, readInstant } from "#services/lease/lease";
 import { RequestMemory } from "#services/node/request-memory";
 import { SentFrames } from "#services/runtime/sent-frames";
 

@@ -8,7 +8,7 @@ import type { Answer } from "#services/kv/answers";
 import { KvLeader } from "#services/kv/leader";
 import type { Tombstone } from "#services/kv/reaper";
 import type { ByteModifier } from "#services/kv/modifiers";
-import { Lease, readInstant } from "#services/kv/lease";
+import { Lease, readInstant } from "#services/lease/lease";
 import { Outbox } from "#services/runtime/outbox";
 import { PeerObjects } from "#services/peer/objects";
 import { VirtualClock } from "#test/support/virtual-clock";

@@ -1,7 +1,7 @@
 /** Many ensembles take turns, so that none of them misses its timeouts. Source: docs/decisions/0018. */
 import { expect, it } from "vitest";
-import { FollowedEnsembles } from "#services/liveness/followed";
-import { LedEnsembles, mostDue } from "#services/liveness/led";
+import { FollowedEnsembles } from "#services/liveness/followed-ensembles";
+import { LedEnsembles, mostDue } from "#services/liveness/led-ensembles";
 import { ElectionQueue, mostElections } from "#services/peer/election-queue";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { ended } from "../locks/clients.ts";

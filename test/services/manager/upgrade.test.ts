@@ -2,7 +2,7 @@
 import "#services/client/locks/locks";
 import { expect, it } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
-import { ownVersions } from "#machines/protocol/versions";
+import { ownVersions } from "#machines/protocol/features";
 import { createClient } from "#services/client/client";
 import { olderVersions, TestCluster } from "../node/cluster.ts";
 

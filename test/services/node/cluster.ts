@@ -3,7 +3,7 @@ import { type EnsembleName, type NodeName, nodesUser } from "#machines/protocol/
 import type { ClientRequest, ClientResponse, MembersDone, Message } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock, Storage, WriteBatch } from "#machines/protocol/ports";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
-import { ownVersions, type Versions } from "#machines/protocol/versions";
+import { ownVersions, type Versions } from "#machines/protocol/features";
 import type { MemberChange } from "#machines/protocol/views";
 import type { TraceRecord } from "#machines/protocol/trace";
 import type { PeerMembership } from "#services/manager/membership";

@@ -5,7 +5,7 @@ import type { ClientRequest, PeerMessage, Reply } from "#machines/protocol/messa
 import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
 import { PageCache } from "#services/kv/page-cache";
 import type { Answer } from "#services/kv/answers";
-import { Liveness } from "#services/liveness/liveness";
+import { Liveness } from "#services/liveness/beats";
 import { Outbox } from "#services/runtime/outbox";
 import { ElectionQueue } from "#services/peer/election-queue";
 import { PeerHost } from "#services/peer/peer-host";

@@ -1,6 +1,6 @@
 /** One actor a request: its trace, its crash, and thousands of them. Source: issue "Ring"; seed, `tanodb_write_fsm_sup`. */
 import { describe, expect, it } from "vitest";
-import { claim } from "#machines/protocol/claim";
+import { claim } from "#machines/protocol/ring-claim";
 import type { RingRequest, VnodeCommand } from "#machines/protocol/ring-messages";
 import { emptyRing } from "#machines/protocol/ring";
 import type { TraceRecord } from "#machines/protocol/trace";

@@ -1,6 +1,6 @@
 /** Whole ring requests, from the client through a node's request to the vnodes. Source: seed "Quorum Requests"; issue "Ring". */
 import { afterEach, describe, expect, it } from "vitest";
-import { atom } from "#machines/protocol/term";
+import { atom } from "#machines/protocol/ring-key";
 import type { VnodeAnswer } from "#services/client/public-types";
 import { RingError } from "#services/client/ring-error";
 import { MemoryVnodeStore } from "#services/storage/vnode-memory";

@@ -7,7 +7,7 @@ import { nodesUser } from "#machines/protocol/identifiers";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { systemClock, systemRandom } from "#cli/ports";
+import { systemClock, systemRandom } from "#cli/wiring/system-ports";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Bus, Storage } from "#machines/protocol/ports";
 import { makeSettings } from "#machines/protocol/settings";

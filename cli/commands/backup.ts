@@ -1,0 +1,281 @@
+/** `quorate backup`, `restore` and `dump`: data as a file. */
+import type { Command } from "commander";
+import { QuorateError } from "#machines/protocol/errors";
+import { nodeOf } from "#machines/protocol/identifiers";
+import type { QuorateClient } from "#services/client/public-types";
+import { decodeValue, encodeValue } from "#services/client/values";
+import {
+  type BackupLine,
+  checkBackup,
+  type DataLine,
+  type EntryLine,
+  type EnsembleLine,
+  readBackup,
+  writeBackup,
+} from "./backup-file.ts";
+import { type Terminal, toJson, UsageError } from "../output.ts";
+import { nameList, renaming } from "../parse.ts";
+import { type Connect, findTarget, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+
+interface BackupOptions extends TargetOptions {
+  readonly out: string;
+}
+
+interface RestoreOptions extends TargetOptions {
+  readonly members?: readonly string[];
+  readonly as?: Readonly<Record<string, string>>;
+  readonly continue?: true;
+}
+
+interface DumpOptions {
+  readonly out: string;
+  readonly json?: true;
+}
+
+const longTimeoutMs = 60_000;
+
+export function addBackupCommands(program: Command, terminal: Terminal, connect: Connect): void {
+  withTargetOptions(program.command("backup"), longTimeoutMs)
+    .description("write all entries and counters into a file, while others go on writing")
+    .argument("[ensembles...]", "names of ensembles (else: all)")
+    .requiredOption("--out <file>", "the file; it is complete as soon as it has this name")
+    .addHelpText(
+      "after",
+      "\nExamples:\n  quorate backup --out monday.backup\n  quorate backup accounts --out accounts.backup\n",
+    )
+    .action((ensembles: string[], options: BackupOptions) => backup(ensembles, options, terminal, connect));
+  withTargetOptions(program.command("restore"), longTimeoutMs)
+    .description("make ensembles from a backup: none of them may exist")
+    .argument("<file>", "what quorate backup or quorate dump has written")
+    .option(
+      "--members <nodes>",
+      "nodes that get the data, like n1,n2,n3 (else: nodes of the same names as before)",
+      nameList,
+    )
+    .option("--as <old=new>", "another name for an ensemble; repeatable", renaming)
+    .option("--continue", "go on with a restore of this file that was interrupted")
+    .addHelpText(
+      "after",
+      "\nExamples:\n  quorate restore monday.backup\n  quorate restore monday.backup --as accounts=accounts2\n",
+    )
+    .action((file: string, options: RestoreOptions) => restore(file, options, terminal, connect));
+  program
+    .command("dump")
+    .description("write what a stopped node has on its disk into a file for quorate restore")
+    .argument("<dir>", "the node's data directory")
+    .requiredOption("--out <file>", "the file")
+    .option("--json", "print JSON, errors too")
+    .addHelpText("after", "\nExample:\n  quorate dump data/n1 --out n1.backup\n")
+    .action((dir: string, options: DumpOptions) => dump(dir, options, terminal));
+}
+
+// -------------------------------------------------------------------------------------------------------------- backup
+
+async function backup(
+  wanted: readonly string[],
+  options: BackupOptions,
+  terminal: Terminal,
+  connect: Connect,
+): Promise<void> {
+  const { out, timeout: timeoutMs } = options;
+  const { cluster } = findTarget(options, terminal.env);
+  await withClient(connect, options, terminal.env, async (client) => {
+    const ensembles = wanted.length > 0 ? [...new Set(wanted)] : await client.ensembles({ timeoutMs });
+    const lines = await writeBackup(out, cluster, linesOf(client, ensembles, timeoutMs));
+    tell(terminal, options, { file: out, ensembles, entries: lines - ensembles.length });
+  });
+}
+
+async function* linesOf(
+  client: QuorateClient,
+  ensembles: readonly string[],
+  timeoutMs: number,
+): AsyncGenerator<BackupLine> {
+  for (const ensemble of ensembles) {
+    const { entries, counters, epoch } = await client.ensemble(ensemble).snapshot({ timeoutMs });
+    const { views = [] } = (await client.status({ timeoutMs })).ensembles[ensemble] ?? {};
+    yield { ensemble, members: (views[0] ?? []).map(nodeOf), epoch };
+    for (const [counter, count] of Object.entries(counters)) yield { counter, count };
+    for (const { key, value, expiresInMs } of entries) yield lineOf(key, encodeValue(value, Infinity), expiresInMs);
+  }
+}
+
+function lineOf(key: string, bytes: Uint8Array, ttlMs: number | undefined): EntryLine {
+  return { key, value: toBase64(bytes), ...(ttlMs === undefined ? {} : { ttlMs }) };
+}
+
+function toBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
+}
+
+// ------------------------------------------------------------------------------------------------------------- restore
+
+/** Writes that are under way at a time. */
+const atOnce = 500;
+const pauseMs = 200;
+const startOf2020 = Date.UTC(2020, 0, 1);
+
+async function restore(file: string, options: RestoreOptions, terminal: Terminal, connect: Connect): Promise<void> {
+  const { as: names = {}, timeout: timeoutMs } = options;
+  const { ensembles: found, sha256 } = await checkBackup(file);
+  const unknown = Object.keys(names).find((name) => !found.some(({ ensemble }) => ensemble === name));
+  if (unknown !== undefined) throw new UsageError(`${file} has no ensemble ${unknown}`);
+  await withClient(connect, options, terminal.env, async (client) => {
+    const nameOf = (ensemble: string): string => new Map(Object.entries(names)).get(ensemble) ?? ensemble;
+    const targets = found.map(({ ensemble }) => nameOf(ensemble));
+    const twice = targets.find((name, at) => targets.indexOf(name) !== at);
+    if (twice !== undefined) throw new UsageError(`two ensembles would get the name ${twice}: nothing was written`);
+    const present = await client.ensembles({ timeoutMs });
+    const existing = targets.filter((name) => present.includes(name));
+    if (options.continue === true) await checkUnfinished(client, existing, file, sha256, timeoutMs);
+    else if (existing[0] !== undefined) throw exists(existing[0]);
+    const missing = found.filter(({ ensemble }) => !existing.includes(nameOf(ensemble)));
+    await create(client, missing, nameOf, options);
+    // Where it stands, the restore has not ended. Nothing else is written before all have it.
+    const mark = { key: unfinishedKey, value: toBase64(encodeValue(sha256, Infinity)) };
+    await Promise.all(targets.map((target) => write(client, target, mark, timeoutMs)));
+    let entries = 0;
+    let target = "";
+    let lines: DataLine[] = [];
+    const flush = async (): Promise<void> => {
+      await Promise.all(lines.map((line) => write(client, target, line, timeoutMs)));
+      entries += lines.length;
+      lines = [];
+    };
+    for await (const line of readBackup(file)) {
+      if ("ensemble" in line) {
+        await flush();
+        target = nameOf(line.ensemble);
+      } else {
+        lines.push(line);
+        if (lines.length >= atOnce) await flush();
+      }
+    }
+    await flush();
+    await Promise.all(targets.map((target) => repeat(() => client.ensemble(target).delete(unfinishedKey), timeoutMs)));
+    tell(terminal, options, { file, ensembles: targets, entries });
+  });
+}
+
+/** An entry that an ensemble has while a restore writes to it: the hash of the file. */
+const unfinishedKey = "quorate restore is not finished";
+
+/**
+ * Whoever goes on with a restore writes over what is there. So that has to be from this file, and nobody else's.
+ * @throws QuorateError ENSEMBLE_EXISTS
+ */
+async function checkUnfinished(
+  client: QuorateClient,
+  ensembles: readonly string[],
+  file: string,
+  sha256: string,
+  timeoutMs: number,
+): Promise<void> {
+  for (const ensemble of ensembles) {
+    const store = client.ensemble(ensemble);
+    const mark = await store.get(unfinishedKey, { timeoutMs });
+    if (mark?.value === sha256) continue;
+    // It was interrupted before it had written anything.
+    if (mark === undefined && (await store.list({}, { limit: 1, timeoutMs }).toArray()).length === 0) continue;
+    throw new QuorateError(
+      "ENSEMBLE_EXISTS",
+      `${ensemble} has data that no unfinished restore of ${file} has written: nothing was changed. ` +
+        "To restore into a new ensemble, choose another name with --as, without --continue",
+    );
+  }
+}
+
+function exists(ensemble: string): QuorateError {
+  return new QuorateError(
+    "ENSEMBLE_EXISTS",
+    `an ensemble ${ensemble} exists: nothing was written. Choose another name with --as. ` +
+      "If a restore of this file was interrupted, go on with --continue",
+  );
+}
+
+/** Versions and fencing tokens go on above all that were ever given, also since the backup: nobody elects a leader each second for years. */
+async function create(
+  client: QuorateClient,
+  found: readonly EnsembleLine[],
+  nameOf: (ensemble: string) => string,
+  { members, timeout: timeoutMs }: RestoreOptions,
+): Promise<void> {
+  const seconds = Math.floor((Date.now() - startOf2020) / 1000);
+  for (const { ensemble, members: before, epoch } of found) {
+    const firstEpoch = epoch < seconds ? seconds : epoch + 2 ** 20;
+    const config = { members: members ?? before, options: { firstEpoch } };
+    await client.admin.createEnsemble(nameOf(ensemble), config, { timeoutMs });
+  }
+}
+
+async function write(client: QuorateClient, ensemble: string, line: DataLine, timeoutMs: number): Promise<void> {
+  const store = client.ensemble(ensemble);
+  await repeat(async () => {
+    if ("key" in line) {
+      const { key, value, ttlMs } = line;
+      await store.put(key, decodeValue(Buffer.from(value, "base64"), key), ttlMs === undefined ? {} : { ttlMs });
+    } else {
+      const missing = line.count - (await store.counter(line.counter).get());
+      // With an id it is added once, however often it is asked for.
+      if (missing !== 0) await store.counter(line.counter).add(missing, { once: `restore to ${line.count}` });
+    }
+  }, timeoutMs);
+}
+
+/** Nobody else writes here yet. So it does no harm to repeat a write whose outcome is not known. */
+async function repeat(act: () => Promise<unknown>, timeoutMs: number): Promise<void> {
+  const untilMs = performance.now() + timeoutMs;
+  for (;;) {
+    try {
+      await act();
+      return;
+    } catch (error) {
+      const isPassing = error instanceof QuorateError && passing.has(error.code);
+      if (!isPassing || performance.now() > untilMs) throw error;
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    }
+  }
+}
+
+const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT", "NO_SUCH_ENSEMBLE"]);
+
+// ---------------------------------------------------------------------------------------------------------------- dump
+
+async function dump(dir: string, options: DumpOptions, terminal: Terminal): Promise<void> {
+  const { readDirectory } = await import("#services/storage/check/dump");
+  const directory = await readDirectory(dir);
+  const ensembles: string[] = [];
+  let damaged = 0;
+  async function* lines(): AsyncGenerator<BackupLine> {
+    for await (const found of directory.read()) {
+      if ("ensemble" in found) {
+        ensembles.push(found.ensemble);
+        yield found;
+      } else if ("damaged" in found) {
+        damaged += 1;
+        terminal.err(`left out, since it is damaged: ${found.damaged}\n`);
+      } else if ("count" in found) yield found;
+      else yield lineOf(found.key, found.value, found.ttlMs);
+    }
+  }
+  try {
+    const count = await writeBackup(options.out, directory.cluster, lines());
+    tell(terminal, options, { file: options.out, ensembles, entries: count - ensembles.length, damaged });
+  } finally {
+    await directory.close();
+  }
+}
+
+interface Report {
+  readonly file: string;
+  readonly ensembles: readonly string[];
+  readonly entries: number;
+  readonly damaged?: number;
+}
+
+function tell(terminal: Terminal, { json }: { readonly json?: true }, report: Report): void {
+  const { file, ensembles, entries } = report;
+  terminal.out(
+    json === true ? `${toJson(report)}\n` : `${file}: ${entries} entries of ${ensembles.join(", ") || "no ensemble"}\n`,
+  );
+}

@@ -1,0 +1,227 @@
+/** `quorate kv`: the operations on one key. */
+import process from "node:process";
+import { type Command, Option } from "commander";
+import { maxTtlMs } from "#machines/protocol/expiry";
+import type { EnsembleClient, Entry, WriteOptions } from "#services/client/public-types";
+import { type Terminal, table, toJson } from "../output.ts";
+import { jsonOrText, wholeNumber } from "../parse.ts";
+import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+
+interface KvOptions extends TargetOptions {
+  readonly version: string;
+  readonly readRepair?: true;
+  readonly ttl?: number;
+}
+
+type Operation = (
+  ensemble: EnsembleClient,
+  key: string,
+  value: unknown,
+  options: KvOptions,
+) => Promise<Entry<unknown> | undefined>;
+
+interface KvCommand {
+  readonly name: string;
+  readonly does: string;
+  readonly takesValue: boolean;
+  readonly takesVersion: boolean;
+  readonly takesTtl?: true;
+  /** What is printed when there is no entry to print. */
+  readonly absent: string;
+  readonly example: string;
+  readonly run: Operation;
+}
+
+const commands: readonly KvCommand[] = [
+  {
+    name: "get",
+    does: "read a key; prints null with --json when it does not exist (exit code 0)",
+    takesValue: false,
+    takesVersion: false,
+    absent: "no such key",
+    example: "quorate kv get demo alice --json",
+    run: (ensemble, key, _value, { timeout, readRepair }) =>
+      ensemble.get(key, { timeoutMs: timeout, readRepair: readRepair === true }),
+  },
+  {
+    name: "settle",
+    does: "read a key after a write of unknown outcome; that write cannot appear afterwards",
+    takesValue: false,
+    takesVersion: false,
+    absent: "no such key",
+    example: "quorate kv settle demo alice",
+    run: (ensemble, key, _value, { timeout }) => ensemble.settle(key, { timeoutMs: timeout }),
+  },
+  {
+    name: "put",
+    does: "write a key, whatever it holds",
+    takesValue: true,
+    takesVersion: false,
+    absent: "",
+    example: `quorate kv put demo alice '{"balance":10}'`,
+    takesTtl: true,
+    run: (ensemble, key, value, options) => ensemble.put(key, value, writing(options)),
+  },
+  {
+    name: "create",
+    does: "write a key that must not exist",
+    takesValue: true,
+    takesVersion: false,
+    absent: "",
+    example: "quorate kv create demo alice hello",
+    takesTtl: true,
+    run: (ensemble, key, value, options) => ensemble.create(key, value, writing(options)),
+  },
+  {
+    name: "update",
+    does: "write a key whose version must be the one named",
+    takesValue: true,
+    takesVersion: true,
+    absent: "",
+    example: "quorate kv update demo alice hello --version VERSION",
+    takesTtl: true,
+    run: (ensemble, key, value, options) => ensemble.update(key, options.version, value, writing(options)),
+  },
+  {
+    name: "touch",
+    does: "set a new expiry, and leave the value as it is",
+    takesValue: false,
+    takesVersion: false,
+    takesTtl: true,
+    absent: "done",
+    example: "quorate kv touch demo alice --ttl 60000",
+    run: async (ensemble, key, _value, { timeout, ttl = 0 }) => {
+      await ensemble.touch(key, ttl, { timeoutMs: timeout });
+      return undefined;
+    },
+  },
+  {
+    name: "delete",
+    does: "delete a key, whatever it holds",
+    takesValue: false,
+    takesVersion: false,
+    absent: "deleted",
+    example: "quorate kv delete demo alice",
+    run: async (ensemble, key, _value, { timeout }) => {
+      await ensemble.delete(key, { timeoutMs: timeout });
+      return undefined;
+    },
+  },
+  {
+    name: "safe-delete",
+    does: "delete a key whose version must be the one named",
+    takesValue: false,
+    takesVersion: true,
+    absent: "deleted",
+    example: "quorate kv safe-delete demo alice --version VERSION",
+    run: async (ensemble, key, _value, { timeout, version }) => {
+      await ensemble.safeDelete(key, version, { timeoutMs: timeout });
+      return undefined;
+    },
+  },
+];
+
+function writing({ timeout, ttl }: KvOptions): WriteOptions {
+  return { timeoutMs: timeout, ...(ttl === undefined ? {} : { ttlMs: ttl }) };
+}
+
+export function addKvCommand(program: Command, terminal: Terminal, connect: Connect): void {
+  const kv = program.command("kv").description("read and write keys of an ensemble");
+  kv.addHelpText("after", `\nExamples:\n${commands.map((one) => `  ${one.example}\n`).join("")}`);
+  for (const one of commands) addOne(kv, one, terminal, connect);
+  addList(kv, terminal, connect);
+  addWatch(kv, terminal, connect);
+}
+
+interface ManyOptions extends TargetOptions {
+  readonly limit?: number;
+  readonly reverse?: true;
+  readonly keys?: true;
+}
+
+function ofPrefix(kv: Command, name: string, does: string): Command {
+  return withTargetOptions(kv.command(name))
+    .description(does)
+    .argument("<ensemble>", "name of the ensemble")
+    .argument("[prefix]", "what the keys begin with", "")
+    .option("--keys", "without values");
+}
+
+function addList(kv: Command, terminal: Terminal, connect: Connect): void {
+  ofPrefix(kv, "list", "print the entries of all keys, or of those with a prefix, in their order")
+    .option("--limit <n>", "at most so many", wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option("--reverse", "the last key first")
+    .addHelpText("after", "\nExamples:\n  quorate kv list demo\n  quorate kv list demo jobs/ --keys\n")
+    .action(async (ensemble: string, prefix: string, options: ManyOptions) =>
+      withClient(connect, options, terminal.env, async (client) => {
+        const { limit, reverse = false, keys, timeout } = options;
+        const wanted = {
+          reverse,
+          values: keys !== true,
+          timeoutMs: timeout,
+          ...(limit === undefined ? {} : { limit }),
+        };
+        for await (const entry of client.ensemble(ensemble).list({ prefix }, wanted))
+          terminal.out(lineOf(entry, options));
+      }),
+    );
+}
+
+function addWatch(kv: Command, terminal: Terminal, connect: Connect): void {
+  ofPrefix(kv, "watch", "print each change of keys until it is stopped")
+    .addHelpText("after", "\nExample:\n  quorate kv watch demo jobs/\n")
+    .action(async (ensemble: string, prefix: string, options: ManyOptions) =>
+      withClient(connect, options, terminal.env, async (client) => {
+        const watch = client.ensemble(ensemble).watch({ prefix }, { values: options.keys !== true });
+        const stop = (): void => void watch.close();
+        process.once("SIGINT", stop).once("SIGTERM", stop);
+        for await (const event of watch) {
+          if (event.type === "put") terminal.out(lineOf(event.entry, options));
+          else if (event.type === "delete")
+            terminal.out(
+              options.json === true
+                ? `${toJson({ key: event.key, isDeleted: true })}\n`
+                : `${event.key}  (${event.reason})\n`,
+            );
+        }
+      }),
+    );
+}
+
+function lineOf(entry: Entry<unknown>, { json, keys }: ManyOptions): string {
+  if (json === true) return `${toJson(entry)}\n`;
+  if (keys === true) return `${entry.key}\n`;
+  return `${entry.key}  ${typeof entry.value === "string" ? entry.value : toJson(entry.value)}\n`;
+}
+
+function addOne(kv: Command, one: KvCommand, terminal: Terminal, connect: Connect): void {
+  const command = kv.command(one.name).description(one.does);
+  command.argument("<ensemble>", "name of the ensemble").argument("<key>", "the key, at most 1,024 bytes");
+  if (one.takesValue) command.argument("<value>", "JSON, or a plain string when it does not parse");
+  if (one.takesVersion) command.requiredOption("--version <version>", "the version that a get or a write answered");
+  if (one.takesTtl === true) {
+    const option = new Option("--ttl <ms>", "the entry expires after this time");
+    command.addOption(option.argParser(wholeNumber(1, maxTtlMs)).makeOptionMandatory(one.name === "touch"));
+  }
+  if (one.name === "get") command.option("--read-repair", "ask a quorum of replicas, and mend those that differ");
+  withTargetOptions(command);
+  command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
+  command.action(async (ensemble: string, key: string, ...rest: unknown[]) => {
+    const value = one.takesValue ? jsonOrText(rest[0] as string) : undefined;
+    const options = command.opts<KvOptions>();
+    const entry = await withClient(connect, options, terminal.env, (client) =>
+      one.run(client.ensemble(ensemble), key, value, options),
+    );
+    terminal.out(options.json === true ? `${toJson(entry)}\n` : showEntry(entry, one.absent));
+  });
+}
+
+function showEntry(entry: Entry<unknown> | undefined, absent: string): string {
+  if (entry === undefined) return `${absent}\n`;
+  return table([
+    ["key", entry.key],
+    ["value", typeof entry.value === "string" ? entry.value : toJson(entry.value)],
+    ["version", entry.version],
+    ...(entry.expiresInMs === undefined ? [] : [["expires in", `${entry.expiresInMs} ms`]]),
+  ]);
+}

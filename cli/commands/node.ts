@@ -1,0 +1,217 @@
+/** `quorate node`: one node in this process, until it is told to stop. */
+import { setTimeout as delay } from "node:timers/promises";
+import { type Command, Option } from "commander";
+import { QuorateError } from "#machines/protocol/errors";
+import type { Settings } from "#machines/protocol/settings";
+import { type Entrance, enterCluster, peersReady } from "#services/node/join-cluster";
+import type { EnsembleConfig, NodeOptions, QuorateNode } from "#services/client/public-types";
+import { type Health, serveHealth } from "../node/health.ts";
+import { completeOptions } from "../node/config.ts";
+import { describeError, type Terminal, toJson } from "../output.ts";
+import { type Address, address, ensembleOption, name, nameList, oneOf, settingOption } from "../parse.ts";
+import { systemClock } from "../wiring/system-ports.ts";
+import { connectionOf, type NatsFlags, withNatsFlags } from "../target.ts";
+
+export type StartNode = (options: NodeOptions) => Promise<QuorateNode>;
+
+/** What a node that `quorate up` has started tells it. */
+export type NodeReport =
+  | { readonly type: "started" }
+  | { readonly type: "ready" }
+  | { readonly type: "failed"; readonly code: string; readonly message: string };
+
+/** The channel to the `quorate up` that started this process. */
+export interface Parent {
+  tell(report: NodeReport): void;
+  /** Calls `listener` when that process is gone. */
+  onGone(listener: () => void): void;
+  /** Closes the channel, which else would keep this process. */
+  leave(): void;
+}
+
+interface NodeCommandOptions extends NatsFlags {
+  readonly name: string;
+  readonly cluster: string;
+  readonly data: string;
+  readonly members?: readonly string[];
+  readonly enable?: true;
+  readonly join?: readonly string[];
+  readonly ensemble?: Record<string, EnsembleConfig>;
+  readonly set?: Record<string, unknown>;
+  readonly backend: "level" | "memory";
+  readonly logLevel: NonNullable<NodeOptions["logLevel"]>;
+  readonly metrics?: Address;
+  readonly json?: true;
+}
+
+export function addNodeCommand(
+  program: Command,
+  terminal: Terminal,
+  start: StartNode,
+  parent: Parent | undefined,
+): void {
+  const command = program.command("node").description("run one node in this process until SIGINT or SIGTERM");
+  withNatsFlags(command, "else NATS_URL, else nats://127.0.0.1:4222", "node")
+    .option("--name <name>", "the node's name in the cluster", name)
+    .option("--cluster <name>", "the cluster's name", name)
+    .option("--data <dir>", "the node's own directory; made when it does not exist")
+    .option(
+      "--members <nodes>",
+      "the nodes that make the cluster, like n1,n2,n3: the same at every node and every start",
+      nameList,
+    )
+    .addOption(
+      new Option("--enable", "make a cluster of this node alone, unless there is one").conflicts(["join", "members"]),
+    )
+    .addOption(
+      new Option("--join <nodes>", "join the cluster of one of these nodes, unless in it already; waits for them")
+        .argParser(nameList)
+        .conflicts("members"),
+    )
+    .option("--ensemble <name=nodes>", "an ensemble of fixed members, like demo=n1,n2,n3; repeatable", ensembleOption)
+    .option("--set <name=value>", "a setting of docs/SETTINGS.md, like tickMs=50; repeatable", settingOption)
+    .option("--backend <kind>", "level keeps objects on disk, memory forgets them", oneOf(["level", "memory"]), "level")
+    .option(
+      "--log-level <level>",
+      "debug, info, warn, error or silent",
+      oneOf(["debug", "info", "warn", "error", "silent"]),
+      "info",
+    )
+    .option("--metrics <[host:]port>", "answer /live, /ready and /metrics over HTTP, like 0.0.0.0:9464", address)
+    .option("--json", "print JSON, errors too");
+  command.addHelpText(
+    "after",
+    "\nExamples:\n  quorate node --name n1 --cluster demo --data data/n1 --members n1,n2,n3\n  quorate node --name n4 --cluster demo --data data/n4 --join n1,n2\n\n" +
+      "Each option can also be a variable, like QUORATE_NAME=n1, or stand in the configuration file.\n",
+  );
+  command.action(() => {
+    completeOptions(command, terminal.env);
+    return runNode(command.opts<NodeCommandOptions>(), terminal, start, parent);
+  });
+}
+
+/** How long a start that was told to stop may go on before it is given up. */
+const startPatienceMs = 5000;
+
+async function runNode(
+  options: NodeCommandOptions,
+  terminal: Terminal,
+  start: StartNode,
+  parent: Parent | undefined,
+): Promise<void> {
+  const stopped = whenToldToStop(parent);
+  const tell = (report: NodeReport): void => parent?.tell(report);
+  let health: Health | undefined;
+  try {
+    if (options.metrics !== undefined) health = await serveHealth(options.name, options.metrics);
+    void stopped.then(() => health?.stops());
+    await serve(options, terminal, start, stopped, tell, (node) => health?.started(node));
+  } catch (error) {
+    tell({ type: "failed", ...describeError(error) });
+    throw error;
+  } finally {
+    health?.close();
+    parent?.leave();
+  }
+}
+
+async function serve(
+  options: NodeCommandOptions,
+  terminal: Terminal,
+  start: StartNode,
+  stopped: Promise<void>,
+  tell: (report: NodeReport) => void,
+  started: (node: QuorateNode) => void,
+): Promise<void> {
+  const ensembles = options.ensemble ?? {};
+  const starting = startWithNats(start, stopped, terminal, {
+    name: options.name,
+    cluster: options.cluster,
+    ...connectionOf(options),
+    dataDir: options.data,
+    ...(options.members === undefined ? {} : { members: options.members }),
+    ensembles,
+    settings: (options.set ?? {}) as Partial<Settings>,
+    backend: options.backend,
+    logLevel: options.logLevel,
+  });
+  const givenUp = stopped.then(() => delay(startPatienceMs, undefined, { ref: false }));
+  const node = await Promise.race([starting, givenUp]);
+  if (node === undefined) throw new QuorateError("CANCELLED", `${options.name} was told to stop while it started`);
+  tell({ type: "started" });
+  started(node);
+  const waiting = new AbortController();
+  const ready = announce(node, Object.keys(ensembles), options, terminal, waiting.signal, tell);
+  try {
+    // A failure ends the wait; being ready does not.
+    await Promise.race([
+      stopped,
+      ready.then(() => stopped),
+      node.whenRemoved().then((reason) => Promise.reject(reason)),
+    ]);
+  } finally {
+    waiting.abort();
+    await node.stop();
+  }
+  await ready;
+}
+
+const natsPauseMs = 1000;
+
+/** A machine may start its node before its NATS server: the node waits for it, and says so once. */
+async function startWithNats(
+  start: StartNode,
+  stopped: Promise<void>,
+  terminal: Terminal,
+  options: NodeOptions,
+): Promise<QuorateNode> {
+  let isStopped = false;
+  void stopped.then(() => {
+    isStopped = true;
+  });
+  for (let told = false; ; told = true) {
+    try {
+      return await start(options);
+    } catch (error) {
+      if (isStopped || !(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
+      if (!told) terminal.err(`${options.name} waits for its NATS server: ${error.message}\n`);
+    }
+    await Promise.race([stopped, delay(natsPauseMs)]);
+  }
+}
+
+/** Says so once it is in its cluster, and every ensemble of this node has a leader to follow or is led here; waits as long as that takes. */
+async function announce(
+  node: QuorateNode,
+  ensembles: readonly string[],
+  options: NodeCommandOptions,
+  terminal: Terminal,
+  signal: AbortSignal,
+  tell: (report: NodeReport) => void,
+): Promise<void> {
+  try {
+    await enterCluster(node, entranceOf(options), signal, systemClock);
+    const mine = ensembles.filter((one) => options.ensemble?.[one]?.members.includes(options.name) === true);
+    await peersReady(node, mine, signal);
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    return;
+  }
+  tell({ type: "ready" });
+  terminal.out(options.json === true ? `${toJson({ event: "ready", node: node.name })}\n` : `${node.name} ready\n`);
+}
+
+function entranceOf({ enable, join, members }: NodeCommandOptions): Entrance {
+  if (members !== undefined) return { kind: "members" };
+  if (enable === true) return { kind: "enable" };
+  return join === undefined ? { kind: "stay" } : { kind: "join", nodes: join };
+}
+
+/** Resolves on SIGINT, SIGTERM or SIGHUP, or when the `quorate up` that started this process is gone. */
+function whenToldToStop(parent: Parent | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    // Listeners stay, so that an impatient second signal does not end the process in the middle of its last write.
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => resolve());
+    parent?.onGone(() => resolve());
+  });
+}

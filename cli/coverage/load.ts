@@ -1,0 +1,297 @@
+/** Finds the machine or the model in a user's file, as bundlers would load it. */
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { basename, dirname, extname, join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { AnyStateMachine } from "xstate";
+import { defineModel, type Model, type Source } from "#coverage/coverage";
+import { placeOfPath } from "#coverage/emit";
+import { callWithGuesses, machinesMade, madeIn } from "#coverage/made";
+import { isMachine, isModel } from "#coverage/model";
+import { QuorateError } from "#machines/protocol/errors";
+import { type Alias, type ConfigLoader, findAlias, missingImport } from "./alias.ts";
+import { projectOf } from "./written.ts";
+import { UsageError } from "../output.ts";
+
+export interface Loaded {
+  readonly model: Model;
+  /** The file, absolute. */
+  readonly path: string;
+  /** Its text, and that of the files beside it that it imports. */
+  readonly text: string;
+  readonly from: Omit<Source, "path">;
+}
+
+export interface LoadOptions {
+  readonly cwd: string;
+  /** Conditions of package imports and exports, for TypeScript files. */
+  readonly conditions?: readonly string[];
+  /** Runs the file anew, if it was loaded before. */
+  readonly isAgain?: boolean;
+}
+
+type Exports = Readonly<Record<string, unknown>>;
+type Found = Pick<Loaded, "model" | "from">;
+
+const javascript = new Set([".js", ".mjs", ".cjs", ".jsx"]);
+const typescript = new Set([".ts", ".mts", ".cts", ".tsx"]);
+const browserNames =
+  "window|document|navigator|localStorage|sessionStorage|matchMedia|location|HTMLElement|Audio|Image|Notification|chrome";
+
+/**
+ * `FILE` or `FILE#NAME`: an export, or the id of a machine that is not exported. A file with one model, or without a model and
+ * with one machine, needs no name.
+ * @throws UsageError no such file, no such name, no machine in it, several; QuorateError CONFIG when it cannot be loaded.
+ */
+export async function loadModel(target: string, options: LoadOptions): Promise<Loaded> {
+  const at = target.lastIndexOf("#");
+  const [file, wanted] = at > 0 ? [target.slice(0, at), target.slice(at + 1)] : [target, ""];
+  const path = resolve(options.cwd, file);
+  if (!existsSync(path) || !statSync(path).isFile()) throw new UsageError(`there is no file ${file}`);
+  if (!javascript.has(extname(path)) && !typescript.has(extname(path)))
+    throw new UsageError(`${file} is neither JavaScript nor TypeScript (.js, .mjs, .cjs, .ts, .mts)`);
+  const text = textAround(path);
+  let needsBrowser = new RegExp(`\\b(${browserNames})\\??[.[]`).test(text);
+  if (needsBrowser) await import("#coverage/browser");
+  const load = (): ReturnType<typeof machinesMade> =>
+    machinesMade(() => importFile(path, file, options, needsBrowser), path);
+  const { machines, result } = await load().catch(async (error: unknown) => {
+    if (needsBrowser || !new RegExp(`(${browserNames}) is not defined`).test(String(error))) throw error;
+    needsBrowser = true;
+    await import("#coverage/browser");
+    return load();
+  });
+  const { model, from } = await pick(result as Exports, madeIn(path, machines), path, file, wanted);
+  return { model, path, text, from: needsBrowser ? { ...from, needsBrowser } : from };
+}
+
+/** Constants that guards compare with may stand in files beside. */
+function textAround(path: string): string {
+  const text = readFileSync(path, "utf8");
+  const beside = [...text.matchAll(/from\s*["'](\.[^"']+)["']/g)].flatMap(([, name = ""]) => {
+    const base = resolve(dirname(path), name);
+    const found = ["", ".ts", ".tsx", ".js", "/index.ts", "/index.js"].map((end) => base + end);
+    const first = found.find((one) => existsSync(one) && statSync(one).isFile());
+    return first === undefined ? [] : [readFileSync(first, "utf8")];
+  });
+  return [text, ...beside].join("\n");
+}
+
+async function pick(
+  found: Exports,
+  made: readonly AnyStateMachine[],
+  path: string,
+  file: string,
+  wanted: string,
+): Promise<Found> {
+  const usable = Object.entries(found).filter(([, value]) => isModel(value) || isMachine(value));
+  const list = usable.map(([name]) => name).join(", ");
+  if (wanted !== "" && wanted in found) return use(wanted, found[wanted], file);
+  if (wanted !== "") {
+    const hidden = made.findLast(({ id }) => id === wanted);
+    if (hidden !== undefined) return useHidden(hidden, file);
+    throw new UsageError(`${file} exports no ${wanted}${list === "" ? "" : `; there are ${list}`}`);
+  }
+  const models = usable.filter(([, value]) => isModel(value));
+  const [first, ...others] = models.length > 0 ? models : usable;
+  if (first === undefined) return pickMade(found, made, file, path);
+  const distinct = others.filter(([, value]) => value !== first[1]);
+  if (distinct.length > 0)
+    throw new UsageError(`${file} exports several: choose one, as in ${file}#${first[0]} (there are ${list})`);
+  return use(first[0], first[1], file);
+}
+
+/** A machine that a function or a class of the file makes, or one that the file keeps for itself. */
+async function pickMade(found: Exports, made: readonly AnyStateMachine[], file: string, path: string): Promise<Found> {
+  const children = new Set(made.flatMap((machine) => Object.values(machine.implementations.actors as Exports)));
+  const own = new Map(made.filter((machine) => !children.has(machine)).map((machine) => [machine.id, machine]));
+  const [hidden, ...others] = own.values();
+  if (others.length > 0)
+    throw new UsageError(
+      `${file} has several: choose one, as in ${file}#${[...own.keys()][0] ?? ""} (there are ${[...own.keys()].join(", ")})`,
+    );
+  if (hidden !== undefined) return useHidden(hidden, file);
+  for (const [name, value] of Object.entries(found)) {
+    if (typeof value !== "function") continue;
+    const called = name === "default" ? "make" : name;
+    const isClass = /^class\b/.test(String(value));
+    const make = (...args: unknown[]): unknown =>
+      isClass ? Reflect.construct(value, args) : (value as (...all: unknown[]) => unknown)(...args);
+    const first = await callFor(make, value.length, `${isClass ? "new " : ""}${called}`, path);
+    if (first?.machine !== undefined) return useMade(first.machine, name, first.code);
+    // An object may make its machine only when it is asked to.
+    const { result: object, code = "" } = first ?? {};
+    const methods =
+      typeof object !== "object" || object === null ? [] : Object.getOwnPropertyNames(Object.getPrototypeOf(object));
+    for (const method of methods.filter((one) => /machine|chart/i.test(one))) {
+      const run = (object as Record<string, unknown>)[method];
+      if (typeof run !== "function") continue;
+      const second = await callFor(
+        (...args) => run.apply(object, args) as unknown,
+        run.length,
+        `(${code}).${method}`,
+        path,
+      );
+      if (second?.machine !== undefined) return useMade(second.machine, name, second.code);
+    }
+  }
+  const names = Object.keys(found).join(", ");
+  throw new UsageError(
+    `${file} exports no XState 5 machine and no model${names === "" ? "" : ` (it exports ${names})`}`,
+  );
+}
+
+/** Calls something that may make a machine; undefined where it throws: it is no such thing, or needs more than can be guessed. */
+async function callFor(
+  make: (...args: unknown[]) => unknown,
+  count: number,
+  name: string,
+  path: string,
+): Promise<
+  { readonly machine: AnyStateMachine | undefined; readonly result: unknown; readonly code: string } | undefined
+> {
+  try {
+    const { machines, result: called } = await machinesMade(() => callWithGuesses(make, count), path);
+    const { result, code: args } = called as ReturnType<typeof callWithGuesses>;
+    const code = `${name}(${args})`;
+    if (isMachine(result)) return { machine: result, result, code };
+    const machine = machines.at(-1);
+    return {
+      machine,
+      result,
+      code: machine === undefined ? code : `await machineIn(() => ${code}, ${JSON.stringify(machine.id)})`,
+    };
+  } catch {
+    return undefined;
+  }
+}
+
+function useMade(machine: AnyStateMachine, name: string, made: string): Found {
+  return { model: defineModel(machine), from: { name, isModel: false, as: nameFor(machine), made } };
+}
+
+function nameFor({ id }: AnyStateMachine): string {
+  const name = id.replaceAll(/[^A-Za-z0-9]+(.)?/g, (_, next: string | undefined) => (next ?? "").toUpperCase());
+  return /^[A-Za-z]/.test(name) ? name : "machine";
+}
+
+function useHidden(machine: AnyStateMachine, file: string): Found {
+  const made = `await machineIn(() => import(${placeOfPath}), ${JSON.stringify(machine.id)})`;
+  return { model: defineModel(machine), from: { name: basename(file), isModel: false, as: nameFor(machine), made } };
+}
+
+function use(name: string, value: unknown, file: string): Found {
+  // What XState calls a machine that has no id.
+  const called = (id: string): string =>
+    id !== "(machine)" ? id : name === "default" ? basename(file).replace(/\..*$/, "") : name;
+  if (isModel(value)) return { model: { ...value, name: called(value.name) }, from: { name, isModel: true } };
+  if (isMachine(value))
+    return { model: defineModel(value, { name: called(value.id) }), from: { name, isModel: false } };
+  throw new UsageError(`${name} in ${file} is neither an XState 5 machine nor a model of one`);
+}
+
+/** Node.js runs plain JavaScript; what only a bundler understands goes through vite, the user's own first. */
+async function importFile(path: string, file: string, options: LoadOptions, isInBrowser: boolean): Promise<Exports> {
+  const query = [isInBrowser ? "browser" : "", options.isAgain === true ? "again" : ""].join("");
+  const isPlain = javascript.has(extname(path));
+  const vite = isPlain ? null : await findVite(options.cwd);
+  const direct = async (): Promise<Exports> =>
+    // oxlint-disable-next-line rooms/imports -- the user's file
+    (await import(/* @vite-ignore */ `${pathToFileURL(path).href}${query === "" ? "" : `?${query}`}`)) as Exports;
+  try {
+    if (vite !== null) return await importBundled(vite, path, options);
+    if (isPlain || stripsTypes()) return await direct();
+  } catch (error) {
+    const bundled = isPlain && isForBundlers(error) ? await findVite(options.cwd) : null;
+    try {
+      if (bundled !== null) return await importBundled(bundled, path, options);
+    } catch {
+      // The first message is the one to mend.
+    }
+    const message = error instanceof Error ? error.message : String(error);
+    throw new QuorateError("CONFIG", `${file} threw while it was loaded: ${message}`);
+  }
+  throw new QuorateError(
+    "CONFIG",
+    `${file} is TypeScript, which Node.js ${process.versions.node} does not run by itself: install vite (or vitest) in your ` +
+      "project, use Node.js 22.18 or newer, or name the built .js file",
+  );
+}
+
+/** Imports without an extension, by an alias, of other kinds of files, or JSX. */
+function isForBundlers(error: unknown): boolean {
+  const { code = "" } = error as { readonly code?: string };
+  return (
+    error instanceof SyntaxError || /^ERR_(MODULE_NOT_FOUND|UNKNOWN_FILE_EXTENSION|UNSUPPORTED_DIR_IMPORT)/.test(code)
+  );
+}
+
+/** Node.js 22.18 and newer. */
+function stripsTypes(): boolean {
+  const { features } = process as { readonly features: { readonly typescript?: unknown } };
+  return features.typescript === "strip" || features.typescript === "transform";
+}
+
+/** What of Vite is used here: it is a development dependency, of this package or of the user's. */
+interface ViteServer {
+  ssrLoadModule(path: string): Promise<Record<string, unknown>>;
+  close(): Promise<void>;
+}
+interface Vite extends ConfigLoader {
+  createServer(options: object): Promise<ViteServer>;
+}
+
+async function importBundled(vite: Vite, path: string, options: LoadOptions): Promise<Exports> {
+  try {
+    return await importWith(vite, path, options);
+  } catch (error) {
+    const missing = missingImport(String(error));
+    if (missing === null || /^[./]/.test(missing.name)) throw error;
+    const folder = dirname(path);
+    const alias = await findAlias(vite, missing.name, folder, projectOf(folder) ?? options.cwd);
+    if (alias !== null) return importWith(vite, path, options, alias);
+    if (!/^[@~#]\//.test(missing.name)) throw error;
+    const start = missing.name.slice(0, 2);
+    throw new Error(`it imports "${missing.name}": say in the "paths" of tsconfig.json which folder "${start}" is`);
+  }
+}
+
+async function importWith(vite: Vite, path: string, options: LoadOptions, alias: Alias = []): Promise<Exports> {
+  const conditions = [...(options.conditions ?? []), "module", "node", "development|production"];
+  const server = await vite.createServer({
+    configFile: false,
+    root: options.cwd,
+    logLevel: "silent",
+    appType: "custom",
+    server: { middlewareMode: true, hmr: false, ws: false, watch: null },
+    optimizeDeps: { noDiscovery: true, include: [] },
+    resolve: { conditions, alias, tsconfigPaths: true },
+    ssr: { resolve: { conditions } },
+  });
+  try {
+    return await server.ssrLoadModule(path);
+  } finally {
+    await server.close();
+  }
+}
+
+/** The user's own comes first; vitest brings one too. */
+async function findVite(cwd: string): Promise<Vite | null> {
+  const own = createRequire(join(cwd, "package.json"));
+  // Package managers may keep vitest's vite to itself.
+  const ways = [
+    () => own,
+    () => createRequire(own.resolve("vitest/package.json")),
+    () => createRequire(import.meta.filename),
+  ];
+  for (const way of ways) {
+    try {
+      const url = pathToFileURL(way().resolve("vite")).href;
+      // oxlint-disable-next-line rooms/imports -- the user's vite, if there is one
+      return (await import(/* @vite-ignore */ url)) as Vite;
+    } catch {
+      continue;
+    }
+  }
+  return null;
+}

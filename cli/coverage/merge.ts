@@ -1,0 +1,74 @@
+/** `quorate coverage --merge`: what machines the processes went through that ran with QUORATE_COVERAGE (record.ts). */
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { AnyStateMachine } from "xstate";
+import { CoverageRecorder, type Recorded } from "#coverage/coverage";
+import { seenHtml, seenText } from "#coverage/seen";
+import { type Terminal, toJson, UsageError } from "../output.ts";
+
+export interface MergeOptions {
+  /** A file of counts: added to, and written again. */
+  readonly counts?: string;
+  /** Directories of files that processes have written. */
+  readonly merge?: readonly string[];
+  readonly report: "text" | "json" | "html";
+}
+
+/** Machines by id, and those of their cells that are empty for a reason. */
+interface Wanted {
+  readonly machines: Readonly<Record<string, AnyStateMachine>>;
+  readonly cells?: Parameters<CoverageRecorder["coverage"]>[0];
+}
+
+export function reportMerged(options: MergeOptions, { machines, cells }: Wanted, terminal: Terminal): void {
+  const recorder = new CoverageRecorder(machines);
+  addEarlier(recorder, options.counts);
+  const files = (options.merge ?? []).flatMap(countFiles);
+  if (files.length === 0) throw new UsageError(`there are no counts in ${(options.merge ?? []).join(", ")}`);
+  for (const file of files) recorder.merge(readCounts(file));
+  writeCounts(recorder, options.counts);
+  // A machine of the catalogue that nobody ran is one that was never seen.
+  if (cells !== undefined) recorder.merge(Object.fromEntries(Object.keys(machines).map((name) => [name, nothing])));
+  const found = recorder.coverage(cells);
+  if (found.length === 0)
+    throw new UsageError(
+      `no machine called ${Object.keys(machines).join(", ")} ran: there are ${recorder.names.join(", ")}`,
+    );
+  const line = `${files.length} processes and threads`;
+  if (options.report === "json") terminal.out(`${toJson({ machines: found, files: files.length })}\n`);
+  else if (options.report === "html") terminal.out(seenHtml(found, [line]));
+  else terminal.out(`${seenText(found)}${line}\n`);
+}
+
+const nothing = { states: {}, transitions: {}, cells: {} };
+
+function countFiles(directory: string): string[] {
+  if (!existsSync(directory) || !statSync(directory).isDirectory())
+    throw new UsageError(`there is no directory ${directory}`);
+  return readdirSync(directory)
+    .filter((name) => name.endsWith(".json"))
+    .sort()
+    .map((name) => join(directory, name));
+}
+
+export function addEarlier(recorder: CoverageRecorder, counts: string | undefined): void {
+  if (counts !== undefined && existsSync(counts)) recorder.merge(readCounts(counts));
+}
+
+export function writeCounts(recorder: CoverageRecorder, counts: string | undefined): void {
+  if (counts !== undefined) writeFileSync(counts, `${toJson(recorder.toJSON())}\n`);
+}
+
+function readCounts(path: string): Recorded {
+  try {
+    const counts = JSON.parse(readFileSync(path, "utf8")) as Recorded;
+    for (const { states, transitions, cells } of Object.values(counts)) {
+      for (const part of [states, transitions, cells])
+        if (typeof part !== "object" || Object.values(part).some((count) => typeof count !== "number"))
+          throw new Error("no counts");
+    }
+    return counts;
+  } catch (error) {
+    throw new UsageError(`${path} holds no counts as --counts or QUORATE_COVERAGE writes them: ${String(error)}`);
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * `quorate coverage --recording` and `--live`: what of our own charts a cluster has gone through, and whether it was theirs.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import type { AnyStateMachine } from "xstate";
+import { checkConformance, CoverageRecorder } from "#coverage/coverage";
+import { seenHtml, seenText } from "#coverage/seen";
+import { catalogue } from "#machines/catalogue";
+import { emptyCells } from "#machines/cells";
+import { QuorateError } from "#machines/protocol/errors";
+import type { TraceRecord } from "#machines/protocol/trace";
+import { addEarlier, type MergeOptions, reportMerged, writeCounts } from "./merge.ts";
+import { makeLog } from "../wiring/log.ts";
+import { makeId, systemClock, systemRandom } from "../wiring/system-ports.ts";
+import { type Terminal, toJson, UsageError } from "../output.ts";
+import { readConfiguration } from "../wiring/nats-target.ts";
+import { connectionOf, type NatsFlags } from "../target.ts";
+import { natsBus } from "../wiring/client-wiring.ts";
+
+export interface RecordingOptions extends NatsFlags, MergeOptions {
+  readonly recording?: readonly string[];
+  readonly live?: number;
+  readonly cluster?: string;
+}
+
+const machines: Readonly<Record<string, AnyStateMachine>> = catalogue;
+const watchMs = 4000;
+const renewEveryMs = 1000;
+
+export async function reportRecordings(options: RecordingOptions, terminal: Terminal): Promise<void> {
+  const records = (options.recording ?? []).map(readRecording);
+  if (options.live !== undefined) records.push(await watch(options, options.live, terminal));
+  const recorder = new CoverageRecorder(machines);
+  addEarlier(recorder, options.counts);
+  const checks = records.map((list) => {
+    for (const record of list) recorder.add(record);
+    return checkConformance(list, machines);
+  });
+  writeCounts(recorder, options.counts);
+  const found = recorder.coverage(emptyCells);
+  const faults = checks.flatMap(({ faults: list }) => list);
+  const steps = checks.reduce((sum, check) => sum + check.steps, 0);
+  const gaps = checks.reduce((sum, check) => sum + check.gaps, 0);
+  const line = `${steps} steps checked against the charts, ${gaps} gaps, ${faults.length} faults`;
+  if (options.report === "json") terminal.out(`${toJson({ machines: found, conformance: { steps, gaps, faults } })}\n`);
+  else if (options.report === "html") terminal.out(seenHtml(found, [line]));
+  else terminal.out(`${seenText(found)}${line}\n`);
+  const [first] = faults;
+  if (first !== undefined) {
+    const { node, actor, n, event } = first.record;
+    throw new QuorateError(
+      "CONFIG",
+      `${faults.length} recorded steps are none of the charts'; the first: ${node} ${actor} #${n} ${event}: ${first.what}`,
+    );
+  }
+}
+
+/** What Quorate's own machines went through, also those that nobody ran. */
+export function reportOwnMerged(options: RecordingOptions, terminal: Terminal): void {
+  reportMerged(options, { machines, cells: emptyCells }, terminal);
+}
+
+/** Records as JSON lines, one a line, or batches of them (`{ "records": [...] }`), or one JSON array. */
+export function readRecording(path: string): TraceRecord[] {
+  if (!existsSync(path)) throw new UsageError(`there is no file ${path}`);
+  const whole = readFileSync(path, "utf8").trim();
+  try {
+    const parsed = whole.startsWith("[")
+      ? (JSON.parse(whole) as unknown[])
+      : whole
+          .split("\n")
+          .filter((line) => line !== "")
+          .map((line) => JSON.parse(line) as unknown);
+    return parsed.flatMap(recordsIn);
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    throw new UsageError(`${path} holds no trace records as JSON lines: ${String(error)}`);
+  }
+}
+
+function recordsIn(value: unknown): TraceRecord[] {
+  const { records, actor } = value as { readonly records?: readonly TraceRecord[]; readonly actor?: unknown };
+  if (Array.isArray(records)) return [...(records as readonly TraceRecord[])];
+  if (typeof actor !== "string") throw new UsageError("a line is no trace record");
+  return [value as TraceRecord];
+}
+
+/** Asks every node for its stream, for as long as is wanted. */
+async function watch(options: RecordingOptions, seconds: number, terminal: Terminal): Promise<TraceRecord[]> {
+  const cluster = options.cluster ?? readConfiguration(options.config, terminal.env).cluster ?? "demo";
+  const log = makeLog("warn", { cluster, part: "coverage" });
+  const bus = await natsBus({ ...connectionOf(options), cluster }, terminal.env)(
+    makeId("c", systemRandom),
+    makeId("b", systemRandom),
+    log,
+  );
+  const records: TraceRecord[] = [];
+  try {
+    bus.subscribeTraces(({ messages }) => {
+      for (const message of messages) if (message.type === "trace") records.push(...message.records);
+    });
+    const id = makeId("coverage-", systemRandom);
+    const untilMs = performance.now() + seconds * 1000;
+    while (performance.now() < untilMs) {
+      bus.publish({ kind: "watch" }, [{ type: "watch", id, ms: watchMs }]);
+      await new Promise((resolve) =>
+        systemClock.setTimer(
+          () => resolve(undefined),
+          Math.min(renewEveryMs, Math.max(0, untilMs - performance.now())),
+        ),
+      );
+    }
+  } finally {
+    await bus.close();
+  }
+  if (records.length === 0)
+    throw new QuorateError("UNAVAILABLE", `no node of cluster ${cluster} streamed anything in ${seconds} s`);
+  return records;
+}

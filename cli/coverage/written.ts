@@ -1,0 +1,129 @@
+/** Runs a written test file with the runner that it was written for. */
+import { spawn } from "node:child_process";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { dirname, join, relative, resolve } from "node:path";
+import type { WrittenResult } from "#coverage/report";
+import { aliasConfig, missingImport } from "./alias.ts";
+
+const configs = ["vitest.config", "vite.config"].flatMap((name) =>
+  ["ts", "mts", "cts", "js", "mjs", "cjs"].map((end) => `${name}.${end}`),
+);
+
+const pathsConfig = `import { defineConfig } from "vitest/config";
+
+// Lets tests import by the \`paths\` of tsconfig.json.
+export default defineConfig({ resolve: { tsconfigPaths: true } });
+`;
+
+/** @param beside the folder of the machine, which the test imports */
+export async function runWritten(path: string, runner: "vitest" | "node:test", beside: string): Promise<WrittenResult> {
+  const file = resolve(path);
+  const root = projectOf(dirname(file)) ?? commonFolder(dirname(file), beside);
+  // The machine's module may keep a timer.
+  if (runner === "node:test")
+    return resultOf(path, await execute(["--test", "--test-force-exit", "--test-reporter=tap", file], root));
+  const vitest = findVitest(root) ?? findVitest(process.cwd());
+  if (vitest === null)
+    return {
+      path,
+      passed: false,
+      tests: 0,
+      message: "vitest is not installed in your project, so it was not run",
+      config: "",
+    };
+  const run = (): Promise<Ended> =>
+    execute([vitest, "run", file, "--root", root, "--reporter=tap-flat", "--coverage.enabled=false"], root);
+  const first = resultOf(path, await run());
+  const config = join(root, "vitest.config.mjs");
+  const missing = first.passed ? null : missingImport(first.message);
+  if (missing === null) return first;
+  if (configs.some((name) => existsSync(join(root, name))))
+    return {
+      ...first,
+      message: `${first.message}. If ${missing.name} is an alias, add it to resolve.alias in the configuration of vitest`,
+    };
+  const text = hasPaths(root) ? pathsConfig : aliasConfig(missing.name, beside, root);
+  if (text === null) return first;
+  writeFileSync(config, text);
+  const second = resultOf(path, await run());
+  if (!second.passed) rmSync(config);
+  return second.passed ? { ...second, config } : first;
+}
+
+function hasPaths(root: string): boolean {
+  const path = join(root, "tsconfig.json");
+  return existsSync(path) && /"(paths|extends|references)"/.test(readFileSync(path, "utf8"));
+}
+
+/** The folder with the package.json. */
+export function projectOf(folder: string): string | null {
+  for (let at = folder; ; at = dirname(at)) {
+    if (existsSync(join(at, "package.json"))) return at;
+    if (dirname(at) === at) return null;
+  }
+}
+
+function commonFolder(a: string, b: string): string {
+  let at = a;
+  while (relative(at, b).startsWith("..")) at = dirname(at);
+  return at;
+}
+
+function findVitest(root: string): string | null {
+  try {
+    return join(dirname(createRequire(join(root, "package.json")).resolve("vitest/package.json")), "vitest.mjs");
+  } catch {
+    return null;
+  }
+}
+
+interface Ended {
+  readonly code: number | null;
+  readonly output: string;
+}
+
+function execute(args: readonly string[], cwd: string): Promise<Ended> {
+  return new Promise((done) => {
+    // A run inside of another vitest must not think that it is that one.
+    const env = Object.fromEntries(
+      Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_TEST|NODE_V8)/.test(name)),
+    );
+    const child = spawn(process.execPath, args, {
+      cwd,
+      env: { ...env, NO_COLOR: "1" },
+      stdio: ["ignore", "pipe", "pipe"],
+    });
+    let output = "";
+    const add = (text: Buffer): void => void (output += text.toString());
+    child.stdout.on("data", add);
+    child.stderr.on("data", add);
+    child.on("error", (error) => done({ code: 1, output: error.message }));
+    child.on("close", (code) => done({ code, output }));
+  });
+}
+
+function resultOf(path: string, { code, output }: Ended): WrittenResult {
+  const lines = output.split("\n");
+  const counted = /^# pass (\d+)$/m.exec(output)?.[1];
+  const passed = counted === undefined ? lines.filter((line) => /^ok \d+ - /.test(line)).length : Number(counted);
+  if (code === 0 && passed > 0) return { path, passed: true, tests: passed, message: "", config: "" };
+  if (lines.includes("1..0")) {
+    const message = "the test runner does not find it: give --out a folder that its configuration includes";
+    return { path, passed: false, tests: 0, message, config: "" };
+  }
+  if (output.includes("ERR_UNKNOWN_FILE_EXTENSION")) {
+    const message = "this Node.js cannot load TypeScript: use --runner vitest, or Node.js 22.18";
+    return { path, passed: false, tests: 0, message, config: "" };
+  }
+  const telling = lines
+    .filter((line) => /not ok|error|message|fail|cannot|no test/i.test(line))
+    .map((line) => line.trim());
+  return {
+    path,
+    passed: false,
+    tests: passed,
+    message: (telling.length > 0 ? telling : lines).slice(0, 6).join(" | ") || `exit code ${code}`,
+    config: "",
+  };
+}

@@ -1,0 +1,148 @@
+/** Starts the inspector: for a cluster on some NATS server, for a recording, or for applications. */
+import { catalogue } from "#machines/catalogue";
+import { QuorateError } from "#machines/protocol/errors";
+import type { Bus } from "#machines/protocol/ports";
+import type { QuorateClient } from "#services/client/public-types";
+import type { CommandPort } from "#visualizer/commands";
+import { type CountsFile, readCountsFile } from "#visualizer/counts-file";
+import { readRecording } from "#visualizer/recording";
+import { forApplications, type Inspector, startInspector } from "#visualizer/server";
+import type { InspectOptions } from "../commands/inspect.ts";
+import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
+import { type Terminal, toJson } from "../output.ts";
+import { makeLog } from "../wiring/log.ts";
+import { makeId, systemClock, systemRandom } from "../wiring/system-ports.ts";
+import { findTarget } from "../target.ts";
+import { assembleClient, type MakeBus, natsBus } from "../wiring/client-wiring.ts";
+
+/** @throws QuorateError CONFIG, UNAVAILABLE with what to do. */
+export async function inspect(options: InspectOptions, terminal: Terminal): Promise<void> {
+  const stopped = whenToldToStop();
+  const open = options.app === true ? openForApplications : options.recording === undefined ? openLive : openRecording;
+  const opened = await open(options, terminal);
+  const { url, applicationUrl: server } = opened.inspector;
+  if (options.json === true) terminal.out(`${toJson({ event: "inspector", url, ...(options.app && { server }) })}\n`);
+  else terminal.out(`inspector  ${url}\n${options.app === true ? `server     ${server}\n` : ""}`);
+  await stopped;
+  await opened.close();
+}
+
+interface Opened {
+  readonly inspector: Inspector;
+  close(): Promise<void>;
+}
+
+async function openForApplications({ host, port }: InspectOptions): Promise<Opened> {
+  const log = makeLog("warn", { part: "inspector" });
+  const inspector = await startInspector({
+    ...forApplications,
+    host,
+    port,
+    clock: systemClock,
+    random: systemRandom,
+    log,
+  });
+  return { inspector, close: () => inspector.close() };
+}
+
+async function openRecording(options: InspectOptions): Promise<Opened> {
+  const recording = await readRecording(options.recording ?? "");
+  const drawn = recording.definitions?.machines.map(({ name }) => name) ?? Object.keys(catalogue);
+  const counts = await readCounts(options.counts, drawn);
+  const inspector = await startInspector({
+    bus: null,
+    recording,
+    ...(counts === null ? {} : { counts }),
+    clock: systemClock,
+    random: systemRandom,
+    host: options.host,
+    port: options.port,
+    machines: catalogue,
+    cluster: recording.cluster,
+    log: makeLog("warn", { part: "inspector" }),
+  });
+  return { inspector, close: () => inspector.close() };
+}
+
+/** @throws QuorateError CONFIG */
+async function readCounts(path: string | undefined, drawn: readonly string[]): Promise<CountsFile | null> {
+  if (path === undefined) return null;
+  const counts = await readCountsFile(path);
+  const counted = Object.keys(counts.machines);
+  if (counted.some((name) => drawn.includes(name))) return counts;
+  const all = drawn.join(", ");
+  throw new QuorateError("CONFIG", `${path} counts ${counted.join(", ")}: there is no such chart here, but ${all}`);
+}
+
+async function openLive(options: InspectOptions, terminal: Terminal): Promise<Opened> {
+  const counts = await readCounts(options.counts, Object.keys(catalogue));
+  const target = findTarget({ ...options, timeout: 5000 }, terminal.env);
+  const undo: (() => Promise<void>)[] = [];
+  try {
+    const inspector = await openInspector({
+      cluster: target.cluster,
+      makeBus: natsBus(target, terminal.env),
+      host: options.host,
+      port: options.port,
+      controls: options.controls === true,
+      showValues: options.showValues === true,
+      ...(counts === null ? {} : { counts }),
+      undo,
+    });
+    return { inspector, close: () => runAll(undo) };
+  } catch (error) {
+    await runAll(undo);
+    throw error;
+  }
+}
+
+async function runAll(undo: readonly (() => Promise<void>)[]): Promise<void> {
+  for (const step of undo.toReversed()) await step();
+}
+
+export interface OpenOptions {
+  readonly cluster: string;
+  readonly makeBus: MakeBus;
+  readonly host?: string;
+  readonly port: number;
+  readonly controls: boolean;
+  readonly showValues: boolean;
+  readonly counts?: CountsFile;
+  /** Beside those for keys and leaders. */
+  readonly commands?: Readonly<Record<string, CommandPort>>;
+  /** Gets what closes everything again, even when this fails. */
+  readonly undo: (() => Promise<void>)[];
+}
+
+/** The inspector with a bus and a client of its own. */
+export async function openInspector(options: OpenOptions): Promise<Inspector> {
+  const { cluster, makeBus, undo } = options;
+  const log = makeLog("warn", { cluster, part: "inspector" });
+  const id = makeId("i", systemRandom);
+  const bus: Bus = await makeBus(id, makeId("b", systemRandom), log);
+  undo.push(() => bus.close());
+  const client: QuorateClient = await assembleClient({ cluster }, makeBus);
+  undo.push(() => client.close());
+  const inspector = await startInspector({
+    bus,
+    clock: systemClock,
+    random: systemRandom,
+    ...(options.host === undefined ? {} : { host: options.host }),
+    port: options.port,
+    machines: catalogue,
+    cluster,
+    log,
+    commands: { ...kvCommands(client), ...stepDownCommand(bus, systemClock), ...options.commands },
+    controls: options.controls,
+    showValues: options.showValues,
+    ...(options.counts === undefined ? {} : { counts: options.counts }),
+  });
+  undo.push(() => inspector.close());
+  return inspector;
+}
+
+function whenToldToStop(): Promise<void> {
+  return new Promise((resolve) => {
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => resolve());
+  });
+}

@@ -1,0 +1,86 @@
+/** What the command line does not say of a node comes from the environment, or else from the configuration file. */
+import { resolve } from "node:path";
+import { type Command, CommanderError, InvalidArgumentError } from "commander";
+import { type Environment, readConfiguration } from "../wiring/nats-target.ts";
+import { UsageError } from "../output.ts";
+
+/** They say how a node comes into its cluster. The first source that has one of them decides. */
+const entrances: readonly string[] = ["members", "join", "enable"];
+/** Spaces stand between several values of them. */
+const repeatable: readonly string[] = ["set", "ensemble"];
+const required = ["name", "cluster", "data"];
+/** They have names of their own there: docs/ACCESS.md. */
+const ofNats: readonly string[] = ["nats", "config", "json"];
+
+/** @throws UsageError when something is missing, or has no use. */
+export function completeOptions(command: Command, env: Environment): void {
+  const { config } = command.opts<{ readonly config?: string }>();
+  const file = readConfiguration(config, env);
+  const path = config ?? env["QUORATE_CONFIG"] ?? "";
+  const { data, ...others } = file.node ?? {};
+  const inFile = {
+    ...others,
+    ...(file.cluster === undefined ? {} : { cluster: file.cluster }),
+    ...(typeof data === "string" ? { data: resolve(path, "..", data) } : {}),
+  };
+  take(command, (name) => textsIn(env[variableOf(name)], name), variableOf);
+  take(
+    command,
+    (name) => textsOf(inFile[name as keyof typeof inFile]),
+    (name) => `${name} in ${path}`,
+  );
+  const unknown = Object.keys(others).find((name) => !optionsOf(command).some((one) => one.attributeName() === name));
+  if (unknown !== undefined) throw new UsageError(`${path}: a node has no option ${JSON.stringify(unknown)}`);
+  const missing = required.find((name) => command.getOptionValue(name) === undefined);
+  if (missing !== undefined)
+    throw new UsageError(`the node needs --${missing}, or ${variableOf(missing)}, or a configuration file that has it`);
+}
+
+function optionsOf(command: Command): Command["options"] {
+  return command.options.filter((option) => !ofNats.includes(option.attributeName()));
+}
+
+/** @param textsFor what a source says of an option, each as on the command line. */
+function take(command: Command, textsFor: (name: string) => readonly string[], nameIn: (name: string) => string): void {
+  const hasEntrance = entrances.some((name) => command.getOptionValue(name) !== undefined);
+  const given = entrances.filter((name) => textsFor(name).length > 0);
+  if (!hasEntrance && given.length > 1) throw new UsageError(`${given.map(nameIn).join(" and ")} exclude each other`);
+  for (const option of optionsOf(command)) {
+    const name = option.attributeName();
+    const isGiven = !["default", undefined].includes(command.getOptionValueSource(name));
+    if (isGiven || (hasEntrance && entrances.includes(name))) continue;
+    let value: unknown;
+    try {
+      for (const text of textsFor(name))
+        value = option.isBoolean() ? switchedOn(text) : (option.parseArg?.(text, value as never) ?? text);
+    } catch (error) {
+      if (!(error instanceof CommanderError)) throw error;
+      throw new UsageError(`${nameIn(name)}: ${error.message}`);
+    }
+    if (value !== undefined) command.setOptionValueWithSource(name, value, "config");
+  }
+}
+
+/** `QUORATE_ENABLE=0` must not make a cluster. */
+function switchedOn(text: string): true {
+  if (text === "true" || text === "1") return true;
+  throw new InvalidArgumentError("It takes true or false.");
+}
+
+/** `logLevel` is QUORATE_LOG_LEVEL. */
+function variableOf(name: string): string {
+  return `QUORATE_${name.replaceAll(/[A-Z]/g, "_$&").toUpperCase()}`;
+}
+
+function textsIn(text = "", name: string): readonly string[] {
+  return (repeatable.includes(name) ? text.split(/\s+/) : [text]).filter((one) => one !== "" && one !== "false");
+}
+
+/** `{ "tickMs": 50 }` is `tickMs=50`, and a list has commas. */
+function textsOf(value: unknown): readonly string[] {
+  if (value === undefined || value === false) return [];
+  if (Array.isArray(value)) return [value.join(",")];
+  if (typeof value === "string") return [value];
+  if (typeof value !== "object" || value === null) return [JSON.stringify(value)];
+  return Object.entries(value).map(([name, one]) => `${name}=${Array.isArray(one) ? one.join(",") : String(one)}`);
+}

@@ -1,0 +1,73 @@
+/** What Kubernetes, Prometheus and people ask a node over HTTP: `/live`, `/ready` and `/metrics`. */
+import { createServer, type ServerResponse } from "node:http";
+import { QuorateError } from "#machines/protocol/errors";
+import type { QuorateNode } from "#services/client/public-types";
+import type { Address } from "../parse.ts";
+
+export interface Health {
+  started(node: QuorateNode): void;
+  /** The node was told to stop: it is not ready any more. */
+  stops(): void;
+  close(): void;
+}
+
+interface Page {
+  readonly status: number;
+  readonly text: string;
+}
+
+/**
+ * Answers before the node has started, too, so that nobody restarts a node that waits for NATS.
+ * @throws QuorateError CONFIG when the port is taken, or not allowed.
+ */
+export async function serveHealth(name: string, { host, port }: Address): Promise<Health> {
+  let node: QuorateNode | undefined;
+  let waiting = `${name} starts, or waits for its NATS server`;
+  const pages: Readonly<Record<string, () => Page | Promise<Page>>> = {
+    // A process that can go on no more ends by itself. One that hangs answers nothing.
+    "/live": () => ({ status: 200, text: "live\n" }),
+    "/ready": () => {
+      const problems = node === undefined ? [waiting] : node.status().problems;
+      return problems.length === 0
+        ? { status: 200, text: "ready\n" }
+        : { status: 503, text: `not ready\n${problems.map((problem) => `${problem}\n`).join("")}` };
+    },
+    "/metrics": async () => ({ status: 200, text: node === undefined ? notServing : await node.metrics() }),
+  };
+  const server = createServer((request, response) => {
+    const path = (request.url ?? "").split("?", 1)[0] ?? "";
+    const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
+    if (request.method !== "GET" && request.method !== "HEAD")
+      return send(response, { status: 405, text: "only GET\n" });
+    if (page === undefined) return send(response, { status: 404, text: `${Object.keys(pages).join("\n")}\n` });
+    return void Promise.resolve()
+      .then(page)
+      .then(
+        (found) => send(response, found),
+        (error: unknown) => send(response, { status: 500, text: `${String(error)}\n` }),
+      );
+  });
+  await new Promise<void>((resolve, reject) => {
+    server.once("error", ({ message }) => reject(new QuorateError("CONFIG", `--metrics: ${message}`)));
+    server.listen(port, host, resolve);
+  });
+  return {
+    started: (one) => void (node = one),
+    stops: () => void ([node, waiting] = [undefined, `${name} stops`]),
+    close: () => {
+      server.close();
+      server.closeAllConnections();
+    },
+  };
+}
+
+/** Prometheus forgets what it cannot read: then nobody is told that the node is not ready. */
+const notServing = `# TYPE quorate_ready gauge
+quorate_ready 0
+# TYPE quorate_connected gauge
+quorate_connected 0
+`;
+
+function send(response: ServerResponse, { status, text }: Page): void {
+  response.writeHead(status, { "content-type": "text/plain; version=0.0.4; charset=utf-8" }).end(text);
+}

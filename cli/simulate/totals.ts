@@ -1,0 +1,101 @@
+/** Totals over the seeds of `quorate simulate`: what is shown on the way, and in the end. */
+import type { SeedRun } from "./seed.ts";
+
+/** What a run of many seeds comes to. */
+export interface Totals {
+  readonly seeds: number;
+  readonly failed: readonly (string | number)[];
+  readonly operations: number;
+  readonly operationsPerSecond: number;
+  readonly simulatedMs: number;
+  /** Keys whose history the judge gave up on. */
+  readonly undecidedKeys: number;
+  /**
+   * How often what went wrong: planned faults by kind, what the network and the disks did, frames that were lost, held or repeated for what
+   * they carry, and how an operator's calls ended.
+   */
+  readonly fired: Readonly<Record<string, Readonly<Record<string, number>>>>;
+}
+
+export class Tally {
+  #seeds = 0;
+  #simulatedMs = 0;
+  #operations = 0;
+  #undecidedKeys = 0;
+  readonly #failed: (string | number)[] = [];
+  readonly #fired: Record<string, Record<string, number>> = {};
+
+  add({ seed, violations, stats }: SeedRun): void {
+    this.#seeds += 1;
+    this.#simulatedMs += stats.simulatedMs;
+    this.#operations += sum(stats.workload.byKind);
+    this.#undecidedKeys += stats.undecidedKeys;
+    if (violations.length > 0) this.#failed.push(seed);
+    const { lost, repeated, late, cut, falseOffline } = stats.network;
+    const groups = {
+      fault: stats.faults,
+      frames: { lost, repeated, late, cut, falseOffline },
+      "frames of kind": stats.frames,
+      disk: stats.disk,
+      operator: stats.operator,
+      "sharing clients": stats.sharing,
+    };
+    for (const [group, counts] of Object.entries(groups)) {
+      const sums = (this.#fired[group] ??= {});
+      for (const [what, count] of Object.entries(counts)) sums[what] = (sums[what] ?? 0) + count;
+    }
+  }
+
+  get totals(): Totals {
+    const simulatedSeconds = Math.max(0.001, this.#simulatedMs / 1000);
+    return {
+      seeds: this.#seeds,
+      failed: this.#failed,
+      operations: this.#operations,
+      operationsPerSecond: Math.round((this.#operations / simulatedSeconds) * 10) / 10,
+      simulatedMs: Math.round(this.#simulatedMs),
+      undecidedKeys: this.#undecidedKeys,
+      fired: this.#fired,
+    };
+  }
+
+  /** @param wallMs how long it took, and `seedsNow` how many seeds ran in that time (others were known before). */
+  line(of: number, wallMs: number, seedsNow: number): string {
+    const seconds = Math.max(0.001, wallMs / 1000);
+    const { seeds, operations, simulatedMs, failed } = this.totals;
+    const share = seeds === 0 ? 0 : seedsNow / seeds;
+    const ratio = Math.round((simulatedMs * share) / 1000 / seconds);
+    const wrong = failed.length === 0 ? "" : `, ${failed.length} failed`;
+    return `${seeds} of ${of} seeds, ${(seedsNow / seconds).toFixed(1)} a second, ${ratio} times real time, ${operations} operations${wrong}${this.#undecidedKeys === 0 ? "" : `, ${this.#undecidedKeys} keys undecided`}`;
+  }
+
+  /** How often each kind fired, most frequent first; what never did is named at the end of its group. */
+  table(): string {
+    return Object.entries(this.#fired)
+      .map(([group, counts]) => [`${group}:`, ...linesOf(counts)].join("\n"))
+      .join("\n");
+  }
+}
+
+const lineWidth = 120;
+
+function linesOf(counts: Readonly<Record<string, number>>): string[] {
+  const fired = Object.entries(counts).filter(([, count]) => count > 0);
+  const never = Object.keys(counts).filter((what) => counts[what] === 0);
+  const width = 13 + Math.max(0, ...fired.map(([what]) => what.length));
+  const cells = fired
+    .toSorted((a, b) => b[1] - a[1])
+    .map(([what, count]) => `${String(count).padStart(10)} ${what}`.padEnd(width));
+  const perLine = Math.max(1, Math.floor(lineWidth / width));
+  const lines = Array.from({ length: Math.ceil(cells.length / perLine) }, (_, line) =>
+    cells
+      .slice(line * perLine, (line + 1) * perLine)
+      .join("")
+      .trimEnd(),
+  );
+  return never.length === 0 ? lines : [...lines, `         0 ${never.join(", ")}`];
+}
+
+function sum(counts: Readonly<Record<string, number>>): number {
+  return Object.values(counts).reduce((all, count) => all + count, 0);
+}

@@ -1,0 +1,126 @@
+/** The nodes of `quorate up`: a process each over NATS, or all in this process without it. */
+import { join } from "node:path";
+import type { Settings } from "#machines/protocol/settings";
+import { enterCluster, peersReady } from "#services/node/join-cluster";
+import type { NodeOptions, QuorateNode } from "#services/client/public-types";
+import type { NodePlan } from "./children.ts";
+import type { LocalControls } from "../inspect/inspector-commands.ts";
+import { NodeProcesses } from "./node-processes.ts";
+import { systemClock } from "../wiring/system-ports.ts";
+import type { ClusterFile, UpNode } from "./up-file.ts";
+import type { Network } from "./network.ts";
+import type { UpReporter } from "./reporter.ts";
+import { assembleNode } from "../wiring/node-wiring.ts";
+
+export interface UpNodes {
+  readonly list: readonly UpNode[];
+  /** Resolves when all peers lead or follow; rejects when a node ends before. */
+  readonly ready: Promise<void>;
+  readonly logDirectory: string;
+  unready(): string[];
+  /** Null when all nodes share this process. */
+  readonly controls: LocalControls | null;
+  /** From now on a node that ends is started again. */
+  watch(): void;
+}
+
+export interface StartNodesOptions {
+  readonly directory: string;
+  readonly plan: ClusterFile;
+  /** Fires when `up` is told to stop. */
+  readonly stop: AbortSignal;
+  readonly network: Network;
+  readonly settings: Partial<Settings>;
+  readonly logLevel: NonNullable<NodeOptions["logLevel"]>;
+  readonly say: UpReporter;
+  /** Called when a node has another pid. */
+  readonly changed: (nodes: readonly UpNode[]) => void;
+  /** Gets a step that stops whatever was started, even when this call fails. */
+  readonly undo: (() => Promise<void> | void)[];
+}
+
+/** @throws what the first node that fails says. */
+export function startNodes(options: StartNodesOptions): Promise<UpNodes> {
+  return options.network.url === null ? startInside(options) : startProcesses(options, options.network.url);
+}
+
+async function startProcesses(options: StartNodesOptions, url: string): Promise<UpNodes> {
+  const { network, say, plan, changed } = options;
+  const plans = plan.nodes.map((name) => planNode(options, name, url));
+  const processes = new NodeProcesses({ plans, network, say, changed });
+  options.undo.push(() => processes.stop());
+  const readies = await processes.start();
+  return {
+    ...follow(processes.list, readies, say),
+    logDirectory: join(options.directory, "logs"),
+    watch: () => processes.watch(),
+    controls: processes.controls,
+  };
+}
+
+async function startInside(options: StartNodesOptions): Promise<UpNodes> {
+  const { network, plan, settings, logLevel } = options;
+  const results = await Promise.allSettled(
+    plan.nodes.map((name) =>
+      assembleNode(
+        {
+          name,
+          cluster: plan.cluster,
+          dataDir: dataDirectory(options, name),
+          members: plan.nodes,
+          settings,
+          // The terminal is for results here; what goes wrong is still shown.
+          logLevel: logLevel === "info" ? "warn" : logLevel,
+        },
+        network.makeBus,
+      ),
+    ),
+  );
+  const started = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  options.undo.push(async () => void (await Promise.all(started.map((node) => node.stop()))));
+  for (const result of results) if (result.status === "rejected") throw result.reason;
+  const list = started.map(({ name }) => ({ name, pid: process.pid, dataDir: dataDirectory(options, name) }));
+  const ready = async (node: QuorateNode): Promise<void> => {
+    await enterCluster(node, { kind: "members" }, options.stop, systemClock);
+    await peersReady(node, [], options.stop);
+  };
+  return {
+    ...follow(list, started.map(ready), options.say),
+    logDirectory: "(this terminal)",
+    watch: () => undefined,
+    controls: null,
+  };
+}
+
+/** Tells of each node when it is ready, and of all when all are. */
+function follow(
+  list: readonly UpNode[],
+  readies: readonly Promise<void>[],
+  say: UpReporter,
+): Pick<UpNodes, "list" | "ready" | "unready"> {
+  const left = new Set(list.map(({ name }) => name));
+  const each = list.map(async (node, n) => {
+    await readies[n];
+    left.delete(node.name);
+    say.nodeReady(node);
+  });
+  const ready = Promise.all(each).then(() => undefined);
+  // It is awaited later, or never when starting fails elsewhere.
+  ready.catch(() => undefined);
+  return { list, ready, unready: () => [...left] };
+}
+
+function dataDirectory({ directory }: StartNodesOptions, name: string): string {
+  return join(directory, "nodes", name);
+}
+
+function planNode(options: StartNodesOptions, name: string, url: string): NodePlan {
+  const { plan, settings, logLevel, directory } = options;
+  const dataDir = dataDirectory(options, name);
+  const args = ["--name", name, "--cluster", plan.cluster, "--data", dataDir];
+  args.push("--members", plan.nodes.join(","));
+  for (const [setting, value] of Object.entries(settings)) args.push("--set", `${setting}=${JSON.stringify(value)}`);
+  if (logLevel !== "info") args.push("--log-level", logLevel);
+  const logFile = join(directory, "logs", `${name}.log`);
+  return { name, dataDir, logFile, url, args, environment: options.network.environment };
+}

@@ -1,0 +1,20 @@
+/** The cells that the chart of a candidate leaves empty; see machines/peer/cells. A test holds this table to the machine. */
+import type { CandidateEvent } from "./machine.ts";
+import type { EmptyCells } from "../empty-cells.ts";
+
+export const candidateConfigurations = ["campaigning", "pausing", "leading", "resigning", "stopped"] as const;
+type Configuration = (typeof candidateConfigurations)[number];
+type Cells = readonly EmptyCells<Configuration>[];
+
+function ignored(name: string, why: string, ...where: readonly Configuration[]): Cells {
+  return [{ kind: "ignored", name, why, where }];
+}
+
+const noCampaign = ignored("ignoreLateResult", "no campaign is under way", ...candidateConfigurations.slice(1));
+
+export const candidateEmptyCells: { readonly [T in CandidateEvent["type"]]: Cells } = {
+  elected: noCampaign,
+  failed: noCampaign,
+  termEnded: ignored("ignoreWithoutTerm", "it has no term that could end", "campaigning", "pausing", "stopped"),
+  stop: ignored("ignoreSecondStop", "it was told to stop before", "resigning", "stopped"),
+};

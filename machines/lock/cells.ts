@@ -1,0 +1,59 @@
+/** The cells that the chart of a claim for a lock leaves empty; see machines/peer/cells. A test holds this table to the machine. */
+import type { EmptyCells } from "../empty-cells.ts";
+import type { LockEvent } from "./machine.ts";
+
+export const lockConfigurations = [
+  "claiming.asking",
+  "claiming.pausing",
+  "claiming.waiting",
+  "held",
+  "releasing.asking",
+  "releasing.pausing",
+  "released",
+  "refused",
+  "lost",
+] as const;
+export type LockConfiguration = (typeof lockConfigurations)[number];
+type Cells = EmptyCells<LockConfiguration>;
+
+const afterwards = ["released", "refused", "lost"] as const;
+
+function ignored(name: string, why: string, where: readonly LockConfiguration[]): Cells {
+  return { kind: "ignored", name, why, where };
+}
+
+function except(...handled: readonly LockConfiguration[]): readonly LockConfiguration[] {
+  return lockConfigurations.filter((configuration) => !handled.includes(configuration));
+}
+
+const isOver = ignored("ignoreAfterEnd", "the claim has ended, whatever comes", afterwards);
+
+export const lockEmptyCells: { readonly [T in LockEvent["type"]]: readonly Cells[] } = {
+  granted: [
+    ignored("ignoreSecondGrant", "the leader has said so before, or the claim is given up and the leader hears of it", [
+      "held",
+      "releasing.asking",
+      "releasing.pausing",
+    ]),
+    isOver,
+  ],
+  queued: [ignored("ignoreLatePlace", "the claim has gone on since it asked", except("claiming.asking"))],
+  taken: [ignored("ignoreLateRefusal", "the claim has gone on since it asked", except("claiming.asking"))],
+  failed: [
+    ignored("ignoreLateFailure", "the claim has gone on since it asked", except("claiming.asking", "releasing.asking")),
+  ],
+  refused: [ignored("ignoreLateRefusal", "it was granted in another way", ["held"]), isOver],
+  leaderChanged: [ignored("ignoreNewLeader", "only who waits has to name his place again", except("claiming.waiting"))],
+  release: [
+    ignored("ignoreSecondRelease", "it is on its way already", ["releasing.asking", "releasing.pausing"]),
+    isOver,
+  ],
+  released: [
+    ignored(
+      "ignoreLateRelease",
+      "nobody waits for this answer any more",
+      except("releasing.asking", "releasing.pausing"),
+    ),
+  ],
+  sessionEnded: [isOver],
+};
