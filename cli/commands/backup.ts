@@ -242,7 +242,7 @@ const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", 
 // ---------------------------------------------------------------------------------------------------------------- dump
 
 async function dump(dir: string, options: DumpOptions, terminal: Terminal): Promise<void> {
-  const { readDirectory } = await import("#services/storage/check/dump");
+  const { mayHaveLostKeys, readDirectory } = await import("#services/storage/check/dump");
   const directory = await readDirectory(dir);
   const ensembles: string[] = [];
   let damaged = 0;
@@ -264,6 +264,11 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
   } finally {
     await directory.close();
   }
+  if (damaged > 0 || (await mayHaveLostKeys(dir)))
+    throw new QuorateError(
+      "CORRUPT",
+      `${dir} is damaged, so keys in ${options.out} may be missing or old. You can restore the file. For details run: quorate verify ${dir}`,
+    );
 }
 
 interface Report {

@@ -12,6 +12,23 @@ import type { Batch, Bus, Clock, Random } from "#machines/protocol/ports";
 import { type Instant, readInstant } from "../lease/lease.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
 
+/** What a node does while its peer does not serve, by the state of the peer's chart. */
+const stateInWords = new Map([
+  ["", "holds no peer"],
+  ["setup", "is starting"],
+  ["probe", "looks for a leader"],
+  ["pending", "waits to become a member"],
+  ["election", "waits for an election"],
+  ["prepare", "asks for votes"],
+  ["prelead", "has won an election"],
+  ["prefollow", "has voted"],
+  ["following", "follows a leader"],
+  ["leading", "leads, but is not ready"],
+  ["repair", "checks its data"],
+  ["exchange", "waits for a leader to copy from"],
+  ["stopped", "has stopped its peer"],
+]);
+
 /** First pause of a search; doubles up to `maxPauseMs`. Up to half of it again is added at random. */
 export const minPauseMs = 20;
 export const maxPauseMs = 250;
@@ -146,7 +163,9 @@ export class Locator {
     if (answers === undefined || answers.size === 0) {
       return `no node of cluster ${cluster} answered: check that its nodes run and that the cluster's name is right`;
     }
-    const states = [...answers].map(([node, state]) => `${node} ${state === "" ? "holds no peer" : `is in ${state}`}`);
+    const states = [...answers].map(
+      ([node, state]) => `${node} ${stateInWords.get(state) ?? `is in the state "${state}"`}`,
+    );
     return `no peer of ensemble ${ensemble} serves (${states.join(", ")}): check that a majority of its nodes runs`;
   }
 

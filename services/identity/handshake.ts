@@ -177,8 +177,8 @@ export class Handshake {
     this.#refuse(
       new QuorateError(
         "STALE_DATA",
-        `the data directory of ${node} is an old copy, or a copy of it has been started since: other nodes know its start ${start.age}, ` +
-          `which it has not seen. Put the newest directory back, or start ${node} with an empty one`,
+        `the data directory of ${node} is an old copy, or a copy of it has been started since. ` +
+          `Other nodes have seen ${node} run with newer data. Put the newest directory back, or start ${node} with an empty one`,
       ),
     );
   }

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
+import { checkBackup } from "#cli/commands/backup-file";
 import { ProgressBar } from "#cli/commands/progress-bar";
 import type { Finding, StoreReport } from "#services/storage/check/findings";
 import type { Storage } from "#machines/protocol/ports";
@@ -55,14 +56,16 @@ interface Ran {
   readonly err: string;
 }
 
-async function run(...args: string[]): Promise<Ran> {
+const run = (...args: string[]): Promise<Ran> => quorate("verify", ...args);
+
+async function quorate(...args: string[]): Promise<Ran> {
   let [out, err] = ["", ""];
   const refuse = (): never => {
     throw new Error("verify connects to nothing");
   };
   const terminal = { out: (text: string) => void (out += text), err: (text: string) => void (err += text), env: {} };
   const actions = { connect: refuse, startNode: refuse, up: refuse };
-  const code = await runCli(["verify", ...args], "0", terminal, actions);
+  const code = await runCli(args, "0", terminal, actions);
   return { code, out, err };
 }
 
@@ -208,6 +211,28 @@ describe("quorate verify", () => {
     flipByte(await tableFile(dir), 5000);
     await run(dir);
     expect(ours().filter((name) => !before.has(name) && statSync(join(tmpdir(), name)).isDirectory())).toEqual([]);
+  });
+});
+
+describe("quorate dump", () => {
+  it.each<[string, () => unknown]>([
+    ["a damaged object", () => flipObjects(dir, "demo", ["key 17"])],
+    ["a log that is cut", async () => cutFile(await logFile(dir), 0.2)],
+    ["a table that is gone", async () => rmSync(await tableFile(dir))],
+  ])("writes the rest and fails if it leaves keys out: %s", async (_, damage) => {
+    await damage();
+    const file = join(root, "rest.backup");
+    const { code, out, err } = await quorate("dump", dir, "--out", file, "--json");
+    const { entries } = JSON.parse(out) as { entries: number };
+    expect(entries).toBeGreaterThan(0);
+    expect(entries).toBeLessThan(keys.length);
+    expect([code, err]).toEqual([1, expect.stringContaining("CORRUPT")]);
+    await checkBackup(file);
+  });
+
+  it("succeeds if only a copy of the promises is damaged", async () => {
+    flipByte(`${dir}/facts.a`, 40);
+    expect((await quorate("dump", dir, "--out", join(root, "all.backup"))).code).toBe(0);
   });
 });
 

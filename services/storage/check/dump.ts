@@ -10,7 +10,7 @@ import { objectRange, soundObject, userKeyBytes } from "../object-codec.ts";
 import type { Saved } from "../record-codec.ts";
 import { checkPromises } from "./promises.ts";
 import { openReadCopy, openWorkbench, type ReadCopy } from "./read-copy.ts";
-import { findObjects, readOwner } from "./store-check.ts";
+import { checkStore, findObjects, readOwner } from "./store-check.ts";
 
 export type Dumped =
   | { readonly ensemble: string; readonly members: readonly string[]; readonly epoch: number }
@@ -50,6 +50,12 @@ export async function readDirectory(dir: string): Promise<Directory> {
     await workbench.close();
     throw error;
   }
+}
+
+/** A damaged or missing file can take keys with it, and `read` does not see those. Call it while the directory is closed. */
+export async function mayHaveLostKeys(dir: string): Promise<boolean> {
+  const { findings } = await checkStore(dir);
+  return findings.some(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
 }
 
 async function* readAll({ peers }: Saved, db: ReadCopy["db"]): AsyncGenerator<Dumped> {

@@ -201,7 +201,7 @@ describe("refused: definitely not executed, so it may be sent again, as a new re
     const second = outcomeOf(demo.put("k", 2));
     await cluster.clock.advance(5100);
     expect(second).toMatchObject({ end: "UNAVAILABLE" });
-    expect(second.message).toMatch(/n2 is in probe/);
+    expect(second.message).toMatch(/n2 looks for a leader/);
   });
 });
 
