@@ -19,7 +19,7 @@ interface Replaced {
 /** So many commits can be lost at most. */
 const mostReplaced = 400;
 
-export class EnsembleData implements TreePages {
+export class StoredEnsemble implements TreePages {
   readonly objects = new Map<string, StoredObject>();
   /** Keys whose object does not verify, with what is wrong. */
   readonly damaged = new Map<string, string>();
@@ -38,8 +38,8 @@ export class EnsembleData implements TreePages {
   #sorted: string[] | null = null;
 
   /** As the files would be copied: what is wrong with them, too. */
-  copy(): EnsembleData {
-    const copy = new EnsembleData();
+  copy(): StoredEnsemble {
+    const copy = new StoredEnsemble();
     for (const [key, object] of this.objects) copy.objects.set(key, object);
     for (const [key, what] of this.damaged) copy.damaged.set(key, what);
     for (const index of this.damagedSegments) copy.damagedSegments.add(index);

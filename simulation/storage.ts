@@ -10,7 +10,7 @@ import { damagedTree, isNamedBy } from "#services/storage/object-codec";
 import { Forest } from "#services/tree/forest";
 import type { ProcessClock } from "./clock.ts";
 import { rehashNow, type SimulatedDisk, type TreeWrite } from "./disk.ts";
-import type { EnsembleData } from "./ensemble-data.ts";
+import type { StoredEnsemble } from "./ensemble-data.ts";
 
 interface Commit {
   readonly batch: WriteBatch;
@@ -26,7 +26,7 @@ export class SimulatedStorage implements Storage {
   readonly #clock: ProcessClock;
   /** Commits in order; the first one is being written. */
   #pending: Commit[] = [];
-  #forest: Forest<EnsembleData>;
+  #forest: Forest<StoredEnsemble>;
   #isOpen = false;
   /** A commit failed: nobody knows what the disk holds. */
   #hasFailed = false;

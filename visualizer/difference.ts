@@ -1,7 +1,7 @@
 /** What changed between two contexts, path by path. */
 import type { Json } from "#machines/protocol/trace";
 
-export interface Change {
+export interface ContextChange {
   readonly path: string;
   /** Undefined when it was not there. */
   readonly before: Json | undefined;
@@ -12,13 +12,19 @@ type Data = { readonly [key: string]: Json };
 
 const maxDepth = 4;
 
-export function differences(before: Data, after: Data): Change[] {
-  const changes: Change[] = [];
+export function differences(before: Data, after: Data): ContextChange[] {
+  const changes: ContextChange[] = [];
   compare("", before, after, 0, changes);
   return changes;
 }
 
-function compare(path: string, before: Json | undefined, after: Json | undefined, depth: number, into: Change[]): void {
+function compare(
+  path: string,
+  before: Json | undefined,
+  after: Json | undefined,
+  depth: number,
+  into: ContextChange[],
+): void {
   if (depth < maxDepth && isData(before) && isData(after)) {
     for (const name of new Set([...Object.keys(before), ...Object.keys(after)])) {
       compare(path === "" ? name : `${path}.${name}`, before[name], after[name], depth + 1, into);

@@ -66,10 +66,6 @@ export class History {
     return world;
   }
 
-  baseData(): WorldData {
-    return this.#base.data();
-  }
-
   /** `index` is a multiple of `checkpointEvery`. */
   #before(index: number): World {
     const wanted = index / checkpointEvery;

@@ -27,7 +27,7 @@ import { below, percent } from "#coverage/report";
 import { QuorateError } from "#machines/protocol/errors";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { chartSvg } from "#visualizer/chart/svg";
-import { loadModel, type Loaded } from "../coverage/load.ts";
+import { loadModel, type LoadedModel } from "../coverage/load.ts";
 import { reachOf, searchModel } from "../coverage/search.ts";
 import { runWritten } from "../coverage/written.ts";
 import type { RecordingOptions } from "../coverage/recording.ts";
@@ -155,7 +155,7 @@ async function ifInstalled<T>(load: () => Promise<T>): Promise<T> {
   }
 }
 
-function loadFile(target: string, { conditions }: Options, isAgain = false): Promise<Loaded> {
+function loadFile(target: string, { conditions }: Options, isAgain = false): Promise<LoadedModel> {
   return loadModel(target, { cwd: process.cwd(), isAgain, ...(conditions === undefined ? {} : { conditions }) });
 }
 
@@ -298,14 +298,14 @@ function* judge(found: Report, { threshold, minScore }: Options, passed: boolean
 // -------------------------------------------------------------------------------------------------------------- files
 
 /** As the written file names the machine's. */
-function importPath({ path }: Loaded, written: string): string {
+function importPath({ path }: LoadedModel, written: string): string {
   const from = relative(dirname(resolve(written)), path).replaceAll("\\", "/");
   return from.startsWith(".") ? from : `./${from}`;
 }
 
 function testFile(
   plan: Plan,
-  loaded: Loaded,
+  loaded: LoadedModel,
   path: string,
   target: string,
   { runner, out, conditions }: Options,

@@ -13,7 +13,7 @@ import { type Alias, type ConfigLoader, findAlias, missingImport } from "./alias
 import { projectOf } from "./written.ts";
 import { UsageError } from "../output.ts";
 
-export interface Loaded {
+export interface LoadedModel {
   readonly model: Model;
   /** The file, absolute. */
   readonly path: string;
@@ -31,7 +31,7 @@ export interface LoadOptions {
 }
 
 type Exports = Readonly<Record<string, unknown>>;
-type Found = Pick<Loaded, "model" | "from">;
+type Found = Pick<LoadedModel, "model" | "from">;
 
 const javascript = new Set([".js", ".mjs", ".cjs", ".jsx"]);
 const typescript = new Set([".ts", ".mts", ".cts", ".tsx"]);
@@ -43,7 +43,7 @@ const browserNames =
  * with one machine, needs no name.
  * @throws UsageError no such file, no such name, no machine in it, several; QuorateError CONFIG when it cannot be loaded.
  */
-export async function loadModel(target: string, options: LoadOptions): Promise<Loaded> {
+export async function loadModel(target: string, options: LoadOptions): Promise<LoadedModel> {
   const at = target.lastIndexOf("#");
   const [file, wanted] = at > 0 ? [target.slice(0, at), target.slice(at + 1)] : [target, ""];
   const path = resolve(options.cwd, file);

@@ -3,7 +3,7 @@
  * the same on a slower machine.
  */
 import { findModel, type Found, type Plan } from "#coverage/coverage";
-import type { Loaded } from "./load.ts";
+import type { LoadedModel } from "./load.ts";
 
 const findMs = 2500;
 const planMs = 1500;
@@ -24,7 +24,7 @@ export interface Search {
 }
 
 /** @param old the written file, if there is one */
-export function searchModel({ model, text }: Loaded, old: string | null, isCheck: boolean): Search {
+export function searchModel({ model, text }: LoadedModel, old: string | null, isCheck: boolean): Search {
   const known = old === null ? null : readReach(old);
   const times = known === null ? 1 : patience[isCheck ? "check" : "write"];
   const before = process.cpuUsage();

@@ -1,6 +1,7 @@
 /** What the inspector's page may ask for: keys through a client, a leader's step down, and faults of a local cluster. */
 import { createHash } from "node:crypto";
 import { QuorateError } from "#machines/protocol/errors";
+import { adminRequest } from "#machines/protocol/messages";
 import type { Bus, Clock } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
 import type { EnsembleClient, QuorateClient } from "#services/client/public-types";
@@ -114,20 +115,7 @@ export function stepDownCommand(bus: Bus, clock: Clock): Commands {
       waiting.set(request, (code, message) =>
         end(() => (code === "ok" ? resolve({}) : reject(new QuorateError("UNAVAILABLE", message)))),
       );
-      bus.publish({ kind: "admin", node }, [
-        {
-          type: "admin",
-          id: request,
-          command: "stepDown",
-          ensemble,
-          node: "",
-          add: [],
-          remove: [],
-          backend: "",
-          options: "",
-          timeoutMs: 2000,
-        },
-      ]);
+      bus.publish({ kind: "admin", node }, [adminRequest(request, { command: "stepDown", ensemble }, 2000)]);
     });
   return {
     "peer.stepDown": {

@@ -2,21 +2,26 @@
  * What can be typed in the shell beside commands: `K1 = {ns, k1}.`, `ring:get(K1).`, `f().` A statement ends with a dot, as
  * in an Erlang shell.
  */
-import { atomTerm, binaryTerm, numberTerm, type Term } from "./terms.ts";
+import { atomTerm, binaryTerm, numberTerm, type ShellTerm } from "./terms.ts";
 
 /** A term that may hold variables and one call. */
-export type Expression =
-  | { readonly kind: "term"; readonly term: Term }
+export type ShellExpression =
+  | { readonly kind: "term"; readonly term: ShellTerm }
   | { readonly kind: "variable"; readonly name: string }
-  | { readonly kind: "tuple" | "list"; readonly items: readonly Expression[] }
-  | { readonly kind: "map"; readonly entries: readonly (readonly [Expression, Expression])[] }
+  | { readonly kind: "tuple" | "list"; readonly items: readonly ShellExpression[] }
+  | { readonly kind: "map"; readonly entries: readonly (readonly [ShellExpression, ShellExpression])[] }
   /** `module:name(args)`; a shell's own functions have no module. */
-  | { readonly kind: "call"; readonly module: string; readonly name: string; readonly args: readonly Expression[] };
+  | {
+      readonly kind: "call";
+      readonly module: string;
+      readonly name: string;
+      readonly args: readonly ShellExpression[];
+    };
 
 export interface Statement {
   /** The variable that is bound, if any. */
   readonly variable: string | undefined;
-  readonly expression: Expression;
+  readonly expression: ShellExpression;
 }
 
 /** The text ends before the statement does: more lines are awaited. */
@@ -106,7 +111,7 @@ class Parser {
     throw new SyntaxFault(`${JSON.stringify(sign)} is missing before ${JSON.stringify(this.#next().text)}`);
   }
 
-  #expression(): Expression {
+  #expression(): ShellExpression {
     const { kind, text } = this.#next();
     switch (kind) {
       case "number":
@@ -122,7 +127,7 @@ class Parser {
     }
   }
 
-  #afterAtom(name: string): Expression {
+  #afterAtom(name: string): ShellExpression {
     if (this.#is("(")) return { kind: "call", module: "", name, args: this.#list(")") };
     if (!this.#is(":")) return { kind: "term", term: atomTerm(name) };
     const called = this.#next();
@@ -131,7 +136,7 @@ class Parser {
     return { kind: "call", module: name, name: called.text, args: this.#list(")") };
   }
 
-  #afterSign(sign: string): Expression {
+  #afterSign(sign: string): ShellExpression {
     if (sign === "{") return { kind: "tuple", items: this.#list("}") };
     if (sign === "[") return { kind: "list", items: this.#list("]") };
     if (sign === "#{") return { kind: "map", entries: this.#entries() };
@@ -143,8 +148,8 @@ class Parser {
     return { kind: "term", term: binaryTerm(token.text) };
   }
 
-  #list(end: string): Expression[] {
-    const items: Expression[] = [];
+  #list(end: string): ShellExpression[] {
+    const items: ShellExpression[] = [];
     if (this.#is(end)) return items;
     do items.push(this.#expression());
     while (this.#is(","));
@@ -152,8 +157,8 @@ class Parser {
     return items;
   }
 
-  #entries(): (readonly [Expression, Expression])[] {
-    const entries: (readonly [Expression, Expression])[] = [];
+  #entries(): (readonly [ShellExpression, ShellExpression])[] {
+    const entries: (readonly [ShellExpression, ShellExpression])[] = [];
     if (this.#is("}")) return entries;
     do {
       const key = this.#expression();

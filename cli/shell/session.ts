@@ -7,7 +7,7 @@ import { isAtomText, type RingTerm } from "#machines/protocol/ring-key";
 import type { QuorateClient, RingCallOptions, RingClient, VnodeAnswer } from "#services/client/public-types";
 import { RingError } from "#services/client/ring-error";
 import { clusterCommandNames } from "../commands/cluster.ts";
-import { type Expression, parseStatements, type Statement, SyntaxFault, Unfinished } from "./parser.ts";
+import { type ShellExpression, parseStatements, type Statement, SyntaxFault, Unfinished } from "./parser.ts";
 import {
   atomTerm,
   binaryTerm,
@@ -15,12 +15,12 @@ import {
   listTerm,
   numberTerm,
   printTerm,
-  type Term,
+  type ShellTerm,
   toValue,
   tupleTerm,
 } from "./terms.ts";
 
-export interface SessionOptions {
+export interface ShellSessionOptions {
   readonly client: QuorateClient;
   /** What a call takes that does not say. */
   readonly counts: { readonly n: number; readonly r: number; readonly w: number };
@@ -63,11 +63,11 @@ Commands are those of the command line:
 class Failure extends Error {}
 
 export class ShellSession {
-  readonly #options: SessionOptions;
-  readonly #variables = new Map<string, Term>();
+  readonly #options: ShellSessionOptions;
+  readonly #variables = new Map<string, ShellTerm>();
   #pending = "";
 
-  constructor(options: SessionOptions) {
+  constructor(options: ShellSessionOptions) {
     this.#options = options;
   }
 
@@ -142,14 +142,14 @@ export class ShellSession {
     return { kind: "done", text };
   }
 
-  #bind(name: string, term: Term): void {
+  #bind(name: string, term: ShellTerm): void {
     const bound = this.#variables.get(name);
     if (bound === undefined) this.#variables.set(name, term);
     else if (printTerm(bound) !== printTerm(term))
       throw new Failure(`** exception error: no match of right hand side value ${printTerm(term)}`);
   }
 
-  async #value(expression: Expression): Promise<{ readonly term: Term; readonly notes: string }> {
+  async #value(expression: ShellExpression): Promise<{ readonly term: ShellTerm; readonly notes: string }> {
     if (expression.kind !== "call") return { term: this.#term(expression), notes: "" };
     const args = expression.args.map((arg) =>
       isForget(expression) ? arg : { kind: "term" as const, term: this.#term(arg) },
@@ -162,7 +162,7 @@ export class ShellSession {
     );
   }
 
-  #term(expression: Expression): Term {
+  #term(expression: ShellExpression): ShellTerm {
     switch (expression.kind) {
       case "term":
         return expression.term;
@@ -185,7 +185,7 @@ export class ShellSession {
   }
 
   /** The shell's own functions, named as Erlang's shell names them. */
-  #own(name: string, args: readonly Expression[]): Term {
+  #own(name: string, args: readonly ShellExpression[]): ShellTerm {
     const [arg] = args;
     if (name === "f") {
       if (arg === undefined) this.#variables.clear();
@@ -202,22 +202,22 @@ export class ShellSession {
   async #ring(
     module: string,
     name: string,
-    args: readonly Term[],
-  ): Promise<{ readonly term: Term; readonly notes: string }> {
+    args: readonly ShellTerm[],
+  ): Promise<{ readonly term: ShellTerm; readonly notes: string }> {
     const takesValue = name === "put";
     const least = takesValue ? 2 : 1;
     if (!modules.includes(module) || !functions.includes(name) || args.length < least || args.length > least + 1)
       throw new Failure(`** exception error: undefined function ${module}:${name}/${args.length}`);
-    const [bucket, key] = ringKeyOf(args[0] as Term);
+    const [bucket, key] = ringKeyOf(args[0] as ShellTerm);
     const { client, timeoutMs, counts } = this.#options;
     const options: RingCallOptions = { timeoutMs, ...counts, ...countsOf(args[least]) };
     const answers = await called(client.ring(bucket), name, key, args[1], options);
-    const term = tupleTerm(atomTerm("ok"), listTerm(answers.map((answer) => answerTerm(answer, args[0] as Term))));
+    const term = tupleTerm(atomTerm("ok"), listTerm(answers.map((answer) => answerTerm(answer, args[0] as ShellTerm))));
     return { term, notes: notesOn(answers) };
   }
 }
 
-function isForget(expression: Expression): boolean {
+function isForget(expression: ShellExpression): boolean {
   return expression.kind === "call" && expression.module === "" && expression.name === "f";
 }
 
@@ -225,15 +225,15 @@ function called(
   ring: RingClient,
   name: string,
   key: RingTerm,
-  value: Term | undefined,
+  value: ShellTerm | undefined,
   options: RingCallOptions,
 ): Promise<VnodeAnswer[]> {
   if (name === "get") return ring.get(key, options);
-  if (name === "put") return ring.put(key, toValue(value as Term), options);
+  if (name === "put") return ring.put(key, toValue(value as ShellTerm), options);
   return name === "delete" ? ring.delete(key, options) : ring.ping(key, options);
 }
 
-function ringKeyOf(term: Term): [RingTerm, RingTerm] {
+function ringKeyOf(term: ShellTerm): [RingTerm, RingTerm] {
   const items = term.kind === "tuple" && term.items.length === 2 ? term.items.map(ringTermOf) : [];
   const [bucket, key] = items;
   if (bucket === undefined || key === undefined)
@@ -243,12 +243,12 @@ function ringKeyOf(term: Term): [RingTerm, RingTerm] {
   return [bucket, key];
 }
 
-function ringTermOf(term: Term): RingTerm | undefined {
+function ringTermOf(term: ShellTerm): RingTerm | undefined {
   if (term.kind === "binary") return term.text;
   return term.kind === "atom" && isAtomText(term.name) ? { atom: term.name } : undefined;
 }
 
-function countsOf(term: Term | undefined): RingCallOptions {
+function countsOf(term: ShellTerm | undefined): RingCallOptions {
   if (term === undefined) return {};
   const value = toValue(term);
   if (term.kind !== "map") throw new Failure(`** exception error: bad argument: options are a map like #{r => 2}`);
@@ -256,7 +256,7 @@ function countsOf(term: Term | undefined): RingCallOptions {
 }
 
 /** Source: seed "Quorum Requests": `{ok, P}`, `{not_found, P, Key}`, `{found, P, {Key, Value}}`; RING `{error, P, Reason}`. */
-function answerTerm(answer: VnodeAnswer, key: Term): Term {
+function answerTerm(answer: VnodeAnswer, key: ShellTerm): ShellTerm {
   const partition = numberTerm(BigInt(answer.partition));
   switch (answer.status) {
     case "ok":
@@ -278,18 +278,18 @@ function notesOn(answers: readonly VnodeAnswer[]): string {
     .join("");
 }
 
-function errorTerm(error: QuorateError): Term {
+function errorTerm(error: QuorateError): ShellTerm {
   const missing = error instanceof RingError ? error.missing.map((partition) => numberTerm(BigInt(partition))) : [];
-  const details: [Term, Term][] = [
+  const details: [ShellTerm, ShellTerm][] = [
     [atomTerm("code"), atomTerm(error.code)],
     [atomTerm("message"), binaryTerm(error.message)],
-    ...(missing.length > 0 ? [[atomTerm("missing"), listTerm(missing)] as [Term, Term]] : []),
+    ...(missing.length > 0 ? [[atomTerm("missing"), listTerm(missing)] as [ShellTerm, ShellTerm]] : []),
   ];
   return tupleTerm(atomTerm("error"), { kind: "map", entries: details });
 }
 
 /** Replies one a line, as the seed shows them. */
-function layout(term: Term): string {
+function layout(term: ShellTerm): string {
   const [tag, list] = term.kind === "tuple" ? term.items : [];
   if (tag?.kind !== "atom" || list?.kind !== "list" || list.items.length === 0) return printTerm(term);
   return `{${printTerm(tag)},[${list.items.map(printTerm).join(",\n     ")}]}`;

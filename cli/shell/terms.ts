@@ -3,24 +3,24 @@
  * `{ "atom": "v1" }` and a tuple as `{ "tuple": [..] }`; strings and binaries are strings.
  */
 
-export type Term =
+export type ShellTerm =
   | { readonly kind: "atom"; readonly name: string }
   | { readonly kind: "number"; readonly value: number | bigint }
   | { readonly kind: "binary"; readonly text: string }
-  | { readonly kind: "tuple"; readonly items: readonly Term[] }
-  | { readonly kind: "list"; readonly items: readonly Term[] }
-  | { readonly kind: "map"; readonly entries: readonly (readonly [Term, Term])[] };
+  | { readonly kind: "tuple"; readonly items: readonly ShellTerm[] }
+  | { readonly kind: "list"; readonly items: readonly ShellTerm[] }
+  | { readonly kind: "map"; readonly entries: readonly (readonly [ShellTerm, ShellTerm])[] };
 
-export const atomTerm = (name: string): Term => ({ kind: "atom", name });
-export const binaryTerm = (text: string): Term => ({ kind: "binary", text });
-export const tupleTerm = (...items: readonly Term[]): Term => ({ kind: "tuple", items });
-export const listTerm = (items: readonly Term[]): Term => ({ kind: "list", items });
-export const numberTerm = (value: number | bigint): Term => ({ kind: "number", value });
+export const atomTerm = (name: string): ShellTerm => ({ kind: "atom", name });
+export const binaryTerm = (text: string): ShellTerm => ({ kind: "binary", text });
+export const tupleTerm = (...items: readonly ShellTerm[]): ShellTerm => ({ kind: "tuple", items });
+export const listTerm = (items: readonly ShellTerm[]): ShellTerm => ({ kind: "list", items });
+export const numberTerm = (value: number | bigint): ShellTerm => ({ kind: "number", value });
 
 const plainAtom = /^[a-z][\w@]*$/;
 
 /** As `~p` prints it, on one line. */
-export function printTerm(term: Term): string {
+export function printTerm(term: ShellTerm): string {
   switch (term.kind) {
     case "atom":
       return plainAtom.test(term.name) ? term.name : `'${escaped(term.name, "'")}'`;
@@ -48,7 +48,7 @@ const constants = new Map<string, boolean | null>([
 ]);
 
 /** What is stored. */
-export function toValue(term: Term): unknown {
+export function toValue(term: ShellTerm): unknown {
   switch (term.kind) {
     case "atom":
       return constants.has(term.name) ? constants.get(term.name) : { atom: term.name };
@@ -65,13 +65,13 @@ export function toValue(term: Term): unknown {
   }
 }
 
-function keyOf(term: Term): string {
+function keyOf(term: ShellTerm): string {
   if (term.kind === "atom") return term.name;
   return term.kind === "binary" ? term.text : printTerm(term);
 }
 
 /** What a stored value looks like, whoever wrote it. */
-export function fromValue(value: unknown): Term {
+export function fromValue(value: unknown): ShellTerm {
   if (value === null || typeof value === "boolean") return atomTerm(String(value));
   if (typeof value === "number" || typeof value === "bigint") return numberTerm(value);
   if (typeof value === "string") return binaryTerm(value);

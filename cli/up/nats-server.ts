@@ -12,7 +12,7 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { QuorateError } from "#machines/protocol/errors";
 
-export interface FindOptions {
+export interface FindServerOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** Default: `quorate` in XDG_CACHE_HOME or ~/.cache. */
   readonly cacheDir?: string;
@@ -27,7 +27,7 @@ export interface FindOptions {
  * @returns the path of a nats-server, or null when there is none and none can be fetched.
  * @throws QuorateError CONFIG when NATS_SERVER_BIN names something that cannot be run.
  */
-export async function findNatsServer(options: FindOptions = {}): Promise<string | null> {
+export async function findNatsServer(options: FindServerOptions = {}): Promise<string | null> {
   const env = options.env ?? process.env;
   const named = env["NATS_SERVER_BIN"];
   if (named !== undefined && named !== "") {

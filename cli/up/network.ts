@@ -12,7 +12,7 @@ import type { UpOptions } from "../commands/up.ts";
 import type { UpReporter } from "./reporter.ts";
 import { type MakeBus, natsBus } from "../wiring/client-wiring.ts";
 
-export interface Network {
+export interface UpNetwork {
   /** Without credentials; null when there is no NATS: all nodes share this process. */
   readonly url: string | null;
   /** What processes of nodes get beside the own environment: credentials are no arguments, which everybody can see. */
@@ -31,7 +31,7 @@ export async function chooseNetwork(
   cluster: string,
   env: Terminal["env"],
   say: UpReporter,
-): Promise<Network> {
+): Promise<UpNetwork> {
   if (options.embedded === true) return embedded(cluster, say, "as asked for: no other process can reach this cluster");
   const named = options.nats ?? (env["NATS_URL"] || readConfiguration(options.config, env).servers);
   if (named !== undefined) {
@@ -61,7 +61,7 @@ const unguarded = {
   close: async () => undefined,
 };
 
-function embedded(cluster: string, say: UpReporter, how: string): Network {
+function embedded(cluster: string, say: UpReporter, how: string): UpNetwork {
   const network = new MemoryNetwork({ cluster, defer: (deliver) => systemClock.defer(deliver) });
   say.nats(null, undefined, how);
   return { ...unguarded, url: null, makeBus: async (name, boot, _log, user) => network.bus(name, boot, user) };
@@ -78,7 +78,7 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-async function ownServer(bin: string, cluster: string, env: Environment, say: UpReporter): Promise<Network> {
+async function ownServer(bin: string, cluster: string, env: Environment, say: UpReporter): Promise<UpNetwork> {
   const isUsualFree = await isFree(usualPort);
   const server = await startNatsServer({ bin, ...(isUsualFree && { port: usualPort }) });
   let stopping = false;

@@ -5,12 +5,12 @@ import { commandFor, type NodePlan, type NodeProcess, startNodeProcess } from ".
 import { type NodeFaults, noFaults } from "./fault-bus.ts";
 import type { LocalControls } from "../inspect/inspector-commands.ts";
 import type { UpNode } from "./up-file.ts";
-import type { Network } from "./network.ts";
+import type { UpNetwork } from "./network.ts";
 import type { UpReporter } from "./reporter.ts";
 
 export interface NodeProcessesOptions {
   readonly plans: readonly NodePlan[];
-  readonly network: Network;
+  readonly network: UpNetwork;
   readonly say: UpReporter;
   /** Called when a node has another pid. */
   readonly changed: (nodes: readonly UpNode[]) => void;

@@ -8,7 +8,7 @@ import type { LocalControls } from "../inspect/inspector-commands.ts";
 import { NodeProcesses } from "./node-processes.ts";
 import { systemClock } from "../wiring/system-ports.ts";
 import type { ClusterFile, UpNode } from "./up-file.ts";
-import type { Network } from "./network.ts";
+import type { UpNetwork } from "./network.ts";
 import type { UpReporter } from "./reporter.ts";
 import { assembleNode } from "../wiring/node-wiring.ts";
 
@@ -29,7 +29,7 @@ export interface StartNodesOptions {
   readonly plan: ClusterFile;
   /** Fires when `up` is told to stop. */
   readonly stop: AbortSignal;
-  readonly network: Network;
+  readonly network: UpNetwork;
   readonly settings: Partial<Settings>;
   readonly logLevel: NonNullable<NodeOptions["logLevel"]>;
   readonly say: UpReporter;

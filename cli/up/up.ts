@@ -19,7 +19,7 @@ import {
   writeClusterFile,
   writeUpFile,
 } from "./up-file.ts";
-import { chooseNetwork, type Network } from "./network.ts";
+import { chooseNetwork, type UpNetwork } from "./network.ts";
 import { startNodes, type UpNodes } from "./nodes.ts";
 import { upReporter, type UpReporter } from "./reporter.ts";
 import { assembleClient } from "../wiring/client-wiring.ts";
@@ -121,7 +121,7 @@ function removeData(directory: string): void {
 async function showInspector(
   options: UpOptions,
   cluster: string,
-  network: Network,
+  network: UpNetwork,
   nodes: UpNodes,
   undo: Undo,
 ): Promise<string> {
@@ -141,7 +141,12 @@ async function showInspector(
   return url;
 }
 
-function upFile(plan: ClusterFile, network: Network, nodes: readonly UpNode[], inspector: string | undefined): UpFile {
+function upFile(
+  plan: ClusterFile,
+  network: UpNetwork,
+  nodes: readonly UpNode[],
+  inspector: string | undefined,
+): UpFile {
   return {
     pid: process.pid,
     nats: { url: network.url, ...(network.pid !== undefined && { pid: network.pid }) },

@@ -21,7 +21,7 @@ export interface NatsTarget {
 }
 
 /** What a configuration file may hold. */
-export interface Configuration extends Pick<ConnectionOptions, "servers" | "user" | "nats"> {
+export interface NatsConfiguration extends Pick<ConnectionOptions, "servers" | "user" | "nats"> {
   readonly cluster?: string;
   /** Options of `quorate node`, by their names. */
   readonly node?: Readonly<Record<string, unknown>>;
@@ -142,7 +142,7 @@ function readFile(option: string, path: unknown): Uint8Array {
 }
 
 /** @param path else QUORATE_CONFIG, else there is none. */
-export function readConfiguration(path: string | undefined, env: Environment): Configuration {
+export function readConfiguration(path: string | undefined, env: Environment): NatsConfiguration {
   const file = path ?? given(env, "QUORATE_CONFIG");
   if (file === undefined) return {};
   let parsed: unknown;
@@ -153,7 +153,7 @@ export function readConfiguration(path: string | undefined, env: Environment): C
     return refuse(`the configuration ${file} is not JSON`);
   }
   checkKeys(`the configuration ${file}`, parsed, configurationKeys);
-  const { nats, ...rest } = parsed as Configuration;
+  const { nats, ...rest } = parsed as NatsConfiguration;
   if (nats === undefined) return rest;
   checkNatsOptions(nats);
   return { ...rest, nats: relativeTo(dirname(file), nats) };

@@ -32,7 +32,7 @@ export interface Comparison {
 /** Inner pages for a level below `treeHeight`, segments for that level itself. */
 export type Question = Group;
 
-export type Answer =
+export type TreeAnswer =
   | { readonly kind: "inner"; readonly pages: readonly InnerPage[] }
   | { readonly kind: "segments"; readonly pages: readonly SegmentPage[] };
 
@@ -44,7 +44,7 @@ export interface Difference {
   readonly remote: LeafEntry | null;
 }
 
-export interface Step {
+export interface ComparisonStep {
   readonly state: Comparison;
   readonly differences: readonly Difference[];
 }
@@ -70,7 +70,7 @@ export function nextQuestion(state: Comparison, batch: number): Question | null 
  * Both answer the question that was next, in its order. A shorter answer is for the first of its pages: the rest is asked for
  * again. One without any page leaves the state as it is: treat it as a refusal.
  */
-export function answered(state: Comparison, local: Answer, remote: Answer): Step {
+export function answered(state: Comparison, local: TreeAnswer, remote: TreeAnswer): ComparisonStep {
   const group = state.open.at(-1);
   const count = Math.min(local.pages.length, remote.pages.length, group?.indices.length ?? 0);
   if (group === undefined || count === 0) return { state, differences: [] };

@@ -14,7 +14,7 @@
  * It is complete only when every newer leaf has got its object (PROTOCOL R16). `corrupted` says that this peer's own tree is
  * damaged. Types and changes are in the files beside.
  */
-import { assign, enqueueActions, setup } from "xstate";
+import { assign, setup } from "xstate";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { handleReply, sendAll, type QuorumEnd } from "#machines/protocol/quorum-messaging";
 import * as steps from "./steps.ts";
@@ -64,7 +64,7 @@ const by =
 
 const reply = (event: Args["event"]): ReplyEvent | null => (event.type === "reply" ? event : null);
 
-const exchangeSetup = setup({
+const base = setup({
   types: {
     context: {} as ExchangeContext,
     events: {} as ExchangeEvent | QuorumEnd<ReplyBody>,
@@ -104,12 +104,17 @@ const exchangeSetup = setup({
     readPages: (_: unknown, _params: ReadParams) => {},
     store: (_: unknown, _params: StoreParams) => {},
     deleteSurplus: (_: unknown, _params: DeleteParams) => {},
+  },
+});
 
-    askPeers: enqueueActions(({ context, enqueue }) => {
-      askPeers(context, enqueue as unknown as Enqueue);
+/** These come second, so that their types know the effect `ask`. */
+const exchangeSetup = base.extend({
+  actions: {
+    askPeers: base.enqueueActions(({ context, enqueue }) => {
+      askPeers(context, enqueue);
     }),
-    collectReply: enqueueActions(({ context, event, enqueue }) => {
-      if (event.type === "reply") collectReply(context, event, enqueue as unknown as Enqueue);
+    collectReply: base.enqueueActions(({ context, event, enqueue }) => {
+      if (event.type === "reply") collectReply(context, event, enqueue);
     }),
     choosePeers: assign(({ context }) => steps.choosePeers(context)),
     nextReq: assign({ req: ({ context }) => context.req + 1 }),

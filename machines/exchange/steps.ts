@@ -4,8 +4,8 @@ import { invariant } from "#machines/protocol/errors";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { QuorumReply } from "#machines/protocol/quorum";
 import { treeHeight } from "#machines/protocol/tree";
-import { answered, beginComparison, nextQuestion, type Answer, type Difference } from "./comparison.ts";
-import type { Entry, ExchangeContext, ExchangeEvent, ExchangeInput, ReplyEvent } from "./types.ts";
+import { answered, beginComparison, nextQuestion, type TreeAnswer, type Difference } from "./comparison.ts";
+import type { ExchangeEntry, ExchangeContext, ExchangeEvent, ExchangeInput, ReplyEvent } from "./types.ts";
 
 type Change = Partial<ExchangeContext>;
 
@@ -48,7 +48,7 @@ export function isObjects(body: ReplyBody): body is Extract<ReplyBody, { kind: "
 }
 
 /** The pages of an answer, when they are of the level that was asked for, and no more of them. */
-export function pagesIn({ question }: ExchangeContext, body: ReplyBody): Answer | null {
+export function pagesIn({ question }: ExchangeContext, body: ReplyBody): TreeAnswer | null {
   if (question === null) return null;
   const isSegments = question.level === treeHeight;
   if (body.kind === "pages" && !isSegments && body.pages.length > 0 && body.pages.length <= question.indices.length)
@@ -105,8 +105,8 @@ export function isReplaced({ sync, epoch }: ExchangeInput, local: Ballot, remote
  * Entries that the leader does not have. A quorum has promised its epoch, so no older write can be acknowledged any more; and it has read
  * everything that was. Newer ones are its own, on their way to this peer.
  */
-function surplusIn({ trusted, epoch }: ExchangeInput, differences: readonly Difference[]): Entry[] {
-  const found: Entry[] = [];
+function surplusIn({ trusted, epoch }: ExchangeInput, differences: readonly Difference[]): ExchangeEntry[] {
+  const found: ExchangeEntry[] = [];
   for (const { key, local, remote } of differences)
     if (!trusted && local !== null && remote === null && local.ballot.epoch < epoch)
       found.push({ key, ballot: local.ballot });

@@ -5,7 +5,7 @@ import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Round } from "#machines/protocol/quorum";
-import type { Answer, Comparison, Question } from "./comparison.ts";
+import type { TreeAnswer, Comparison, Question } from "./comparison.ts";
 
 export interface ExchangeInput {
   readonly self: PeerId;
@@ -28,7 +28,7 @@ export interface ExchangeInput {
 }
 
 /** An entry of this peer's tree, by key and ballot. */
-export interface Entry {
+export interface ExchangeEntry {
   readonly key: string;
   readonly ballot: Ballot;
 }
@@ -42,11 +42,11 @@ export interface ExchangeContext {
   readonly comparison: Comparison;
   readonly question: Question | null;
   /** The pages that the present question got, until the host has read its own. */
-  readonly remote: Answer | null;
+  readonly remote: TreeAnswer | null;
   /** Keys of the present pages that are newer there and not pulled yet. */
   readonly wanted: readonly string[];
   /** Entries of earlier epochs that the leader does not have. */
-  readonly surplus: readonly Entry[];
+  readonly surplus: readonly ExchangeEntry[];
   readonly req: number;
   readonly pulled: number;
   readonly deleted: number;
@@ -68,7 +68,7 @@ export type ExchangeEvent =
   | { readonly type: "upperVerified" }
   | { readonly type: "corrupted"; readonly reason: string }
   /** The host's own pages for the present question. */
-  | { readonly type: "pagesRead"; readonly answer: Answer }
+  | { readonly type: "pagesRead"; readonly answer: TreeAnswer }
   /** The host holds these objects durably now, or something newer. */
   | { readonly type: "stored"; readonly keys: readonly string[] }
   /** The surplus is gone, durably. */
@@ -98,5 +98,5 @@ export interface StoreParams {
   readonly objects: readonly StoredObject[];
 }
 export interface DeleteParams {
-  readonly surplus: readonly Entry[];
+  readonly surplus: readonly ExchangeEntry[];
 }

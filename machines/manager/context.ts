@@ -2,7 +2,7 @@
 import { memberNamed, mergeStates, newCluster, type ClusterState } from "#machines/protocol/cluster-state";
 import { invariant, type ErrorCode } from "#machines/protocol/errors";
 import { clusterToJoin, proposal, withAnswer } from "./first-start.ts";
-import type { Answer, AnswerParams, JoinParams, ManagerContext, ManagerEventOf } from "./types.ts";
+import type { ClusterAnswer, CallAnswerParams, JoinParams, ManagerContext, ManagerEventOf } from "./types.ts";
 
 // -------------------------------------------------------------------------------------------------------------- guards
 
@@ -73,7 +73,7 @@ export function beginJoin(_context: ManagerContext, event: ManagerEventOf<"join"
 }
 
 /** Of the call that is under way, or of the node itself. */
-export function joinClusterOf(context: ManagerContext, answer: Answer | undefined): Update {
+export function joinClusterOf(context: ManagerContext, answer: ClusterAnswer | undefined): Update {
   const { change, settings } = context;
   const { req, timeoutMs } = change ?? { req: 0, timeoutMs: settings.requestTimeoutMs };
   return answer === undefined ? {} : { change: { req, target: answer.name, known: answer.state, timeoutMs } };
@@ -135,11 +135,11 @@ export function joinParams({ change }: ManagerContext): JoinParams {
   return { req, known, timeoutMs };
 }
 
-export function answerOk(context: ManagerContext): AnswerParams {
+export function answerOk(context: ManagerContext): CallAnswerParams {
   return { req: context.change?.req ?? 0, code: "ok", message: "" };
 }
 
-export function refuse(context: ManagerContext, code: ErrorCode, message: string): AnswerParams {
+export function refuse(context: ManagerContext, code: ErrorCode, message: string): CallAnswerParams {
   return { req: context.change?.req ?? 0, code, message };
 }
 
@@ -147,7 +147,7 @@ export function refuseCall(
   event: ManagerEventOf<"enable"> | ManagerEventOf<"join">,
   code: ErrorCode,
   message: string,
-): AnswerParams {
+): CallAnswerParams {
   return { req: event.req, code, message };
 }
 
@@ -156,7 +156,7 @@ export const removedMessage = (self: string, cluster: string): string =>
   "empty data directory";
 
 /** Why a node that is in a cluster does not join `target`. Source: riak_ensemble_manager `join_allowed`. */
-export function refuseSecondJoin(context: ManagerContext, event: ManagerEventOf<"join">): AnswerParams {
+export function refuseSecondJoin(context: ManagerContext, event: ManagerEventOf<"join">): CallAnswerParams {
   const { self, record } = context;
   const { target } = event;
   const state = record?.state ?? null;

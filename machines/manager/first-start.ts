@@ -14,15 +14,15 @@ import {
 } from "#machines/protocol/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { shownList } from "#machines/protocol/root-operations";
-import type { Answer, ManagerContext } from "./types.ts";
+import type { ClusterAnswer, ManagerContext } from "./types.ts";
 
-export function withAnswer(context: ManagerContext, answer: Answer): ManagerContext {
+export function withAnswer(context: ManagerContext, answer: ClusterAnswer): ManagerContext {
   return answer.name === context.self ? context : { ...context, answers: upsertByName(context.answers, answer) };
 }
 
 /** Clusters that nodes are or were in, each by one of them, with what all of them know: one alone may not have heard of the last change. */
-function madeClusters({ answers }: ManagerContext): readonly Answer[] {
-  const byId = new Map<string, Answer>();
+function madeClusters({ answers }: ManagerContext): readonly ClusterAnswer[] {
+  const byId = new Map<string, ClusterAnswer>();
   for (const answer of answers) {
     const { state } = answer;
     if (state?.enabled !== true) continue;
@@ -33,12 +33,12 @@ function madeClusters({ answers }: ManagerContext): readonly Answer[] {
 }
 
 /** The node whose cluster is to be joined: there is exactly one, and this node makes no other one. */
-export function clusterToJoin(context: ManagerContext): Answer | undefined {
+export function clusterToJoin(context: ManagerContext): ClusterAnswer | undefined {
   const [made, ...others] = madeClusters(context);
   return context.record === null && others.length === 0 ? made : undefined;
 }
 
-function isSameStart({ members }: ManagerContext, answer: Answer): boolean {
+function isSameStart({ members }: ManagerContext, answer: ClusterAnswer): boolean {
   return answer.members.join() === members.join();
 }
 
@@ -48,7 +48,7 @@ function othersOf({ members, self }: ManagerContext): readonly NodeName[] {
 
 export function mayPropose(context: ManagerContext): boolean {
   const { record, members, self, answers } = context;
-  const isEmpty = (answer: Answer): boolean =>
+  const isEmpty = (answer: ClusterAnswer): boolean =>
     answer.state === null &&
     (isSameStart(context, answer) || (answer.members.length === 0 && !members.includes(answer.name)));
   const haveAnswered = othersOf(context).every((name) => answers.some((answer) => answer.name === name));
@@ -71,7 +71,7 @@ export function proposal({
 }
 
 /** Whether the first member proposes a cluster that has this very directory in it. */
-export function mayAccept(context: ManagerContext, answer: Answer): boolean {
+export function mayAccept(context: ManagerContext, answer: ClusterAnswer): boolean {
   const { record, members, self, instance } = context;
   const { name, state } = answer;
   return (
@@ -91,7 +91,7 @@ export function haveAllAccepted(context: ManagerContext): boolean {
 }
 
 /** That node has another data directory than the one that takes part in the first start. */
-function isTorn({ record, self, instance }: ManagerContext, answer: Answer): boolean {
+function isTorn({ record, self, instance }: ManagerContext, answer: ClusterAnswer): boolean {
   const { state } = answer;
   if (record === null) return state !== null && memberNamed(state, self)?.instance !== instance;
   return state === null
@@ -106,7 +106,7 @@ export function whatIsMissing(context: ManagerContext): string {
   const made = madeClusters(context).map(({ name, state }) => `${name} is in ${state?.id}`);
   if (made.length > 0)
     return `there are two clusters of this name: ${[...made, ...(record === null ? [] : [`this node helps to make ${record.state.id}`])].join(", ")}`;
-  const isNamed = ({ name }: Answer): boolean => members.includes(name);
+  const isNamed = ({ name }: ClusterAnswer): boolean => members.includes(name);
   const other = answers.find((one) => (isNamed(one) || one.members.length > 0) && !isSameStart(context, one));
   if (other !== undefined)
     return `${other.name} was started with the members ${shownList(other.members) || "(none)"}, this node with ${all}: name the same ones everywhere`;

@@ -15,8 +15,8 @@ import type { ErrorCode } from "#machines/protocol/errors";
 import * as c from "./context.ts";
 import { clusterToJoin, haveAllAccepted, mayAccept, mayPropose, whatIsMissing, withAnswer } from "./first-start.ts";
 import type {
-  AnswerParams,
-  AskParams,
+  CallAnswerParams,
+  AskClusterParams,
   JoinParams,
   ManagerContext,
   ManagerEvent,
@@ -99,8 +99,8 @@ const managerSetup = setup({
     save: () => {},
     /** Starts and stops peers by difference against what the state wants; after `save`. */
     apply: () => {},
-    answer: (_: unknown, _params: AnswerParams) => {},
-    askCluster: (_: unknown, _params: AskParams) => {},
+    answer: (_: unknown, _params: CallAnswerParams) => {},
+    askCluster: (_: unknown, _params: AskClusterParams) => {},
     askRoot: (_: unknown, _params: JoinParams) => {},
     /** What this node has accepted, if anything, to the other first members; after `save`. */
     tellMembers: () => {},
@@ -149,7 +149,7 @@ const answerOk = { type: "answer", params: ({ context }: Args) => c.answerOk(con
 function refuse(code: ErrorCode, message: (context: ManagerContext) => string) {
   return {
     type: "answer",
-    params: ({ context }: Args): AnswerParams => c.refuse(context, code, message(context)),
+    params: ({ context }: Args): CallAnswerParams => c.refuse(context, code, message(context)),
   } as const;
 }
 
@@ -157,7 +157,7 @@ function refuse(code: ErrorCode, message: (context: ManagerContext) => string) {
 function refuseCall(code: ErrorCode, message: (context: ManagerContext) => string) {
   return {
     type: "answer",
-    params: on<"enable" | "join", AnswerParams>((context, event) => c.refuseCall(event, code, message(context))),
+    params: on<"enable" | "join", CallAnswerParams>((context, event) => c.refuseCall(event, code, message(context))),
   } as const;
 }
 
@@ -201,7 +201,7 @@ const reportRefusal = {
 } as const;
 const askTarget = {
   type: "askCluster",
-  params: ({ context }: Args): AskParams => ({ node: context.change?.target ?? "" }),
+  params: ({ context }: Args): AskClusterParams => ({ node: context.change?.target ?? "" }),
 } as const;
 
 export const managerMachine = managerSetup.createMachine({
@@ -259,7 +259,7 @@ export const managerMachine = managerSetup.createMachine({
             actions: [
               {
                 type: "answer",
-                params: on<"clusterHeard", AnswerParams>((context, { answer }) =>
+                params: on<"clusterHeard", CallAnswerParams>((context, { answer }) =>
                   c.refuse(
                     context,
                     "ALREADY_ENABLED",
@@ -363,7 +363,7 @@ export const managerMachine = managerSetup.createMachine({
                 actions: [
                   {
                     type: "answer",
-                    params: on<"joinAnswered", AnswerParams>((context, { code, message }) =>
+                    params: on<"joinAnswered", CallAnswerParams>((context, { code, message }) =>
                       c.refuse(context, code === "ok" ? "UNKNOWN_OUTCOME" : code, message),
                     ),
                   },
@@ -404,7 +404,7 @@ export const managerMachine = managerSetup.createMachine({
         enable: { actions: [refuseEnabled] },
         join: [
           { guard: "isSelf", actions: [refuseSelf] },
-          { actions: [{ type: "answer", params: on<"join", AnswerParams>(c.refuseSecondJoin) }] },
+          { actions: [{ type: "answer", params: on<"join", CallAnswerParams>(c.refuseSecondJoin) }] },
         ],
         gossiped: [
           removal,

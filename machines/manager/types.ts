@@ -16,7 +16,7 @@ export interface ManagerRecord {
 }
 
 /** The way into a cluster that is under way: one at a time. */
-export interface Change {
+export interface ManagerChange {
   /** Of the call; 0 when the node does it by itself. */
   readonly req: number;
   /** The node whose cluster is to be joined; empty for `enable`. */
@@ -27,7 +27,7 @@ export interface Change {
 }
 
 /** What another node has said of itself. */
-export interface Answer {
+export interface ClusterAnswer {
   readonly name: NodeName;
   readonly instance: string;
   /** The first members that it was started with. */
@@ -51,9 +51,9 @@ export interface ManagerContext extends ManagerInput {
   /** The nodes that make the cluster together, by name; empty when this node waits for calls. */
   readonly members: readonly NodeName[];
   readonly record: ManagerRecord | null;
-  readonly change: Change | null;
+  readonly change: ManagerChange | null;
   /** Since it last asked everybody, by name. */
-  readonly answers: readonly Answer[];
+  readonly answers: readonly ClusterAnswer[];
 }
 
 export type ManagerEvent =
@@ -65,7 +65,7 @@ export type ManagerEvent =
   | { readonly type: "enable"; readonly req: number; readonly timeoutMs: number }
   | { readonly type: "join"; readonly req: number; readonly target: NodeName; readonly timeoutMs: number }
   // from other nodes
-  | { readonly type: "clusterHeard"; readonly answer: Answer }
+  | { readonly type: "clusterHeard"; readonly answer: ClusterAnswer }
   /** How the root ensemble answered the request to join. */
   | {
       readonly type: "joinAnswered";
@@ -81,13 +81,13 @@ export type ManagerEvent =
 
 export type ManagerEventOf<T extends ManagerEvent["type"]> = Extract<ManagerEvent, { type: T }>;
 
-export interface AnswerParams {
+export interface CallAnswerParams {
   readonly req: number;
   readonly code: "ok" | ErrorCode;
   readonly message: string;
 }
 
-export interface AskParams {
+export interface AskClusterParams {
   /** Empty: all nodes. */
   readonly node: NodeName | "";
 }

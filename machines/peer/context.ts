@@ -1,5 +1,5 @@
 /** How the peer machine's memory changes: plain functions of context and event, named by the chart's assign actions. */
-import { compareFacts, initialFact, isMember, newestFact, nobody, type Fact } from "#machines/protocol/fact";
+import { compareFacts, initialFact, isMember, newestFact, noPromise, type Fact } from "#machines/protocol/fact";
 import { invariant } from "#machines/protocol/errors";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { Round } from "#machines/protocol/quorum";
@@ -16,7 +16,7 @@ export function initialContext(input: PeerInput): PeerContext {
   return {
     self: input.self,
     settings: input.settings,
-    promised: nobody,
+    promised: noPromise,
     fact: initialFact([]),
     trusted: false,
     restartWaitMs: 0,

@@ -10,19 +10,19 @@
  */
 import * as effect from "./effects.ts";
 import * as members from "./members.ts";
-import { on, peerSetup, refuseCommit, startExchange, type Args } from "./setup.ts";
+import { on, peerSetup, refuseCommit, startExchange, type PeerArgs } from "./setup.ts";
 import type { AnswerParams, ChangeAnswer } from "./types.ts";
 
 const refuseChange = {
   type: "answerChange",
   params: on<"updateMembers", ChangeAnswer>(members.refusalOf),
 } as const;
-const answerChange = (answer: (context: Args["context"]) => ChangeAnswer) =>
-  ({ type: "answerChange", params: ({ context }: Args) => answer(context) }) as const;
+const answerChange = (answer: (context: PeerArgs["context"]) => ChangeAnswer) =>
+  ({ type: "answerChange", params: ({ context }: PeerArgs) => answer(context) }) as const;
 
 const handOverOutside = {
   type: "handOver",
-  params: ({ context }: Args) => ({ epoch: context.promised.epoch, successor: members.successorOf(context) }),
+  params: ({ context }: PeerArgs) => ({ epoch: context.promised.epoch, successor: members.successorOf(context) }),
 } as const;
 
 /** PROTOCOL R16, R20: nothing is served before the sync. */

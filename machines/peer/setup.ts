@@ -2,7 +2,7 @@
  * What the peer's chart is made of: delays, guards, changes and effects by name, and the pieces that several states share.
  * The chart itself is machine.ts. Effects do nothing here: the host provides them (`machine.provide`).
  */
-import { assign, enqueueActions, setup } from "xstate";
+import { assign, setup } from "xstate";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { membersOf } from "#machines/protocol/fact";
 import { drainTimeoutMs } from "#machines/protocol/settings";
@@ -24,17 +24,17 @@ import type {
 } from "./types.ts";
 import { isNack } from "./votes.ts";
 
-export interface Args {
+export interface PeerArgs {
   readonly context: PeerContext;
   readonly event: PeerEvent;
 }
 
 /** Narrows the event for a guard or a parameter function; the chart names them only where that event occurs. */
 export function on<T extends PeerEvent["type"], R>(run: (context: PeerContext, event: PeerEventOf<T>) => R) {
-  return ({ context, event }: Args): R => run(context, event as PeerEventOf<T>);
+  return ({ context, event }: PeerArgs): R => run(context, event as PeerEventOf<T>);
 }
 
-/** What `enqueueActions` hands out, as far as rounds need it: `setup` types its actions before `ask` exists. */
+/** What `enqueueActions` hands out, as far as rounds need it. */
 interface Enqueue {
   (action: { readonly type: "ask"; readonly params: AskParams }): void;
   assign(change: Partial<PeerContext>): void;
@@ -71,7 +71,7 @@ function endRound(enqueue: Pick<Enqueue, "assign" | "raise">, end: QuorumEnd<Rep
   enqueue.raise(end);
 }
 
-export const peerSetup = setup({
+const base = setup({
   types: {
     context: {} as PeerContext,
     events: {} as PeerEvent,
@@ -220,30 +220,34 @@ export const peerSetup = setup({
     endChange: assign(({ context }) => members.endChange(context)),
     nextJob: assign(({ context }) => change.nextJob(context)),
     drawJitter: assign(({ context }) => change.nextSeed(context)),
+  },
+});
 
-    // rounds
-    askProbe: enqueueActions(({ context, enqueue }) => {
-      ask(context, enqueue as unknown as Enqueue, { type: "probe" }, "probed");
+/** Rounds. They come second, so that their types know the effect `ask`. */
+export const peerSetup = base.extend({
+  actions: {
+    askProbe: base.enqueueActions(({ context, enqueue }) => {
+      ask(context, enqueue, { type: "probe" }, "probed");
     }),
-    askPrepare: enqueueActions(({ context, enqueue }) => {
-      ask(context, enqueue as unknown as Enqueue, { type: "prepare", epoch: context.promised.epoch }, "promise");
+    askPrepare: base.enqueueActions(({ context, enqueue }) => {
+      ask(context, enqueue, { type: "prepare", epoch: context.promised.epoch }, "promise");
     }),
-    askNewEpoch: enqueueActions(({ context, enqueue }) => {
-      ask(context, enqueue as unknown as Enqueue, { type: "newEpoch", epoch: context.promised.epoch }, "ok");
+    askNewEpoch: base.enqueueActions(({ context, enqueue }) => {
+      ask(context, enqueue, { type: "newEpoch", epoch: context.promised.epoch }, "ok");
     }),
-    askCommit: enqueueActions(({ context, enqueue }) => {
+    askCommit: base.enqueueActions(({ context, enqueue }) => {
       enqueue.assign(members.askFor(context));
-      ask(context, enqueue as unknown as Enqueue, { type: "commit", fact: context.fact }, "granted");
+      ask(context, enqueue, { type: "commit", fact: context.fact }, "granted");
     }),
-    raiseRemoved: enqueueActions(({ enqueue }) => {
+    raiseRemoved: base.enqueueActions(({ enqueue }) => {
       enqueue.raise({ type: "removed" });
     }),
     /** The leader's fact is a new one: the commit region hears of it. */
-    raiseFactChanged: enqueueActions(({ enqueue }) => {
+    raiseFactChanged: base.enqueueActions(({ enqueue }) => {
       enqueue.raise({ type: "factChanged" });
     }),
     /** One more answer; the round may end by it. */
-    collectReply: enqueueActions(({ context, event, enqueue }) => {
+    collectReply: base.enqueueActions(({ context, event, enqueue }) => {
       if (event.type !== "reply" || context.round === null) return;
       const refused = isNack(event.body) || event.body.kind !== context.expectedReplyKind;
       const reply = { from: event.from, epoch: event.epoch, body: event.body };
@@ -256,15 +260,14 @@ export const peerSetup = setup({
         ({ round, end } = next);
         const { req } = event;
         const question = { type: "prepare", epoch: context.promised.epoch } as const;
-        if (next.to.length > 0)
-          (enqueue as unknown as Enqueue)({ type: "ask", params: { req, to: next.to, ask: question } });
+        if (next.to.length > 0) enqueue({ type: "ask", params: { req, to: next.to, ask: question } });
       }
       enqueue.assign({ round });
       endRound(enqueue, end);
       if (event.epoch > context.promised.epoch) enqueue.raise({ type: "higherEpochSeen", epoch: event.epoch });
     }),
     /** Nothing more will come in time. */
-    giveUpRound: enqueueActions(({ context, enqueue }) => {
+    giveUpRound: base.enqueueActions(({ context, enqueue }) => {
       if (context.round !== null) endRound(enqueue, quorumTimeout(context.round));
     }),
   },
@@ -283,14 +286,14 @@ export const refuseCommit = {
   params: on<"commit", AnswerParams>((c, e) => effect.nack(c, e, e.fact.epoch < c.promised.epoch ? "epoch" : "state")),
 } as const;
 const answerCommit = { type: "answer", params: on<"commit", AnswerParams>(effect.answerCommit) } as const;
-const oweLease = {
+const promiseLease = {
   type: "promiseLease",
-  params: ({ context }: Args) => ({ id: context.leasePromise?.id ?? 0, ms: context.settings.leaseMs }),
+  params: ({ context }: PeerArgs) => ({ id: context.leasePromise?.id ?? 0, ms: context.settings.leaseMs }),
 } as const;
 
 export const repeatPromise = { guard: "isRepeatedPromise", actions: [answerPromise] } as const;
 export const promiseActions = ["makePromise", "saveRecord", answerPromise] as const;
-export const acceptCommitActions = ["acceptCommit", "saveRecord", oweLease, answerCommit] as const;
+export const acceptCommitActions = ["acceptCommit", "saveRecord", promiseLease, answerCommit] as const;
 /** A commit that says that this peer is a member no more: it is answered, so that nobody goes on telling, and the peer stops. */
 export const removal = {
   guard: "isRemoval",
@@ -299,5 +302,5 @@ export const removal = {
 export const startExchange = (purpose: "sync" | "copy") =>
   ({
     type: "startExchange",
-    params: ({ context }: Args) => effect.exchangeParams(context, purpose === "sync"),
+    params: ({ context }: PeerArgs) => effect.exchangeParams(context, purpose === "sync"),
   }) as const;

@@ -55,7 +55,7 @@ export interface PeerRecord {
   readonly restartWaitMs: number;
 }
 
-export const nobody: Promised = { epoch: 0, candidate: "" };
+export const noPromise: Promised = { epoch: 0, candidate: "" };
 
 /** The fact that a new ensemble of `members` starts with. */
 export function initialFact(members: View): Fact {

@@ -11,8 +11,6 @@ export type PeerId = string;
 
 /** The longest name of a cluster, node or ensemble, in characters (all ASCII, so also in bytes). */
 export const maxNameLength = 64;
-/** The longest peer id: a name, `#`, an incarnation. */
-export const maxPeerIdLength = maxNameLength + 17;
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$/;
 const peerPattern = /^[A-Za-z0-9][A-Za-z0-9_-]{0,63}(#[0-9a-z]{1,16})?$/;

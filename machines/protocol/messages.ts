@@ -366,6 +366,15 @@ export interface AdminRequest {
   readonly timeoutMs: number;
 }
 
+/** A command, and the fields that it uses. */
+export type AdminParts = Pick<AdminRequest, "command"> & Partial<Omit<AdminRequest, "type" | "id" | "timeoutMs">>;
+
+/** All commands have one shape on the wire. Unused fields are empty. */
+export function adminRequest(id: number, parts: AdminParts, timeoutMs: number): AdminRequest {
+  const empty = { ensemble: "", node: "", add: [], remove: [], backend: "", options: "" };
+  return { type: "admin", id, ...empty, ...parts, timeoutMs };
+}
+
 /** In the order of their numbers on the wire: never reorder, only append. */
 export const adminCodes = [
   "ok",

@@ -60,12 +60,6 @@ export function ownersOf(ring: Ring): NodeName[] {
   return [...new Set(ring.owners)].filter((node) => node !== "").sort();
 }
 
-/** The newer of two rings. Two of one version can only come from two claimants: all nodes prefer the same one of them. */
-export function mergeRings(one: Ring, other: Ring): Ring {
-  if (one.version !== other.version) return one.version > other.version ? one : other;
-  return one.owners.join() <= other.owners.join() ? one : other;
-}
-
 /**
  * The first `n` partitions from `first` on. Where nodes repeat too early, partitions of a node that is in the list already
  * are passed over, until every node is in it; then they may come again.

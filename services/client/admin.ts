@@ -6,7 +6,7 @@ import { type AccessRule, patternOf } from "#machines/protocol/access";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
-import type { AdminDone, AdminRequest } from "#machines/protocol/messages";
+import { type AdminDone, type AdminParts, adminRequest } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "./public-types.ts";
 import { onAbort } from "./abort.ts";
@@ -35,8 +35,6 @@ interface Open {
   readonly frame: number;
   readonly end: (error: QuorateError | null, result?: string) => void;
 }
-
-type Parts = Partial<Omit<AdminRequest, "type" | "id" | "timeoutMs">> & Pick<AdminRequest, "command">;
 
 export class Admin {
   readonly #ports: AdminPorts;
@@ -68,7 +66,7 @@ export class Admin {
       checkName("the ensemble", ensemble);
       const { members, backend = "kv", options: backendOptions = {} } = checkConfig(config);
       checkName("the backend", backend);
-      const parts: Parts = {
+      const parts: AdminParts = {
         command: "createEnsemble",
         ensemble,
         add: members,
@@ -152,7 +150,7 @@ export class Admin {
 
   /** Any member can pass it on to the root ensemble; not the one that is to go. */
   async #askMember(
-    parts: Parts,
+    parts: AdminParts,
     timeoutMs: number,
     options: CallOptions | undefined,
     except: NodeName | "" = "",
@@ -176,7 +174,7 @@ export class Admin {
     return this.#ask(node, parts, Math.max(1, deadline - clock.now()), options);
   }
 
-  #ask(node: NodeName, parts: Parts, timeoutMs: number, options: CallOptions | undefined): Promise<string> {
+  #ask(node: NodeName, parts: AdminParts, timeoutMs: number, options: CallOptions | undefined): Promise<string> {
     const { bus, clock, deadlines } = this.#ports;
     const signal = options?.signal;
     return new Promise((resolve, reject) => {
@@ -185,9 +183,7 @@ export class Admin {
         throw new QuorateError("CANCELLED", `${parts.command} was cancelled before it was sent`);
       const id = this.#nextId;
       this.#nextId += 1;
-      const empty = { ensemble: "", node: "", add: [], remove: [], backend: "", options: "" } as const;
-      const request: AdminRequest = { type: "admin", id, ...empty, ...parts, timeoutMs };
-      const { frame } = bus.publish({ kind: "admin", node }, [request]);
+      const { frame } = bus.publish({ kind: "admin", node }, [adminRequest(id, parts, timeoutMs)]);
       const cancel = (): void =>
         end(new QuorateError("CANCELLED", `${parts.command} was cancelled after it was sent: it may be done`));
       const end = (error: QuorateError | null, result = ""): void => {

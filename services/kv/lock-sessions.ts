@@ -24,7 +24,7 @@ export interface Waiter {
   readonly ticket: number;
 }
 
-export interface Session {
+export interface LockSession {
   /** Whose it is. */
   readonly user: string;
   ttlMs: number;
@@ -62,9 +62,9 @@ export interface SessionTime {
 export class LockSessions {
   readonly #clock: Clock;
   readonly #stepped: () => void;
-  readonly #lost: (session: Session) => void;
+  readonly #lost: (session: LockSession) => void;
   /** All of them have time left. */
-  readonly #sessions = new Map<string, Session>();
+  readonly #sessions = new Map<string, LockSession>();
   /** Those that their clients have ended, and until when that matters: as unknown ones they would have time left. */
   readonly #ended = new Map<string, number>();
   readonly #shares = new Shares(mostSessions);
@@ -78,7 +78,7 @@ export class LockSessions {
   #elapsedMs: number;
 
   /** @param stepped time has passed. @param lost a session has ended, one way or the other. */
-  constructor({ clock, sinceMs, clockDrift }: SessionTime, stepped: () => void, lost: (session: Session) => void) {
+  constructor({ clock, sinceMs, clockDrift }: SessionTime, stepped: () => void, lost: (session: LockSession) => void) {
     this.#clock = clock;
     this.#stepped = stepped;
     this.#lost = lost;
@@ -98,7 +98,7 @@ export class LockSessions {
     return this.#sessions.size;
   }
 
-  get(name: string): Session | undefined {
+  get(name: string): LockSession | undefined {
     return this.#sessions.get(name);
   }
 
@@ -113,7 +113,7 @@ export class LockSessions {
   }
 
   /** @returns null when this user has too many. */
-  renew(name: string, { ttlMs, heard }: Renewal, tell: Session["tell"], user: string): Renewed | null {
+  renew(name: string, { ttlMs, heard }: Renewal, tell: LockSession["tell"], user: string): Renewed | null {
     if (ttlMs === 0) this.#end(name);
     // A renewal that comes late does not bring it back.
     if (this.#ended.has(name)) return { granted: [] };
@@ -140,7 +140,7 @@ export class LockSessions {
     if (closed.size > mostClosed) closed.delete(closed.values().next().value ?? "");
   }
 
-  isClosed(session: Session, id: string): boolean {
+  isClosed(session: LockSession, id: string): boolean {
     return session.closed.has(id) || this.#closed.has(id);
   }
 
@@ -152,7 +152,7 @@ export class LockSessions {
     if (session !== undefined) this.#forget(name, session);
   }
 
-  #forget(name: string, session: Session): void {
+  #forget(name: string, session: LockSession): void {
     this.#sessions.delete(name);
     this.#shares.give(session.user);
     this.#lost(session);

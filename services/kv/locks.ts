@@ -22,7 +22,7 @@ import {
   type ShownHolder,
 } from "#machines/protocol/lock";
 import type { LocksReport } from "#machines/protocol/trace";
-import { LockSessions, type Session, type SessionTime, type Waiter } from "./lock-sessions.ts";
+import { LockSessions, type LockSession, type SessionTime, type Waiter } from "./lock-sessions.ts";
 import { Shares } from "./shares.ts";
 import { Terms } from "./terms.ts";
 
@@ -77,7 +77,7 @@ const reported = { locks: 50, claims: 12, nameLength: 100, sessionLength: 6 };
 function sizeOf(holders: readonly { readonly value: string }[]): number {
   return holders.reduce((sum, { value }) => sum + holderBytes + value.length, 0);
 }
-const nobody: LockRecord = { permits: 0, holders: [] };
+const freeLock: LockRecord = { permits: 0, holders: [] };
 
 export class Locks {
   readonly #ports: LockPorts;
@@ -113,7 +113,7 @@ export class Locks {
     this.#sessions.close();
   }
 
-  renew(session: string, renewal: Renewal, tell: Session["tell"], user: string): Renewed | null {
+  renew(session: string, renewal: Renewal, tell: LockSession["tell"], user: string): Renewed | null {
     const renewed = this.#sessions.renew(session, renewal, tell, user);
     if (renewal.ttlMs === 0) this.#sweepQueues();
     return renewed;
@@ -148,7 +148,7 @@ export class Locks {
 
   /** The write that removes ended holders, if there are any. Without it, the next leader would give them time again. */
   removeEnded(key: string): Omit<LockDecision, "outcome"> {
-    const record = this.#records.get(key) ?? nobody;
+    const record = this.#records.get(key) ?? freeLock;
     const holders = this.#living(record);
     if (holders.length === record.holders.length) return {};
     return this.#write(key, { ...record, holders }, { state: "released" });
@@ -166,7 +166,7 @@ export class Locks {
     const named = (claims: readonly Claim[]): string[] =>
       claims.slice(0, reported.claims).map(({ session }) => session.slice(0, reported.sessionLength));
     const locks = [...keys].map((key) => {
-      const holders = this.#living(this.#records.get(key) ?? nobody);
+      const holders = this.#living(this.#records.get(key) ?? freeLock);
       const queue = this.#queues.get(key) ?? [];
       return {
         ...{ kind: kindOfLock(key) ?? "", name: nameOfLock(key).slice(0, reported.nameLength) },
@@ -238,7 +238,7 @@ export class Locks {
     return place;
   }
 
-  #join(key: string, command: LockCommand & { do: "acquire" }, { places, user }: Session): Waiter {
+  #join(key: string, command: LockCommand & { do: "acquire" }, { places, user }: LockSession): Waiter {
     if (!this.#places.take(user))
       throw new QuorateError("UNAVAILABLE", "too many wait for locks here; ask again later");
     const { session, id, ttlMs, permits, weight, value, ticket: earlier } = command;
@@ -346,7 +346,7 @@ export class Locks {
   }
 
   #read(key: string, value: Uint8Array | null): LockRecord {
-    const record = value === null ? nobody : (fromJsonBytes(value) as LockRecord);
+    const record = value === null ? freeLock : (fromJsonBytes(value) as LockRecord);
     this.#doubtful.delete(key);
     this.#keep(key, record);
     this.#tellStored(key, record);
@@ -369,7 +369,7 @@ export class Locks {
   /** Where somebody waits who could have the lock. This also repeats sweeps that have failed. */
   #sweepQueues(): void {
     for (const key of this.#queues.keys())
-      if (this.#nextHolder(key, this.#records.get(key) ?? nobody) !== undefined) this.#ports.sweep(key);
+      if (this.#nextHolder(key, this.#records.get(key) ?? freeLock) !== undefined) this.#ports.sweep(key);
   }
 
   /** Where the session of a holder has ended. */

@@ -23,7 +23,7 @@ import { pauseUntilTick } from "../peer/ticks.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import type { CarriedCommit } from "./commit-sums.ts";
 import { FollowedEnsembles, type Contact, type Follower } from "./followed-ensembles.ts";
-import { LedEnsembles, mostDue, type Leader } from "./led-ensembles.ts";
+import { LedEnsembles, mostDue, type CarriedLeader } from "./led-ensembles.ts";
 
 export interface LivenessOptions {
   readonly name: NodeName;
@@ -61,7 +61,7 @@ export class Liveness {
   /** The present start of each other node. */
   readonly #boots = new Map<NodeName, string>();
   /** Leaders that have not heard yet that a node is silent, or back. */
-  readonly #untold = new Map<EnsembleName, Leader>();
+  readonly #untold = new Map<EnsembleName, CarriedLeader>();
   #timer: TimerHandle | null = null;
   /** Of the last beat. */
   #number = 0;
@@ -89,7 +89,7 @@ export class Liveness {
   // ---------------------------------------------------------------------------------------------------- of leaders here
 
   /** @param acked the members that have acknowledged exactly this fact, and nothing is changing. */
-  lead(leader: Leader, self: PeerId, fact: Fact, acked: readonly PeerId[]): void {
+  lead(leader: CarriedLeader, self: PeerId, fact: Fact, acked: readonly PeerId[]): void {
     const { ensemble } = leader;
     const others = new Map(newestView(fact).map((peer) => [nodeOf(peer), peer]));
     others.delete(this.#options.name);

@@ -8,14 +8,14 @@ import type { Clock } from "#machines/protocol/ports";
 import { readInstant, type Grant, type Instant } from "../lease/lease.ts";
 import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./commit-sums.ts";
 
-export interface Leader {
+export interface CarriedLeader {
   readonly ensemble: EnsembleName;
   /** Beats do not stand for its commits at some member now. */
   commitDue(when?: "if silence is news"): void;
 }
 
 interface Entry {
-  readonly leader: Leader;
+  readonly leader: CarriedLeader;
   readonly bucket: number;
   /** Null while the member has not acknowledged the present fact. */
   readonly commit: string | null;
@@ -46,12 +46,12 @@ export class LedEnsembles {
     return this.#entries.size === 0;
   }
 
-  leaders(): readonly Leader[] {
+  leaders(): readonly CarriedLeader[] {
     return [...this.#entries.values()].map(({ leader }) => leader);
   }
 
   /** @param commit what the member has acknowledged; null when that is not the present fact. @param next the number of the next beat. */
-  set(leader: Leader, commit: CarriedCommit | null, next: number): void {
+  set(leader: CarriedLeader, commit: CarriedCommit | null, next: number): void {
     const { ensemble } = leader;
     const text = commit === null ? null : textOf(commit);
     if (this.#entries.get(ensemble)?.commit === text) return;
@@ -76,7 +76,7 @@ export class LedEnsembles {
   }
 
   /** @returns the leaders that the beat did not stand for after all. If they are many, they take turns, bucket by bucket. */
-  answered(number: number, leaseMs: number, equal: Uint8Array): readonly Leader[] {
+  answered(number: number, leaseMs: number, equal: Uint8Array): readonly CarriedLeader[] {
     const sent = this.#sent.get(number);
     if (sent === undefined) return [];
     this.#sent.delete(number);

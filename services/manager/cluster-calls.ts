@@ -30,7 +30,7 @@ import {
   rootChanges,
   type PeerChange,
   type PeerMembership,
-  type Placement,
+  type PeerPlacement,
 } from "./membership.ts";
 import { RootBatches } from "./root-batches.ts";
 import type { RootClient } from "./root.ts";
@@ -47,7 +47,7 @@ export interface ClusterCallPorts {
   /** See `rootBallotOf`. */
   rootBallot(): string | null;
   /** Of the ensembles that peers of this node lead. */
-  placements(): readonly Placement[];
+  placements(): readonly PeerPlacement[];
   /** Resolves when `condition` holds, looking whenever something changed; false at the deadline. */
   waitFor(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
 }
@@ -56,7 +56,7 @@ export class ClusterCalls {
   readonly #ports: ClusterCallPorts;
   #isTending = false;
   /** What this node and the root ensemble held before their last exchange. */
-  #tended: { readonly state: ClusterState; readonly ballot: string } | null = null;
+  #lastChecked: { readonly state: ClusterState; readonly ballot: string } | null = null;
   readonly #creations: RootBatches;
   readonly #replacing = new Set<EnsembleName>();
 
@@ -211,9 +211,9 @@ export class ClusterCalls {
   }
 
   async #tend(state: ClusterState, ballot: string): Promise<void> {
-    const isUnchanged = this.#tended?.state === state && this.#tended.ballot === ballot;
+    const isUnchanged = this.#lastChecked?.state === state && this.#lastChecked.ballot === ballot;
     const known = isUnchanged ? state : await this.#exchange(state);
-    this.#tended = { state, ballot };
+    this.#lastChecked = { state, ballot };
     const changes = rootChanges(known, this.#ports.settings().rootPeers);
     if (changes !== null)
       await this.#ports.membership.updateMembers(rootEnsemble, changes, { timeoutMs: moveTimeoutMs });

@@ -8,7 +8,7 @@ import type { Ballot } from "#machines/protocol/ballot";
 import type { Actor } from "xstate";
 import { managerMachine } from "#machines/manager/machine";
 import type {
-  AnswerParams,
+  CallAnswerParams,
   JoinParams,
   ManagerContext,
   ManagerEvent,
@@ -43,7 +43,7 @@ import type { Outbox } from "../runtime/outbox.ts";
 import type { MembershipStatus } from "../client/public-types.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import { Gossiper } from "./gossiper.ts";
-import { reportOf, type PeerKnowledge, type Placement } from "./membership.ts";
+import { reportOf, type PeerKnowledge, type PeerPlacement } from "./membership.ts";
 import type { RootClient } from "./root.ts";
 
 /** The peers that this node runs for the cluster; those of `options.ensembles` are none of the manager's business. */
@@ -54,7 +54,7 @@ export interface ManagedPeers {
   start(info: EnsembleInfo, peer: PeerId, members: View, vsn: Ballot): void;
   stop(ensemble: EnsembleName): void;
   /** What the leaders among them have had committed. */
-  placements(): readonly Placement[];
+  placements(): readonly PeerPlacement[];
   hosts(): Iterable<PeerKnowledge>;
 }
 
@@ -329,7 +329,7 @@ export class Manager {
         load: () => undefined,
         save: ({ context }) => this.#save(context),
         apply: () => this.apply(),
-        answer: (_, params: AnswerParams) => this.#whenDurable(() => this.#answer(params)),
+        answer: (_, params: CallAnswerParams) => this.#whenDurable(() => this.#answer(params)),
         askCluster: (_, { node }: { readonly node: string }) => this.#ask(node),
         askRoot: (_, params: JoinParams) => this.#whenDurable(() => this.#join(params)),
         tellMembers: ({ context }) => {
@@ -459,7 +459,7 @@ export class Manager {
     });
   }
 
-  #answer({ req, code, message }: AnswerParams): void {
+  #answer({ req, code, message }: CallAnswerParams): void {
     const call = this.#calls.get(req);
     this.#calls.delete(req);
     if (code === "ok") call?.resolve();

@@ -36,7 +36,7 @@ export interface PeerMembership {
 }
 
 /** Where an ensemble's peers are, as its leader has had it committed by a quorum. */
-export interface Placement {
+export interface PeerPlacement {
   readonly ensemble: EnsembleName;
   readonly leader: PeerId;
   readonly fact: Fact;
@@ -57,7 +57,7 @@ export interface PeerKnowledge {
  */
 export function reportOf(
   state: ClusterState,
-  placements: readonly Placement[],
+  placements: readonly PeerPlacement[],
   peers: Iterable<PeerKnowledge> = [],
 ): ClusterState | null {
   const ensembles: EnsembleInfo[] = [];
@@ -155,7 +155,7 @@ export function rootChanges(state: ClusterState, size: number): readonly PeerCha
   ];
 }
 
-export interface Move {
+export interface MemberMove {
   readonly ensemble: EnsembleName;
   readonly changes: readonly PeerChange[];
 }
@@ -164,7 +164,7 @@ export interface Move {
  * Where a node has another data directory than the one that a view names: its new peer takes the place of the lost one. One at a time,
  * so that the others always have a quorum of the new view.
  */
-export function replacementsIn(state: ClusterState, placements: readonly Placement[]): readonly Move[] {
+export function replacementsIn(state: ClusterState, placements: readonly PeerPlacement[]): readonly MemberMove[] {
   return placements.flatMap(({ ensemble, fact }) => {
     const [view = [], ...others] = fact.views;
     const lost = view.find((peer) => isFenced(state, peer) && memberNamed(state, nodeOf(peer))?.leaving === false);
@@ -191,7 +191,7 @@ export function replacementsIn(state: ClusterState, placements: readonly Placeme
  * where every node holds one.
  * @throws QuorateError INVALID_ARGUMENT when an ensemble would have no member left.
  */
-export function movesFrom(state: ClusterState, node: NodeName): readonly Move[] {
+export function movesFrom(state: ClusterState, node: NodeName): readonly MemberMove[] {
   const leaver = memberNamed(state, node);
   if (leaver === undefined) return [];
   const peer = peerOf(leaver);
@@ -199,7 +199,7 @@ export function movesFrom(state: ClusterState, node: NodeName): readonly Move[] 
   const load = new Map(candidates.map(({ name }) => [name, 0]));
   for (const info of ensemblesIn(state))
     for (const place of placesOf(state, info)) load.set(nodeOf(place), (load.get(nodeOf(place)) ?? 0) + 1);
-  const moves: Move[] = [];
+  const moves: MemberMove[] = [];
   for (const info of ensemblesIn(state)) {
     const places = placesOf(state, info);
     if (!places.includes(peer)) continue;

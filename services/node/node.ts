@@ -21,7 +21,7 @@ import { Identity } from "../identity/identity.ts";
 import { ClusterCalls } from "../manager/cluster-calls.ts";
 import { Liveness } from "../liveness/beats.ts";
 import { Manager } from "../manager/manager.ts";
-import { isPresent, type PeerChange, type Placement } from "../manager/membership.ts";
+import { isPresent, type PeerChange, type PeerPlacement } from "../manager/membership.ts";
 import { MembersClient } from "../manager/members-client.ts";
 import { noPeer, notInCluster, type MembersOutcome } from "../peer/member-changes.ts";
 import { rootBallotOf, RootClient } from "../manager/root.ts";
@@ -41,7 +41,7 @@ import { isRemembered, SentFrames } from "../runtime/sent-frames.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import { publishTrace } from "../runtime/trace-publisher.ts";
 import { Tracer } from "../runtime/tracer.ts";
-import type { NodeDeps, RunningNode, WantedPeer } from "./types.ts";
+import type { NodeDeps, RunningNode, PeerToRun } from "./types.ts";
 import { answerWhenCopied } from "./new-members.ts";
 import { modifierTable } from "./user-modifiers.ts";
 
@@ -71,7 +71,7 @@ class Node implements RunningNode {
   readonly #root: RootClient;
   readonly #members: MembersClient;
   /** Peers that commits have invited, or somebody has asked for, beside those of the configuration. */
-  readonly #wanted = new Map<EnsembleName, WantedPeer>();
+  readonly #wanted = new Map<EnsembleName, PeerToRun>();
   #runsPeers = false;
   readonly #sent = new SentFrames();
   #manager: Manager | undefined;
@@ -364,7 +364,7 @@ class Node implements RunningNode {
     this.#liveness.close();
   }
 
-  want(ensemble: EnsembleName, wanted: WantedPeer, what: "start" | "stop"): void {
+  want(ensemble: EnsembleName, wanted: PeerToRun, what: "start" | "stop"): void {
     const running = this.#peers.running.get(ensemble) ?? this.#wanted.get(ensemble)?.peer;
     if (what === "stop") {
       if (running !== wanted.peer) return;
@@ -477,7 +477,7 @@ class Node implements RunningNode {
     return Object.hasOwn(this.#deps.ensembles, ensemble);
   }
 
-  #placements(): readonly Placement[] {
+  #placements(): readonly PeerPlacement[] {
     return this.#peers.placements().filter(({ ensemble }) => !this.#isFixed(ensemble));
   }
 

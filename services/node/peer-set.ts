@@ -9,7 +9,7 @@ import type { Settings } from "#machines/protocol/settings";
 import type { ModifierTable } from "../kv/modifiers.ts";
 import { rootModifiers } from "./user-modifiers.ts";
 import type { Liveness } from "../liveness/beats.ts";
-import type { Placement } from "../manager/membership.ts";
+import type { PeerPlacement } from "../manager/membership.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { PeerHostOptions } from "../peer/host-options.ts";
@@ -74,8 +74,8 @@ export class PeerSet {
   }
 
   /** What leaders here have had committed. */
-  placements(): readonly Placement[] {
-    const placements: Placement[] = [];
+  placements(): readonly PeerPlacement[] {
+    const placements: PeerPlacement[] = [];
     for (const { ensemble, self, committed } of this.#hosts.values())
       if (committed !== null) placements.push({ ensemble, leader: self, fact: committed });
     return placements;

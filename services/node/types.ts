@@ -39,7 +39,7 @@ export interface NodeDeps {
 }
 
 /** A peer that this node is to run. */
-export interface WantedPeer {
+export interface PeerToRun {
   readonly peer: PeerId;
   /** What the ensemble began with; empty when it is older than this peer, whose leader then says what its views are. */
   readonly members: View;
@@ -55,7 +55,7 @@ export interface RunningNode extends QuorateNode {
    * Starts or stops a peer of this node. Without a manager, a peer is started by the first commit that names it, and stopped
    * when it has learned that it was removed. What a stopped peer has promised stays on disk.
    */
-  want(ensemble: EnsembleName, wanted: WantedPeer, what: "start" | "stop"): void;
+  want(ensemble: EnsembleName, wanted: PeerToRun, what: "start" | "stop"): void;
   /** As PeerHost.updateMembers, of the peer that this node runs. */
   changeMembers(
     ensemble: EnsembleName,

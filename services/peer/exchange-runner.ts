@@ -4,10 +4,10 @@ import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import type { Answer, Question } from "#machines/exchange/comparison";
+import type { TreeAnswer, Question } from "#machines/exchange/comparison";
 import { exchangeMachine } from "#machines/exchange/machine";
 import { isReplaced } from "#machines/exchange/steps";
-import type { DeleteParams, Entry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
+import type { DeleteParams, ExchangeEntry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
 import { type SegmentPage, treeHeight, type TreeRead } from "#machines/protocol/tree";
 import type { ExchangeParams } from "#machines/peer/types";
 import { bitOf } from "#machines/protocol/quorum";
@@ -193,7 +193,7 @@ export class ExchangeRunner {
 
   #readPages({ level, indices }: Question, isRunning: () => boolean): void {
     const { objects } = this.#ports;
-    const tell = (read: TreeRead<unknown>, answer: () => Answer): void => {
+    const tell = (read: TreeRead<unknown>, answer: () => TreeAnswer): void => {
       if (read.kind === "pages") this.#tell(isRunning, { type: "pagesRead", answer: answer() });
       else this.#tell(isRunning, { type: "corrupted", reason: damageText(read.damage) });
     };
@@ -231,7 +231,7 @@ export class ExchangeRunner {
   }
 
   /** HAZARDS P21. What was written anew meanwhile stays. */
-  #delete(surplus: readonly Entry[], isRunning: () => boolean): void {
+  #delete(surplus: readonly ExchangeEntry[], isRunning: () => boolean): void {
     const { objects } = this.#ports;
     for (const { key, ballot } of surplus) {
       const leaf = objects.leaf(key);

@@ -18,7 +18,7 @@ import type {
   PeerContext,
   PeerEvent,
 } from "#machines/peer/types";
-import { initialFact, nobody, type Fact, type PeerRecord, type View } from "#machines/protocol/fact";
+import { initialFact, noPromise, type Fact, type PeerRecord, type View } from "#machines/protocol/fact";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { ClientRequest, PeerMessage, PeerStatus, Reply, ReplyBody } from "#machines/protocol/messages";
 import type { Clock, DamageReport } from "#machines/protocol/ports";
@@ -347,7 +347,7 @@ export class PeerHost {
     const found = storage.record(this.label);
     // A new peer has acknowledged nothing. So it holds all that it should, unless it found somebody else's data here.
     const isEmpty = storage.topHash(this.ensemble).every((byte) => byte === 0);
-    const promised = members.includes(this.self) ? { ...nobody, epoch: firstEpoch } : nobody;
+    const promised = members.includes(this.self) ? { ...noPromise, epoch: firstEpoch } : noPromise;
     const record = found ?? { promised, fact: initialFact(members), trusted: isEmpty, restartWaitMs: 0 };
     this.#saved = record;
     this.#send({ type: "ready", record: distrusted === null ? record : { ...record, trusted: false } });

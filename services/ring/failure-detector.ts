@@ -8,7 +8,7 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 
-export interface LivenessOptions {
+export interface FailureDetectorOptions {
   readonly self: NodeName;
   readonly clock: Clock;
   settings(): Settings;
@@ -22,15 +22,15 @@ const missedPings = 3;
 /** How long after the last request nodes are still asked. */
 const interestMs = 30_000;
 
-export class Liveness {
-  readonly #options: LivenessOptions;
+export class FailureDetector {
+  readonly #options: FailureDetectorOptions;
   /** Pings without a word since: of this node's own turns, so that its own standing still counts for one at most. */
   readonly #missed = new Map<NodeName, number>();
   readonly #down = new Set<NodeName>();
   #interestedUntilMs = 0;
   #timer: TimerHandle | undefined;
 
-  constructor(options: LivenessOptions) {
+  constructor(options: FailureDetectorOptions) {
     this.#options = options;
   }
 

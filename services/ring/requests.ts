@@ -39,7 +39,7 @@ interface Open {
   unfollow: () => void;
 }
 
-export class RingRequests {
+export class RequestSupervisor {
   readonly #options: RingRequestsOptions;
   readonly #open = new Map<number, Open>();
   readonly #machine: RequestMachine;

@@ -21,8 +21,8 @@ import type { VnodeStore } from "#machines/protocol/vnode-store";
 import { Supervisor } from "../runtime/supervision.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import { hashOf } from "./key-hash.ts";
-import { Liveness } from "./failure-detector.ts";
-import { type RequestResult, RingRequests } from "./requests.ts";
+import { FailureDetector } from "./failure-detector.ts";
+import { type RequestResult, RequestSupervisor } from "./requests.ts";
 import { RingOutbox, type VnodeMessage } from "./ring-outbox.ts";
 import { Vnodes } from "./vnodes.ts";
 
@@ -48,10 +48,10 @@ const pingReq = 0;
 export class RingHost {
   readonly #options: RingHostOptions;
   readonly #outbox: RingOutbox;
-  readonly #liveness: Liveness;
+  readonly #liveness: FailureDetector;
   readonly #vnodes: Vnodes;
   readonly #supervisor: Supervisor;
-  #requests: RingRequests | null = null;
+  #requests: RequestSupervisor | null = null;
   readonly #waiting: (() => void)[] = [];
 
   constructor(options: RingHostOptions) {
@@ -65,7 +65,7 @@ export class RingHost {
       refused: (message, error) =>
         log.write("error", "the bus refused a message", { type: message.type, error: String(error) }),
     });
-    this.#liveness = new Liveness({
+    this.#liveness = new FailureDetector({
       self: name,
       clock,
       settings,
@@ -156,7 +156,7 @@ export class RingHost {
 
   #startRequests(): void {
     const { name, clock, log, tracer, random } = this.#options;
-    this.#requests = new RingRequests({
+    this.#requests = new RequestSupervisor({
       self: name,
       clock,
       log,

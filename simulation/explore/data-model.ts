@@ -15,7 +15,7 @@
  *
  * One long file: the rules are about each other.
  */
-import { faults, type Part, type Fault, type DataOptions } from "./data-rules.ts";
+import { faults, type RulePart, type DataFault, type DataOptions } from "./data-rules.ts";
 import {
   beginState,
   bytesOf,
@@ -47,7 +47,7 @@ import {
   type State,
   type Order,
 } from "./data-state.ts";
-import type { Model, Visitor } from "./search.ts";
+import type { SearchModel, Visitor } from "./search.ts";
 
 interface Move {
   readonly text: string;
@@ -64,13 +64,13 @@ const phases = [
 ];
 const phaseOf = (stage: number): number => stage & 3;
 
-export class DataModel implements Model<Move, Fault> {
+export class DataModel implements SearchModel<Move, DataFault> {
   readonly words: number;
   readonly headWords: number;
   readonly counts = { transitions: 0 };
   move: Move = { text: "", a: 0, b: 0 };
   readonly #options: DataOptions;
-  readonly #without: ReadonlySet<Part>;
+  readonly #without: ReadonlySet<RulePart>;
   /** Every set of members but the empty one. */
   readonly #sets: readonly number[];
   readonly #added: number;
@@ -80,7 +80,7 @@ export class DataModel implements Model<Move, Fault> {
   readonly #rawBytes: Uint8Array;
   readonly #otherBytes: Uint8Array;
   readonly #kept: Int32Array;
-  #visitor: Visitor<Fault> = { reached: () => {}, breached: () => {} };
+  #visitor: Visitor<DataFault> = { reached: () => {}, breached: () => {} };
 
   constructor(options: DataOptions) {
     const { members, views, without } = options;
@@ -104,13 +104,13 @@ export class DataModel implements Model<Move, Fault> {
   }
 
   /** Whether a part of the rules is in force. */
-  #has(part: Part): boolean {
+  #has(part: RulePart): boolean {
     return !this.#without.has(part);
   }
 
   // ------------------------------------------------------------------------------------------------------------- steps
 
-  expand(from: Int32Array, visitor: Visitor<Fault>): void {
+  expand(from: Int32Array, visitor: Visitor<DataFault>): void {
     this.#visitor = visitor;
     const state = unpack(bytesOf(from), this.#options.members);
     for (const [a, leader] of state.members.entries()) {
@@ -433,7 +433,7 @@ export class DataModel implements Model<Move, Fault> {
   }
 
   /** What a client would see at `leader`, if that is wrong. */
-  #faultOf(state: State, { object }: Member): Fault | null {
+  #faultOf(state: State, { object }: Member): DataFault | null {
     const [write, current] = [writeOf(object), writeOf(state.current)];
     if (write === current || (isAbsent(state, object) && isAbsent(state, state.current)) || !has(state.past, write))
       return null;

@@ -22,13 +22,13 @@ export const parts = {
   serves: "a member copies only a leader that has read a quorum",
   deletes: "a member that is not trusted deletes what its leader does not have",
 } as const;
-export type Part = keyof typeof parts;
+export type RulePart = keyof typeof parts;
 
 export const faults = {
   lost: "a client does not find an acknowledged write",
   returned: "a deleted key has returned",
 } as const;
-export type Fault = keyof typeof faults;
+export type DataFault = keyof typeof faults;
 
 export interface DataOptions {
   readonly members: number;
@@ -43,7 +43,7 @@ export interface DataOptions {
   readonly damages: number;
   /** Copies during which other things happen. */
   readonly slowCopies: number;
-  readonly without: readonly Part[];
+  readonly without: readonly RulePart[];
   /** Each read settles the key: no earlier write may appear afterwards. */
   readonly asksToSettle: boolean;
 }

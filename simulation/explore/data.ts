@@ -1,6 +1,6 @@
 /** Every state of one key under the rule of trust, within bounds: the ensembles that it is explored in, and what was found, for people. */
 import { DataModel } from "./data-model.ts";
-import type { DataOptions, Fault } from "./data-rules.ts";
+import type { DataOptions, DataFault } from "./data-rules.ts";
 import { describeViolation, verdictOf } from "./report.ts";
 import { search, type SearchOptions, type SearchResult } from "./search.ts";
 
@@ -28,13 +28,13 @@ export const defaultData: DataOptions & SearchOptions = {
   maxStates: 30_000_000,
 };
 
-export function exploreData(partial: Partial<DataOptions & SearchOptions>): SearchResult<Fault> {
+export function exploreData(partial: Partial<DataOptions & SearchOptions>): SearchResult<DataFault> {
   const options = { ...defaultData, ...partial };
   const model = new DataModel(options);
   return search(model, model.begin(), options);
 }
 
-export function describeData(options: DataOptions, result: SearchResult<Fault>, seconds: number): string {
+export function describeData(options: DataOptions, result: SearchResult<DataFault>, seconds: number): string {
   const { views, epochs, writes, losses, damages, slowCopies, without } = options;
   const names = views.map((view) => [0, 1, 2, 3, 4].filter((n) => ((view >> n) & 1) === 1).map((n) => `n${n + 1}`));
   const faults = `${losses} lost disks, ${damages} damaged objects, ${slowCopies} slow copies`;

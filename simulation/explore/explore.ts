@@ -1,13 +1,13 @@
 /** Every world of three peers that run the real chart, within bounds. */
 import { peerMachine, type PeerMachine } from "#machines/peer/machine";
-import { nobody, type PeerRecord } from "#machines/protocol/fact";
+import { noPromise, type PeerRecord } from "#machines/protocol/fact";
 import { invariant } from "#machines/protocol/errors";
 import { Peers } from "./peers.ts";
 import { fixedFact, longestWaitMs } from "./peer-states.ts";
 import { allRules, type Rule } from "./rules.ts";
 import { maxEpochs } from "./packets.ts";
 import { search, type SearchOptions, type SearchResult } from "./search.ts";
-import { World, type Counts, type WorldOptions } from "./world.ts";
+import { World, type WorldCounts, type WorldOptions } from "./world.ts";
 
 export interface ExploreOptions extends WorldOptions, SearchOptions {
   /** Begin when the lease promises of all starts have ended: that much nearer to what comes after. */
@@ -32,7 +32,7 @@ export const defaultOptions: ExploreOptions = {
   rules: allRules,
 };
 
-export interface Exploration extends SearchResult<Rule>, Omit<Readonly<Counts>, "transitions"> {
+export interface Exploration extends SearchResult<Rule>, Omit<Readonly<WorldCounts>, "transitions"> {
   readonly peerStates: number;
   readonly packets: number;
   /** Steps of the chart that were computed, and those that were known already. */
@@ -47,7 +47,7 @@ export function explore(partial: Partial<ExploreOptions> = {}): Exploration {
   const peers = new Peers({ machine: options.machine ?? peerMachine, ...(save === undefined ? {} : { save }) });
   const world = new World(peers, options, new Set(options.rules));
   const first = peers.start({
-    promised: nobody,
+    promised: noPromise,
     fact: fixedFact(0, 0, ""),
     trusted: true,
     restartWaitMs: longestWaitMs,

@@ -3,11 +3,11 @@
  * stdout.
  */
 import { defaultData, describeData, ensembles, exploreData } from "./data.ts";
-import { parts, type DataOptions, type Part } from "./data-rules.ts";
+import { parts, type DataOptions, type RulePart } from "./data-rules.ts";
 import { allRules, rules, type Rule } from "./rules.ts";
 import { defaultOptions, explore, type ExploreOptions } from "./explore.ts";
 import { describeExploration } from "./report.ts";
-import type { Progress, SearchOptions } from "./search.ts";
+import type { SearchProgress, SearchOptions } from "./search.ts";
 
 const help = `Explores every world of three peers that run the real peer chart, breadth first.
 
@@ -122,7 +122,7 @@ function parseData(args: readonly string[]): DataOptions & SearchOptions {
     else if (name === "--ensemble" && Object.hasOwn(ensembles, value))
       options = { ...options, ...ensembles[value as keyof typeof ensembles] };
     else if (name === "--without" && value.split(",").every((part) => Object.hasOwn(parts, part)))
-      options = { ...options, without: value.split(",") as Part[] };
+      options = { ...options, without: value.split(",") as RulePart[] };
     else throw new UsageError(`no option ${name} ${value}; data --help lists them`);
   }
   return options;
@@ -134,7 +134,7 @@ const progressEveryS = 5;
 function run(args: readonly string[]): number {
   const start = process.uptime();
   let reported = start;
-  const onProgress = ({ states, expanded, depth, transitions, bytes }: Progress) => {
+  const onProgress = ({ states, expanded, depth, transitions, bytes }: SearchProgress) => {
     const now = process.uptime();
     if (now - reported < progressEveryS) return;
     reported = now;

@@ -17,10 +17,6 @@ export function localIndex(name: string): number {
   return index === -1 ? nobodyAt : index;
 }
 
-export function localName(index: number): string {
-  return localNames[index] ?? "";
-}
-
 /** The peer that `viewer` calls `local`. */
 export function toPosition(viewer: number, local: number): number {
   return local === nobodyAt ? nobodyAt : (viewer + local) % peerCount;

@@ -1,6 +1,6 @@
 /** What an exploration found, for people. */
 import type { Exploration, ExploreOptions } from "./explore.ts";
-import type { SearchResult, Violation } from "./search.ts";
+import type { SearchResult, SearchViolation } from "./search.ts";
 
 export function describeBounds(options: ExploreOptions): string {
   const { epochs, inFlight, crashes, stepDowns, damages } = options;
@@ -33,7 +33,7 @@ export function verdictOf({ complete, violation, depth, expanded }: SearchResult
   return `cut by --max-states: all states to depth ${depth - 1} and ${expanded} in all were explored, none violates a rule`;
 }
 
-export function describeViolation({ rule, what, trace }: Violation): string {
+export function describeViolation({ rule, what, trace }: SearchViolation): string {
   const lines = [`${rule}: ${what}`];
   for (const [at, { move, world }] of trace.entries()) {
     lines.push(`${String(at).padStart(3)}. ${move}`);

@@ -1,5 +1,5 @@
 /**
- * Breadth first through every state within the bounds, so that the first breach found is a shortest one. What is searched is a `Model`:
+ * Breadth first through every state within the bounds, so that the first breach found is a shortest one. What is searched is a `SearchModel`:
  * the real chart of three peers (world.ts), or data under the rule of trust (data-model.ts).
  */
 import { invariant } from "#machines/protocol/errors";
@@ -16,7 +16,7 @@ export interface Visitor<Rule extends string = string> {
   breached(breach: Breach<Rule>): void;
 }
 
-export interface Model<Move, Rule extends string> {
+export interface SearchModel<Move, Rule extends string> {
   /** Words of a state; the first `headWords` are compared for equality: see state-store.ts. */
   readonly words: number;
   readonly headWords: number;
@@ -29,7 +29,7 @@ export interface Model<Move, Rule extends string> {
   describeMove(move: Move): string;
 }
 
-export interface Progress {
+export interface SearchProgress {
   readonly states: number;
   /** States whose successors are all known. */
   readonly expanded: number;
@@ -38,7 +38,7 @@ export interface Progress {
   readonly bytes: number;
 }
 
-export interface Violation<Rule extends string = string> extends Breach<Rule> {
+export interface SearchViolation<Rule extends string = string> extends Breach<Rule> {
   /** What happened, one line a step, each with the state after it. */
   readonly trace: readonly TraceStep[];
 }
@@ -51,12 +51,12 @@ export interface TraceStep {
 export interface SearchOptions {
   /** Ends there with what it has; every state to the depth reported has been seen. */
   readonly maxStates: number;
-  readonly onProgress?: (progress: Progress) => void;
+  readonly onProgress?: (progress: SearchProgress) => void;
 }
 
-export interface SearchResult<Rule extends string> extends Progress {
+export interface SearchResult<Rule extends string> extends SearchProgress {
   readonly complete: boolean;
-  readonly violation: Violation<Rule> | null;
+  readonly violation: SearchViolation<Rule> | null;
   /** States that differ by more than messages in flight. */
   readonly heads: number;
   readonly replaced: number;
@@ -68,7 +68,7 @@ const reportEvery = 20_000;
 class Stop extends Error {}
 
 export function search<Move, Rule extends string>(
-  model: Model<Move, Rule>,
+  model: SearchModel<Move, Rule>,
   first: Int32Array,
   { maxStates, onProgress }: SearchOptions,
 ): SearchResult<Rule> {
@@ -78,7 +78,7 @@ export function search<Move, Rule extends string>(
   let depth = 0;
   let levelEnd = 1;
   const found: Breach<Rule>[] = [];
-  const progress = (): Progress => {
+  const progress = (): SearchProgress => {
     const { transitions } = model.counts;
     return { states: store.count, expanded: index, depth, transitions, bytes: store.bytes };
   };
@@ -124,8 +124,8 @@ function traceOf<Move, Rule extends string>(
   rule: Rule,
   last: number,
   store: StateStore,
-  model: Model<Move, Rule>,
-): Violation<Rule> {
+  model: SearchModel<Move, Rule>,
+): SearchViolation<Rule> {
   const rows: number[] = [];
   for (let row = last; row !== -1; row = store.parent(row)) rows.unshift(row);
   let state = new Int32Array(model.words);
@@ -144,7 +144,7 @@ function traceOf<Move, Rule extends string>(
 }
 
 function stepTo<Move, Rule extends string>(
-  model: Model<Move, Rule>,
+  model: SearchModel<Move, Rule>,
   from: Int32Array,
   wanted: Int32Array,
 ): { state: Int32Array<ArrayBuffer>; move: Move } {
@@ -162,7 +162,7 @@ function stepTo<Move, Rule extends string>(
 }
 
 function breachFrom<Move, Rule extends string>(
-  model: Model<Move, Rule>,
+  model: SearchModel<Move, Rule>,
   from: Int32Array,
   rule: Rule,
 ): { breach: Breach<Rule>; move: Move } {

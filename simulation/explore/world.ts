@@ -17,7 +17,7 @@ import { type LocalEvent, type Peers, type Step } from "./peers.ts";
 import { describeState } from "./peer-states.ts";
 import { isMirror, localIndex, nobodyAt, peerCount, renamings, toPosition, viewFrom } from "./positions.ts";
 import type { Breach, Rule } from "./rules.ts";
-import type { Model, Visitor } from "./search.ts";
+import type { SearchModel, Visitor } from "./search.ts";
 
 export interface WorldOptions extends Budgets {
   readonly epochs: number;
@@ -33,14 +33,14 @@ export interface WorldOptions extends Budgets {
 }
 
 /** What happened, for people: made when it is asked for. */
-export interface Move {
+export interface WorldMove {
   readonly position: number;
   readonly packet: number;
   readonly isLate: boolean;
   readonly event: LocalEvent | null;
 }
 
-export interface Counts {
+export interface WorldCounts {
   transitions: number;
   /** Steps to an epoch above the bound: not followed. */
   aboveEpochs: number;
@@ -56,13 +56,13 @@ const mostRoom = 36;
 /** Words of a state before its messages. */
 const headWords = firstPacketWord;
 
-export class World implements Model<Move, Rule> {
+export class World implements SearchModel<WorldMove, Rule> {
   readonly words: number;
   readonly headWords = headWords;
   readonly #room: number;
-  readonly counts: Counts = { transitions: 0, aboveEpochs: 0, overflows: 0, mostInFlight: 0 };
+  readonly counts: WorldCounts = { transitions: 0, aboveEpochs: 0, overflows: 0, mostInFlight: 0 };
   /** The last thing tried, when a visitor asks. */
-  move: Move = { position: 0, packet: -1, isLate: false, event: null };
+  move: WorldMove = { position: 0, packet: -1, isLate: false, event: null };
   readonly #peers: Peers;
   readonly #options: WorldOptions;
   readonly #ghosts: Ghosts;
@@ -129,7 +129,7 @@ export class World implements Model<Move, Rule> {
     return flying.length === 0 ? lines : [...lines, `in flight: ${flying.join("; ")}`];
   }
 
-  describeMove({ position, packet, isLate, event }: Move): string {
+  describeMove({ position, packet, isLate, event }: WorldMove): string {
     if (event !== null) return `${peerName(position)}: ${event.name}`;
     const what = describePacket(this.#peers.packets.of(packet), peerName);
     return `${peerName(position)} takes ${what}${isLate ? ", its leader not heard lately" : ""}`;

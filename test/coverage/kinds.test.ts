@@ -6,7 +6,7 @@ import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { AnyStateMachine } from "xstate";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { loadModel, type Loaded } from "#cli/coverage/load";
+import { loadModel, type LoadedModel } from "#cli/coverage/load";
 import { runWritten } from "#cli/coverage/written";
 import {
   chartSut,
@@ -25,7 +25,7 @@ import { makeProject } from "./project.ts";
 const names = Object.keys(bugs);
 interface Planned {
   readonly plan: Plan;
-  readonly loaded: Loaded;
+  readonly loaded: LoadedModel;
   readonly routes: readonly KeptTest[];
   /** Of the same file, loaded again. */
   readonly machine: AnyStateMachine;

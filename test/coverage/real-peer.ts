@@ -2,7 +2,7 @@
  * A real peer behind the plan's adapter: the peer host, its outbox, a store on disk (or in memory) and a bus that encodes every
  * frame. Only time is virtual. After each step it shows its state, what its store holds, and every message it sent.
  */
-import { nobody, initialFact, type PeerRecord } from "#machines/protocol/fact";
+import { noPromise, initialFact, type PeerRecord } from "#machines/protocol/fact";
 import { nodeOf } from "#machines/protocol/identifiers";
 import type { Message, PeerMessage, Reply, TreeRequest } from "#machines/protocol/messages";
 import type { Bus, Storage } from "#machines/protocol/ports";
@@ -259,7 +259,12 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
       }
       stored = undefined;
       // A write before it: until that is durable, the host does not read its record.
-      outbox.saveRecord("other/a", { promised: nobody, fact: initialFact(members), trusted: false, restartWaitMs: 0 });
+      outbox.saveRecord("other/a", {
+        promised: noPromise,
+        fact: initialFact(members),
+        trusted: false,
+        restartWaitMs: 0,
+      });
       host.start();
       await rest();
     },

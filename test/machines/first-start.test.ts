@@ -5,7 +5,7 @@
 import { createActor, type Actor } from "xstate";
 import { expect, it } from "vitest";
 import { managerMachine } from "#machines/manager/machine";
-import type { Answer, ManagerEvent, ManagerRecord } from "#machines/manager/types";
+import type { ClusterAnswer, ManagerEvent, ManagerRecord } from "#machines/manager/types";
 import { defaultSettings } from "#machines/protocol/settings";
 import { streamOf, type SeededRandom } from "#simulation/random";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -33,7 +33,7 @@ class Starts {
     this.kill(name);
     const disk = this.#disks.get(name) ?? { instance: this.#draw(), record: null };
     this.#disks.set(name, disk);
-    const known = (): Answer => ({
+    const known = (): ClusterAnswer => ({
       name,
       instance: disk.instance,
       members: this.names,
@@ -91,7 +91,7 @@ class Starts {
     return new Set(records.flatMap((record) => (record?.phase === "member" ? [record.state.id] : [])));
   }
 
-  #answerOf(name: string): Answer {
+  #answerOf(name: string): ClusterAnswer {
     const { instance, record } = this.#disks.get(name) as Disk;
     return { name, instance, members: this.names, state: record?.state ?? null };
   }

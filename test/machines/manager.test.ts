@@ -6,7 +6,7 @@ import { createActor } from "xstate";
 import { describe, expect, it } from "vitest";
 import { everyManagerStateIsHere, managerConfigurations, managerEmptyCells } from "#machines/manager/cells";
 import { managerMachine } from "#machines/manager/machine";
-import type { Answer, AnswerParams, ManagerEvent, ManagerRecord } from "#machines/manager/types";
+import type { ClusterAnswer, CallAnswerParams, ManagerEvent, ManagerRecord } from "#machines/manager/types";
 import { mergeStates, newCluster, type ClusterState } from "#machines/protocol/cluster-state";
 import { applyRootCommand, type RootCommand } from "#machines/protocol/root-operations";
 import { defaultSettings } from "#machines/protocol/settings";
@@ -31,7 +31,7 @@ const joined = after(alone, join("n2", mine));
 function start(record: ManagerRecord | null = null, members: readonly string[] = []) {
   const clock = new VirtualClock();
   const done: string[] = [];
-  const answers: AnswerParams[] = [];
+  const answers: CallAnswerParams[] = [];
   const waits: string[] = [];
   const known: ClusterState[] = [];
   const note = (name: string) => () => void done.push(name);
@@ -77,7 +77,7 @@ function start(record: ManagerRecord | null = null, members: readonly string[] =
     known,
     send,
     /** What a node says of itself; it was started like this one unless told otherwise. */
-    hear: (name: string, state: ClusterState | null, parts: Partial<Answer> = {}) =>
+    hear: (name: string, state: ClusterState | null, parts: Partial<ClusterAnswer> = {}) =>
       send({ type: "clusterHeard", answer: { name, instance: theirs, members, state, ...parts } }),
     taken,
     state: () => {

@@ -2,7 +2,7 @@
 import { createActor, type Actor } from "xstate";
 import { peerMachine } from "#machines/peer/machine";
 import type { AnswerParams, AskParams, PeerContext, PeerEvent } from "#machines/peer/types";
-import { initialFact, nobody, type Fact, type PeerRecord } from "#machines/protocol/fact";
+import { initialFact, noPromise, type Fact, type PeerRecord } from "#machines/protocol/fact";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -97,7 +97,7 @@ export class PeerHarness {
     return this.send({
       type: "ready",
       record: {
-        promised: nobody,
+        promised: noPromise,
         fact: initialFact(members),
         trusted: true,
         restartWaitMs: restartWaitMs(defaultSettings),

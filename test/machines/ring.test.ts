@@ -6,7 +6,6 @@ import {
   emptyRing,
   firstPartition,
   isPartitionCount,
-  mergeRings,
   ownersOf,
   partitionId,
   preferenceList,
@@ -250,20 +249,5 @@ describe("claim", () => {
   it("is the same on every node, in whatever order the members are named", () => {
     const [one, other] = [names(9), names(9).reverse()].map((list) => claim(emptyRing(64), list, 3));
     expect(one).toEqual(other);
-  });
-});
-
-describe("merge", () => {
-  it("takes the higher version; any order of merging ends in the same ring", () => {
-    const rings = [1, 2, 2, 3, 3].map((version, n): Ring => ({
-      version,
-      partitions: 8,
-      owners: Array.from({ length: 8 }, () => `n${n}`),
-    }));
-    fc.assert(
-      fc.property(fc.shuffledSubarray(rings, { minLength: 5 }), (order) => {
-        expect(order.reduce(mergeRings)).toEqual(rings[3]);
-      }),
-    );
   });
 });

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { ensembles, exploreData } from "#simulation/explore/data";
-import { parts, type DataOptions, type Part } from "#simulation/explore/data-rules";
+import { parts, type DataOptions, type RulePart } from "#simulation/explore/data-rules";
 import { describeViolation } from "#simulation/explore/report";
 
 function explain(options: Partial<DataOptions>): string {
@@ -37,7 +37,7 @@ describe("with all parts of the rules", { timeout: 600_000 }, () => {
 });
 
 describe("without one part", { timeout: 600_000 }, () => {
-  const where: { readonly [P in Part]: Partial<DataOptions> } = {
+  const where: { readonly [P in RulePart]: Partial<DataOptions> } = {
     R1: three,
     R3: three,
     "R10 holds": returned,
@@ -60,9 +60,9 @@ describe("without one part", { timeout: 600_000 }, () => {
     serves: three,
     deletes: returned,
   };
-  const returns: readonly Part[] = ["R10 holds", "R10 epoch", "R10 change", "joined", "deletes"];
+  const returns: readonly RulePart[] = ["R10 holds", "R10 epoch", "R10 change", "joined", "deletes"];
 
-  it.each(Object.entries(parts) as [Part, string][])("%s: %s", (part) => {
+  it.each(Object.entries(parts) as [RulePart, string][])("%s: %s", (part) => {
     expect(explain({ ...where[part], without: [part] })).toMatch(returns.includes(part) ? /^returned: / : /^lost: /);
   });
 });

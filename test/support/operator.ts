@@ -1,5 +1,6 @@
 /** What an operator may ask of a node over NATS. */
 import { natsBus } from "#cli/wiring/client-wiring";
+import { adminRequest } from "#machines/protocol/messages";
 import type { Bus } from "#machines/protocol/ports";
 import { eventually, type ProcessCluster } from "./cluster.ts";
 
@@ -29,18 +30,7 @@ export class Operator {
       if (leader === node) return true;
       this.#id += 1;
       this.#bus.publish({ kind: "admin", node: leader }, [
-        {
-          type: "admin",
-          id: this.#id,
-          command: "stepDown",
-          ensemble,
-          node: "",
-          add: [],
-          remove: [],
-          backend: "",
-          options: "",
-          timeoutMs: 2000,
-        },
+        adminRequest(this.#id, { command: "stepDown", ensemble }, 2000),
       ]);
       await this.#bus.flush();
       return eventually("another one leads", async () => (await this.#cluster.leader()) !== leader, 2000).then(

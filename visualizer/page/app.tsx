@@ -14,7 +14,7 @@ import { hello, isLive, isNobodyThere, link, nodes, phase } from "./model.ts";
 import { chart, cluster, isProgram } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 import { PeerList } from "./peer-list.tsx";
-import { go, route, type View, views } from "./route.ts";
+import { go, route, type PageView, views } from "./route.ts";
 import { SequencePane } from "./sequence-pane.tsx";
 import { tests } from "./tests.ts";
 import { TestsPane } from "./tests-pane.tsx";
@@ -135,7 +135,7 @@ function Title() {
   );
 }
 
-const viewNames: Readonly<Record<View, string>> = {
+const viewNames: Readonly<Record<PageView, string>> = {
   cluster: "Cluster",
   chart: "Chart",
   sequence: "Sequence",
@@ -146,7 +146,7 @@ const viewNames: Readonly<Record<View, string>> = {
   controls: "Controls",
 };
 
-function viewOf(view: View): ComponentChildren {
+function viewOf(view: PageView): ComponentChildren {
   switch (view) {
     case "cluster":
       return (

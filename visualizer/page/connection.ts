@@ -147,7 +147,7 @@ export async function askLayout(machine: string, view: ChartView): Promise<Drawi
 }
 
 /** What a command came to. */
-export interface Outcome {
+export interface CommandOutcome {
   readonly ok: boolean;
   readonly result: Json;
   readonly code: string;
@@ -155,7 +155,7 @@ export interface Outcome {
 }
 
 /** Never rejects: a failure is an outcome too. */
-export async function command(name: string, args: Readonly<Record<string, Json>>): Promise<Outcome> {
+export async function command(name: string, args: Readonly<Record<string, Json>>): Promise<CommandOutcome> {
   try {
     const answer = await ask({ type: "command", name, args });
     if (answer.type === "done") return answer;

@@ -1,7 +1,7 @@
 /** Keys of an ensemble, through a client of the inspector's own. Keys and values are shown as text only. */
 import { signal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
-import { command, type Outcome } from "./connection.ts";
+import { command, type CommandOutcome } from "./connection.ts";
 import { hello } from "./model.ts";
 import { ensembles, group } from "./selection.ts";
 import { KeyList } from "./key-list.tsx";
@@ -17,7 +17,7 @@ interface Line {
   readonly key: string;
   readonly ensemble: string;
   /** Null while it is awaited. */
-  readonly outcome: Outcome | null;
+  readonly outcome: CommandOutcome | null;
   readonly tookMs: number;
 }
 

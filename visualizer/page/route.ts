@@ -5,7 +5,7 @@
 import { signal } from "@preact/signals";
 
 export const views = ["cluster", "chart", "sequence", "log", "why", "keys", "locks", "controls"] as const;
-export type View = (typeof views)[number];
+export type PageView = (typeof views)[number];
 
 export interface Route {
   readonly cluster: string;
@@ -13,7 +13,7 @@ export interface Route {
   readonly group: string | null;
   /** A node, a lock, or an actor of an application. */
   readonly node: string | null;
-  readonly view: View;
+  readonly view: PageView;
   readonly machine: string | null;
   /** A record's name, `<node>:<boot>:<n>`; or `entry:<serial>` for what is no record. Null: now. */
   readonly at: string | null;

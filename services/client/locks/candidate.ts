@@ -6,7 +6,7 @@ import { hosted, makeChart } from "../../runtime/actors.ts";
 import { onAbort } from "../abort.ts";
 import { isPassing } from "../call-errors.ts";
 import type { LockOptions, Term } from "../public-types.ts";
-import type { Claim } from "./claim.ts";
+import type { ClientClaim } from "./claim.ts";
 
 export interface Candidacy {
   readonly name: string;
@@ -19,7 +19,7 @@ export interface Candidacy {
 export async function runCandidate(
   { name, options: { signal, session, timeoutMs }, campaign, work }: Candidacy,
   clock: Clock,
-  claimOf: (term: Term) => Claim,
+  claimOf: (term: Term) => ClientClaim,
 ): Promise<void> {
   const errors: unknown[] = [];
   let term: Term;

@@ -8,7 +8,7 @@ import { hosted, makeChart } from "../../runtime/actors.ts";
 import { commandOf, throwFailure } from "../command.ts";
 import { drawId, type OpenSession, type SessionPorts } from "./session.ts";
 
-export interface Wanted {
+export interface WantedLock {
   readonly key: string;
   readonly permits: number;
   readonly weight: number;
@@ -24,10 +24,10 @@ type Answer = LockOutcome & { readonly epoch: number };
 const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
 const askTimeoutMs = 5000;
 
-export class Claim {
+export class ClientClaim {
   readonly id: string;
   readonly session: OpenSession;
-  readonly wanted: Wanted;
+  readonly wanted: WantedLock;
   readonly #ports: SessionPorts;
   readonly #actor: Actor<typeof lockMachine>;
   readonly #changed = new Set<() => void>();
@@ -37,7 +37,7 @@ export class Claim {
   /** Why the leader refused it for good. */
   #error: Error | undefined = undefined;
 
-  constructor(session: OpenSession, wanted: Wanted, ports: SessionPorts) {
+  constructor(session: OpenSession, wanted: WantedLock, ports: SessionPorts) {
     this.id = drawId(ports.random);
     this.session = session;
     this.wanted = wanted;

@@ -23,7 +23,7 @@ import { commandOf, throwFailure } from "../command.ts";
 import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "../public-types.ts";
 import { decodeValue, encodeValue } from "../values.ts";
 import { type Candidacy, runCandidate } from "./candidate.ts";
-import { Claim, type Wanted } from "./claim.ts";
+import { ClientClaim, type WantedLock } from "./claim.ts";
 import { noteLock } from "./guarded-write.ts";
 import { OpenSession, Sessions, type SessionPorts } from "./session.ts";
 
@@ -66,10 +66,10 @@ export class ClientLocks {
     const { timeoutMs = longestTimeoutMs, signal, ifAvailable = false, session: given } = options;
     const limits: Limits = { name, deadlineMs: this.#ports.clock.now() + timeoutMs, signal };
     if (signal?.aborted === true) throw cancelled(name);
-    const wanted: Wanted = { key: keyOf(kind, name), ...size, waits: !ifAvailable, value: published(value) };
+    const wanted: WantedLock = { key: keyOf(kind, name), ...size, waits: !ifAvailable, value: published(value) };
     const session = await this.#within(limits, this.#sessionOf(ensemble, given));
     session.signal.throwIfAborted();
-    const claim = new Claim(session, wanted, this.#ports);
+    const claim = new ClientClaim(session, wanted, this.#ports);
     const state = await this.#claimed(claim, limits);
     // The process may have stood still since the lock was granted.
     session.endIfOver();
@@ -104,7 +104,7 @@ export class ClientLocks {
   }
 
   run(candidacy: Candidacy): Promise<void> {
-    return runCandidate(candidacy, this.#ports.clock, (term) => claims.get(term) as Claim);
+    return runCandidate(candidacy, this.#ports.clock, (term) => claims.get(term) as ClientClaim);
   }
 
   pause(ms: number): Promise<void> {
@@ -143,7 +143,7 @@ export class ClientLocks {
     });
   }
 
-  async #claimed(claim: Claim, limits: Limits): Promise<string> {
+  async #claimed(claim: ClientClaim, limits: Limits): Promise<string> {
     let why: Error | undefined;
     const forget = this.#limit(limits, (reason) => {
       if (claim.state !== "claiming") return;
@@ -159,7 +159,7 @@ export class ClientLocks {
     }
   }
 
-  #lockOf(claim: Claim, name: string, value: unknown): Term {
+  #lockOf(claim: ClientClaim, name: string, value: unknown): Term {
     let shown = value;
     const release = async (): Promise<void> => {
       await claim.release();
@@ -187,7 +187,7 @@ export class ClientLocks {
   }
 }
 
-const claims = new WeakMap<Lock, Claim>();
+const claims = new WeakMap<Lock, ClientClaim>();
 
 /** `lock(name, work)` and its forms. */
 export async function whileHeld<R>(

@@ -2,10 +2,10 @@
 
 /** What of a store a finding is about, in the order that they are checked. */
 export const parts = ["promises", "high-water", "manifest", "table", "log", "turns", "tree", "object"] as const;
-export type Part = (typeof parts)[number];
+export type StorePart = (typeof parts)[number];
 
 export interface Finding {
-  readonly part: Part;
+  readonly part: StorePart;
   /** `damage`: bytes are not those that were written. `note`: worth knowing, and nothing is wrong. */
   readonly severity: "damage" | "note";
   /** A file, a place in a tree or a key; for people. */

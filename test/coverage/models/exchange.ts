@@ -5,7 +5,7 @@ import type { ExchangeContext, ExchangeInput } from "#machines/exchange/types";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/object";
 import { treeHeight, type InnerPage, type SegmentPage } from "#machines/protocol/tree";
-import type { Answer } from "#machines/exchange/comparison";
+import type { TreeAnswer } from "#machines/exchange/comparison";
 
 interface At {
   readonly context: ExchangeContext;
@@ -37,7 +37,7 @@ function pagesOf(
   { question }: ExchangeContext,
   byte: number,
   segmentAt: (index: number) => SegmentPage,
-): Answer | null {
+): TreeAnswer | null {
   if (question === null) return null;
   const { level, indices } = question;
   return level === treeHeight
@@ -80,7 +80,7 @@ const own = (byte: number, entries: readonly LeafEntry[]) => (at: At) => {
 };
 
 /** Where there is no question: for states that take no answer. */
-const unasked: Answer = { kind: "inner", pages: [] };
+const unasked: TreeAnswer = { kind: "inner", pages: [] };
 
 export const exchangeModel = defineModel(exchangeMachine, {
   name: "exchange",

@@ -10,7 +10,7 @@ import {
   initialFact,
   isMember,
   newestFact,
-  nobody,
+  noPromise,
   type Fact,
   type View,
   type Views,
@@ -42,7 +42,7 @@ const settings = chartSettings({ changeTimeoutMs: 20, quorumTimeoutMs: 40 });
 const input: PeerInput = { self: "a", settings, firstReq: 100, seed: 1 };
 
 const record = (fact: Fact, trusted: boolean, restartWaitMs = 0) => ({
-  record: { promised: nobody, fact, trusted, restartWaitMs },
+  record: { promised: noPromise, fact, trusted, restartWaitMs },
 });
 const from = (peer: string, nowMs: number) => ({ from: peer, req: 7, at: nowMs });
 const epochOf = ({ promised, fact }: PeerContext): number => Math.max(promised.epoch, fact.epoch);

@@ -1,6 +1,6 @@
 /** The outbox. Source: DESIGN section 2; PROTOCOL R7, R15. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { initialFact, nobody, type PeerRecord } from "#machines/protocol/fact";
+import { initialFact, noPromise, type PeerRecord } from "#machines/protocol/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
 import { Outbox } from "#services/runtime/outbox";
 import { PeerObjects } from "#services/peer/objects";
@@ -190,7 +190,7 @@ describe("the outbox", () => {
     outbox.send(probe("c"));
     storage.fail(new Error("EIO"));
     await clock.settle();
-    outbox.saveRecord("demo/a", { ...record, promised: nobody });
+    outbox.saveRecord("demo/a", { ...record, promised: noPromise });
     outbox.sendEarly(put("b"));
     await clock.settle();
     expect(bus.said()).toEqual([]);

@@ -1,7 +1,7 @@
 /** The leader's side of sessions, on a clock whose timers come late. Rules L3 and L8 of docs/LOCKS.md. */
 import { expect, it } from "vitest";
 import type { Clock } from "#machines/protocol/ports";
-import { LockSessions, type Session } from "#services/kv/lock-sessions";
+import { LockSessions, type LockSession } from "#services/kv/lock-sessions";
 
 /** One timer, which fires when the test says so. */
 class LateClock implements Clock {
@@ -26,7 +26,7 @@ const tell = () => undefined;
 
 function made() {
   const clock = new LateClock();
-  const lost: Session[] = [];
+  const lost: LockSession[] = [];
   const sessions = new LockSessions({ clock, sinceMs: 0, clockDrift: 0.01 }, tell, (session) => lost.push(session));
   const renew = (ttlMs: number) => sessions.renew("s", { ttlMs, heard: [] }, tell, "any");
   return { clock, sessions, lost, renew };

@@ -5,7 +5,7 @@ import type { RingRequest, VnodeCommand } from "#machines/protocol/ring-messages
 import { emptyRing } from "#machines/protocol/ring";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { catalogue } from "#machines/catalogue";
-import { type RequestResult, RingRequests } from "#services/ring/requests";
+import { type RequestResult, RequestSupervisor } from "#services/ring/requests";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { RingCluster } from "./ring-cluster.ts";
@@ -27,7 +27,7 @@ function make(
     ...{ node: "n1", boot: "b1", clock, publish: () => undefined },
     sink: (record) => void records.push(record),
   });
-  const requests = new RingRequests({
+  const requests = new RequestSupervisor({
     ...{ self: "n1", clock, tracer, firstReq: 100, send },
     log: { write: (_level, message) => void logs.push(message) },
   });
@@ -94,7 +94,7 @@ describe("an inspector", () => {
     const publish = (batch: { readonly records: readonly TraceRecord[] }): void => void records.push(...batch.records);
     const tracer = new Tracer({ node: "n1", boot: "b1", clock, publish });
     const log = { write: () => undefined };
-    const requests = new RingRequests({ self: "n1", clock, log, tracer, firstReq: 100, send: () => undefined });
+    const requests = new RequestSupervisor({ self: "n1", clock, log, tracer, firstReq: 100, send: () => undefined });
     const begin = (): void => requests.begin(question, { ...input, timeoutMs: 60_000 }, "c:1", () => undefined);
     const watch = (): void =>
       tracer.watch(

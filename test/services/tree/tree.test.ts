@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   answered,
-  type Answer,
+  type TreeAnswer,
   beginComparison,
   type Difference,
   isDifferent,
@@ -26,10 +26,10 @@ function treeOf(entries: Iterable<ReturnType<typeof entryOf>>): Tree {
   return tree;
 }
 
-function pagesOf(tree: Tree, { level, indices }: Question): Answer {
+function pagesOf(tree: Tree, { level, indices }: Question): TreeAnswer {
   const read = level === treeHeight ? tree.readSegments(indices) : tree.readPages(level, indices);
   if (read.kind === "damaged") throw new Error(read.damage.what);
-  return { kind: level === treeHeight ? "segments" : "inner", pages: read.pages } as Answer;
+  return { kind: level === treeHeight ? "segments" : "inner", pages: read.pages } as TreeAnswer;
 }
 
 interface Compared {
@@ -39,7 +39,7 @@ interface Compared {
   readonly widest: number;
 }
 
-function compare(local: Tree, ask: (question: Question) => Answer, batch = 64, pullsOnly = false): Compared {
+function compare(local: Tree, ask: (question: Question) => TreeAnswer, batch = 64, pullsOnly = false): Compared {
   let state = beginComparison({ pullsOnly });
   const found: Compared["differences"] = [];
   let widest = 0;
@@ -220,9 +220,9 @@ describe("a comparison", () => {
         const remote = treeOf(of("same", "remote").map((key) => entryOf(key)));
         for (const key of of("different")) remote.insert(entryOf(key, 2));
         // A peer may answer the first few pages only.
-        const ask = (question: Question): Answer => {
+        const ask = (question: Question): TreeAnswer => {
           const answer = pagesOf(remote, question);
-          return cut ? ({ ...answer, pages: answer.pages.slice(0, 2) } as Answer) : answer;
+          return cut ? ({ ...answer, pages: answer.pages.slice(0, 2) } as TreeAnswer) : answer;
         };
         const { differences } = compare(local, ask, batch);
         expect(keysOf(differences.filter(isLocalOnly))).toEqual(of("local").sort());

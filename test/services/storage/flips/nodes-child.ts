@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { systemClock, systemRandom } from "#cli/wiring/system-ports";
 import { QuorateError } from "#machines/protocol/errors";
+import { adminRequest } from "#machines/protocol/messages";
 import type { Bus, Storage } from "#machines/protocol/ports";
 import { makeSettings } from "#machines/protocol/settings";
 import { createClient } from "#services/client/client";
@@ -152,18 +153,7 @@ class Nodes {
       if (asked !== epoch && this.isTrusted(name)) {
         asked = epoch;
         this.#operator.publish({ kind: "admin", node: leader }, [
-          {
-            type: "admin",
-            id: 1,
-            command: "stepDown",
-            ensemble: "demo",
-            node: "",
-            add: [],
-            remove: [],
-            backend: "",
-            options: "",
-            timeoutMs: 2000,
-          },
+          adminRequest(1, { command: "stepDown", ensemble: "demo" }, 2000),
         ]);
       }
       return false;
