@@ -5,7 +5,6 @@ import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } 
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { findOpenTelemetry } from "#cli/wiring/open-telemetry";
-import { createClient } from "#services/client/client";
 import type { QuorateClient } from "#services/client/public-types";
 import { TestCluster } from "../services/node/cluster.ts";
 
@@ -19,25 +18,15 @@ beforeAll(async () => {
   cluster.start();
   await cluster.serving();
   const observe = await findOpenTelemetry("test");
-  const [bus, random] = [cluster.network.bus("app", "b"), { below: (bound: number) => bound >> 1 }];
-  client = createClient({
-    ...{ cluster: "test", id: "app", boot: "b", bus, clock: cluster.clock, random, timeoutMs: 3000 },
-    ...(observe === undefined ? {} : { observe }),
-  });
+  client = cluster.client("app", { timeoutMs: 3000, ...(observe === undefined ? {} : { observe }) });
 });
 afterAll(() => {
   trace.disable();
   context.disable();
 });
 
-async function done<T>(work: Promise<T>): Promise<T | Error> {
-  let end: { readonly value: T | Error } | undefined;
-  work.then(
-    (value) => (end = { value }),
-    (error: Error) => (end = { value: error }),
-  );
-  await cluster.until(() => end !== undefined);
-  return end?.value ?? new Error("not ended");
+function done<T>(work: Promise<T>): Promise<T | Error> {
+  return cluster.result(work.catch((error: Error) => error));
 }
 
 test("a put is a span with its quorum round; a refused one says why", async () => {
@@ -90,19 +79,7 @@ test("an observer that throws does not touch the request", async () => {
     throw new Error("the exporter is broken");
   };
   for (const [index, observe] of [fail, () => ({ sent: fail, ended: fail })].entries()) {
-    const [bus, random] = [cluster.network.bus(`broken${index}`, "b"), { below: () => 0 }];
-    const broken = createClient({
-      ...{
-        cluster: "test",
-        id: `broken${index}`,
-        boot: "b",
-        bus,
-        clock: cluster.clock,
-        random,
-        timeoutMs: 3000,
-        observe,
-      },
-    });
+    const broken = cluster.client(`broken${index}`, { timeoutMs: 3000, observe });
     expect(await done(broken.ensemble("demo").put("k", index))).toMatchObject({ value: index });
   }
 });

@@ -5,19 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectRaw, headers, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { systemRandom } from "#cli/wiring/system-ports";
+import { systemClock as clock, systemRandom } from "#cli/wiring/system-ports";
 import type { Batch, Bus, BusStatus, Clock, Refusal } from "#machines/protocol/ports";
 import { busSuite, eventually, peerOf, probe, requests } from "#test/suites/bus";
 import { startTestNats, type TestNats, type TestNatsOptions } from "#test/support/nats-server";
 import { connectNatsBus, type NatsBusOptions } from "#transport/nats-bus";
-
-const clock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  setTimer: (callback, delayMs) => setTimeout(callback, delayMs),
-  clearTimer: (handle) => clearTimeout(handle as NodeJS.Timeout),
-  defer: (callback) => void setImmediate(callback),
-};
 
 const open: { close(): Promise<unknown> }[] = [];
 let directory: string;

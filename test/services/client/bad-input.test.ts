@@ -6,7 +6,6 @@
 import "#services/client/locks/locks";
 import { beforeAll, describe, expect, test } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
-import { createClient } from "#services/client/client";
 import type { QuorateClient } from "#services/client/public-types";
 import type { RunningNode } from "#services/node/types";
 import { TestCluster } from "../node/cluster.ts";
@@ -195,17 +194,7 @@ let node: RunningNode;
 beforeAll(async () => {
   cluster = new TestCluster(["n1", "n2", "n3"], { ensembles: [] });
   cluster.start();
-  const bus = cluster.network.bus("caller", "b");
-  const random = { below: (bound: number) => bound >> 1 };
-  client = createClient({
-    cluster: "test",
-    id: "caller",
-    boot: "b",
-    bus,
-    clock: cluster.clock,
-    random,
-    timeoutMs: 3000,
-  });
+  client = cluster.client("caller", { timeoutMs: 3000 });
   await cluster.clock.advance(50);
   node = cluster.member("n1").node;
   const enabled = node.enable();

@@ -1,18 +1,13 @@
 /** Two clusters of one name on one bus. Source: docs/decisions/0016-identity.md. */
 import { beforeAll, describe, expect, it } from "vitest";
 import { newCluster, type ClusterState } from "#machines/protocol/cluster-state";
-import { createClient } from "#services/client/client";
 import { splitMs } from "#services/client/one-cluster";
 import type { QuorateClient } from "#services/client/public-types";
 import { drawClusterId, isSecond } from "#services/identity/second-cluster";
 import { type Member, TestCluster, textOf } from "../node/cluster.ts";
 import { endOf, formed, membership } from "../manager/formed.ts";
 
-const clientOf = (cluster: TestCluster, id: string): QuorateClient =>
-  createClient({
-    ...{ cluster: "test", id: `client-${id}`, boot: "b", bus: cluster.network.bus(`client-${id}`, "b") },
-    ...{ clock: cluster.clock, random: { below: () => 0 }, timeoutMs: 5000 },
-  });
+const clientOf = (cluster: TestCluster, id: string): QuorateClient => cluster.client(`client-${id}`);
 
 /** A cluster of one node with an ensemble `kv`, which it makes while it hears nobody else. */
 async function alone(name: string, seed: number): Promise<TestCluster> {

@@ -1,9 +1,9 @@
 /** Clients of a cluster in virtual time. What locks need is loaded before: loading takes time that is not virtual. */
 import "#services/client/locks/locks";
 import { createClient } from "#services/client/client";
-import type { CallOptions, EnsembleClient, QuorateClient } from "#services/client/public-types";
+import type { EnsembleClient, QuorateClient } from "#services/client/public-types";
 import type { Bus } from "#machines/protocol/ports";
-import { TestCluster } from "../node/cluster.ts";
+import { seededRandom, TestCluster } from "../node/cluster.ts";
 
 export interface TestClient {
   readonly client: QuorateClient;
@@ -17,7 +17,6 @@ let made = 0;
 export function clientOf(cluster: TestCluster, name: string, sleptMs: () => number = () => 0): TestClient {
   made += 1;
   const bus = cluster.network.bus(name, `${name}-${made}`);
-  let seed = made * 7919;
   const client = createClient({
     cluster: "test",
     id: name,
@@ -30,7 +29,7 @@ export function clientOf(cluster: TestCluster, name: string, sleptMs: () => numb
       clearTimer: (handle) => cluster.clock.clearTimer(handle),
       defer: (callback) => cluster.clock.defer(callback),
     },
-    random: { below: (bound) => ((seed = (seed * 48_271) % 2_147_483_647), seed % bound) },
+    random: seededRandom(made * 7919),
     timeoutMs: 5000,
   });
   return { client, store: client.ensemble("demo"), bus };
@@ -44,12 +43,8 @@ export async function serving(): Promise<TestCluster> {
 }
 
 /** Lets time pass until the call has ended. @throws what it throws, and after `ms`. */
-export async function ended<T>(cluster: TestCluster, call: Promise<T>, ms = 30_000): Promise<T> {
-  let isOver = false;
-  const over = (): void => void (isOver = true);
-  call.then(over, over);
-  await cluster.until(() => isOver, ms);
-  return call;
+export function ended<T>(cluster: TestCluster, call: Promise<T>, ms = 30_000): Promise<T> {
+  return cluster.result(call, ms);
 }
 
 export async function codeOf(cluster: TestCluster, call: Promise<unknown>, ms?: number): Promise<string> {
@@ -66,5 +61,3 @@ export function watched<T>(call: Promise<T>): { readonly isOver: () => boolean; 
   call.then(over, over);
   return { isOver: () => isOver, call };
 }
-
-export const never: CallOptions = {};

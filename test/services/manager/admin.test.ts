@@ -1,7 +1,6 @@
 /** A client that changes a cluster of whole nodes. Source: DESIGN section 4; riak_ensemble "Cluster membership". */
 import { beforeEach, describe, expect, it } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
-import { createClient } from "#services/client/client";
 import type { QuorateClient } from "#services/client/public-types";
 import { TestCluster } from "../node/cluster.ts";
 
@@ -14,10 +13,7 @@ beforeEach(async () => {
     modifiers: { add: (value, argument) => (value as number) + (argument as number) },
   });
   cluster.start();
-  client = createClient({
-    ...{ cluster: "test", id: "operator", boot: "b", bus: cluster.network.bus("operator", "b"), clock: cluster.clock },
-    ...{ random: { below: (bound: number) => bound >> 1 }, timeoutMs: 3000 },
-  });
+  client = cluster.client("operator", { timeoutMs: 3000 });
   await cluster.clock.advance(50);
 });
 

@@ -3,17 +3,13 @@ import "#services/client/locks/locks";
 import { expect, it } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
 import { ownVersions } from "#machines/protocol/features";
-import { createClient } from "#services/client/client";
 import { olderVersions, TestCluster } from "../node/cluster.ts";
 
 const nodes = ["n1", "n2", "n3"];
 
 it("what a new version adds is used only when all nodes know it, and then for ever", async () => {
   const cluster = new TestCluster(nodes, { ensembles: [], first: nodes });
-  const client = createClient({
-    ...{ cluster: "test", id: "operator", boot: "b", bus: cluster.network.bus("operator", "b"), clock: cluster.clock },
-    ...{ random: { below: (bound: number) => bound >> 1 }, timeoutMs: 3000 },
-  });
+  const client = cluster.client("operator", { timeoutMs: 3000 });
   const end = async <T>(work: Promise<T>): Promise<T | string> => {
     let result: { readonly value: T | string } | undefined;
     work.then(

@@ -1,15 +1,17 @@
 /** Whole nodes in virtual time over the in-process bus, each frame taking a millisecond; stores that can be made to fail. */
 import { type EnsembleName, type NodeName, nodesUser } from "#machines/protocol/identifiers";
 import type { ClientRequest, ClientResponse, MembersDone, Message } from "#machines/protocol/messages";
-import type { Batch, Bus, Channel, Clock, Storage, WriteBatch } from "#machines/protocol/ports";
+import type { Batch, Bus, Channel, Clock, Random, Storage, WriteBatch } from "#machines/protocol/ports";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { ownVersions, type Versions } from "#machines/protocol/features";
 import type { MemberChange } from "#machines/protocol/views";
 import type { TraceRecord } from "#machines/protocol/trace";
+import type { VnodeStore } from "#machines/protocol/vnode-store";
+import { createClient } from "#services/client/client";
 import type { PeerMembership } from "#services/manager/membership";
 import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
-import type { Modifier } from "#services/client/public-types";
+import type { Modifier, QuorateClient } from "#services/client/public-types";
 import { MemoryDisk, MemoryStorage } from "#services/storage/memory-storage";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -92,11 +94,25 @@ export interface ClusterOptions {
   readonly modifiers?: Readonly<Record<string, Modifier>>;
   readonly membership?: PeerMembership;
   readonly seed?: number;
+  /** Called at each start of a node. Without it, nodes have no part in the ring. */
+  readonly vnodes?: (name: NodeName) => VnodeStore;
+  /** How often `until` looks at its condition; 10 unless given. */
+  readonly stepMs?: number;
   /** Of another cluster, when both are to share it. */
   readonly network?: MemoryNetwork;
   readonly clock?: VirtualClock;
   /** Keeps every trace record of every node. */
   readonly traces?: boolean;
+}
+
+export function seededRandom(seed: number): Random {
+  let state = seed;
+  return {
+    below: (bound) => {
+      state = (state * 48_271) % 2_147_483_647;
+      return state % bound;
+    },
+  };
 }
 
 /** A node of the version before. */
@@ -111,6 +127,10 @@ export class TestCluster {
   readonly membersDone: MembersDone[] = [];
   /** Frames that do not arrive. */
   loses: (channel: Channel, batch: Batch) => boolean = () => false;
+  /** Delays of each copy of the other frames, in ms. */
+  meddle: (from: string, channel: Channel, batch: Batch) => readonly number[] = () => [0];
+  /** Of all nodes, but nothing that a node writes after it was killed. */
+  readonly logs: string[] = [];
   /** What a commit takes from now on. */
   commitMs = 1;
   /** Messages published by nodes, by type. */
@@ -120,21 +140,22 @@ export class TestCluster {
   readonly #names: readonly NodeName[];
   readonly #options: ClusterOptions;
   readonly #client: Bus;
+  readonly #random: Random;
   #boots = 0;
-  #seed: number;
   #id = 0;
 
   constructor(names: readonly NodeName[], options: ClusterOptions = {}) {
     this.#names = names;
     this.#options = options;
-    this.#seed = options.seed ?? 7;
+    this.#random = seededRandom(options.seed ?? 7);
     this.clock = options.clock ?? new VirtualClock();
     this.network =
       options.network ??
       new MemoryNetwork({
         cluster: "test",
         defer: (deliver) => void this.clock.setTimer(deliver, 1),
-        intercept: (_, channel, batch) => (this.loses(channel, batch) ? [] : [0]),
+        later: (deliver, ms) => void this.clock.setTimer(deliver, ms),
+        intercept: (from, channel, batch) => (this.loses(channel, batch) ? [] : this.meddle(from, channel, batch)),
         ...(options.maxFrameBytes === undefined ? {} : { maxFrameBytes: options.maxFrameBytes }),
       });
     this.#client = this.network.bus("client", "1");
@@ -176,11 +197,16 @@ export class TestCluster {
       ...(this.#options.modifiers === undefined ? {} : { modifiers: this.#options.modifiers }),
       ...(this.#options.membership === undefined ? {} : { membership: this.#options.membership }),
       clock,
-      random: { below: (bound) => ((this.#seed = (this.#seed * 48_271) % 2_147_483_647), this.#seed % bound) },
+      random: this.#random,
       bus,
       storage,
+      ...(this.#options.vnodes === undefined ? {} : { vnodes: this.#options.vnodes(name) }),
       log: {
-        write: (level, message, fields) => void logs.push(`${level}: ${message} ${JSON.stringify(fields ?? {})}`),
+        write: (level, message, fields) => {
+          const line = `${level}: ${message} ${JSON.stringify(fields ?? {})}`;
+          logs.push(line);
+          if (this.members.get(name)?.bus === bus) this.logs.push(line);
+        },
       },
       ...(this.#options.knowsNode === undefined ? {} : { knowsNode: this.#options.knowsNode }),
       ...(this.#options.traces === true ? { trace: (record) => void trace.push(record) } : {}),
@@ -250,8 +276,25 @@ export class TestCluster {
 
   /** Lets time pass until `condition`, at most `ms`. */
   async until(condition: () => boolean, ms = 20_000): Promise<void> {
-    for (let passed = 0; passed < ms && !condition(); passed += 10) await this.clock.advance(10);
+    const { stepMs = 10 } = this.#options;
+    for (let passed = 0; passed < ms && !condition(); passed += stepMs) await this.clock.advance(stepMs);
     if (!condition()) throw new Error(`not within ${ms} ms of virtual time: ${JSON.stringify(this.states())}`);
+  }
+
+  /** Lets time pass until the call has ended. @throws what it throws, and after `ms`. */
+  async result<T>(call: Promise<T>, ms = 30_000): Promise<T> {
+    let isOver = false;
+    const over = (): void => void (isOver = true);
+    call.then(over, over);
+    await this.until(() => isOver, ms);
+    return call;
+  }
+
+  client(id = "app", parts: Partial<Parameters<typeof createClient>[0]> = {}): QuorateClient {
+    this.#boots += 1;
+    const boot = `boot${this.#boots}`;
+    const ports = { bus: this.network.bus(id, boot), clock: this.clock, random: seededRandom(this.#boots * 7919) };
+    return createClient({ cluster: "test", id, boot, ...ports, timeoutMs: 5000, ...parts });
   }
 
   async serving(ensemble = "demo"): Promise<Member> {

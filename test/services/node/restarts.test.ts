@@ -1,7 +1,7 @@
 /** Each part of a node that a supervisor runs can be started again, as often as it fails. */
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { Supervisor, SupervisorOptions } from "#services/runtime/supervision";
-import { RingCluster } from "../ring/ring-cluster.ts";
+import { startRing } from "../ring/ring-cluster.ts";
 
 interface Made {
   readonly supervisor: Supervisor;
@@ -28,8 +28,7 @@ afterEach(() => void (made.all = []));
 const running = (): Map<string, Made> => new Map(made.all.map((one) => [one.options.id, one]));
 
 it("each of them, twice: the node serves keys and the ring again, and stops", async () => {
-  const cluster = new RingCluster(["n1"]);
-  await cluster.start();
+  const cluster = await startRing(["n1"]);
   const client = cluster.client();
   const demo = client.ensemble<string>("demo");
   const ring = client.ring("bucket", { n: 1, r: 1, w: 1 });
@@ -53,5 +52,5 @@ it("each of them, twice: the node serves keys and the ring again, and stops", as
   await cluster.until(() => running().get("supervisor:n1")?.supervisor.state === "backOff");
   // A node whose ring does not run says so, so that the client asks another one. Silence would last until the caller's timeout.
   expect(await cluster.result(ring.get("k").catch(({ message }: Error) => message))).toContain("does not run here now");
-  await cluster.result(cluster.node("n1").stop());
+  await cluster.result(cluster.member("n1").node.stop());
 });

@@ -1,10 +1,11 @@
 /** The ring of a cluster that nodes join and leave: part of the cluster state. Source: issue "Ring"; riak_core's claim. */
 import { afterEach, describe, expect, it } from "vitest";
 import type { VnodeAnswer } from "#services/client/public-types";
-import { RingCluster } from "./ring-cluster.ts";
+import type { TestCluster } from "../node/cluster.ts";
+import { startNodes, startRing } from "./ring-cluster.ts";
 
 const names = ["n1", "n2", "n3", "n4", "n5"];
-let cluster: RingCluster;
+let cluster: TestCluster;
 
 afterEach(() => {
   const errors = cluster.logs.filter((line) => line.startsWith("error"));
@@ -14,19 +15,18 @@ afterEach(() => {
 /** Nodes of which the first is enabled and the others have joined. */
 async function formed(
   joined: readonly string[],
-  settings: ConstructorParameters<typeof RingCluster>[1] = {},
-): Promise<RingCluster> {
-  cluster = new RingCluster(names, { isFormed: true, ...settings });
-  await cluster.start();
+  settings: ConstructorParameters<typeof TestCluster>[1] = {},
+): Promise<TestCluster> {
+  cluster = await startRing(names, { ensembles: [], ...settings });
   const [first = "", ...others] = joined;
-  await cluster.result(cluster.node(first).enable());
-  for (const other of others) await cluster.result(cluster.node(other).join(first));
+  await cluster.result(cluster.member(first).node.enable());
+  for (const other of others) await cluster.result(cluster.member(other).node.join(first));
   await agreed(joined);
   return cluster;
 }
 
 async function agreed(nodes: readonly string[]): Promise<void> {
-  const known = () => nodes.map((name) => cluster.node(name).status().membership.nodes.join());
+  const known = () => nodes.map((name) => cluster.member(name).node.status().membership.nodes.join());
   await cluster.until(() => known().every((one) => one === nodes.join()));
 }
 
@@ -46,13 +46,12 @@ const nodesOf = (answers: readonly VnodeAnswer[]): string[] => [...new Set(answe
 
 describe("the ring of a cluster", () => {
   it("is not there before there is a cluster, and of its nodes from then on", async () => {
-    cluster = new RingCluster(names, { isFormed: true });
-    await cluster.start();
+    cluster = await startRing(names, { ensembles: [] });
     const ring = cluster.client().ring<number>("b");
     await expect(cluster.result(ring.get("k", { timeoutMs: 300 }))).rejects.toMatchObject({ code: "TIMEOUT" });
-    await cluster.result(cluster.node("n1").enable());
+    await cluster.result(cluster.member("n1").node.enable());
     expect(nodesOf(await cluster.result(ring.put("k", 1, { w: 3, timeoutMs: 2000 })))).toEqual(["n1"]);
-    for (const name of ["n2", "n3"]) await cluster.result(cluster.node(name).join("n1"));
+    for (const name of ["n2", "n3"]) await cluster.result(cluster.member(name).node.join("n1"));
     await agreed(["n1", "n2", "n3"]);
     expect(nodesOf(await cluster.result(ring.put("k", 2, { w: 3 })))).toEqual(["n1", "n2", "n3"]);
   });
@@ -60,7 +59,7 @@ describe("the ring of a cluster", () => {
   it("is the same for all nodes after each join, and moves no more than the newcomer's share", async () => {
     await formed(["n1", "n2", "n3", "n4"]);
     const before = await owners(60);
-    await cluster.result(cluster.node("n5").join("n2"));
+    await cluster.result(cluster.member("n5").node.join("n2"));
     await agreed(names);
     const after = await owners(60);
     for (const nodes of after.values()) expect(nodes.size).toBe(1);
@@ -74,7 +73,7 @@ describe("the ring of a cluster", () => {
 
   it("leaves out a node that is removed, and is what it was after all have been down", async () => {
     await formed(names);
-    await cluster.result(cluster.node("n1").remove("n5"), 120_000);
+    await cluster.result(cluster.member("n1").node.remove("n5"), 120_000);
     await cluster.until(() => cluster.logs.some((line) => line.includes("n5 was removed")));
     const rest = names.slice(0, 4);
     await agreed(rest);
@@ -85,7 +84,7 @@ describe("the ring of a cluster", () => {
     for (const name of rest) cluster.kill(name);
     await cluster.clock.advance(500);
     cluster.logs.length = 0;
-    await cluster.start(...rest);
+    await startNodes(cluster, ...rest);
     await cluster.clock.advance(2000);
     expect(await owners(40)).toEqual(before);
   });

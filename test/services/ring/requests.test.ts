@@ -8,7 +8,7 @@ import { catalogue } from "#machines/catalogue";
 import { type RequestResult, RequestSupervisor } from "#services/ring/requests";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { RingCluster } from "./ring-cluster.ts";
+import { startRing } from "./ring-cluster.ts";
 
 const ring = claim(emptyRing(64), ["n1", "n2", "n3"], 3);
 const question: RingRequest = {
@@ -178,8 +178,7 @@ describe("10,000 requests in flight", () => {
 
 describe("a node", () => {
   it("runs so many requests at a time, and refuses more at once", async () => {
-    const cluster = new RingCluster(["n1"], { settings: { maxRingRequests: 20 } });
-    await cluster.start();
+    const cluster = await startRing(["n1"], { settings: { maxRingRequests: 20 } });
     const users = cluster.client().ring<number>("users");
     await cluster.result(users.ping("first"));
     for (const round of [1, 2, 3]) {

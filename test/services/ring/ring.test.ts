@@ -4,7 +4,8 @@ import { atom } from "#machines/protocol/ring-key";
 import type { VnodeAnswer } from "#services/client/public-types";
 import { RingError } from "#services/client/ring-error";
 import { MemoryVnodeStore } from "#services/storage/vnode-memory";
-import { RingCluster } from "./ring-cluster.ts";
+import type { TestCluster } from "../node/cluster.ts";
+import { type RingClusterOptions, startNodes, startRing } from "./ring-cluster.ts";
 
 const three = ["n1", "n2", "n3"];
 const five = ["n1", "n2", "n3", "n4", "n5"];
@@ -15,11 +16,10 @@ const ids = [
   "319703483166135013357056057156686910549735243776",
 ];
 
-let cluster: RingCluster;
+let cluster: TestCluster;
 
-async function start(names = three, options: ConstructorParameters<typeof RingCluster>[1] = {}): Promise<RingCluster> {
-  cluster = new RingCluster(names, options);
-  await cluster.start();
+async function start(names = three, options: RingClusterOptions = {}): Promise<TestCluster> {
+  cluster = await startRing(names, options);
   return cluster;
 }
 
@@ -109,7 +109,8 @@ describe("a silent vnode", () => {
   it("lets w: 2 succeed; w: 3 ends in time and names the missing partition", async () => {
     await start();
     const asked = await cluster.result(cluster.client("other").ring(atom("ns")).ping(atom("k1"), { r: 3 }));
-    cluster.silence(asked.find(({ partition }) => partition === ids[1])?.node ?? "");
+    const silent = asked.find(({ partition }) => partition === ids[1])?.node;
+    cluster.meddle = (from) => (from === silent ? [] : [0]);
     // Not from the silent node's own mouth: this client does not know it.
     const ring = cluster.client().ring<string>(atom("ns"));
     expect(await cluster.result(ring.put(atom("k1"), "v1", { w: 2 }))).toHaveLength(2);
@@ -211,7 +212,7 @@ describe("a node that is down", () => {
       const read = await cluster.result(ring.get(atom("k1"), { r: 3 }), 1000);
       expect(by(read, "status")).toEqual(["found", "found", "found"]);
     }
-    await cluster.start(victim);
+    await startNodes(cluster, victim);
     await cluster.clock.advance(2000);
     const after = await cluster.result(ring.get(atom("k1"), { r: 3 }));
     expect(by(after, "fallback")).toEqual([false, false, false]);

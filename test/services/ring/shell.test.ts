@@ -8,15 +8,14 @@ import { runCli } from "#cli/program";
 import { parseStatements, SyntaxFault, Unfinished } from "#cli/shell/parser";
 import { ShellSession, wordsOf } from "#cli/shell/session";
 import { fromValue, printTerm } from "#cli/shell/terms";
-import { RingCluster, type RingClusterOptions } from "./ring-cluster.ts";
+import { startRing, type RingClusterOptions } from "./ring-cluster.ts";
 
 const p12 = "274031556999544297163190906134303066185487351808";
 const p13 = "296867520082839655260123481645494988367611297792";
 const p14 = "319703483166135013357056057156686910549735243776";
 
 async function open() {
-  const cluster = new RingCluster(["n1", "n2", "n3"]);
-  await cluster.start();
+  const cluster = await startRing(["n1", "n2", "n3"]);
   const ran: (readonly string[])[] = [];
   const session = new ShellSession({
     ...{ client: cluster.client(), counts: { n: 3, r: 3, w: 3 }, timeoutMs: 5000 },
@@ -166,8 +165,7 @@ describe("quorate shell and quorate ring", () => {
     lines = "",
     options: RingClusterOptions & { readonly isTerminal?: boolean } = {},
   ) {
-    const cluster = new RingCluster(["n1", "n2", "n3"], options);
-    await cluster.start();
+    const cluster = await startRing(["n1", "n2", "n3"], options);
     let [out, err] = ["", ""];
     const stream = new PassThrough();
     const echo = new PassThrough();
@@ -232,7 +230,7 @@ describe("quorate shell and quorate ring", () => {
     const { code, out, err } = await run(
       ["shell"],
       `cluster enable n1\ncluster join n2 n1\ncluster join n3 n1\ncluster create-ensemble accounts --members n1,n2,n3\nkv put accounts k 1\ncluster members accounts --remove n2\ncluster members accounts --json\ncluster remove n3\nring:ping({a, b}, #{r => 3}).\ncluster join n9 n1 --timeout 200\n`,
-      { isFormed: true },
+      { ensembles: [] },
     );
     expect({ code, failures: err.trim().split("\n").length }).toEqual({ code: 1, failures: 2 });
     for (const said of ["n1 is in a new cluster", "n3 has joined the cluster of n1", "accounts was created"])
