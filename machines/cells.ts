@@ -1,6 +1,6 @@
 /**
  * What an event means in a state that has no transition for it, for every machine of the catalogue. What a chart handles is
- * read from the chart; only the meaning of its empty cells is written down, in a table beside each (STYLE habit 6).
+ * read from the chart; only the meaning of its empty cells is written down, in a table beside each.
  */
 import { candidateEmptyCells } from "./candidate/cells.ts";
 import type { EmptyCells } from "./empty-cells.ts";

@@ -1,6 +1,6 @@
 /**
  * The cells that the peer's chart leaves empty: what happens to an event in a state that has no transition for it. Together
- * with the chart they cover every state x event cell exactly once (STYLE habit 6); a test derives the chart's part from the
+ * with the chart they cover every state x event cell exactly once; a test derives the chart's part from the
  * machine and holds this table to the rest.
  *
  * A row an event: a new event breaks the compilation, a new state breaks `everyStateIsHere` or the test.

@@ -1,6 +1,6 @@
 /**
  * Quorum messaging: one request to many peers, and what their answers amount to. Source: riak_ensemble_msg, as told in
- * "riak_ensemble peer send vote msg"; DESIGN section 3.
+ * "riak_ensemble peer send vote msg".
  *
  * Everything here is pure: `sendAll` and `sendPeers` say what to send and open the round that counts the answers;
  * `handleReply` and `quorumTimeout` say how it goes on. A chart that awaits keeps the round in its context and raises the

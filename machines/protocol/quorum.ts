@@ -2,7 +2,7 @@
  * Quorum counting: the one place where votes are counted, for charts and data plane alike.
  *
  * Members of all views get a bit each; a round is then two numbers, who answered validly and who refused. A joint round
- * needs its quorum in *every* view. Source: riak_ensemble_msg `quorum_met`; DESIGN section 3 "Quorum messaging".
+ * needs its quorum in *every* view. Source: riak_ensemble_msg `quorum_met`.
  */
 import { invariant } from "./errors.ts";
 import type { Views } from "./fact.ts";

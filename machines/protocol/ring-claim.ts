@@ -1,5 +1,5 @@
 /**
- * Claim: which node owns which partition. Source: riak_core's claim; issue "Ring".
+ * Claim: which node owns which partition. Source: riak_core's claim.
  *
  * Wanted, in this order: `spacing` consecutive partitions lie on distinct nodes, where any arrangement of these nodes does
  * that; every node owns its share, give or take one where the spacing allows it; few partitions move when nodes come or go.

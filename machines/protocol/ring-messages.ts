@@ -15,7 +15,7 @@ interface RingQuestion {
   readonly stamp: Stamp | null;
 }
 
-/** From one node's request to a vnode of another. Source: seed "Quorum Requests", `handle_command`. */
+/** From one node's request to a vnode of another. Source: riak_core "Quorum Requests", `handle_command`. */
 export interface VnodeCommand extends RingQuestion {
   readonly type: "vnodeCommand";
   readonly req: number;
@@ -39,7 +39,7 @@ export const vnodeErrors = [
  */
 export type VnodeError = (typeof vnodeErrors)[number];
 
-/** Source: seed "Quorum Requests": `{ok, P}`, `{not_found, P, Key}`, `{found, P, {Key, Value}}`; RING `{error, P, Reason}`. */
+/** Source: riak_core "Quorum Requests": `{ok, P}`, `{not_found, P, Key}`, `{found, P, {Key, Value}}`; RING `{error, P, Reason}`. */
 export type VnodeBody =
   | { readonly kind: "ok" }
   /** With the stamp of the deletion, when there was one. */

@@ -1,6 +1,6 @@
 /**
  * The cells that the request's chart leaves empty: what happens to an event in a state that has no transition for it. A
- * test derives the chart's part and holds this table to the rest (STYLE habit 6).
+ * test derives the chart's part and holds this table to the rest.
  */
 import type { EmptyCells } from "../empty-cells.ts";
 import type { RequestEvent } from "./types.ts";

@@ -1,5 +1,5 @@
 /**
- * A quorum request: asks the first N vnodes of a key's preference list and waits for W (or R) of them. Source: seed "Quorum
+ * A quorum request: asks the first N vnodes of a key's preference list and waits for W (or R) of them. Source: riak_core "Quorum
  * Requests", whose drawing this is.
  *
  *   init      -> prepare

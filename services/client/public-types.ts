@@ -458,7 +458,7 @@ interface VnodePlace {
   readonly fallback: boolean;
 }
 
-/** What one vnode answered. Source: seed "Quorum Requests": `{ok, P}`, `{not_found, P, Key}`, `{found, P, {Key, Value}}`. */
+/** What one vnode answered. Source: riak_core "Quorum Requests": `{ok, P}`, `{not_found, P, Key}`, `{found, P, {Key, Value}}`. */
 export type VnodeAnswer<T = unknown> =
   | (VnodePlace & { readonly status: "ok" })
   | (VnodePlace & { readonly status: "notFound"; readonly key: RingTerm })

@@ -1,5 +1,5 @@
 /**
- * The way of a ring request: to any node, which runs it, and back. Source: seed "Quorum Requests", `wait_for_reqid`: the caller
+ * The way of a ring request: to any node, which runs it, and back. Source: riak_core "Quorum Requests", `wait_for_reqid`: the caller
  * has a timeout of its own, whatever becomes of the request.
  *
  * A request that reached nobody is sent to another node; so is one whose node is silent altogether, also when asked whether

@@ -1,4 +1,4 @@
-/** What the data plane asks of the chart before and after each step: DESIGN section 2.5. */
+/** What the data plane asks of the chart before and after each step. */
 import type { PeerContext } from "#machines/peer/types";
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { NackReason } from "#machines/protocol/messages";

@@ -1,5 +1,5 @@
 /**
- * The manager of one node: carries out what its chart decides. Source: riak_ensemble "Manager"; DESIGN section 3 "Manager".
+ * The manager of one node: carries out what its chart decides. Source: riak_ensemble "Manager".
  *
  * What the chart saves goes into the turn's batch; peers are started and stopped, calls answered and other nodes told only
  * once that is durable. Calls that change the cluster go to the root ensemble; what it answers is gossip like any other.

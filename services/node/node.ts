@@ -1,5 +1,5 @@
 /**
- * A node: its ports, its supervision tree and its public calls. DESIGN section 2; riak_ensemble "Process hierarchy".
+ * A node: its ports, its supervision tree and its public calls. Source: riak_ensemble "Process hierarchy".
  *
  *   node supervisor (rest for one): router -> storage -> peers -> manager -> ring
  *   a supervisor for each peer, so that the crash of one never takes another down

@@ -305,7 +305,7 @@ export class PeerHost {
     if (this.cause === event) this.cause = null;
   }
 
-  /** DESIGN section 3 "Supervision": whatever throws while it runs for this peer stops this peer, never its node. */
+  /** Whatever throws while it runs for this peer stops this peer, never its node. */
   #guard(run: () => void): void {
     if (this.#stopped) return;
     try {

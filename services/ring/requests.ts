@@ -1,6 +1,6 @@
 /**
  * The supervisor of quorum requests: one actor a request, started when it is made and forgotten when it ends. The crash of
- * one ends that one. Source: seed "Quorum Requests", `tanodb_write_fsm_sup`.
+ * one ends that one. Source: riak_core "Quorum Requests", `tanodb_write_fsm_sup`.
  */
 import type { Actor } from "xstate";
 import type { NodeName } from "#machines/protocol/identifiers";

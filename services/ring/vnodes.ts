@@ -1,5 +1,5 @@
 /**
- * A node's vnodes: they carry out commands on the partitions that they serve, as primaries or fallbacks. Source: seed "Quorum
+ * A node's vnodes: they carry out commands on the partitions that they serve, as primaries or fallbacks. Source: riak_core "Quorum
  * Requests", `handle_command`.
  *
  * Writes of a turn are one durable batch, and an answer that relies on it leaves after it; reads of other keys do not wait.

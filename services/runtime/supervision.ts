@@ -1,4 +1,4 @@
-/** Runs a supervisor chart over real children. Source: riak_ensemble "Process hierarchy"; DESIGN section 3 "Supervision". */
+/** Runs a supervisor chart over real children. Source: riak_ensemble "Process hierarchy". */
 import type { Actor } from "xstate";
 import { supervisorMachine } from "#machines/supervisor/machine";
 import type { Clock, Log } from "#machines/protocol/ports";

@@ -73,7 +73,7 @@ export function configurationOf(snapshot: PeerSnapshot): string {
   return `${top}.${regions["leader"]}.${regions["tree"]}`;
 }
 
-/** STYLE habit 6: an event that meets no transition meets a named empty cell. */
+/** An event that meets no transition meets a named empty cell. */
 export function judgeCell(machine: PeerMachine, snapshot: PeerSnapshot, event: PeerEvent): Breach[] {
   if (event.type.startsWith("xstate.") || machine.getTransitionData(snapshot as never, event).length > 0) return [];
   const configuration = configurationOf(snapshot);

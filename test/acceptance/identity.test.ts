@@ -1,6 +1,6 @@
 /**
  * Nodes as processes that lose their disks, get old ones back, or run twice. Whatever happens, there is one cluster, and what it has
- * acknowledged. Source: issue "Operations", first section; docs/decisions/0016-identity.md.
+ * acknowledged. Source: docs/decisions/0016-identity.md.
  */
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The page beside a real cluster: issue "Skeleton", "a killed leader's token goes and another walks to leading". */
+/** The page beside a real cluster. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** Source: issue "Skeleton", kill -9 of the leader under a writing client; SCENARIOS S11, S17; PROTOCOL R8, R9. */
+/** Kill -9 of the leader under a writing client; SCENARIOS S11, S17; PROTOCOL R8, R9. */
 import { afterEach, expect, test } from "vitest";
 import type { LeaderEvent, QuorateClient } from "#services/client/public-types";
 import { eventually, findNatsServer, isFull, ProcessCluster } from "#test/support/cluster";

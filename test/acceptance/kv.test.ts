@@ -1,4 +1,4 @@
-/** Source: issue "Skeleton": the six K/V operations through the CLI and through the README's script; DESIGN section 4. */
+/** The six K/V operations through the CLI and through the README's script. */
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";

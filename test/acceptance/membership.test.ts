@@ -1,5 +1,5 @@
 /**
- * Five nodes as processes that form a cluster, hold ensembles, and lose a node for good. Source: issue "Membership"; SCENARIOS S2;
+ * Five nodes as processes that form a cluster, hold ensembles, and lose a node for good. Source: SCENARIOS S2;
  * HAZARDS P12, P13, P18; riak_ensemble "Cluster membership".
  */
 import { rmSync } from "node:fs";

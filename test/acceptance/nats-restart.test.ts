@@ -1,4 +1,4 @@
-/** Source: issue "Skeleton": nats-server killed and restarted. */
+/** The NATS server is killed and restarted. */
 import { afterEach, expect, test } from "vitest";
 import { eventually, findNatsServer, ProcessCluster } from "#test/support/cluster";
 import { History } from "#test/support/histories";

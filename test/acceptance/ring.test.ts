@@ -1,4 +1,4 @@
-/** The ring on real processes over a real server: the seed's session in the shell, a node killed, and its disk. Source: issue "Ring". */
+/** The ring on real processes over a real server: the seed's session in the shell, a node killed, and its disk. */
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 /**
  * What may stand in the place of each argument of each command that talks to a cluster: the command ends with a code, in JSON where that
- * was asked for, and nothing is sent. Source: issue "Membership", "Bad input at every command and API call".
+ * was asked for, and nothing is sent.
  */
 import { describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";

@@ -1,4 +1,4 @@
-/** `quorate/inspector` for other people's machines, and the faults of `quorate up --controls`. Source: issue "Inspector". */
+/** `quorate/inspector` for other people's machines, and the faults of `quorate up --controls`. */
 import { createWebSocketReceiver, type StatelyInspectionEvent } from "@statelyai/inspect";
 import { createActor, createMachine, fromPromise } from "xstate";
 import { describe, expect, it, vi } from "vitest";

@@ -1,4 +1,4 @@
-/** DESIGN section 4 "Command line": where `quorate up` takes its NATS server from. The fetch is real: README promises it. */
+/** Where `quorate up` takes its NATS server from. The fetch is real: README promises it. */
 import { spawn } from "node:child_process";
 import { accessSync, chmodSync, constants, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";

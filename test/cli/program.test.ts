@@ -1,4 +1,4 @@
-/** Parsing, output and exit codes: DESIGN section 4 "Command line", docs/CLI.md. */
+/** Parsing, output and exit codes: docs/CLI.md. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** `quorate/record` and `quorate coverage --merge`: what the charts of whole processes went through. Source: issue "Coverage". */
+/** `quorate/record` and `quorate coverage --merge`: what the charts of whole processes went through. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readdirSync } from "node:fs";

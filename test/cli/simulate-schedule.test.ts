@@ -1,4 +1,4 @@
-/** What `quorate simulate` prints of a failing schedule. Source: issue "Simulator". */
+/** What `quorate simulate` prints of a failing schedule. */
 import { expect, it } from "vitest";
 import { linesOf } from "#cli/simulate/schedule";
 import type { Fault } from "#simulation/faults";

@@ -1,4 +1,4 @@
-/** `quorate simulate` as a user runs it: the built command. Source: issue "Simulator", docs/CLI.md. */
+/** `quorate simulate` as a user runs it: the built command. Source: docs/CLI.md. */
 import { execFile } from "node:child_process";
 import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** `quorate/simulation`: the simulator as a library. Source: DESIGN.md "Public entries", issue "Simulator". */
+/** `quorate/simulation`: the simulator as a library. */
 import { describe, expect, it } from "vitest";
 import { simulate, shrink, type SimulationOptions } from "#cli/simulation";
 import { runSeed } from "#cli/simulate/seed";

@@ -1,4 +1,4 @@
-/** The lock and the files of `quorate up`: DESIGN section 4, "a second `up` ... says so (LOCKED, with the pid)". */
+/** The lock and the files of `quorate up`. */
 import { spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** `quorate up` as processes over a real nats-server: DESIGN section 4 "Command line". */
+/** `quorate up` as processes over a real nats-server. */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";

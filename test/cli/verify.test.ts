@@ -1,4 +1,4 @@
-/** `quorate verify DIR`: what it finds, and that it changes nothing. Source: issue "Integrity", docs/CLI.md. */
+/** `quorate verify DIR`: what it finds, and that it changes nothing. Source: docs/CLI.md. */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";

@@ -1,5 +1,5 @@
 /**
- * The machines of the catalogue are covered whole, and test/generated is fresh. Source: issue "Coverage".
+ * The machines of the catalogue are covered whole, and test/generated is fresh.
  * `npm run coverage:generate` writes the files again.
  */
 import { existsSync, readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** `quorate coverage`. Source: issue "Coverage": clear errors, partial results kept, exit codes. */
+/** `quorate coverage`. It checks: clear errors, partial results kept, exit codes. */
 import { spawnSync } from "node:child_process";
 import { copyFile, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";

@@ -1,4 +1,4 @@
-/** Written test files. Source: issue "Coverage": stand alone, byte-identical, small edits give small diffs. */
+/** Written test files. It checks: stand alone, byte-identical, small edits give small diffs. */
 import { execFile } from "node:child_process";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /**
- * A real cluster watched over NATS: what its stream records are steps that the charts take. Source: issue "Coverage". Node n3
+ * A real cluster watched over NATS: what its stream records are steps that the charts take. Node n3
  * leaves and comes back, so that a leader is elected, and elected anew, under load.
  */
 import { mkdtemp, rm } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** Mutation score. Source: issue "Coverage": per operator, beside baselines, survivors listed. */
+/** Mutation score. It checks: per operator, beside baselines, survivors listed. */
 import { createMachine, setup } from "xstate";
 import { describe, expect, it } from "vitest";
 import { defineModel, mutate, operators, planTests, type Model } from "#coverage/coverage";

@@ -1,4 +1,4 @@
-/** Planning. Source: issue "Coverage"; the pitfalls of xstate/graph that it must not have. */
+/** Planning. Source: the pitfalls of xstate/graph that it must not have. */
 import { assign, createActor, createMachine, setup, type AnyStateMachine } from "xstate";
 import { describe, expect, it } from "vitest";
 import {

@@ -1,5 +1,5 @@
 /**
- * The peer's plan run against a real peer: its host, its outbox, its store, a bus that encodes each frame. Source: issue "Coverage".
+ * The peer's plan run against a real peer: its host, its outbox, its store, a bus that encodes each frame.
  * After each step: where it is, what its store holds, what it sent.
  */
 import { mkdtemp, rm } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** Coverage of what ran, and conformance of recordings. Source: issue "Coverage"; STYLE habit 6. */
+/** Coverage of what ran, and conformance of recordings. */
 import { createActor, createMachine, sendTo, setup, type AnyStateMachine } from "xstate";
 import { beforeAll, describe, expect, it } from "vitest";
 import {

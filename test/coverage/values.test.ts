@@ -1,4 +1,4 @@
-/** Values: told apart, and written as source that makes them again. Source: issue "Coverage" (BigInt, Map, Set in context). */
+/** Values: told apart, and written as source that makes them again. */
 import { createActor, createMachine } from "xstate";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

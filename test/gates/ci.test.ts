@@ -1,4 +1,4 @@
-/** .ci/run fails on skipped tests: issue "Skeleton", item 1. */
+/** .ci/run fails on skipped tests. */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

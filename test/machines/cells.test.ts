@@ -1,5 +1,5 @@
 /**
- * Every state x event cell of every machine is on its chart or in its table. Source: issue "Coverage"; STYLE habit 6. The
+ * Every state x event cell of every machine is on its chart or in its table. The
  * peer's, the manager's and the request's own tests ask for more.
  */
 import { describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 /**
  * Every machine instantiates and every target resolves (XState finds a wrong one only when it runs); the lease and
- * supervisor charts. Source: DESIGN section 2; riak_ensemble "Leader leases", "Process hierarchy".
+ * supervisor charts. Source: riak_ensemble "Leader leases", "Process hierarchy".
  */
 import { createActor, type AnyStateMachine, type AnyStateNode } from "xstate";
 import { describe, expect, it } from "vitest";

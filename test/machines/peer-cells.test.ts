@@ -1,4 +1,4 @@
-/** Every state x event cell of the peer is on the chart or in the table. Source: STYLE habit 6; DESIGN section 3 "States". */
+/** Every state x event cell of the peer is on the chart or in the table. */
 import { describe, expect, it } from "vitest";
 import { everyStateIsHere, peerConfigurations, peerEmptyCells, peerFallThrough } from "#machines/peer/cells";
 import { peerMachine } from "#machines/peer/machine";

@@ -1,4 +1,4 @@
-/** The ring: hashing, partitions, preference lists, claim. Sources: seed "Quorum Requests"; riak_core; vectors made with OTP 25. */
+/** The ring: hashing, partitions, preference lists, claim. Sources: riak_core "Quorum Requests"; riak_core; vectors made with OTP 25. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { claim, conflictsOf, hasArrangement } from "#machines/protocol/ring-claim";

@@ -1,4 +1,4 @@
-/** Stable transition ids. Source: DESIGN section 6, "the one trace record". */
+/** Stable transition ids. */
 import { createActor, createMachine } from "xstate";
 import { describe, expect, it } from "vitest";
 import { transitionId } from "#machines/transition-id";

@@ -1,4 +1,4 @@
-/** A planted bug that random faults catch is shown by a few events in the end. Source: issue "Simulator". */
+/** A planted bug that random faults catch is shown by a few events in the end. */
 import { expect, it } from "vitest";
 import { simulate as simulateSound, type SimulateOptions, type SimulationResult } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";

@@ -1,4 +1,4 @@
-/** The setting `treeValidation: "always"`: after every start a peer checks all that it holds. DESIGN "Trees". */
+/** The setting `treeValidation: "always"`: after every start a peer checks all that it holds. */
 import { afterEach, describe, expect, test } from "vitest";
 import { simulate } from "#simulation/run";
 import { Story } from "./story.ts";

@@ -1,4 +1,4 @@
-/** Virtual time and the clocks of processes. Source: SCENARIOS S16; DESIGN section 2.3; HAZARDS P23. */
+/** Virtual time and the clocks of processes. Source: SCENARIOS S16; HAZARDS P23. */
 import { describe, expect, test } from "vitest";
 import { ProcessClock, VirtualTime } from "#simulation/clock";
 import { SeededRandom } from "#simulation/random";

@@ -1,4 +1,4 @@
-/** The simulated disk: what it may lose, and what never. Source: machines/protocol/ports `Storage`; issue "Simulator". */
+/** The simulated disk: what it may lose, and what never. Source: machines/protocol/ports `Storage`. */
 import { expect, test } from "vitest";
 import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { StoredObject } from "#machines/protocol/object";

@@ -1,4 +1,4 @@
-/** Disks that return to older states, and how much may be lost at a time. Source: issue "Simulator". */
+/** Disks that return to older states, and how much may be lost at a time. */
 import { describe, expect, it } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import { Losses } from "#simulation/losses";

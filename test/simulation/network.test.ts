@@ -1,4 +1,4 @@
-/** The simulated network. Source: machines/protocol/ports `Bus`; issue "Simulator". */
+/** The simulated network. Source: machines/protocol/ports `Bus`. */
 import { expect, test } from "vitest";
 import type { Locate } from "#machines/protocol/messages";
 import { ProcessClock, VirtualTime } from "#simulation/clock";

@@ -1,5 +1,5 @@
 /**
- * What a ring promises, under faults and in virtual time; and that the judge would notice if it did not. Source: issue "Ring":
+ * What a ring promises, under faults and in virtual time; and that the judge would notice if it did not. It checks:
  * with r + w > n, no concurrent writes and at most one replica of a key down, reads see the last acknowledged write.
  */
 import { describe, expect, it } from "vitest";

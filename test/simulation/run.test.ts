@@ -1,6 +1,6 @@
 /**
  * Whole runs: the same seed is the same run, here, again and in another process; seeds of all themes keep every promise; a
- * failure is made small. Source: issue "Simulator"; SCENARIOS S17.
+ * failure is made small. Source: SCENARIOS S17.
  */
 import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** What every implementation of the port `Bus` must do (machines/protocol/ports.ts; DESIGN section 2, point 4). */
+/** What every implementation of the port `Bus` must do (machines/protocol/ports.ts). */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { Message, TraceBatch } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel } from "#machines/protocol/ports";

@@ -1,6 +1,6 @@
 /**
  * What every implementation of the port `Storage` must notice, and what it keeps over stops of any kind: the second half of
- * storage.ts. Source: DESIGN "Trees", "Storage"; SCENARIOS S5, S7; HAZARDS P8, P9, P10, P21.
+ * storage.ts. Source: SCENARIOS S5, S7; HAZARDS P8, P9, P10, P21.
  */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { StoredObject } from "#machines/protocol/object";

@@ -1,5 +1,5 @@
 /**
- * What every implementation of the port `Storage` must do (machines/protocol/ports.ts; DESIGN "Storage"; S12).
+ * What every implementation of the port `Storage` must do (machines/protocol/ports.ts; S12).
  * A harness gives stores over one disk that outlives them.
  */
 import fc from "fast-check";

@@ -1,4 +1,4 @@
-/** What every VnodeStore does. Source: machines/protocol/vnode-store.ts; DESIGN section 2 (durable before it is told). */
+/** What every VnodeStore does. Source: machines/protocol/vnode-store.ts. */
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { VnodeEntry, VnodeStore, VnodeWrite } from "#machines/protocol/vnode-store";

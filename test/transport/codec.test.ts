@@ -1,4 +1,4 @@
-/** Source: DESIGN section 2 (frames are checked before use), HAZARDS "Bus and decoding". */
+/** HAZARDS "Bus and decoding". */
 import fc from "fast-check";
 import { Packr } from "msgpackr";
 import { describe, expect, it } from "vitest";

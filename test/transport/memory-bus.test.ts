@@ -1,4 +1,4 @@
-/** Source: DESIGN section 2; the suite is what NATS passes as well. */
+/** The bus in memory passes the same suite as NATS. */
 import { describe, expect, it } from "vitest";
 import type { Message } from "#machines/protocol/messages";
 import type { Batch, Channel } from "#machines/protocol/ports";

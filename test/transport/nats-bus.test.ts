@@ -1,4 +1,4 @@
-/** Source: DESIGN section 2; issue "Skeleton", point 3: reconnect, drain, no responders. On a real nats-server. */
+/** Reconnect, drain, no responders. On a real nats-server. */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createConnection, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";

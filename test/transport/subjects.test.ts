@@ -1,4 +1,4 @@
-/** Source: DESIGN section 2, point 4: an inbox a role, so that permissions can tell roles apart. */
+/** An inbox a role, so that permissions can tell roles apart. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Channel } from "#machines/protocol/ports";

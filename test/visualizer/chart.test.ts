@@ -1,4 +1,4 @@
-/** Charts as data and as pictures. Source: INSPECTOR "Layout"; issue "Skeleton", item 7. */
+/** Charts as data and as pictures. */
 import { setImmediate } from "node:timers/promises";
 import { createMachine } from "xstate";
 import { describe, expect, it } from "vitest";

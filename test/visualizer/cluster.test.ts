@@ -1,5 +1,5 @@
 /**
- * The page beside a real cluster: three node processes over a real nats-server. Source: issue "Inspector", "Must show".
+ * The page beside a real cluster: three node processes over a real nats-server.
  * One cluster for the whole file: each test goes on where the one before ended.
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";

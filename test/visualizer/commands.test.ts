@@ -1,4 +1,4 @@
-/** What a page may ask for, and what it may not. Source: INSPECTOR "Security": read-only without controls, values hidden. */
+/** What a page may ask for, and what it may not. It checks: read-only without controls, values hidden. */
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { WebSocket } from "ws";
 import { QuorateError } from "#machines/protocol/errors";

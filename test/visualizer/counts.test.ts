@@ -1,4 +1,4 @@
-/** Counts of a file as heat on the charts. Source: INSPECTOR "Panes" 2, "coverage heat (states, transitions, cells never seen)". */
+/** Counts of a file as heat on the charts. Source 2, "coverage heat (states, transitions, cells never seen)". */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

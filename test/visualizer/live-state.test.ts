@@ -1,4 +1,4 @@
-/** What the inspector knows of a cluster. Source: INSPECTOR "Stream". */
+/** What the inspector knows of a cluster. */
 import { beforeEach, describe, expect, it } from "vitest";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { History } from "#visualizer/history";

@@ -1,4 +1,4 @@
-/** The page in a real browser. Source: issue "Skeleton", item 7; INSPECTOR "Targets" 5 and 8. */
+/** The page in a real browser. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";

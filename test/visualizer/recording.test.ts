@@ -1,4 +1,4 @@
-/** Recordings. Source: INSPECTOR "Stream"; issue "Inspector": "a failing recording of the simulator opens". */
+/** Recordings. It checks: "a failing recording of the simulator opens". */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

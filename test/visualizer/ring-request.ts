@@ -1,4 +1,4 @@
-/** A request of the ring on the page, beside three node processes. Source: issue "Ring": visible in the inspector. */
+/** A request of the ring on the page, beside three node processes. It checks: visible in the inspector. */
 import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import type { QuorateClient } from "#cli/client";

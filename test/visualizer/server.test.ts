@@ -1,4 +1,4 @@
-/** The inspector's server. Source: INSPECTOR "Stream" and "Security". */
+/** The inspector's server. Source and "Security". */
 import { type ClientRequest, request, type IncomingHttpHeaders } from "node:http";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { networkInterfaces, tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** The adapter that speaks the protocol of @statelyai/inspect. Source: INSPECTOR "Stream"; issue "Inspector". */
+/** The adapter that speaks the protocol of @statelyai/inspect. */
 import { createWebSocketReceiver, type StatelyInspectionEvent } from "@statelyai/inspect";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { WebSocket } from "ws";

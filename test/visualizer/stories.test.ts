@@ -1,4 +1,4 @@
-/** What the panes make of entries: arrows, causes, stories, filters, differences. Source: INSPECTOR "Panes" 3, 4, 5, 7. */
+/** What the panes make of entries: arrows, causes, stories, filters, differences. Source 3, 4, 5, 7. */
 import { beforeEach, describe, expect, it } from "vitest";
 import { Causes } from "#visualizer/causes";
 import { differences } from "#visualizer/difference";

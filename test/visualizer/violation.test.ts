@@ -1,5 +1,5 @@
 /**
- * A failing run of the simulator in the page. Source: issue "Inspector", "a failing recording of the simulator opens, and
+ * A failing run of the simulator in the page. Goal: "a failing recording of the simulator opens, and
  * 'jump to the violation' goes to the event". The failure is a real one: a rule of the protocol is left out (docs/PLANTED.md).
  */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

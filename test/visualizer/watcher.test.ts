@@ -1,4 +1,4 @@
-/** When nodes are asked for their traces. Source: INSPECTOR "Stream": "attached only while an inspector holds a lease". */
+/** When nodes are asked for their traces. It checks: "attached only while an inspector holds a lease". */
 import { beforeEach, describe, expect, it } from "vitest";
 import type { WebSocket } from "ws";
 import { createActor } from "xstate";

@@ -1,6 +1,6 @@
 /**
  * What callers without types may hand to each public call of a client and of a node: refused with INVALID_ARGUMENT, never an error of
- * another kind, never taken. Source: issue "Membership", "Bad input at every command and API call".
+ * another kind, never taken.
  */
 // Loaded by the first call about locks: that takes time which is not virtual.
 import "#services/client/locks/locks";

@@ -1,4 +1,4 @@
-/** Source: DESIGN section 4 (errors, cancellation, kmodify); PROTOCOL R9. */
+/** Source: PROTOCOL R9. */
 import { describe, expect, test, vi } from "vitest";
 import { encodeValue } from "#services/client/values";
 import { FakeCluster, outcomeOf } from "./fake-cluster.ts";

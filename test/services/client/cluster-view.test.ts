@@ -1,4 +1,4 @@
-/** Source: DESIGN section 4 (`cluster status`), SCENARIOS S11, HAZARDS P17. */
+/** SCENARIOS S11, HAZARDS P17. */
 import { describe, expect, test } from "vitest";
 import type { LeaderEvent } from "#services/client/public-types";
 import { FakeCluster, outcomeOf } from "./fake-cluster.ts";

@@ -1,4 +1,4 @@
-/** Source: DESIGN section 4 "Values are anything msgpackr can carry"; HAZARDS "Bus and decoding". */
+/** Source: HAZARDS "Bus and decoding". */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { decodeValue, encodeValue } from "#services/client/values";

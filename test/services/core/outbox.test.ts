@@ -1,4 +1,4 @@
-/** The outbox. Source: DESIGN section 2; PROTOCOL R7, R15. */
+/** The outbox. Source: PROTOCOL R7, R15. */
 import { beforeEach, describe, expect, it } from "vitest";
 import { initialFact, noPromise, type PeerRecord } from "#machines/protocol/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";

@@ -1,6 +1,6 @@
 /**
  * A node closes its store after a failed write and opens it again: what never became durable must be gone, or the next ack
- * would vote for it without a write. Source: PROTOCOL R7, R15; DESIGN section 3 "Supervision".
+ * would vote for it without a write. Source: PROTOCOL R7, R15.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** Supervision over real children. Source: riak_ensemble "Process hierarchy"; DESIGN section 3 "Supervision". */
+/** Supervision over real children. Source: riak_ensemble "Process hierarchy". */
 import { beforeEach, describe, expect, it } from "vitest";
 import { defaultSettings } from "#machines/protocol/settings";
 import { Supervisor, type Child } from "#services/runtime/supervision";

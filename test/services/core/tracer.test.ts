@@ -1,4 +1,4 @@
-/** The trace record. Source: DESIGN section 6; machines/protocol/trace.ts. */
+/** The trace record. Source: machines/protocol/trace.ts. */
 import { createActor, createMachine } from "xstate";
 import { beforeEach, describe, expect, it } from "vitest";
 import type { TraceBatch } from "#machines/protocol/messages";

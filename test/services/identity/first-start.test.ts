@@ -1,5 +1,5 @@
 /**
- * Nodes that are started with the same options every time: they make one cluster, and never a second one. Source: issue "Operations",
+ * Nodes that are started with the same options every time: they make one cluster, and never a second one. Source,
  * first section; docs/decisions/0016-identity.md.
  */
 import { describe, expect, it } from "vitest";

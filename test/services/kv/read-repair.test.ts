@@ -1,4 +1,4 @@
-/** Reads that mend the divergent, and only them. Source: riak_ensemble "Get path"; issue "Integrity". */
+/** Reads that mend the divergent, and only them. Source: riak_ensemble "Get path". */
 import { beforeEach, expect, it } from "vitest";
 import { objectOf } from "../core/fakes.ts";
 import { leaderEpoch, LeaderHarness } from "./leader-harness.ts";

@@ -1,4 +1,4 @@
-/** A client that changes a cluster of whole nodes. Source: DESIGN section 4; riak_ensemble "Cluster membership". */
+/** A client that changes a cluster of whole nodes. Source: riak_ensemble "Cluster membership". */
 import { beforeEach, describe, expect, it } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
 import type { QuorateClient } from "#services/client/public-types";

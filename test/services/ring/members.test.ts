@@ -1,8 +1,8 @@
-/** The ring of a cluster that nodes join and leave: part of the cluster state. Source: issue "Ring"; riak_core's claim. */
+/** The ring of a cluster that nodes join and leave: part of the cluster state. Source: riak_core's claim. */
 import { afterEach, describe, expect, it } from "vitest";
 import type { VnodeAnswer } from "#services/client/public-types";
 import type { TestCluster } from "../node/cluster.ts";
-import { startNodes, startRing } from "./ring-cluster.ts";
+import { type RingClusterOptions, startNodes, startRing } from "./ring-cluster.ts";
 
 const names = ["n1", "n2", "n3", "n4", "n5"];
 let cluster: TestCluster;
@@ -13,10 +13,7 @@ afterEach(() => {
 });
 
 /** Nodes of which the first is enabled and the others have joined. */
-async function formed(
-  joined: readonly string[],
-  settings: ConstructorParameters<typeof TestCluster>[1] = {},
-): Promise<TestCluster> {
+async function formed(joined: readonly string[], settings: RingClusterOptions = {}): Promise<TestCluster> {
   cluster = await startRing(names, { ensembles: [], ...settings });
   const [first = "", ...others] = joined;
   await cluster.result(cluster.member(first).node.enable());

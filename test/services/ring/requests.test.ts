@@ -1,4 +1,4 @@
-/** One actor a request: its trace, its crash, and thousands of them. Source: issue "Ring"; seed, `tanodb_write_fsm_sup`. */
+/** One actor a request: its trace, its crash, and thousands of them. Source: riak_core, `tanodb_write_fsm_sup`. */
 import { describe, expect, it } from "vitest";
 import { claim } from "#machines/protocol/ring-claim";
 import type { RingRequest, VnodeCommand } from "#machines/protocol/ring-messages";

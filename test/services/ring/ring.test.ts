@@ -1,4 +1,4 @@
-/** Whole ring requests, from the client through a node's request to the vnodes. Source: seed "Quorum Requests"; issue "Ring". */
+/** Whole ring requests, from the client through a node's request to the vnodes. Source: riak_core "Quorum Requests". */
 import { afterEach, describe, expect, it } from "vitest";
 import { atom } from "#machines/protocol/ring-key";
 import type { VnodeAnswer } from "#services/client/public-types";

@@ -1,4 +1,4 @@
-/** The shell, on a ring in virtual time. Source: seed "Quorum Requests", "Testing it"; issue "Ring". */
+/** The shell, on a ring in virtual time. Source: riak_core "Quorum Requests", "Testing it". */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

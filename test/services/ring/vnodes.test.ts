@@ -1,4 +1,4 @@
-/** A node's vnodes. Source: seed "Quorum Requests", `handle_command`; DESIGN section 2 (durable before it is told). */
+/** A node's vnodes. Source: riak_core "Quorum Requests", `handle_command`. */
 import { describe, expect, it } from "vitest";
 import type { VnodeBody, VnodeCommand } from "#machines/protocol/ring-messages";
 import { makeSettings } from "#machines/protocol/settings";

@@ -1,4 +1,4 @@
-/** What is written is read back, and nothing damaged is read as something else. Source: DESIGN "Storage"; P10. */
+/** What is written is read back, and nothing damaged is read as something else. Source: P10. */
 import { createHash } from "node:crypto";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-/** kill -9 of a real process in the middle of its commits. Source: issue "Skeleton" (no acknowledged write lost); HAZARDS P8. */
+/** kill -9 of a real process in the middle of its commits. Source: HAZARDS P8. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

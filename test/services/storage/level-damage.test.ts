@@ -1,5 +1,5 @@
 /**
- * What LevelDB does not notice, the store does: real files, damaged while nobody has them open. Source: DESIGN "Storage";
+ * What LevelDB does not notice, the store does: real files, damaged while nobody has them open. Source:
  * HAZARDS P8, P18.
  */
 import {

@@ -1,4 +1,4 @@
-/** The store on disk passes the suite. Source: DESIGN "Storage"; seeds "Storage"; P10, P18. */
+/** The store on disk passes the suite. Source: P10, P18. */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The memory store passes the suite, and plays restarts and crashes. Source: DESIGN "Storage"; PROTOCOL R7. */
+/** The memory store passes the suite, and plays restarts and crashes. Source: PROTOCOL R7. */
 import { expect, it } from "vitest";
 import { MemoryDisk, MemoryStorage } from "#services/storage/memory-storage";
 import { pageNumber, segmentOf } from "#services/tree/shape";

@@ -1,4 +1,4 @@
-/** Objects that a store remembers. Source: DESIGN "Storage". */
+/** Objects that a store remembers. */
 import { expect, it } from "vitest";
 import { encodeObject, inRecord, objectKeyOf } from "#services/storage/object-codec";
 import { RecentObjects } from "#services/storage/recent-objects";

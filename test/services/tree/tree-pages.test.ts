@@ -1,4 +1,4 @@
-/** Trees in memory and in LevelDB pass one suite. Source: DESIGN "Trees"; SCENARIOS S12, S13. */
+/** Trees in memory and in LevelDB pass one suite. Source: SCENARIOS S12, S13. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The tree against a plain map, and two trees against each other. Source: DESIGN "Trees"; SCENARIOS S13, S14, S15; HAZARDS P21. */
+/** The tree against a plain map, and two trees against each other. Source: SCENARIOS S13, S14, S15; HAZARDS P21. */
 import { serialize } from "node:v8";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
