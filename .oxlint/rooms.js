@@ -46,7 +46,7 @@ export const roomTable = [
     name: "transport",
     path: /^transport\//,
     rooms: ["#machines/protocol/"],
-    packages: ["@nats-io/nats-core", "@nats-io/transport-node", "msgpackr", "node:buffer"],
+    packages: ["@nats-io/nats-core", "@nats-io/transport-node", "msgpackr", "node:buffer", "node:diagnostics_channel"],
   },
   {
     name: "visualizer/page",

@@ -117,7 +117,6 @@ export function isKey(wire: unknown): wire is string {
   );
 }
 export const key = checked<string>("a key", isKey);
-export const keyOrNull = checked<string | null>("a key or null", (wire) => wire === null || isKey(wire));
 /** Requests that concern no key carry an empty one. */
 export const keyOrEmpty = checked<string>("a key or nothing", (wire) => wire === "" || isKey(wire));
 

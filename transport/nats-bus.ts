@@ -4,6 +4,7 @@
  * A frame to a node carries a reply subject that names it. When nobody subscribes, the server answers there with an empty
  * message of status 503, which becomes `undelivered`.
  */
+import { channel as diagnostics } from "node:diagnostics_channel";
 import {
   type Authenticator,
   credsAuthenticator,
@@ -67,6 +68,9 @@ export interface NatsBusOptions {
   /** As `onMalformed`, of frames with messages or fields of a newer version, which were skipped. */
   readonly onNewer?: (subject: string, count: number) => void;
 }
+
+/** Gets the length of each frame that this process sends. */
+export const sentFrameBytes = diagnostics("quorate:sent-frame-bytes");
 
 /** Largest frame we send, whatever more the server allows. */
 const largestFrame = 4 * 1024 * 1024;
@@ -286,6 +290,7 @@ class NatsBus implements Bus {
     for (let index = 0; index < split.length; index += 1) {
       const header = { cluster: this.#cluster, sender: name, boot, frame: frame + index, connection };
       const bytes = encodeFrame(header, split[index] as unknown[]);
+      sentFrameBytes.publish(bytes.length);
       const reply = isReported(channel)
         ? { reply: this.#subjects.lostFrame(this.#lost, channel, frame + index) }
         : undefined;

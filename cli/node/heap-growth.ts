@@ -3,9 +3,13 @@
  * the limit, so with large values it collects a small heap twenty times a second. And it lets a large heap grow to four times its size.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { sentFrameBytes } from "#transport/nats-bus";
 
 const spareBytes = 80 * 2 ** 20;
 const leastPercent = 40;
+const largeFrameBytes = 32 * 1024;
+const mostGarbageBytes = 2 ** 20;
 
 export function tuneHeapGrowth(): void {
   const tune = (): void => {
@@ -15,4 +19,21 @@ export function tuneHeapGrowth(): void {
   };
   // Not at once: after a change of its flags, V8 refuses the compiled code that Node.js has of its own modules.
   setInterval(tune, 1000).unref();
+  freeSentFrames();
+}
+
+/** Large frames leave large buffers, but few objects. By itself, V8 would collect them only after 30 MB and more. */
+function freeSentFrames(): void {
+  let bytes = 0;
+  let collect: ((options: { readonly type: "minor" }) => void) | undefined;
+  sentFrameBytes.subscribe((length) => {
+    if ((length as number) >= largeFrameBytes) bytes += length as number;
+    if (bytes < mostGarbageBytes) return;
+    bytes = 0;
+    if (collect === undefined) {
+      setFlagsFromString("--expose-gc");
+      collect = runInNewContext("globalThis.gc ?? (() => {})");
+    }
+    setImmediate(() => collect?.({ type: "minor" }));
+  });
 }

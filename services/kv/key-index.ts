@@ -6,6 +6,7 @@
 import type { Ballot } from "#machines/protocol/ballot";
 import { compareKeys } from "#machines/protocol/key-order";
 import { maxKeyBytes } from "#machines/protocol/object";
+import { copyBytes, writeText } from "../storage/bytes.ts";
 
 export interface IndexedKey extends Ballot {
   readonly key: string;
@@ -34,7 +35,7 @@ export class KeyIndex {
   set(key: string, { epoch, seq }: Ballot, replaces = true): boolean {
     const index = this.#blockOf(key);
     const block = this.#change(index);
-    const length = wanted.write(key);
+    const length = writeText(wanted, key, 0);
     const { at, isThere } = seek(block, length);
     if (!isThere) insert(block, at, length);
     else if (!replaces) return false;
@@ -47,7 +48,7 @@ export class KeyIndex {
   delete(key: string): void {
     const index = this.#blockOf(key);
     const block = this.#change(index);
-    const length = wanted.write(key);
+    const length = writeText(wanted, key, 0);
     const { at, isThere } = seek(block, length);
     if (!isThere) return;
     block.bytes.copyWithin(at, at + overhead + length, block.used);
@@ -115,7 +116,7 @@ function insert(block: Block, at: number, length: number): void {
   if (block.used + size > block.bytes.length) block.bytes = Buffer.concat([block.bytes], block.used + size);
   block.bytes.copyWithin(at + size, at, block.used);
   block.bytes.writeUInt16BE(length, at);
-  wanted.copy(block.bytes, at + 2, 0, length);
+  copyBytes(wanted, 0, length, block.bytes, at + 2);
   block.used += size;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The outbox: everything that a turn of a node wants done outside. DESIGN section 2.
+ * The outbox: everything that a turn of a node wants done outside.
  *
  * Charts and data plane only append. At the end of the turn the writes of all peers go to the disk as one durable batch;
  * only then do the answers that rely on them leave, coalesced into one batch a destination (PROTOCOL R7). While a batch is

@@ -8,6 +8,7 @@
  */
 import { createHash, hash } from "node:crypto";
 import { hashBytes } from "#machines/protocol/object";
+import { viewOf, writeText } from "./bytes.ts";
 
 const headerBytes = 9;
 /** In a hash's first byte: set for a value, not for a tombstone. */
@@ -21,8 +22,8 @@ function digestOf(key: string, version: string, value: Uint8Array | null): strin
   // UTF-8 takes at most three bytes for a UTF-16 code unit.
   const bound = headerBytes + 3 * (key.length + version.length);
   const buffer = bound <= scratchBytes ? scratch : Buffer.allocUnsafe(bound);
-  const keyBytes = buffer.write(key, headerBytes);
-  const versionBytes = buffer.write(version, headerBytes + keyBytes);
+  const keyBytes = writeText(buffer, key, headerBytes);
+  const versionBytes = writeText(buffer, version, headerBytes + keyBytes);
   buffer[0] = value === null ? 0 : 1;
   buffer.writeUInt32BE(keyBytes, 1);
   buffer.writeUInt32BE(versionBytes, 5);
@@ -34,7 +35,7 @@ function digestOf(key: string, version: string, value: Uint8Array | null): strin
     end += value.length;
   }
   // As a string of one character a byte: the one-shot call costs a third of what it costs with a buffer (Node 20).
-  return hash("sha256", buffer.subarray(0, end), "binary");
+  return hash("sha256", viewOf(buffer, 0, end), "binary");
 }
 
 export function contentHash(key: string, version: string, value: Uint8Array | null): Uint8Array {

@@ -15,7 +15,6 @@
  *   high-water         how far both had come
  *   owner              the process that holds the lock, for people
  */
-import { crc32 } from "node:zlib";
 import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -24,6 +23,7 @@ import type { DamageReport, LeafResult, OpenReport, ReadResult, Storage, WriteBa
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/tree";
 import type { Applied } from "../tree/forest.ts";
 import { segmentOf } from "../tree/shape.ts";
+import { crcOfBytes } from "./bytes.ts";
 import { markerKey, readMarker } from "./clean-marker.ts";
 import type { Files } from "./files.ts";
 import { HighWater, type Mark, readMark } from "./high-water.ts";
@@ -280,7 +280,7 @@ export class LevelStorage implements Storage {
       for (const orphan of this.#orphans.get(ensemble)?.get(segment) ?? []) writes.del(orphan);
     for (const { ensemble, key } of removed) {
       const objectKey = objectKeyOf(ensemble, key);
-      seal = crc32(objectKey, seal);
+      seal = crcOfBytes(objectKey, 0, seal);
       writes.del(objectKey);
     }
     for (const { ensemble, object } of isLarge ? [] : objects) {
@@ -291,7 +291,7 @@ export class LevelStorage implements Storage {
     }
     const applied = forest.apply(batch);
     for (const { ensemble, writes: segments } of applied)
-      for (const segment of segments) seal = crc32(forest.pages(ensemble).addSegment(writes, segment), seal);
+      for (const segment of segments) seal = crcOfBytes(forest.pages(ensemble).addSegment(writes, segment), 0, seal);
     const sums = isFull(this.#turn.turn + 1)
       ? forest.sums()
       : new Map(applied.map(({ ensemble, tree }) => [ensemble, tree.sum]));

@@ -7,13 +7,13 @@
  * Record: format, CRC-32, 0 tombstone or 1 value, epoch, seq (doubles), content hash, length of version (16 bits),
  * version, value. Kind 2 has a place in the value log instead of the value: file, offset, length (32 bits each).
  */
-import { crc32 } from "node:zlib";
 import { type Ballot, sameBallot } from "#machines/protocol/ballot";
 import { invariant } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/object";
 import type { ReadResult } from "#machines/protocol/ports";
 import { treeHeight, type TreeDamage } from "#machines/protocol/tree";
+import { crcOfBytes, crcOfText, writeText } from "./bytes.ts";
 import { hasContentHash, sameHash } from "./content-hash.ts";
 import type { ReadValue, ValuePlace } from "./value-log.ts";
 
@@ -53,7 +53,7 @@ export function objectKeyOf(ensemble: EnsembleName, key: string): Buffer {
   const prefix = objectPrefix(ensemble);
   const bytes = Buffer.allocUnsafe(prefix.length + Buffer.byteLength(key));
   bytes.set(prefix);
-  bytes.write(key, prefix.length);
+  writeText(bytes, key, prefix.length);
   return bytes;
 }
 
@@ -74,7 +74,8 @@ export function userKeyBytes(ensemble: EnsembleName, recordKeyBytes: Buffer): Bu
 // ------------------------------------------------------------------------------------------------------------- records
 
 function checksum(recordKeyBytes: Buffer | string, record: Buffer): number {
-  return crc32(record.subarray(coveredAt), crc32(recordKeyBytes));
+  const ofKey = typeof recordKeyBytes === "string" ? crcOfText(recordKeyBytes) : crcOfBytes(recordKeyBytes);
+  return crcOfBytes(record, coveredAt, ofKey);
 }
 
 function writeBallot(record: Buffer, ballot: Ballot, at: number): void {
@@ -99,7 +100,7 @@ export function encodeObject(recordKeyBytes: Buffer, object: StoredObject, place
   writeBallot(record, object.ballot, objectEpochAt);
   record.set(object.hash, objectHashAt);
   record.writeUInt16BE(versionBytes, versionLengthAt);
-  record.write(object.version, versionAt);
+  writeText(record, object.version, versionAt);
   if (place !== undefined) return movedTo(recordKeyBytes, record, place);
   if (object.value !== null) record.set(object.value, versionAt + versionBytes);
   record.writeUInt32BE(checksum(recordKeyBytes, record), crcAt);

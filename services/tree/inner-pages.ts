@@ -4,6 +4,7 @@
  */
 import { hashBytes } from "#machines/protocol/object";
 import { treeHeight, treeWidth } from "#machines/protocol/tree";
+import { copyBytes } from "../storage/bytes.ts";
 import { hashInto, isZero } from "./hashes.ts";
 import { pageNumber, parentOf, placeOf, slotOf } from "./shape.ts";
 
@@ -69,6 +70,7 @@ export class InnerPages {
 
   /** Brings every hash up to date, and returns that of the top page: not a copy. */
   refresh(): Uint8Array {
+    if (this.#stale[treeHeight - 1]?.size === 0) return this.#top;
     for (let level = treeHeight - 1; level >= 0; level--) {
       const stale = this.#stale[level] as Set<number>;
       for (const index of stale) {
@@ -152,7 +154,7 @@ export function compactPage(page: Buffer | undefined): Uint8Array {
   let at = 2;
   for (let child = 0; child < treeWidth; child++) {
     if ((mask & (1 << child)) === 0) continue;
-    compact.set(page.subarray(child * hashBytes, (child + 1) * hashBytes), at);
+    copyBytes(page, child * hashBytes, (child + 1) * hashBytes, compact, at);
     at += hashBytes;
   }
   return compact;

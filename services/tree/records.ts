@@ -5,10 +5,10 @@
  * level (8 bits) and index (24 bits). The length makes ensembles whose names are prefixes of each other disjoint.
  * Record: format, CRC-32 over key and content, content. A record in another's place does not verify.
  */
-import { crc32 } from "node:zlib";
 import { invariant } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { segmentCount, treeHeight } from "#machines/protocol/tree";
+import { crcOfBytes } from "../storage/bytes.ts";
 import type { PageRead } from "./pages.ts";
 
 export const segmentKind = 0x73; // s
@@ -68,7 +68,7 @@ export function encodeRecord(key: Buffer, content: Uint8Array): Buffer {
   const record = Buffer.allocUnsafe(contentAt + content.length);
   record[0] = format;
   record.set(content, contentAt);
-  record.writeUInt32BE(crc32(content, crc32(key)), 1);
+  record.writeUInt32BE(crcOfBytes(content, 0, crcOfBytes(key)), 1);
   return record;
 }
 
@@ -76,6 +76,7 @@ export function decodeRecord(key: Buffer, record: Buffer): PageRead {
   if (record.length < contentAt) return { ok: false, what: "its record is too short" };
   if (record[0] !== format) return { ok: false, what: "its record has no known format" };
   const bytes = record.subarray(contentAt);
-  if (record.readUInt32BE(1) !== crc32(bytes, crc32(key))) return { ok: false, what: "its record fails its checksum" };
+  if (record.readUInt32BE(1) !== crcOfBytes(bytes, 0, crcOfBytes(key)))
+    return { ok: false, what: "its record fails its checksum" };
   return { ok: true, bytes };
 }

@@ -9,6 +9,7 @@ import type { Ballot } from "#machines/protocol/ballot";
 import { invariant } from "#machines/protocol/errors";
 import { hashBytes, type LeafEntry } from "#machines/protocol/object";
 import type { SegmentPage } from "#machines/protocol/tree";
+import { copyBytes, writeText } from "../storage/bytes.ts";
 import { hashAt, isHashAt } from "./hashes.ts";
 import { segmentOf } from "./shape.ts";
 
@@ -24,7 +25,7 @@ let scratch = Buffer.allocUnsafe(4096);
 function writeKey(key: string): number {
   // UTF-8 takes at most three bytes for a UTF-16 code unit.
   if (3 * key.length > scratch.length) scratch = Buffer.allocUnsafe(6 * key.length);
-  const length = scratch.write(key, 0);
+  const length = writeText(scratch, key, 0);
   invariant(length < 65_536, "a key has less than 65,536 bytes");
   return length;
 }
@@ -131,8 +132,8 @@ export function problemOf(index: number, content: Buffer): string | undefined {
 /** Replaces the bytes from `at` to `end` by `room` bytes, not yet written. */
 function splice(content: Buffer, at: number, end: number, room: number): Buffer {
   const next = Buffer.allocUnsafe(content.length - (end - at) + room);
-  content.copy(next, 0, 0, at);
-  content.copy(next, at + room, end);
+  copyBytes(content, 0, at, next, 0);
+  copyBytes(content, end, content.length, next, at + room);
   return next;
 }
 
@@ -144,7 +145,7 @@ export function withEntry(content: Buffer | undefined, index: number, entry: Lea
   const { at, end } = seek(before, length);
   const next = splice(before, at, end, entryOverhead + length);
   next.writeUInt16BE(length, at);
-  scratch.copy(next, at + lengthBytes, 0, length);
+  copyBytes(scratch, 0, length, next, at + lengthBytes);
   writeBallot(next, entry.ballot, at + lengthBytes + length);
   next.set(entry.hash, at + lengthBytes + length + ballotBytes);
   return next;

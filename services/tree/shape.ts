@@ -1,13 +1,13 @@
 /** Where a key stands in the tree, and how pages are numbered. */
-import { crc32 } from "node:zlib";
 import { treeHeight, treeWidth } from "#machines/protocol/tree";
+import { crcOfText } from "../storage/bytes.ts";
 
 /** Bits of a key's CRC-32 that choose its segment. */
 const segmentBits = 20;
 
 /** The top bits of the CRC-32 of the key's UTF-8 bytes: even, and the same on every node. */
 export function segmentOf(key: string): number {
-  return crc32(key) >>> (32 - segmentBits);
+  return crcOfText(key) >>> (32 - segmentBits);
 }
 
 /** The number of the first page of each level, when all pages are numbered through. */

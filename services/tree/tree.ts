@@ -1,6 +1,6 @@
 /**
  * The Merkle tree of one peer: what its objects are, so that a store which loses or changes some is found out, and so that two
- * peers find their differences without listing everything. Source: riak_ensemble "Peer trees", `synctree`; DESIGN "Trees".
+ * peers find their differences without listing everything. Source: riak_ensemble "Peer trees", `synctree`.
  *
  * Synchronous, and without I/O of its own but for reads of single pages. Every access verifies its path: an inner page once,
  * when it comes into memory, where it stays; a segment each time that it is read, against the hash in the page above it, and one
@@ -140,7 +140,7 @@ export class Tree {
   readSegments(indices: readonly number[]): TreeRead<SegmentPage> {
     const pages: SegmentPage[] = [];
     for (const index of indices) {
-      const content = this.#content(index);
+      const content = this.#content(index, "scan");
       if (isDamage(content)) return { kind: "damaged", damage: content };
       pages.push(decodeSegment(index, content));
     }
@@ -217,7 +217,7 @@ export class Tree {
     const open: (readonly [level: number, index: number])[] = [[0, 0]];
     for (let next = open.pop(); next !== undefined; next = open.pop()) {
       const [level, index] = next;
-      const page = level === treeHeight ? this.#content(index, false) : this.#page(level, index);
+      const page = level === treeHeight ? this.#content(index, "check") : this.#page(level, index);
       if (isDamage(page)) yield page;
       else if (page !== undefined) yield { level, index, what: undefined };
       if (isDamage(page) || page === undefined || level === treeHeight) continue;
@@ -350,9 +350,9 @@ export class Tree {
 
   /**
    * A segment's content, verified; undefined when it is empty.
-   * @param mayRemember not when it is the store that is to be checked.
+   * @param purpose a `check` always asks the store. Only what is read for a `key` goes into the cache.
    */
-  #content(index: number, mayRemember = true): Found<Buffer> {
+  #content(index: number, purpose: "key" | "scan" | "check" = "key"): Found<Buffer> {
     const unsettled = this.#unsettled.get(index);
     if (unsettled !== undefined) {
       if (!unsettled.isGivenUp) return unsettled.content;
@@ -363,14 +363,14 @@ export class Tree {
     const at = slotOf(index) * hashBytes;
     if (isZero(page, at)) return undefined;
     const { memory } = this.#pages;
-    const kept = mayRemember ? memory?.get(index, page, at) : undefined;
+    const kept = purpose === "check" ? undefined : memory?.get(index, page, at);
     if (kept !== undefined) return kept;
     const content = problemOfSegment(this.#pages.segment(index), page, at);
     if (typeof content === "string") {
       memory?.forget(index);
       return { level: treeHeight, index, what: content };
     }
-    memory?.keep(index, content, page, at);
+    if (purpose === "key") memory?.keep(index, content, page, at);
     return content;
   }
 

@@ -1,0 +1,33 @@
+/** The loops for short texts and byte ranges must do what Node.js does: their results are on disks. */
+import { crc32 } from "node:zlib";
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { copyBytes, crcOfBytes, crcOfText, writeText } from "#services/storage/bytes";
+
+it("texts are summed and written as by Node.js", () => {
+  const unit = fc.constantFrom("a", "\0", "\x7f", "\x80", "é", "😀", "\ud800");
+  fc.assert(
+    fc.property(fc.oneof(fc.string({ maxLength: 80, size: "max" }), fc.string({ unit })), (text) => {
+      const target = Buffer.alloc(400);
+      expect(target.subarray(3, 3 + writeText(target, text, 3))).toEqual(Buffer.from(text));
+      expect(crcOfText(text)).toBe(crc32(text));
+    }),
+  );
+});
+
+it("byte ranges are summed and copied as by Node.js", () => {
+  fc.assert(
+    fc.property(
+      fc.uint8Array({ minLength: 9, maxLength: 140, size: "max" }),
+      fc.nat(5),
+      fc.nat(2 ** 32 - 1),
+      (all, start, before) => {
+        const bytes = all.subarray(2);
+        expect(crcOfBytes(bytes, start, before)).toBe(crc32(bytes.subarray(start), before));
+        const target = new Uint8Array(bytes.length - start + 1);
+        copyBytes(bytes, start, bytes.length - 1, target, 1);
+        expect([...target]).toEqual([0, ...bytes.subarray(start, -1), 0]);
+      },
+    ),
+  );
+});
