@@ -1,16 +1,17 @@
 /**
  * Lists and watches over real processes.
  *
- *   npm run bench:lists -- [PART...]     default: list failover watchers absence
+ *   npm run bench:lists -- [PART...]     default: list failover watchers clients absence
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { forEachOf, measure, median, round } from "#cli/commands/bench-load";
-import { residentOf, untilQuiet } from "./processes.ts";
+import type { WatcherTask } from "./list-watcher.ts";
+import { lowerPriority, residentOf, restOf, untilQuiet } from "./processes.ts";
 import { systems } from "./systems/all.ts";
 import { type RunningQuorate, startQuorate } from "./systems/quorate.ts";
-import { type Running, untilItWorks, value, withSystem } from "./systems/system.ts";
+import { type Running, type System, untilItWorks, value, withSystem } from "./systems/system.ts";
 
 const keys = 100_000;
 const keyOf = (n: number): string => `list.${n}`;
@@ -26,37 +27,54 @@ async function fill({ store, pids }: Running, count: number): Promise<void> {
   await untilQuiet(pids());
 }
 
-function withQuorate(use: (running: RunningQuorate) => Promise<void>): Promise<void> {
-  return withSystem((dir) => startQuorate(dir, { ensembles: 1 }), use);
+function withQuorate(use: (running: RunningQuorate) => Promise<void>, ensembles = 1): Promise<void> {
+  return withSystem((dir) => startQuorate(dir, { ensembles }), use);
 }
 
 async function leaderMegabytes({ cluster }: Running): Promise<number> {
   return Math.round((await residentOf((await cluster?.leader())?.pid ?? 0)).own);
 }
 
-/** Each system gives all keys with their values, five times. */
-async function list(): Promise<void> {
-  let ours = Number.NaN;
-  for (const system of systems.filter(({ elects }) => elects)) {
-    const missing = await system.missing();
-    if (missing !== null) console.log(`${system.title} is skipped: ${missing}`);
-    else
-      await withSystem(system.start, async (running) => {
-        await fill(running, keys);
-        const [times, megabytes] = [[] as number[], [await leaderMegabytes(running)]];
-        const listAll = async () => {
-          if ((await running.store.list?.("list.")) !== keys) throw new Error("the list is incomplete");
-        };
-        for (let trial = 0; trial < 5; trial += 1) {
-          times.push(await timed(listAll));
-          megabytes.push(await leaderMegabytes(running));
-        }
-        if (system.name === "quorate") ours = median(times);
-        console.log(`${system.title} lists ${keys} keys in ${times.join(", ")} ms`);
-        console.log(
-          `  median: ${round(median(times) / ours)} times Quorate's; its leader has ${megabytes.join(", ")} MB`,
-        );
-      });
+interface Listed {
+  readonly title: string;
+  readonly running: Running;
+  readonly times: number[];
+  readonly megabytes: number[];
+}
+
+/** Starts and fills all systems. Then they take turns: each gives all keys with their values. */
+async function list(
+  [system, ...others]: readonly System[] = systems.filter(({ elects }) => elects),
+  started: readonly Listed[] = [],
+): Promise<void> {
+  if (system === undefined) return listInTurns(started);
+  const missing = await system.missing();
+  if (missing !== null) {
+    console.log(`${system.title} is skipped: ${missing}`);
+    return list(others, started);
+  }
+  return withSystem(system.start, async (running) => {
+    await fill(running, keys);
+    await list(others, [...started, { title: system.title, running, times: [], megabytes: [] }]);
+  });
+}
+
+async function listInTurns(all: readonly Listed[]): Promise<void> {
+  for (let trial = 0; trial < 11; trial += 1)
+    for (const { running, times, megabytes } of all) {
+      megabytes.push(await leaderMegabytes(running));
+      const listAll = async () => {
+        if ((await running.store.list?.("list.")) !== keys) throw new Error("the list is incomplete");
+      };
+      // No system pays for the garbage of the one before.
+      globalThis.gc?.();
+      await delay(200);
+      times.push(await timed(listAll));
+    }
+  for (const { title, times, megabytes } of all) {
+    console.log(`${title} lists ${keys} keys in ${times.join(", ")} ms`);
+    console.log(`  median: ${round(median(times) / median(all[0]?.times ?? []))} times Quorate's`);
+    console.log(`  before each, its leader has ${megabytes.join(", ")} MB`);
   }
 }
 
@@ -80,35 +98,65 @@ async function failover(): Promise<void> {
 }
 
 /** Starts list-watcher.ts. It ends with this process. */
-async function startWatcher({ url, names }: RunningQuorate, count: number): Promise<ChildProcess> {
-  const child = fork(`${import.meta.dirname}/list-watcher.js`, [url, names[0] ?? "", String(count)]);
+async function startWatcher({ url, names }: RunningQuorate, clients: number): Promise<ChildProcess> {
+  const child = fork(`${import.meta.dirname}/list-watcher.js`, [url, names[0] ?? "", String(clients)], {
+    detached: true,
+  });
   await once(child, "message");
   return child;
 }
 
-async function ask(child: ChildProcess, question: object): Promise<{ readonly bytes: number; readonly ms: number }> {
+async function ask(
+  child: ChildProcess,
+  question: WatcherTask,
+): Promise<{ readonly bytes: number; readonly ms: number }> {
   child.send(question);
   return (await once(child, "message"))[0];
 }
 
-/** Blocks with and without watchers take turns. */
-async function watchers(): Promise<void> {
+/** Writers take turns between two ensembles. The first has 1,000 watches, and one that is never read. The second has none. */
+async function watchers(
+  clients: number,
+  cases: readonly (readonly [writers: number, priority: "equal" | "lowest"])[],
+): Promise<void> {
   await withQuorate(async (running) => {
-    const put = async (n: number) => running.store.put?.(keyOf(n % 10));
-    await measure(8, 3000, put);
-    const [without, watched] = [[] as number[], [] as number[]];
-    for (let block = 0; block < 5; block += 1) {
-      without.push((await measure(1, 2000, put)).p99Ms);
-      const child = await startWatcher(running, 1000);
-      watched.push((await measure(1, 2000, put)).p99Ms);
-      child.disconnect();
-      await once(child, "exit");
+    const child = await startWatcher(running, clients);
+    await ask(child, { watches: 1000 });
+    await writeInTurns(running, child, 1, 5000);
+    for (const [writers, priority] of cases) {
+      // This is the nearest thing to watchers on another machine.
+      if (priority === "lowest") await lowerPriority(child.pid ?? 0);
+      const turns = [];
+      while (turns.length < 7) turns.push(await writeInTurns(running, child, writers, 3000));
+      console.log(`1,000 watches; connections: ${clients}; writers: ${writers}; priority of the watches: ${priority}`);
+      for (const name of Object.keys(turns[0] ?? {})) {
+        const figures = turns.map((turn) => round(turn[name] ?? Number.NaN));
+        console.log(`  ${name}: ${figures.join(", ")}; median ${median(figures)}`);
+      }
     }
-    console.log(
-      `p99 of a writer: ${without.join(", ")} ms; with 1,000 watches and a stopped one: ${watched.join(", ")} ms`,
-    );
-    console.log(`  medians: ${round(median(watched) / median(without))} times`);
-  });
+    child.disconnect();
+    await once(child, "exit");
+  }, 2);
+}
+
+async function writeInTurns(
+  { client, names }: RunningQuorate,
+  child: ChildProcess,
+  writers: number,
+  ms: number,
+): Promise<Record<string, number>> {
+  const [watched, other] = [client.ensemble(names[0] ?? ""), client.ensemble(names[1] ?? "")];
+  const load = (store: typeof other) => measure(writers, ms, (n) => store.put(`list.load${n % 10}`, value));
+  const without = await load(other);
+  const [{ p99Ms, perSecond }, share] = await Promise.all([load(watched), restOf([child.pid ?? 0], ms)]);
+  await watched.put(keyOf(0), value);
+  return {
+    "p99 without watches, ms": without.p99Ms,
+    "p99 with them, times that": p99Ms / without.p99Ms,
+    "puts a second with them": perSecond,
+    "the watching process, share of a core": share,
+    "until all have read the last change, ms": (await ask(child, { changes: 1000 })).ms,
+  };
 }
 
 /** A watcher's process is paused until its leader has forgotten it. */
@@ -119,7 +167,8 @@ async function absence(): Promise<void> {
     await fill(running, 10 * keys);
     const before = await leaderMegabytes(running);
     const child = await startWatcher(running, 1);
-    const show = async (what: string, question: object) => {
+    await ask(child, { watches: 1 });
+    const show = async (what: string, question: WatcherTask) => {
       const { bytes, ms } = await ask(child, question);
       console.log(`${what}: ${bytes.toLocaleString("en")} bytes, ${ms} ms`);
     };
@@ -139,7 +188,21 @@ async function absence(): Promise<void> {
   });
 }
 
-const parts = new Map(Object.entries({ list, failover, watchers, absence }));
+const parts = new Map(
+  Object.entries({
+    list,
+    failover,
+    watchers: () =>
+      watchers(1, [
+        [1, "equal"],
+        [8, "equal"],
+        [1, "lowest"],
+        [8, "lowest"],
+      ]),
+    clients: () => watchers(1000, [[1, "equal"]]),
+    absence,
+  }),
+);
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : [...parts.keys()];
 if (chosen.every((name) => parts.has(name))) for (const name of chosen) await parts.get(name)?.();
 else {

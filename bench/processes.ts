@@ -1,5 +1,6 @@
 /** What processes cost, as Linux counts it; nothing elsewhere. */
-import { readdir, readFile } from "node:fs/promises";
+import { readdir, readFile, writeFile } from "node:fs/promises";
+import { setPriority } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Resident } from "./tasks.ts";
 
@@ -81,4 +82,10 @@ export function ownCpuSeconds(): number {
 
 export function ownPeakMegabytes(): number {
   return process.resourceUsage().maxRSS / 1024;
+}
+
+/** Gives all threads of a detached process the lowest priority. Linux may also weigh its session as a whole. */
+export async function lowerPriority(pid: number): Promise<void> {
+  for (const thread of await readdir(`/proc/${pid}/task`)) setPriority(Number(thread), 19);
+  await writeFile(`/proc/${pid}/autogroup`, "19").catch(() => undefined);
 }

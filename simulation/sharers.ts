@@ -3,7 +3,7 @@
  * network. What they are told of locks and watches has judges of its own; a page of a list is judged like reads of all its keys.
  */
 import { defaultSettings } from "#machines/protocol/settings";
-import type { Entry, Lock, Session } from "#services/client/public-types";
+import type { Entry, Lock, Session, Selector } from "#services/client/public-types";
 import type { Cluster, SimulatedClient } from "./cluster.ts";
 import { LockJudge } from "./judges/locks.ts";
 import type { Violation } from "./judges/verdict.ts";
@@ -37,6 +37,8 @@ export interface SharersOptions {
 
 /** More than there are keys, so that a watch gets beyond `synced`. */
 const eventsOfWatch = 150;
+/** Of each client. Such a run takes several times as long. */
+const crowdChance = 0.01;
 
 export class Sharers {
   readonly #cluster: Cluster;
@@ -81,6 +83,15 @@ export class Sharers {
       this.#run(client, () => this.#list(client, random("lists")));
       this.#run(client, () => this.#watch(client, index % 2 === 0));
       this.#run(client, () => this.#expire(client, random("expiry")));
+      if (random("crowd").chance(crowdChance)) this.#watchInCrowd(client);
+    }
+  }
+
+  /** So many watches that the client paces those of one selector, and the leader those of others. */
+  #watchInCrowd(client: SimulatedClient): void {
+    for (let n = 0; n < 90; n += 1) {
+      const selector = n < 72 ? { prefix } : { start: prefix, end: `${prefix}~${n}` };
+      this.#run(client, () => this.#watch(client, n % 3 === 0, selector));
     }
   }
 
@@ -238,7 +249,7 @@ export class Sharers {
     }
   }
 
-  async #watch(client: SimulatedClient, isEvery: boolean): Promise<void> {
+  async #watch(client: SimulatedClient, isEvery: boolean, selector: Selector = { prefix }): Promise<void> {
     const judge = new WatchJudge((what) => this.#found("watches", `${client.name}: ${what}`));
     this.#watches.push(judge);
     if (isEvery) this.#complete.add(judge);
@@ -246,7 +257,7 @@ export class Sharers {
     // Now and then the reader is away, and goes on at its cursor.
     for (let from: "all" | { cursor: string } = "all"; ; await pause(client, 300)) {
       let left = eventsOfWatch;
-      for await (const event of client.ensemble.watch({ prefix }, { changes, from })) {
+      for await (const event of client.ensemble.watch(selector, { changes, from })) {
         judge.take(event);
         from = { cursor: event.cursor };
         left -= 1;

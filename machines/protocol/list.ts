@@ -57,8 +57,8 @@ type Row = [key: string, version: string, length: number];
  * The head of a page. For each entry it has key, version and length of the value. A joined one has three lengths instead, and all keys and versions
  * as one text: many short texts take long to parse.
  */
-type Head =
-  [next: string, entries: Row[], isSame?: boolean] | [next: string, lengths: number[], isSame: boolean, text: string];
+type Head = [next: string, entries: Row[], isSame: boolean] | JoinedHead;
+type JoinedHead = [next: string, lengths: number[], isSame: boolean, text: string];
 
 function headOf({ entries, next, isSame = false }: ListPage, isJoined: boolean): Head {
   if (!isJoined)
@@ -85,22 +85,56 @@ export function encodePage(page: ListPage, isJoined = false): Uint8Array {
   return bytes;
 }
 
+/** A page whose entries are not decoded yet. */
+export interface PageReader {
+  readonly bytes: Uint8Array;
+  readonly next: string;
+  readonly isSame: boolean;
+  readonly count: number;
+  /** @param visit gets the place of the value in `bytes`. Without a value, `length` is -1. */
+  forEach(visit: (key: string, version: string, start: number, length: number) => void): void;
+}
+
 /** Null when the bytes are no page. */
-export function decodePage(bytes: Uint8Array | null): ListPage | null {
+export function openPage(bytes: Uint8Array | null): PageReader | null {
   if (bytes === null || bytes.length < 4) return null;
-  const headLength = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(0);
-  const head = fromJsonBytes(bytes.subarray(4, 4 + headLength)) as Head | undefined;
-  if (!Array.isArray(head) || !Array.isArray(head[1])) return null;
-  let at = 4 + headLength;
+  const valuesAt = 4 + new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(0);
+  const head = joined(fromJsonBytes(bytes.subarray(4, valuesAt)));
+  if (head === null) return null;
+  const [next, lengths, isSame, text] = head;
+  let end = valuesAt;
+  for (let n = 2; n < lengths.length; n += 3) end += Math.max(0, lengths[n] as number);
+  if (end !== bytes.length) return null;
+  const forEach: PageReader["forEach"] = (visit) => {
+    for (let n = 0, read = 0, at = valuesAt; n < lengths.length; n += 3) {
+      const key = text.slice(read, (read += lengths[n] as number));
+      const version = text.slice(read, (read += lengths[n + 1] as number));
+      visit(key, version, at, lengths[n + 2] as number);
+      at += Math.max(0, lengths[n + 2] as number);
+    }
+  };
+  return { bytes, next, isSame, count: lengths.length / 3, forEach };
+}
+
+/** Checks a head, and joins that of an older leader. */
+function joined(head: unknown): JoinedHead | null {
+  const [next, list, isSame, text] = Array.isArray(head) ? (head as unknown[]) : [];
+  if (typeof next !== "string" || !Array.isArray(list)) return null;
+  if (typeof text === "string")
+    return list.length % 3 === 0 && list.every(Number.isInteger) ? [next, list, isSame === true, text] : null;
+  if (!list.every(isRow)) return null;
+  const lengths = list.flatMap(([key, version, length]) => [key.length, version.length, length]);
+  return [next, lengths, isSame === true, list.map(([key, version]) => key + version).join("")];
+}
+
+function isRow(row: unknown): row is Row {
+  return Array.isArray(row) && typeof row[0] === "string" && typeof row[1] === "string" && Number.isInteger(row[2]);
+}
+
+export function decodePage({ bytes, next, isSame, forEach }: PageReader): ListPage {
   const entries: ListedEntry[] = [];
-  const add = (key: string, version: string, length = -1): void =>
-    void entries.push({ key, version, value: length < 0 ? null : bytes.subarray(at, (at += length)) });
-  if (head.length === 4) {
-    const [, lengths, , text] = head;
-    let read = 0;
-    const take = (length = 0): string => text.slice(read, (read += length));
-    if (typeof text !== "string") return null;
-    for (let n = 0; n < lengths.length; n += 3) add(take(lengths[n]), take(lengths[n + 1]), lengths[n + 2]);
-  } else for (const entry of head[1]) add(...entry);
-  return at === bytes.length ? { entries, next: head[0], isSame: head[2] === true } : null;
+  forEach((key, version, start, length) => {
+    entries.push({ key, version, value: length < 0 ? null : bytes.subarray(start, start + length) });
+  });
+  return { entries, next, isSame };
 }

@@ -13,11 +13,15 @@ export interface WatchRequest {
   readonly values: boolean;
   /** Nobody watches any more. */
   readonly isOver: boolean;
+  /** The leader may collect changes for so long, and send them together. At most `mostLingerMs`. */
+  readonly lingerMs?: number;
   /** Asks for the changes after this position, too. */
   readonly since?: number;
   /** Asks for the changes that were missed at the end of the epoch before, too. */
   readonly inherit?: Progress;
 }
+
+export const mostLingerMs = 50;
 
 /** How far a watch has come in the ballots of one epoch. */
 export interface Progress {
@@ -71,9 +75,9 @@ export interface Change {
 
 export function readWatchRequest(bytes: Uint8Array | null): WatchRequest | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { id, start, end, values, isOver, since = 0 } = found;
+  const { id, start, end, values, isOver, since = 0, lingerMs = 0 } = found;
   const { inherit = { epoch: 0, frontier: 0, newest: 0 } } = found as { readonly inherit?: Partial<Progress> | null };
-  if (![since, inherit?.epoch, inherit?.frontier, inherit?.newest].every(Number.isSafeInteger)) return null;
+  if (![since, lingerMs, inherit?.epoch, inherit?.frontier, inherit?.newest].every(Number.isSafeInteger)) return null;
   const areFlags = [values, isOver].every((flag) => typeof flag === "boolean");
   return isName(id) && [start, end].every(isBound) && areFlags ? (found as unknown as WatchRequest) : null;
 }
@@ -83,8 +87,19 @@ export function compareVersions(a: string, b: string): number {
   return compareBallots(ballotOf(a), ballotOf(b));
 }
 
+const [dot, digitZero, letterA] = [0x2e, 0x30, 0x61];
+
 /** The ballot of the write that has made this version. */
 export function ballotOf(version: string): Ballot {
-  const seq = Number.parseInt(version.slice(version.indexOf(".") + 1), 36) || 0;
-  return { epoch: Number.parseInt(version, 36) || 0, seq };
+  // Not `parseInt`: it takes ten times as long, and each watch needs six for each change.
+  let epoch = 0;
+  let seq = 0;
+  for (let at = 0; at < version.length; at += 1) {
+    const unit = version.charCodeAt(at);
+    if (unit === dot) {
+      epoch = seq;
+      seq = 0;
+    } else seq = 36 * seq + (unit < letterA ? unit - digitZero : unit - letterA + 10);
+  }
+  return { epoch, seq };
 }

@@ -67,7 +67,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const admin = new Admin({ bus, clock, deadlines, surveys, timeoutMs });
   const watch = new LeaderWatch({ clock, deadlines, surveys, log });
   const locks = new LockAccess({ requests, clock, random });
-  const watches = new Watches();
+  const watches = new Watches(clock);
   const ports: EnsemblePorts = {
     ...{ log, locks, watches, requests, clock, random, timeoutMs },
     maxValueBytes: options.maxValueBytes ?? defaultMaxValueBytes,

@@ -119,19 +119,18 @@ function manyCalls<T>(
   get: EnsembleClient<T>["get"],
   remove: (key: string, options?: CallOptions) => Promise<void>,
 ): Pick<EnsembleClient<T>, ManyCalls> {
-  const { requests } = ports;
   return {
     getMany: async (keys, options) => {
       if (!Array.isArray(keys)) throw invalid("getMany takes a list of keys");
       return Promise.all(keys.map((key: string) => get(key, options)));
     },
-    list: (selector, options) => listingOf<T>(requests, name, selector, options),
+    list: (selector, options) => listingOf<T>(ports, name, selector, options),
     snapshot: async (options) => snapshotOf<T>(name, ports, checkOptions(options, longestCopyMs), options?.signal),
     clear: async (selector, options) => {
       checkOptions(options, 1);
       if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
       let count = 0;
-      for await (const { key } of listingOf<T>(requests, name, selector, { ...options, values: false })) {
+      for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false })) {
         await remove(key, options);
         count += 1;
       }

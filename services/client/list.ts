@@ -1,14 +1,16 @@
 /** Lists of keys, page by page, and what a selection of keys is. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { decodePage, type ListedEntry, type ListPage, mostListed } from "#machines/protocol/list";
+import { decodePage, type ListPage, mostListed, openPage, type PageReader } from "#machines/protocol/list";
 import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
 import { QuorateError } from "#machines/protocol/errors";
 import { compareKeys } from "#machines/protocol/key-order";
+import type { Clock } from "#machines/protocol/ports";
 import { checkKey, checkOptions, invalid, shown } from "./arguments.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import type { CallOptions, Entry, Listing, ListOptions, Selector } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
 import { entryOf } from "./expiry.ts";
+import { bufferHeadBytes } from "./values.ts";
 
 /** As nodes know it: keys that begin with `prefix`, from `start` up to, but without, `end`. Empty texts are no bounds. */
 export interface Range {
@@ -66,25 +68,29 @@ export interface PageOptions {
   readonly unless?: string;
 }
 
-export async function readPage(
+export async function readPage(...asked: Parameters<typeof askForPage>): Promise<ListPage> {
+  return decodePage(await askForPage(...asked));
+}
+
+async function askForPage(
   requests: Requests,
   ensemble: EnsembleName,
   { prefix, start, end }: Range,
   options: PageOptions,
   call: CallOptions,
-): Promise<ListPage> {
+): Promise<PageReader> {
   const value = toJsonBytes({ start, end, joined: true, ...options });
   const command = commandOf(ensemble, "list", prefix, { value });
   return requests.call(command, call, (response) => {
     throwFailure(response, command);
-    const page = decodePage(response.value);
+    const page = openPage(response.value);
     if (page === null) throw new QuorateError("CORRUPT", "the answer is no page of a list");
     return page;
   });
 }
 
 export function listingOf<T>(
-  requests: Requests,
+  { requests, clock }: { readonly requests: Requests; readonly clock: Clock },
   ensemble: EnsembleName,
   selector: Selector | undefined,
   options: ListOptions = {},
@@ -100,26 +106,24 @@ export function listingOf<T>(
   const first = cursor === undefined ? "" : placeIn(cursor, range, reverse);
   let after = first;
 
-  const read = (from: string, left: number): Promise<ListPage> =>
-    readPage(requests, ensemble, range, { after: from, reverse, limit: Math.min(left, mostListed), values }, call);
-  const take = ({ key, version, value }: ListedEntry): Entry<T> => {
-    after = key;
-    return value === null ? { key, version, value: undefined as T } : entryOf(key, value, version);
-  };
+  const read = (from: string, left: number): Promise<PageReader> =>
+    askForPage(requests, ensemble, range, { after: from, reverse, limit: Math.min(left, mostListed), values }, call);
 
   /** @param readsAhead asks for the next page while this one is used. */
-  async function* pages(readsAhead: boolean): AsyncGenerator<readonly ListedEntry[], void> {
+  async function* pages(readsAhead: boolean): AsyncGenerator<PageReader, void> {
     // Each loop over the list begins anew.
     after = first;
-    let ahead: Promise<ListPage> | undefined;
+    let ahead: Promise<PageReader> | undefined;
     for (let left = limit; left > 0;) {
-      const { entries, next } = await (ahead ?? read(after, left));
-      left -= entries.length;
-      ahead = readsAhead && left > 0 && next !== "" ? read(next, left) : undefined;
+      const page = await (ahead ?? read(after, left));
+      left -= page.count;
+      ahead = readsAhead && left > 0 && page.next !== "" ? read(page.next, left) : undefined;
       ahead?.catch(() => undefined);
-      yield entries;
-      if (next === "") return;
-      after = next;
+      // The request leaves at the end of this turn. Then the leader works while this page is decoded.
+      if (ahead !== undefined) await new Promise<void>((resolve) => clock.defer(resolve));
+      yield page;
+      if (page.next === "") return;
+      after = page.next;
     }
   }
 
@@ -128,12 +132,30 @@ export function listingOf<T>(
       return cursorOf(after, range, reverse);
     },
     async *[Symbol.asyncIterator]() {
-      for await (const entries of pages(false)) for (const entry of entries) yield take(entry);
+      for await (const page of pages(false))
+        for (const { key, version, value } of decodePage(page).entries) {
+          after = key;
+          yield value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
+        }
     },
     toArray: async () => {
       const all: Entry<T>[] = [];
-      for await (const entries of pages(true)) for (const entry of entries) all.push(take(entry));
+      for await (const page of pages(true)) {
+        addEntries(page, all);
+        after = all.at(-1)?.key ?? after;
+      }
       return all;
     },
   };
+}
+
+/** Values that are Buffers share the memory of their page. */
+function addEntries<T>({ bytes, forEach }: PageReader, entries: Entry<T>[]): void {
+  const { buffer, byteOffset } = bytes;
+  forEach((key, version, start, length) => {
+    const head = bufferHeadBytes(bytes, start, length);
+    if (length < 0) entries.push({ key, value: undefined as T, version });
+    else if (head === 0) entries.push(entryOf(key, Buffer.from(buffer, byteOffset + start, length), version));
+    else entries.push({ key, value: Buffer.from(buffer, byteOffset + start + head, length - head) as T, version });
+  });
 }

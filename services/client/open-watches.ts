@@ -1,6 +1,7 @@
 /** The open watches of a client. Watches of the same keys share an id, so the leader sends each change once. */
 import type { Clock } from "#machines/protocol/ports";
-import type { Change, WatchAnswer } from "#machines/protocol/watch";
+import { type Change, compareVersions, type WatchAnswer } from "#machines/protocol/watch";
+import { Pacer } from "../runtime/pacer.ts";
 import { closed } from "./call-errors.ts";
 
 export type Renewal = WatchAnswer & { readonly epoch: number };
@@ -9,20 +10,53 @@ interface Watcher {
   readonly id: string;
   /** Equal for watches that can share an id. */
   readonly selection?: string;
-  heard(change: Change): void;
+  /** @param isReplaced a newer change of the key follows in this turn, and none is missing in between. */
+  heard(change: Change, isReplaced?: boolean): void;
   fail(error: Error): void;
 }
 
+/** A list of changes, which all watches of an id share. */
+interface Link {
+  readonly change: Change;
+  isReplaced: boolean;
+  next: Link | null;
+}
+
+/** The watches of one id. */
+interface Group {
+  readonly all: Set<Watcher>;
+  /** Those without a backlog. */
+  upToDate: Set<Watcher>;
+  last: Link | null;
+  /** Of the last changes without a gap. */
+  readonly lastByKey: Map<string, Link>;
+}
+
+/** If more watches share an id, they get their changes at this pace. The program's other work runs between them. */
+const fewWatches = 4;
+const pace = { perMs: 2, atOnce: 64 };
+/** `lastByKey` begins anew after so many changes: it keeps them all in memory. */
+const mostLinks = 256;
+
 export class Watches {
-  readonly #byId = new Map<string, Set<Watcher>>();
+  readonly #clock: Clock;
+  readonly #pacer: Pacer<Watcher>;
+  readonly #byId = new Map<string, Group>();
   readonly #idBySelection = new Map<string, string>();
   readonly #unsent = new Map<string, Promise<Renewal>>();
+  /** The first change that has arrived for a watch, and waits for the pacer. */
+  readonly #backlogs = new Map<Watcher, Link>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#pacer = new Pacer(clock, pace, (watch) => this.deliver(watch));
+  }
 
   /** Renewals of the same name in one turn become one request. */
-  share(name: string, clock: Clock, send: () => Promise<Renewal>): Promise<Renewal> {
+  share(name: string, send: () => Promise<Renewal>): Promise<Renewal> {
     const renewal =
       this.#unsent.get(name) ??
-      new Promise<void>((resolve) => clock.defer(resolve)).then(() => {
+      new Promise<void>((resolve) => this.#clock.defer(resolve)).then(() => {
         this.#unsent.delete(name);
         return send();
       });
@@ -39,22 +73,71 @@ export class Watches {
   }
 
   add(watch: Watcher): void {
-    this.#byId.set(watch.id, (this.#byId.get(watch.id) ?? new Set<Watcher>()).add(watch));
+    const group = this.#byId.get(watch.id) ?? { all: new Set(), upToDate: new Set(), last: null, lastByKey: new Map() };
+    group.all.add(watch);
+    group.upToDate.add(watch);
+    this.#byId.set(watch.id, group);
     if (watch.selection !== undefined) this.#idBySelection.set(watch.selection, watch.id);
   }
 
   delete(watch: Watcher): void {
-    const sharing = this.#byId.get(watch.id);
-    if (sharing?.delete(watch) !== true || sharing.size > 0) return;
+    const group = this.#byId.get(watch.id);
+    this.#backlogs.delete(watch);
+    group?.upToDate.delete(watch);
+    if (group?.all.delete(watch) !== true || group.all.size > 0) return;
     this.#byId.delete(watch.id);
     if (watch.selection !== undefined) this.#idBySelection.delete(watch.selection);
   }
 
   heard(change: Change): void {
-    for (const watch of this.#byId.get(change.id) ?? []) watch.heard(change);
+    const group = this.#byId.get(change.id);
+    if (group === undefined) return;
+    const { all, upToDate } = group;
+    const link = append(group, change);
+    if (all.size <= fewWatches) return upToDate.forEach((watch) => watch.heard(change));
+    group.upToDate = new Set();
+    for (const watch of upToDate) {
+      this.#backlogs.set(watch, link);
+      this.#pacer.add(watch);
+    }
+  }
+
+  /** How long the leader may collect changes: a tenth of the time that they take to reach all watches of this id. */
+  lingerMs(id: string): number {
+    return Math.floor((this.#byId.get(id)?.all.size ?? 0) / pace.perMs / 10);
+  }
+
+  hasBacklog(watch: Watcher): boolean {
+    return this.#backlogs.has(watch);
+  }
+
+  /** Gives a watch its backlog now. */
+  deliver(watch: Watcher): void {
+    const first = this.#backlogs.get(watch);
+    if (first === undefined) return;
+    this.#backlogs.delete(watch);
+    this.#byId.get(watch.id)?.upToDate.add(watch);
+    for (let link: Link | null = first; link !== null; link = link.next) watch.heard(link.change, link.isReplaced);
   }
 
   close(): void {
-    for (const sharing of this.#byId.values()) for (const watch of sharing) watch.fail(closed());
+    for (const { all } of this.#byId.values()) for (const watch of all) watch.fail(closed());
+    this.#pacer.clear();
   }
+}
+
+function append(group: Group, change: Change): Link {
+  const { all, upToDate, last, lastByKey } = group;
+  const link: Link = { change, isReplaced: false, next: null };
+  group.last = link;
+  const follows = last?.change.epoch === change.epoch && last.change.count + 1 === change.count;
+  const hasBacklog = upToDate.size < all.size;
+  if (lastByKey.size > 0 && (!hasBacklog || !follows || change.count % mostLinks === 0)) lastByKey.clear();
+  if (!hasBacklog || last === null) return link;
+  last.next = link;
+  const before = lastByKey.get(change.key);
+  // A leader that repairs a key tells its version again. That replaces nothing.
+  if (before !== undefined) before.isReplaced = compareVersions(change.version, before.change.version) > 0;
+  lastByKey.set(change.key, link);
+  return link;
 }

@@ -55,23 +55,32 @@ export function encodeValue(value: unknown, maxBytes: number): Uint8Array {
  * @throws QuorateError CORRUPT when the bytes are no value that `encodeValue` makes.
  */
 export function decodeValue(bytes: Uint8Array, key: string, isOwn = false): unknown {
-  const fault = scanValue(bytes);
-  if (fault !== null) throw corrupt(key, fault);
   // A Buffer: the decoder takes several times as long for it.
-  const token = bytes[0] as number;
-  if (token >= 0xc4 && token <= 0xc6) {
-    const head = 1 + (1 << (token - 0xc4));
+  const head = bufferHeadBytes(bytes, 0, bytes.length);
+  if (head > 0) {
     // A frame has at most one value of this size. It must not keep a much larger buffer alive.
     const isShared = isOwn && bytes.length > 40_000 && 8 * bytes.length > bytes.buffer.byteLength;
     return isShared
       ? Buffer.from(bytes.buffer, bytes.byteOffset + head, bytes.length - head)
       : Buffer.from(bytes.subarray(head));
   }
+  const fault = scanValue(bytes);
+  if (fault !== null) throw corrupt(key, fault);
   try {
     return packr.unpack(bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
   } catch (cause) {
     throw corrupt(key, cause instanceof Error ? cause.message : String(cause), cause);
   }
+}
+
+/** If exactly these bytes encode a Buffer: how many of them come before its content. Otherwise 0. */
+export function bufferHeadBytes(bytes: Uint8Array, start: number, length: number): number {
+  const token = bytes[start] ?? 0;
+  if (token < 0xc4 || token > 0xc6) return 0;
+  const head = 1 + (1 << (token - 0xc4));
+  let size = 0;
+  for (let at = 1; at < head; at += 1) size = 256 * size + (bytes[start + at] ?? 0);
+  return head + size === length ? head : 0;
 }
 
 function corrupt(key: string, what: string, cause?: unknown): QuorateError {

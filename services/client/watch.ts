@@ -25,11 +25,11 @@ import { onAbort } from "./abort.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import { type PageOptions, type Range, rangeOf, readPage } from "./list.ts";
 import type { Renewal, Watches } from "./open-watches.ts";
-import type { Entry, Selector, Watch, WatchEvent, WatchOptions } from "./public-types.ts";
+import type { Selector, Watch, WatchEvent, WatchOptions } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
-import { entryOf } from "./expiry.ts";
 import { differencesTo } from "./watch-comparison.ts";
 import { type HistoryPlace, WatchCursors } from "./watch-cursor.ts";
+import { eventOf, type QueuedEvent, WatchQueue } from "./watch-queue.ts";
 import { KnownVersions } from "./watch-versions.ts";
 
 export interface WatchPorts {
@@ -55,8 +55,6 @@ const goodbyeMs = 1000;
 /** What no later question can change. */
 const final: ReadonlySet<string> = new Set(["INVALID_ARGUMENT", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "CLOSED"]);
 
-type Event<T> = WatchEvent<T>;
-
 export class OpenWatch<T> implements Watch<T> {
   readonly id: string;
   readonly selection: string;
@@ -67,8 +65,7 @@ export class OpenWatch<T> implements Watch<T> {
   readonly #isEvery: boolean;
   /** Versions that the reader knows, or will when it has read the queue. */
   readonly #known: KnownVersions;
-  /** By key for `latest`, in order; a symbol each for others. */
-  readonly #queue = new Map<string | symbol, Event<T>>();
+  readonly #queue: WatchQueue;
   /** What was told while the keys are compared, or have to be; null while nothing can have been missed. */
   #later: Change[] | null = [];
   /** Something was missed since the keys were compared last, or while they are. */
@@ -83,6 +80,8 @@ export class OpenWatch<T> implements Watch<T> {
   /** The leader's epoch and count of changes up to which everything was told, or is in `later`. */
   #epoch = -1;
   #count = 0;
+  /** If the count has not grown since the last renewal, the backlog is too old to wait. */
+  #countAtCheck = 0;
   /** Of the leader of that epoch. */
   #history: string | undefined;
   /** The newest change that has arrived. */
@@ -118,6 +117,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#range = rangeOf(selector);
     this.#values = values;
     this.#isEvery = changes === "every";
+    this.#queue = new WatchQueue(this.#isEvery);
     this.#cursors = new WatchCursors(JSON.stringify([ensemble, this.#range]));
     if (isCursor) this.#place = this.#cursors.placeOf(from.cursor);
     this.#known = new KnownVersions(isCursor);
@@ -134,14 +134,14 @@ export class OpenWatch<T> implements Watch<T> {
     return this.#cursor;
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<Event<T>, void> {
+  async *[Symbol.asyncIterator](): AsyncGenerator<WatchEvent<T>, void> {
     try {
       for (;;) {
-        const [first] = this.#queue;
+        const first = this.#queue.shift();
         if (first !== undefined) {
-          this.#queue.delete(first[0]);
           // The last event of the queue stands for all changes so far, also for those that took the place of others.
-          const event = this.#queue.size === 0 ? { ...first[1], cursor: this.#nextCursor() } : first[1];
+          const cursor = this.#queue.size === 0 ? this.#nextCursor() : this.#cursors.at(first.place);
+          const event = this.#decode(first, cursor);
           this.#cursor = event.cursor;
           yield event;
         } else if (this.#error !== null) throw this.#error;
@@ -169,13 +169,16 @@ export class OpenWatch<T> implements Watch<T> {
     this.#leave();
   }
 
-  heard(change: Change): void {
+  heard(change: Change, isReplaced = false): void {
     const { epoch, count } = change;
     const isKnownEpoch = epoch === this.#epoch;
     // It came twice, or the keys were compared since then.
     if (epoch < this.#epoch || (isKnownEpoch && count <= this.#count)) return;
     if (!isKnownEpoch || count > this.#count + 1) this.#miss();
     if (isKnownEpoch) this.#count = count;
+    // It would only replace a waiting event, and be replaced itself.
+    if (isReplaced && this.#later === null && this.#queue.size < mostQueued / 2 && this.#queue.replaces(change.key))
+      return;
     if ((epoch - this.#heard.epoch || change.position - this.#heard.position) > 0) this.#heard = change;
     if (this.#later === null) this.#take(change);
     else if (this.#later.length < mostQueued) this.#later.push(change);
@@ -186,6 +189,17 @@ export class OpenWatch<T> implements Watch<T> {
 
   get #isOver(): boolean {
     return this.#isClosed || this.#error !== null;
+  }
+
+  /** A value that cannot be decoded ends the watch. */
+  #decode(queued: QueuedEvent, cursor: string): WatchEvent<T> {
+    try {
+      return eventOf(queued, cursor);
+    } catch (error) {
+      this.#queue.clear();
+      this.fail(error as Error);
+      throw error;
+    }
   }
 
   #leave(): void {
@@ -204,16 +218,7 @@ export class OpenWatch<T> implements Watch<T> {
   async #run(): Promise<void> {
     while (!this.#isOver) {
       try {
-        const renewal = await this.#renew();
-        const { epoch, count, position = 0 } = renewal;
-        if (epoch <= this.#epoch && renewal.history !== this.#history) this.#forgetEnsemble();
-        const isBehind = (): boolean => this.#later !== null || epoch !== this.#epoch || this.#count < count;
-        if (isBehind() && this.#later === null && epoch === this.#epoch) await this.#pause(underWayMs);
-        if (isBehind()) await this.#catchUp(renewal);
-        else {
-          this.#reach(position);
-          this.#confirm(renewal);
-        }
+        await this.#check(await this.#renew());
         if (this.#later === null) this.heardAtMs = this.#answeredAtMs;
         if (this.#queue.size === 0 && !this.#isOver) this.#cursor = this.#nextCursor();
         const versions = (after: string) =>
@@ -225,6 +230,29 @@ export class OpenWatch<T> implements Watch<T> {
       }
       await this.#pause(renewMs);
     }
+  }
+
+  /** Catches up if the leader has counted changes that have not arrived. */
+  async #check(renewal: Renewal): Promise<void> {
+    const { watches } = this.#ports;
+    const { epoch, count, position = 0 } = renewal;
+    const isLive = this.#later === null && epoch === this.#epoch && renewal.history === this.#history;
+    // Changes arrive, and the pacer delivers them. A gap between them shows then.
+    if (isLive && this.#known.isComplete && this.#count > this.#countAtCheck && watches.hasBacklog(this)) {
+      this.#countAtCheck = this.#count;
+      return;
+    }
+    watches.deliver(this);
+    if (epoch <= this.#epoch && renewal.history !== this.#history) this.#forgetEnsemble();
+    const isBehind = (): boolean => this.#later !== null || epoch !== this.#epoch || this.#count < count;
+    if (isLive && isBehind()) await this.#pause(underWayMs);
+    watches.deliver(this);
+    if (isBehind()) await this.#catchUp(renewal);
+    else {
+      this.#reach(position);
+      this.#confirm(renewal);
+    }
+    this.#countAtCheck = this.#count;
   }
 
   /** All changes up to this renewal are in what is read now. Later ones are told by the leader. */
@@ -247,7 +275,7 @@ export class OpenWatch<T> implements Watch<T> {
     if (!later.every((change) => this.#take(change)) || this.#isSynced) return;
     this.#isSynced = true;
     this.#isSilent = false;
-    this.#put(Symbol("synced"), { type: "synced", cursor: this.#nextCursor() });
+    this.#put("synced");
   }
 
   /** Takes the leader's word on the progress, if the queue has all changes up to this renewal. */
@@ -322,7 +350,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#known.clear();
     this.#queue.clear();
     this.#isSynced = false;
-    this.#put(Symbol("reset"), { type: "reset", cursor: this.#nextCursor() });
+    this.#put("reset");
   }
 
   /** Reads the leader's history up to the last change that was heard of. @returns false if it does not have all that was missed. */
@@ -351,7 +379,8 @@ export class OpenWatch<T> implements Watch<T> {
         // After `cluster recover` the leader's version can be the older one.
         if (compareVersions(version, this.#known.byKey.get(key) ?? "") < 0) this.#known.set(key, "");
         if (isSilent) this.#known.set(key, version);
-        else if (!this.#take({ key, version, value, isDeleted: false, position: 0 })) return false;
+        else if (!this.#take({ key, version, value: value && new Uint8Array(value), isDeleted: false, position: 0 }))
+          return false;
       }
       if (!gone.every(takeGone)) return false;
       await this.#room();
@@ -377,7 +406,8 @@ export class OpenWatch<T> implements Watch<T> {
   }
 
   /** @param change with position 0 if a comparison has found it. @returns false if it could not be told. */
-  #take({ key, version, value, isDeleted, position }: KeyChange): boolean {
+  #take(change: KeyChange): boolean {
+    const { key, version, value, isDeleted, position } = change;
     if (this.#isOver) return false;
     const ballot = ballotOf(version);
     if (key === frontierKey) {
@@ -386,29 +416,17 @@ export class OpenWatch<T> implements Watch<T> {
       return true;
     }
     if (position > 0 && position <= (this.#place?.position ?? 0)) return true;
-    const slot = this.#isEvery ? Symbol(key) : key;
     // The reader is too slow: it is read again when there is room.
-    if (this.#queue.size >= mostQueued && !this.#queue.has(slot)) {
+    if (this.#queue.size >= mostQueued && !this.#queue.replaces(key)) {
       this.#miss();
       return false;
     }
     const isOld = this.#isTold(key, version, isDeleted);
-    let entry: Entry<T> | null = null;
-    try {
-      if (!isOld && !isDeleted)
-        entry = value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
-    } catch (error) {
-      this.fail(error as Error);
-      return false;
-    }
     this.#reach(position);
     if (compareBallots(ballot, this.#newest) > 0) this.#newest = ballot;
     if (isOld) return true;
-    // The newest value of a key takes the place of one that was not read: so the reader sees nothing without what came before.
-    const cursor = this.#queue.get(slot)?.cursor ?? this.#nextCursor();
-    const reason = value === null ? "deleted" : "expired";
-    this.#known.set(key, entry && version);
-    this.#put(slot, entry === null ? { type: "delete", key, reason, cursor } : { type: "put", entry, cursor });
+    this.#known.set(key, isDeleted ? null : version);
+    this.#put(change);
     return true;
   }
 
@@ -425,8 +443,8 @@ export class OpenWatch<T> implements Watch<T> {
       this.#place = { history: this.#place.history, position };
   }
 
-  #put(slot: string | symbol, event: Event<T>): void {
-    this.#queue.set(slot, event);
+  #put(what: QueuedEvent["what"]): void {
+    this.#queue.add(what, this.#exactPlace());
     this.#notify();
   }
 
@@ -436,15 +454,19 @@ export class OpenWatch<T> implements Watch<T> {
   }
 
   #nextCursor(): string {
-    const isExact = !this.#mayLackOldWrites && (this.#place?.position ?? 0) >= this.#comparedUpTo;
-    return this.#cursors.at(isExact ? this.#place : null);
+    return this.#cursors.at(this.#exactPlace());
+  }
+
+  #exactPlace(): HistoryPlace | null {
+    return !this.#mayLackOldWrites && (this.#place?.position ?? 0) >= this.#comparedUpTo ? this.#place : null;
   }
 
   async #renew(more: Partial<Pick<WatchRequest, "isOver" | "since" | "inherit">> = {}): Promise<Renewal> {
     const { requests, watches, clock } = this.#ports;
-    const renewal = await watches.share(this.id + JSON.stringify(more), clock, () => {
+    const renewal = await watches.share(this.id + JSON.stringify(more), () => {
       const { prefix, start, end } = this.#range;
-      const value = toJsonBytes({ id: this.id, start, end, values: this.#values, isOver: false, ...more });
+      const lingerMs = watches.lingerMs(this.id);
+      const value = toJsonBytes({ id: this.id, start, end, values: this.#values, lingerMs, isOver: false, ...more });
       const command = commandOf(this.#ensemble, "watch", prefix, { value });
       return requests.call(command, { timeoutMs: more.isOver === true ? goodbyeMs : timeoutMs }, (response) => {
         throwFailure(response, command);

@@ -8,6 +8,7 @@ import {
   type Change,
   frontierKey,
   type KeyChange,
+  mostLingerMs,
   type Progress,
   readWatchRequest,
   type WatchAnswer,
@@ -24,6 +25,7 @@ import { watchedKey } from "./recent-writes.ts";
 import { Shares } from "./shares.ts";
 import { compareKeys } from "#machines/protocol/key-order";
 import type { InFlight } from "../runtime/in-flight.ts";
+import { Pacer } from "../runtime/pacer.ts";
 
 /** In the place of a value: it was deleted since its time was over. */
 const expired = Uint8Array.of(1);
@@ -45,6 +47,7 @@ export interface WatchPorts extends InheritedPorts {
 }
 
 interface Watcher {
+  readonly id: string;
   readonly user: string;
   prefix: string;
   start: string;
@@ -53,6 +56,11 @@ interface Watcher {
   tell: (change: Omit<Change, "ensemble">) => void;
   /** Changes that it was told of. */
   count: number;
+  /** The last of these, if they still wait, and their size. */
+  unsent: KeyChange[];
+  unsentBytes: number;
+  lingerMs: number;
+  lingerTimer: TimerHandle | null;
   untilMs: number;
 }
 
@@ -65,11 +73,17 @@ const historyMs = 600_000;
 /** Watchers hear the frontier after so many bytes of writes, so that the next leader still has all writes behind it. */
 const frontierBytes = 512 * 1024;
 const writeOverhead = 250;
+/** With more watchers than this, the leader paces its messages to them. So a write does not wait for all. */
+const fewWatchers = 4;
+const pace = { perMs: 1, atOnce: 16 };
+/** More does not wait for one watcher. */
+const mostUnsentBytes = 256 * 1024;
 
 export class Watches {
   readonly #ports: WatchPorts;
   readonly #watchers = new Map<string, Watcher>();
   readonly #shares = new Shares(mostWatchers);
+  readonly #pacer: Pacer<Watcher>;
   #timer: TimerHandle | null = null;
   /** No watcher was told a higher one. */
   #highestCount = 0;
@@ -83,6 +97,7 @@ export class Watches {
 
   constructor(ports: WatchPorts) {
     this.#ports = ports;
+    this.#pacer = new Pacer(ports.clock, pace, (watcher) => this.#send(watcher));
     ports.objects.recent.lead(ports.epoch);
     this.#historyUntilMs = ports.clock.now() + historyMs;
     this.#historyName = `${ports.epoch.toString(36)}-${Math.floor(ports.clock.wall()).toString(36)}`;
@@ -90,6 +105,8 @@ export class Watches {
 
   close(): void {
     this.#tellFrontier(true);
+    for (const watcher of this.#watchers.values()) this.#send(watcher);
+    this.#pacer.clear();
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
     this.#watchers.clear();
     this.#history = null;
@@ -109,12 +126,29 @@ export class Watches {
     const { id, start, end, values, isOver } = wanted;
     if (isOver) this.#drop(id);
     let watcher = this.#watchers.get(id);
+    // Now: this request may come from somebody else, and its answer counts these changes.
+    if (watcher !== undefined) this.#send(watcher);
     if (watcher === undefined && !isOver) {
       if (!this.#shares.take(user)) return operation.answer(unavailable("there are too many watchers"));
       // Who was forgotten meanwhile sees by the higher count that it has missed something.
       this.#highestCount += 1;
       const { tellChange: tell } = operation;
-      watcher = { user, prefix: key, start, end, values, tell, count: this.#highestCount, untilMs: 0 };
+      const count = this.#highestCount;
+      watcher = {
+        id,
+        user,
+        prefix: key,
+        start,
+        end,
+        values,
+        tell,
+        count,
+        unsent: [],
+        unsentBytes: 0,
+        lingerMs: 0,
+        lingerTimer: null,
+        untilMs: 0,
+      };
       this.#watchers.set(id, watcher);
       // A write in doubt would hold the frontier back.
       if (this.#watchers.size === 1) for (const open of this.#ports.unsettled.keys()) this.doubted(open);
@@ -123,6 +157,7 @@ export class Watches {
     if (watcher !== undefined)
       Object.assign(watcher, {
         ...{ prefix: key, start, end, values, tell: operation.tellChange },
+        lingerMs: Math.min(wanted.lingerMs ?? 0, mostLingerMs),
         untilMs: this.#ports.clock.now() + keptMs,
       });
     if (!isOver) this.#keepHistory();
@@ -173,7 +208,7 @@ export class Watches {
     const change = { key, version, isDeleted, value, position: this.#position };
     this.#history.add(change);
     this.#forgetLater();
-    for (const [id, watcher] of this.#watchers) this.#tell(id, watcher, shownTo(watcher, change));
+    for (const watcher of this.#watchers.values()) this.#tell(watcher, shownTo(watcher, change));
   }
 
   /** The leader begins to send this object. */
@@ -202,14 +237,35 @@ export class Watches {
       value,
       position: this.#position,
     };
-    for (const [id, watcher] of this.#watchers) this.#tell(id, watcher, change);
+    for (const watcher of this.#watchers.values()) this.#tell(watcher, change);
   }
 
-  #tell(id: string, watcher: Watcher, change: KeyChange | null): void {
+  #tell(watcher: Watcher, change: KeyChange | null): void {
     if (change === null) return;
     watcher.count += 1;
     this.#highestCount = Math.max(this.#highestCount, watcher.count);
-    watcher.tell({ type: "change", id, epoch: this.#ports.epoch, count: watcher.count, ...change });
+    watcher.unsent.push(change);
+    watcher.unsentBytes += writeOverhead + (change.value?.length ?? 0);
+    if (watcher.unsentBytes > mostUnsentBytes) return this.#send(watcher);
+    if (watcher.unsent.length > 1) return;
+    if (watcher.lingerMs > 0)
+      watcher.lingerTimer = this.#ports.clock.setTimer(() => this.#pacer.add(watcher), watcher.lingerMs);
+    else if (this.#watchers.size > fewWatchers) this.#pacer.add(watcher);
+    else this.#send(watcher);
+  }
+
+  #send(watcher: Watcher): void {
+    const { id, unsent, tell } = watcher;
+    const { epoch, clock } = this.#ports;
+    if (watcher.lingerTimer !== null) clock.clearTimer(watcher.lingerTimer);
+    watcher.lingerTimer = null;
+    let count = watcher.count - unsent.length;
+    watcher.unsent = [];
+    watcher.unsentBytes = 0;
+    for (const { key, version, isDeleted, value, position } of unsent) {
+      count += 1;
+      tell({ type: "change", id, epoch, count, key, version, isDeleted, value, position });
+    }
   }
 
   doubted(key: string): void {
@@ -218,7 +274,9 @@ export class Watches {
 
   #drop(id: string): void {
     const watcher = this.#watchers.get(id);
-    if (watcher !== undefined) this.#shares.give(watcher.user);
+    if (watcher === undefined) return;
+    this.#send(watcher);
+    this.#shares.give(watcher.user);
     this.#watchers.delete(id);
   }
 

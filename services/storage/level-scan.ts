@@ -5,6 +5,8 @@ import type { Db } from "./level-db.ts";
 import { objectKeyOf, objectRange, soundObject } from "./object-codec.ts";
 
 const mostBytes = 256 * 1024;
+/** LevelDB's thread reads the next records while these are checked. */
+const recordsAtOnce = 250;
 
 /** Leaves out records that do not verify. Runs backwards if `to` comes before `from`. */
 export async function scanObjects(
@@ -23,18 +25,27 @@ export async function scanObjects(
     lte,
     reverse,
     keyEncoding: "utf8",
-    highWaterMarkBytes: mostBytes,
+    highWaterMarkBytes: mostBytes / 4,
   });
   const objects: StoredObject[] = [];
   let bytes = 0;
   try {
-    for (const [recordKey, record] of await iterator.nextv(limit)) {
-      const sound = soundObject(recordKey.slice(prefix.length), recordKey, record, db.readValue);
-      if (!sound.ok) continue;
-      objects.push(sound.value);
-      bytes += sound.value.value?.length ?? 0;
+    let records = await iterator.nextv(Math.min(limit, recordsAtOnce));
+    for (let left = limit - records.length; records.length > 0; left -= records.length) {
+      const next = left > 0 ? iterator.nextv(Math.min(left, recordsAtOnce)) : undefined;
+      next?.catch(() => undefined);
+      for (const [recordKey, record] of records) {
+        const sound = soundObject(recordKey.slice(prefix.length), recordKey, record, db.readValue);
+        if (sound.ok) objects.push(sound.value);
+        bytes += sound.ok ? (sound.value.value?.length ?? 0) : record.length;
+        if (bytes > mostBytes) break;
+      }
+      records = (await next) ?? [];
       if (bytes > mostBytes) break;
     }
+    // Even a closed iterator keeps its last records until V8 collects it, and V8 does not know their size. So it reads nothing, once.
+    iterator.seek("~");
+    await iterator.nextv(1);
   } finally {
     await iterator.close();
   }

@@ -15,42 +15,46 @@ it("one user can take all its watches, and others still get theirs", () => {
   expect([shares.take("a"), shares.take("a")]).toEqual([true, false]);
 });
 
-it("who renews a watch is told of what that request selects: only its rights were checked", () => {
-  const watches = new Watches({
-    clock: new VirtualClock(),
-    epoch: 1,
-    previousEpoch: 0,
-    objects: { recent: new RecentWrites(() => true) },
-    unsettled: new Map(),
-    seq: () => 0,
-    maxReplyBytes: () => 0,
-    hold: () => false,
-    write: () => undefined,
-    whenLoaded: () => undefined,
-    answer: (operation, answer) => operation.answer(answer),
-    settle: () => undefined,
-    shown: ({ value }) => value,
-  });
-  const told: string[] = [];
-  const answers: Answer[] = [];
-  const watch = (prefix: string): void =>
-    watches.watch({
-      request: {
-        ...nobodysGet,
-        key: prefix,
-        value: Buffer.from(JSON.stringify({ id: "w", start: "", end: "", values: true, isOver: false })),
-      },
-      deadline: 1000,
-      answer: (answer) => void answers.push(answer),
-      tellChange: ({ key }) => void told.push(key),
+it.each([0, 50])(
+  "who renews a watch is told of what that request selects: only its rights were checked; linger %i ms",
+  (lingerMs) => {
+    const watches = new Watches({
+      clock: new VirtualClock(),
+      epoch: 1,
+      previousEpoch: 0,
+      objects: { recent: new RecentWrites(() => true) },
+      unsettled: new Map(),
+      seq: () => 0,
+      maxReplyBytes: () => 0,
+      hold: () => false,
+      write: () => undefined,
+      whenLoaded: () => undefined,
+      answer: (operation, answer) => operation.answer(answer),
+      settle: () => undefined,
+      shown: ({ value }) => value,
     });
-  watch("secret/");
-  watches.settled(objectOf("secret/1", 1, 1), false);
-  watch("public/");
-  watches.settled(objectOf("secret/2", 1, 2), false);
-  watches.settled(objectOf("public/1", 1, 3), false);
-  expect([told, answers.map(({ code }) => code)]).toEqual([
-    ["secret/1", "public/1"],
-    ["ok", "ok"],
-  ]);
-});
+    const told: string[] = [];
+    const answers: Answer[] = [];
+    const watch = (prefix: string): void =>
+      watches.watch({
+        request: {
+          ...nobodysGet,
+          key: prefix,
+          value: Buffer.from(JSON.stringify({ id: "w", start: "", end: "", values: true, isOver: false, lingerMs })),
+        },
+        deadline: 1000,
+        answer: (answer) => void answers.push(answer),
+        tellChange: ({ key }) => void told.push(`${prefix} gets ${key}`),
+      });
+    watch("secret/");
+    watches.settled(objectOf("secret/1", 1, 1), false);
+    watch("public/");
+    watches.settled(objectOf("secret/2", 1, 2), false);
+    watches.settled(objectOf("public/1", 1, 3), false);
+    watch("other/");
+    expect([told, answers.map(({ code }) => code)]).toEqual([
+      ["secret/ gets secret/1", "public/ gets public/1"],
+      ["ok", "ok", "ok"],
+    ]);
+  },
+);

@@ -1,6 +1,6 @@
 /** Lists over whole nodes in virtual time. The rules S1 to S4 are those of docs/LISTS.md. */
 import { describe, expect, it } from "vitest";
-import { decodePage, encodePage } from "#machines/protocol/list";
+import { decodePage, encodePage, openPage, type PageReader } from "#machines/protocol/list";
 import { KeyIndex } from "#services/kv/key-index";
 import fc from "fast-check";
 import { clientOf, codeOf, ended, serving } from "../locks/clients.ts";
@@ -30,10 +30,31 @@ it("the index keeps keys in the order of their UTF-8 bytes, and knows where they
 it.each([true, false])("a page comes back from its bytes; joined head: %s", (isJoined) => {
   const entries = [Uint8Array.of(1, 2), null].map((value, n) => ({ key: `😀${n}`, version: `1.${n}`, value }));
   const page = { entries, next: "k", isSame: false };
-  expect(decodePage(encodePage(page, isJoined))).toEqual(page);
+  expect(decodePage(openPage(encodePage(page, isJoined)) as PageReader)).toEqual(page);
+});
+
+it.each(
+  [
+    null,
+    [1, []],
+    ["", [null]],
+    ["", [1, 1], false, "ab"],
+    ["", [1, 1, 5], false, "ab"],
+    ["", [1, 1, "0"], false, "ab"],
+  ].map((head) => JSON.stringify(head)),
+)("the head %s makes no page", (head) => {
+  expect(openPage(Buffer.from(`\0\0\0${String.fromCharCode(head.length)}${head}`))).toBeNull();
 });
 
 describe("a list", () => {
+  it("gives Buffers of each size, and other values between them", async () => {
+    const cluster = await serving();
+    const { store } = clientOf(cluster, "a");
+    const values = [0, 255, 256, 65_536].flatMap((size) => [Buffer.alloc(size, 0xc4), { size }]);
+    await ended(cluster, Promise.all(values.map((value, n) => store.put(`k${n}`, value))));
+    expect((await ended(cluster, store.list().toArray())).map(({ value }) => value)).toEqual(values);
+  });
+
   it("has all keys of its selection in order, in pages that another process can go on with", async () => {
     const cluster = await serving();
     const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b").store];

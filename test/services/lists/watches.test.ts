@@ -335,6 +335,31 @@ describe("after a change of leader", () => {
   });
 });
 
+describe("many watches (W3)", () => {
+  it.each([
+    ["of one selector", () => ({})],
+    ["of many selectors", (n: number) => ({ end: `z${n}` })],
+  ])("%s get a change over several turns, and none misses one", async (_, selectorOf) => {
+    const cluster = await serving();
+    const { store } = clientOf(cluster, "a");
+    const watches = Array.from({ length: 200 }, (_none, n) =>
+      told(store.watch(selectorOf(n), { changes: n % 2 === 0 ? "every" : "latest" })),
+    );
+    await cluster.until(() => watches.every((all) => all.includes("synced")));
+    const first = store.put("first", 1);
+    const reached = () => watches.filter((all) => all.includes("first=1")).length;
+    while (reached() === 0) await cluster.clock.advance(1);
+    expect(reached()).toBeLessThan(100);
+    await ended(cluster, first);
+    const writes = Array.from({ length: 20 }, (_none, n) => n);
+    await ended(cluster, Promise.all(writes.map((n) => store.put("k", n))));
+    await cluster.clock.advance(400);
+    expect(new Set(watches.map((all) => all.at(-1)))).toEqual(new Set(["k=19"]));
+    for (const all of watches.filter((_all, n) => n % 2 === 0))
+      expect(all).toEqual(["synced", "first=1", ...writes.map((n) => `k=${n}`)]);
+  });
+});
+
 it("a mirror is a copy that follows", async () => {
   const cluster = await serving();
   const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b").store];
