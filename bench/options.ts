@@ -11,6 +11,7 @@ const everySystem = systems.map(({ name }) => name).join(",");
 export const help = `usage: npm run bench -- [options]     all goals in some 25 minutes; L is a list, like a,b
   --parts L             default ${partNames.join(",")}
   --systems L           default ${everySystem}
+                        limit: a replicated, fsynced put without logic; round-trip: one NATS request
 throughput:
   --seconds S           each measurement, default 1
   --rounds N            every system in turn, N times; medians are printed, default 2
@@ -35,7 +36,9 @@ scale: of Quorate
                         latter is counted; default 10
   --out FILE            all figures as JSON, default bench.json
   --pictures DIR        where to write the figures as SVG
-  --help`;
+  --help
+
+a short run: npm run bench -- --parts throughput --systems quorate,jetstream --rounds 1 --concurrency 64`;
 
 export interface BenchOptions {
   readonly parts: readonly Part[];

@@ -70,6 +70,8 @@ export function findTarget(options: TargetOptions, env: Terminal["env"]): Client
       `the cluster on ${options.data} runs inside one process without NATS, so no other process can reach it; install nats-server (or name one with --nats) and start "quorate up" again`,
     );
   const servers = up?.nats.url ?? (env["NATS_URL"] || file.servers);
+  // `connect` then tries the default port of NATS on this machine.
+  if (servers === undefined && cluster !== undefined) return { ...connection, cluster, timeoutMs };
   if (servers === undefined)
     throw new QuorateError(
       "CONFIG",

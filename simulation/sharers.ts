@@ -3,7 +3,7 @@
  * network. What they are told of locks and watches has judges of its own; a page of a list is judged like reads of all its keys.
  */
 import { defaultSettings } from "#machines/protocol/settings";
-import type { Entry, Lock, Session, Selector } from "#services/client/public-types";
+import type { Entry, Lock, Session } from "#services/client/public-types";
 import type { Cluster, SimulatedClient } from "./cluster.ts";
 import { LockJudge } from "./judges/locks.ts";
 import type { Violation } from "./judges/verdict.ts";
@@ -87,12 +87,9 @@ export class Sharers {
     }
   }
 
-  /** So many watches that the client paces those of one selector, and the leader those of others. */
+  /** So many watches that the client paces them. */
   #watchInCrowd(client: SimulatedClient): void {
-    for (let n = 0; n < 90; n += 1) {
-      const selector = n < 72 ? { prefix } : { start: prefix, end: `${prefix}~${n}` };
-      this.#run(client, () => this.#watch(client, n % 3 === 0, selector));
-    }
+    for (let n = 0; n < 72; n += 1) this.#run(client, () => this.#watch(client, n % 3 === 0));
   }
 
   /** Once nobody writes any more: everybody is well, and hears of everything. */
@@ -249,7 +246,7 @@ export class Sharers {
     }
   }
 
-  async #watch(client: SimulatedClient, isEvery: boolean, selector: Selector = { prefix }): Promise<void> {
+  async #watch(client: SimulatedClient, isEvery: boolean): Promise<void> {
     const judge = new WatchJudge((what) => this.#found("watches", `${client.name}: ${what}`));
     this.#watches.push(judge);
     if (isEvery) this.#complete.add(judge);
@@ -257,7 +254,7 @@ export class Sharers {
     // Now and then the reader is away, and goes on at its cursor.
     for (let from: "all" | { cursor: string } = "all"; ; await pause(client, 300)) {
       let left = eventsOfWatch;
-      for await (const event of client.ensemble.watch(selector, { changes, from })) {
+      for await (const event of client.ensemble.watch({ prefix }, { changes, from })) {
         judge.take(event);
         from = { cursor: event.cursor };
         left -= 1;

@@ -174,6 +174,10 @@ function shown(value: number, unit: string): string {
 
 export function goalTable(goals: readonly Goal[]): string[] {
   const lines = ["", "**Goals**", "", "| goal | wanted | figure | |", "|---|---|---:|---|"];
-  for (const { goal, wanted, figure, outcome } of goals) lines.push(`| ${goal} | ${wanted} | ${figure} | ${outcome} |`);
+  const measured = goals.filter(({ outcome }) => outcome !== "not measured");
+  for (const { goal, wanted, figure, outcome } of measured)
+    lines.push(`| ${goal} | ${wanted} | ${figure} | ${outcome} |`);
+  if (measured.length < goals.length)
+    lines.push("", `Goals that this run has not measured: ${goals.length - measured.length}`);
   return lines;
 }

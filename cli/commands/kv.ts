@@ -172,6 +172,8 @@ function addWatch(kv: Command, terminal: Terminal, connect: Connect): void {
     .addHelpText("after", "\nExample:\n  quorate kv watch demo jobs/\n")
     .action(async (ensemble: string, prefix: string, options: ManyOptions) =>
       withClient(connect, options, terminal.env, async (client) => {
+        // A watch would wait for ever for a cluster with a wrong name.
+        await client.leader(ensemble);
         const watch = client.ensemble(ensemble).watch({ prefix }, { values: options.keys !== true });
         const stop = (): void => void watch.close();
         process.once("SIGINT", stop).once("SIGTERM", stop);
@@ -180,7 +182,7 @@ function addWatch(kv: Command, terminal: Terminal, connect: Connect): void {
           else if (event.type === "delete")
             terminal.out(
               options.json === true
-                ? `${toJson({ key: event.key, isDeleted: true })}\n`
+                ? `${toJson({ key: event.key, isDeleted: true, reason: event.reason })}\n`
                 : `${event.key}  (${event.reason})\n`,
             );
         }

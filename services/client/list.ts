@@ -21,7 +21,8 @@ export interface Range {
 
 /** @throws QuorateError INVALID_ARGUMENT */
 export function rangeOf(selector: Selector = {}): Range {
-  if (typeof selector !== "object" || selector === null)
+  // An array or a promise has no fields, and would select all keys.
+  if (Object.prototype.toString.call(selector) !== "[object Object]")
     throw invalid(`the selector must be an object, not ${shown(selector)}`);
   const {
     key,
@@ -33,7 +34,12 @@ export function rangeOf(selector: Selector = {}): Range {
   const isOne =
     (names.length === 1 && (names[0] === "key" || names[0] === "prefix")) ||
     names.every((name) => ["start", "end"].includes(name));
-  if (!isOne) throw invalid("a selector is { key }, { prefix } or { start, end }");
+  if (!isOne)
+    throw invalid(
+      `a selector is { key }, { prefix } or { start, end }, not ${shown(names.join(", "))}; options are the second argument`,
+    );
+  if (("key" in selector && typeof key !== "string") || ("prefix" in selector && selector.prefix === undefined))
+    throw invalid('the key or prefix of the selector is missing; { prefix: "" } selects all keys');
   for (const text of [key ?? prefix, start, end])
     if (text !== "" || key !== undefined) checkKey(text === "" ? (key ?? "k") : text);
   if (end !== "" && compareKeys(start, end) > 0)

@@ -1,7 +1,7 @@
 /** The open watches of a client. Watches of the same keys share an id, so the leader sends each change once. */
 import type { Clock } from "#machines/protocol/ports";
 import { type Change, compareVersions, type WatchAnswer } from "#machines/protocol/watch";
-import { Pacer } from "../runtime/pacer.ts";
+import { Pacer } from "./pacer.ts";
 import { closed } from "./call-errors.ts";
 
 export type Renewal = WatchAnswer & { readonly epoch: number };

@@ -55,6 +55,9 @@ const goodbyeMs = 1000;
 /** What no later question can change. */
 const final: ReadonlySet<string> = new Set(["INVALID_ARGUMENT", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "CLOSED"]);
 
+/** An entry that the reader knows, and a comparison has not found. */
+type Gone = Pick<KeyChange, "key" | "version">;
+
 export class OpenWatch<T> implements Watch<T> {
   readonly id: string;
   readonly selection: string;
@@ -313,13 +316,19 @@ export class OpenWatch<T> implements Watch<T> {
     await this.#spread();
     // Who wants each change has to begin anew: one that came and went leaves no trace.
     if (!this.#known.isComplete || (this.#isEvery && this.#isSynced)) this.#reset();
-    // Of a key that was written meanwhile, the changes themselves tell.
-    const takeGone = (key: string) => this.#later?.some((change) => change.key === key) === true || this.#takeGone(key);
-    if (!(await this.#compare(() => true, takeGone))) return false;
+    const gone = await this.#compare(() => true);
+    if (gone === null) return false;
     const after = await this.#renew();
-    this.#place = history === undefined ? null : { history, position };
-    this.#comparedUpTo = after.position ?? 0;
-    if (this.#comparedUpTo > position) await this.#replay(after);
+    // Until the deletes are told, no history leads on from here.
+    this.#comparedUpTo = Infinity;
+    try {
+      this.#place = history === undefined ? null : { history, position };
+      if ((after.position ?? 0) > position) await this.#replay(after);
+      if (!(await this.#takeGone(gone))) return false;
+      this.#comparedUpTo = after.position ?? 0;
+    } finally {
+      if (this.#comparedUpTo === Infinity) this.#place = null;
+    }
     this.#confirm(after);
     return true;
   }
@@ -328,11 +337,10 @@ export class OpenWatch<T> implements Watch<T> {
   async #findOldWrites(): Promise<boolean> {
     await this.#spread();
     const isOld = (version: string): boolean => ballotOf(version).epoch < this.#epoch;
-    const gone: string[] = [];
-    if (!(await this.#compare(isOld, (key) => gone.push(key) > 0))) return false;
-    // This leader's own deletes come from its history, in their order.
+    const gone = await this.#compare(isOld);
+    if (gone === null) return false;
     if (gone.length > 0 && (!(await this.#replay(await this.#renew())) || this.#misses)) return false;
-    return gone.every((key) => !isOld(this.#known.byKey.get(key) ?? "") || this.#takeGone(key));
+    return this.#takeGone(gone.filter(({ version }) => isOld(version)));
   }
 
   async #spread(): Promise<void> {
@@ -368,8 +376,9 @@ export class OpenWatch<T> implements Watch<T> {
     return true;
   }
 
-  /** Tells how the leader's entries differ from the known ones. @returns false if not all of it could be told. */
-  async #compare(isWanted: (version: string) => boolean, takeGone: (key: string) => boolean): Promise<boolean> {
+  /** Tells the leader's entries that differ from the known ones. @returns those that it lacks; null if not all could be told. */
+  async #compare(isWanted: (version: string) => boolean): Promise<Gone[] | null> {
+    const allGone: Gone[] = [];
     const isSilent = this.#isSilent;
     if (isSilent) this.#known.clear();
     await this.#room();
@@ -380,20 +389,28 @@ export class OpenWatch<T> implements Watch<T> {
         if (compareVersions(version, this.#known.byKey.get(key) ?? "") < 0) this.#known.set(key, "");
         if (isSilent) this.#known.set(key, version);
         else if (!this.#take({ key, version, value: value && new Uint8Array(value), isDeleted: false, position: 0 }))
-          return false;
+          return null;
       }
-      if (!gone.every(takeGone)) return false;
+      for (const key of gone) allGone.push({ key, version: this.#known.byKey.get(key) ?? "" });
       await this.#room();
-      if (this.#isOver) return false;
+      if (this.#isOver) return null;
     }
-    return true;
+    return allGone;
   }
 
   readonly #readPage = (bounds: Partial<Range>, asked: PageOptions): Promise<ListPage> =>
     readPage(this.#ports.requests, this.#ensemble, { ...this.#range, ...bounds }, asked, { timeoutMs });
 
-  #takeGone(key: string): boolean {
-    return this.#take({ key, version: "", value: null, isDeleted: true, position: 0 });
+  /** Call it after the replay. Otherwise a put from the history could follow the delete of its key. */
+  async #takeGone(gone: readonly Gone[]): Promise<boolean> {
+    // Of a key that was written meanwhile, the changes themselves tell.
+    const written = new Set(this.#later?.map(({ key }) => key));
+    for (const { key, version } of gone) {
+      if (written.has(key) || this.#known.byKey.get(key) !== version) continue;
+      if (this.#queue.size >= mostQueued) await this.#room();
+      if (!this.#take({ key, version: "", value: null, isDeleted: true, position: 0 })) return false;
+    }
+    return true;
   }
 
   /** Waits until the reader has read enough, and lets the leader know meanwhile that this watch is still there. */

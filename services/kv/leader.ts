@@ -266,7 +266,7 @@ export class KvLeader {
         ),
       );
     const finish = (answer: Answer): void => {
-      operation.answer(answer);
+      this.#watches.answerWhenSent(operation, answer);
       this.#lanes.done(lane);
       this.#drain.note();
     };

@@ -18,6 +18,7 @@ import { firstUserKey, isData, toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import { type Answer, unavailable, versionOf } from "./answers.ts";
+import { FanOut } from "./fan-out.ts";
 import { History } from "./history.ts";
 import type { Operation } from "./operation.ts";
 import { inheritedChanges, type InheritedPorts } from "./inherited-changes.ts";
@@ -25,7 +26,6 @@ import { watchedKey } from "./recent-writes.ts";
 import { Shares } from "./shares.ts";
 import { compareKeys } from "#machines/protocol/key-order";
 import type { InFlight } from "../runtime/in-flight.ts";
-import { Pacer } from "../runtime/pacer.ts";
 
 /** In the place of a value: it was deleted since its time was over. */
 const expired = Uint8Array.of(1);
@@ -56,11 +56,7 @@ interface Watcher {
   tell: (change: Omit<Change, "ensemble">) => void;
   /** Changes that it was told of. */
   count: number;
-  /** The last of these, if they still wait, and their size. */
-  unsent: KeyChange[];
-  unsentBytes: number;
   lingerMs: number;
-  lingerTimer: TimerHandle | null;
   untilMs: number;
 }
 
@@ -73,17 +69,12 @@ const historyMs = 600_000;
 /** Watchers hear the frontier after so many bytes of writes, so that the next leader still has all writes behind it. */
 const frontierBytes = 512 * 1024;
 const writeOverhead = 250;
-/** With more watchers than this, the leader paces its messages to them. So a write does not wait for all. */
-const fewWatchers = 4;
-const pace = { perMs: 1, atOnce: 16 };
-/** More does not wait for one watcher. */
-const mostUnsentBytes = 256 * 1024;
 
 export class Watches {
   readonly #ports: WatchPorts;
   readonly #watchers = new Map<string, Watcher>();
   readonly #shares = new Shares(mostWatchers);
-  readonly #pacer: Pacer<Watcher>;
+  readonly #fanOut: FanOut;
   #timer: TimerHandle | null = null;
   /** No watcher was told a higher one. */
   #highestCount = 0;
@@ -97,7 +88,7 @@ export class Watches {
 
   constructor(ports: WatchPorts) {
     this.#ports = ports;
-    this.#pacer = new Pacer(ports.clock, pace, (watcher) => this.#send(watcher));
+    this.#fanOut = new FanOut(ports.clock, ports.epoch);
     ports.objects.recent.lead(ports.epoch);
     this.#historyUntilMs = ports.clock.now() + historyMs;
     this.#historyName = `${ports.epoch.toString(36)}-${Math.floor(ports.clock.wall()).toString(36)}`;
@@ -105,8 +96,7 @@ export class Watches {
 
   close(): void {
     this.#tellFrontier(true);
-    for (const watcher of this.#watchers.values()) this.#send(watcher);
-    this.#pacer.clear();
+    this.#fanOut.flush();
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
     this.#watchers.clear();
     this.#history = null;
@@ -127,28 +117,14 @@ export class Watches {
     if (isOver) this.#drop(id);
     let watcher = this.#watchers.get(id);
     // Now: this request may come from somebody else, and its answer counts these changes.
-    if (watcher !== undefined) this.#send(watcher);
+    if (watcher !== undefined) this.#fanOut.send(watcher);
     if (watcher === undefined && !isOver) {
       if (!this.#shares.take(user)) return operation.answer(unavailable("there are too many watchers"));
       // Who was forgotten meanwhile sees by the higher count that it has missed something.
       this.#highestCount += 1;
       const { tellChange: tell } = operation;
       const count = this.#highestCount;
-      watcher = {
-        id,
-        user,
-        prefix: key,
-        start,
-        end,
-        values,
-        tell,
-        count,
-        unsent: [],
-        unsentBytes: 0,
-        lingerMs: 0,
-        lingerTimer: null,
-        untilMs: 0,
-      };
+      watcher = { id, user, prefix: key, start, end, values, tell, count, lingerMs: 0, untilMs: 0 };
       this.#watchers.set(id, watcher);
       // A write in doubt would hold the frontier back.
       if (this.#watchers.size === 1) for (const open of this.#ports.unsettled.keys()) this.doubted(open);
@@ -211,6 +187,13 @@ export class Watches {
     for (const watcher of this.#watchers.values()) this.#tell(watcher, shownTo(watcher, change));
   }
 
+  /** Answers at once, unless it is a client's write and many changes wait to be sent. */
+  answerWhenSent(operation: Operation, answer: Answer): void {
+    const { user, request } = operation;
+    if (this.#fanOut.isBehind && user !== undefined && request.op !== "get" && isData(request.key)) this.#fanOut.whenSent(() => operation.answer(answer));
+    else operation.answer(answer);
+  }
+
   /** The leader begins to send this object. */
   written({ key, value }: StoredObject): void {
     this.#bytesSinceFrontier += writeOverhead + key.length + (value?.length ?? 0);
@@ -244,28 +227,7 @@ export class Watches {
     if (change === null) return;
     watcher.count += 1;
     this.#highestCount = Math.max(this.#highestCount, watcher.count);
-    watcher.unsent.push(change);
-    watcher.unsentBytes += writeOverhead + (change.value?.length ?? 0);
-    if (watcher.unsentBytes > mostUnsentBytes) return this.#send(watcher);
-    if (watcher.unsent.length > 1) return;
-    if (watcher.lingerMs > 0)
-      watcher.lingerTimer = this.#ports.clock.setTimer(() => this.#pacer.add(watcher), watcher.lingerMs);
-    else if (this.#watchers.size > fewWatchers) this.#pacer.add(watcher);
-    else this.#send(watcher);
-  }
-
-  #send(watcher: Watcher): void {
-    const { id, unsent, tell } = watcher;
-    const { epoch, clock } = this.#ports;
-    if (watcher.lingerTimer !== null) clock.clearTimer(watcher.lingerTimer);
-    watcher.lingerTimer = null;
-    let count = watcher.count - unsent.length;
-    watcher.unsent = [];
-    watcher.unsentBytes = 0;
-    for (const { key, version, isDeleted, value, position } of unsent) {
-      count += 1;
-      tell({ type: "change", id, epoch, count, key, version, isDeleted, value, position });
-    }
+    this.#fanOut.add(watcher, change);
   }
 
   doubted(key: string): void {
@@ -275,7 +237,7 @@ export class Watches {
   #drop(id: string): void {
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return;
-    this.#send(watcher);
+    this.#fanOut.send(watcher);
     this.#shares.give(watcher.user);
     this.#watchers.delete(id);
   }

@@ -337,11 +337,13 @@ export class Router {
     const end = this.#ports.quota.begin(peer, asker.user, request.value);
     if (end === null) return answer(unavailable(tooMuch(asker.user)));
     tracer.requested(asker.name, request);
-    const tell = (news: Omit<LockGranted, "ensemble"> | Omit<Change, "ensemble">): void =>
+    const tell = (news: Omit<LockGranted, "ensemble">): void =>
       void this.#ports.outbox()?.reply(asker.address, { ensemble: request.ensemble, ...news });
     // A change that is too much now is left out: the watcher notices, and reads what it has missed.
-    const tellChange = (change: Omit<Change, "ensemble">): void =>
-      this.#ports.quota.mayAnswer(asker.user, change.value) ? tell(change) : undefined;
+    const tellChange = (change: Omit<Change, "ensemble">): void => {
+      if (this.#ports.quota.mayAnswer(asker.user, change.value))
+        this.#ports.outbox()?.replyEarly(asker.address, { ensemble: request.ensemble, ...change });
+    };
     peer.request(request, end === undefined ? answer : endingWith(end, answer), { tell, tellChange, user: asker.user });
     return tracer.causedBy("");
   }

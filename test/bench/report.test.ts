@@ -142,7 +142,7 @@ it("says what grows faster than linearly", () => {
   expect(text).not.toContain("memory of a node with ensembles");
 });
 
-it("prints nothing but goals that were not measured, of a run without samples", () => {
+it("prints no figure of a run without samples", () => {
   const text = tables(report([]));
   expect(text).not.toMatch(/NaN|Infinity|undefined/);
   expect(report([]).goals.every(({ outcome }) => outcome === "not measured")).toBe(true);

@@ -46,6 +46,21 @@ it.each(
   expect(openPage(Buffer.from(`\0\0\0${String.fromCharCode(head.length)}${head}`))).toBeNull();
 });
 
+it("clear deletes nothing if its selector lacks its value by mistake", async () => {
+  const cluster = await serving();
+  const { store } = clientOf(cluster, "a");
+  await ended(cluster, store.put("k", 1));
+  for (const selector of [
+    { key: undefined },
+    { prefix: undefined },
+    { key: null },
+    [],
+    Promise.resolve({ key: "other" }),
+  ])
+    await expect(ended(cluster, store.clear(selector as never))).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+  expect(await ended(cluster, store.get("k"))).toMatchObject({ value: 1 });
+});
+
 describe("a list", () => {
   it("gives Buffers of each size, and other values between them", async () => {
     const cluster = await serving();

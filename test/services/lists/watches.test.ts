@@ -335,15 +335,51 @@ describe("after a change of leader", () => {
   });
 });
 
+it("a watch that compares tells a delete once, and no older put after it (W1)", async () => {
+  const cluster = await serving();
+  const { store } = clientOf(cluster, "a");
+  const keys = Array.from({ length: 100 }, (_, n) => `s/${n}`);
+  await ended(cluster, Promise.all(keys.map((key) => store.put(key, 0))));
+  const all = told(clientOf(cluster, "b").store.watch({ prefix: "s/" }));
+  await cluster.until(() => all.includes("synced"));
+  cluster.loses = (_, { sender, messages }) => sender === "b" || messages.some(({ type }) => type === "change");
+  await ended(cluster, store.put("s/x", 1));
+  for (let n = 0; n < 50; n += 1) await ended(cluster, store.put("large", Buffer.alloc(100_000)));
+  cluster.loses = (_, { messages }) => messages.some(({ type }) => type === "change");
+  for (const key of keys) {
+    await ended(cluster, Promise.all([store.put(key, 1), store.delete(key)]));
+    await cluster.clock.advance(20);
+  }
+  await cluster.clock.advance(5000);
+  expect(all.filter((event) => event.startsWith("-")).toSorted()).toEqual(keys.map((key) => `-${key}`).toSorted());
+});
+
 describe("many watches (W3)", () => {
-  it.each([
-    ["of one selector", () => ({})],
-    ["of many selectors", (n: number) => ({ end: `z${n}` })],
-  ])("%s get a change over several turns, and none misses one", async (_, selectorOf) => {
+  it("hold back the answers to writers while their leader is far behind", async () => {
+    const cluster = await serving();
+    const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b").store];
+    const watches = Array.from({ length: 100 }, (_, n) => told(b.watch({ end: `z${n}` })));
+    await cluster.until(() => watches.every((all) => all.includes("synced")));
+    await ended(cluster, a.get("k"));
+    const frames: number[] = [];
+    let sentBeforeLastAnswer = 0;
+    cluster.loses = (_, { messages }) => {
+      frames.push(messages.filter(({ type }) => type === "change").length);
+      if (messages.some((one) => one.type === "response" && one.version !== ""))
+        sentBeforeLastAnswer = frames.reduce((sum, count) => sum + count);
+      return false;
+    };
+    await ended(cluster, Promise.all(Array.from({ length: 50 }, (_, n) => a.put(`k${n}`, "x".repeat(4000)))));
+    await cluster.until(() => watches.every((all) => all.length === 51));
+    expect(Math.max(...frames)).toBeLessThanOrEqual(100);
+    expect(sentBeforeLastAnswer).toBeGreaterThan(2500);
+  });
+
+  it("get a change over several turns, and none misses one", async () => {
     const cluster = await serving();
     const { store } = clientOf(cluster, "a");
     const watches = Array.from({ length: 200 }, (_none, n) =>
-      told(store.watch(selectorOf(n), { changes: n % 2 === 0 ? "every" : "latest" })),
+      told(store.watch({}, { changes: n % 2 === 0 ? "every" : "latest" })),
     );
     await cluster.until(() => watches.every((all) => all.includes("synced")));
     const first = store.put("first", 1);

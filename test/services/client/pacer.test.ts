@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Pacer } from "#services/runtime/pacer";
+import { Pacer } from "#services/client/pacer";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 it("a pacer runs a burst in steps, then keeps its pace, in order", async () => {
