@@ -129,6 +129,8 @@ function manyCalls<T>(
     clear: async (selector, options) => {
       checkOptions(options, 1);
       if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
+      if (Object.values<unknown>(selector ?? {}).includes(undefined))
+        throw invalid("a field of the selector is undefined: for an open range, leave it out");
       let count = 0;
       for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false })) {
         await remove(key, options);

@@ -15,12 +15,17 @@ export async function mirrorOf<T>(
 ): Promise<Mirror<T>> {
   const entries = new Map<string, Entry<T>>();
   const listeners = new Set<(entry: Entry<T> | undefined, key: string) => void>();
+  /** After a `reset`: keys that the watch has not told again. */
+  let unconfirmed = new Set<string>();
   let heardAtMs = clock.now();
   const events = watch[Symbol.asyncIterator]();
-  const tell = (key: string): void => {
+  const set = (key: string, entry: Entry<T> | undefined): void => {
+    unconfirmed.delete(key);
+    if (entry === undefined) entries.delete(key);
+    else entries.set(key, entry);
     for (const listener of [...listeners]) {
       try {
-        listener(entries.get(key), key);
+        listener(entry, key);
       } catch (error) {
         // What a listener throws is its own: the copy goes on.
         log?.write("error", "a listener of a mirror threw", { key, error: String(error) });
@@ -29,9 +34,10 @@ export async function mirrorOf<T>(
   };
   const take = (event: WatchEvent<T>): void => {
     heardAtMs = clock.now();
-    if (event.type === "put") entries.set(event.entry.key, event.entry);
-    if (event.type === "delete") entries.delete(event.key);
-    if (event.type === "put" || event.type === "delete") tell(event.type === "put" ? event.entry.key : event.key);
+    if (event.type === "put") set(event.entry.key, event.entry);
+    else if (event.type === "delete") set(event.key, undefined);
+    else if (event.type === "reset") unconfirmed = new Set(entries.keys());
+    else for (const key of unconfirmed) set(key, undefined);
   };
   const forget = onAbort(signal, () => void watch.close());
   const late = new QuorateError("TIMEOUT", "the mirror was not complete in time");

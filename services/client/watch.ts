@@ -265,7 +265,8 @@ export class OpenWatch<T> implements Watch<T> {
     this.#count = Math.max(count, epoch === this.#epoch ? this.#count : 0, later.at(-1)?.count ?? 0);
     [this.#epoch, this.#history] = [epoch, renewal.history];
     this.#later = later;
-    this.#misses = false;
+    // There may be a gap among them already.
+    this.#misses = new Set(later.map((change) => change.count)).size < this.#count - count;
     await this.#inherit(renewal);
     if (await this.#replay(renewal)) {
       this.#confirm(renewal);

@@ -50,7 +50,7 @@ export class FanOut {
   add(receiver: Receiver, change: KeyChange): void {
     if ((this.#unsent.get(receiver)?.bytes ?? 0) > mostUnsentBytes) this.#take(receiver);
     const unsent = this.#unsent.get(receiver) ?? this.#begin(receiver);
-    const bytes = messageBytes + (change.value?.length ?? 0);
+    const bytes = messageBytes + change.key.length + (change.value?.length ?? 0);
     unsent.changes.push(change);
     unsent.bytes += bytes;
     this.#bytes += bytes;

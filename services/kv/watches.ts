@@ -190,7 +190,8 @@ export class Watches {
   /** Answers at once, unless it is a client's write and many changes wait to be sent. */
   answerWhenSent(operation: Operation, answer: Answer): void {
     const { user, request } = operation;
-    if (this.#fanOut.isBehind && user !== undefined && request.op !== "get" && isData(request.key)) this.#fanOut.whenSent(() => operation.answer(answer));
+    if (this.#fanOut.isBehind && user !== undefined && request.op !== "get" && isData(request.key))
+      this.#fanOut.whenSent(() => operation.answer(answer));
     else operation.answer(answer);
   }
 

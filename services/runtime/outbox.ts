@@ -195,7 +195,7 @@ export class Outbox {
   /** Leaves by the end of the turn, whatever the disk does: what a quorum holds needs no write of this node's. */
   replyEarly(client: string, message: Message): void {
     push(this.#earlyReplies, client, message);
-    this.#addEarly(message.type === "response" ? message.value : null);
+    this.#addEarly(message.type === "response" || message.type === "change" ? message.value : null);
   }
 
   #addEarly(value: Uint8Array | null): void {

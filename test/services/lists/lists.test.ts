@@ -54,6 +54,7 @@ it("clear deletes nothing if its selector lacks its value by mistake", async () 
     { key: undefined },
     { prefix: undefined },
     { key: null },
+    { start: "a", end: undefined },
     [],
     Promise.resolve({ key: "other" }),
   ])

@@ -354,6 +354,30 @@ it("a watch that compares tells a delete once, and no older put after it (W1)", 
   expect(all.filter((event) => event.startsWith("-")).toSorted()).toEqual(keys.map((key) => `-${key}`).toSorted());
 });
 
+it("a watch finds a delete that is lost while it begins to catch up, also without the history (W2)", async () => {
+  const cluster = await serving();
+  const { store } = clientOf(cluster, "a");
+  await ended(cluster, store.put("s/k", 0));
+  const all = told(clientOf(cluster, "b").store.watch({ prefix: "s/" }));
+  await cluster.until(() => all.includes("synced"));
+  let renewals = 0;
+  cluster.loses = (_, { messages }) => {
+    renewals += messages.filter((one) => one.type === "response" && one.value !== null).length;
+    return messages.some((one) => one.type === "change" && (one.key === "s/x" || (one.key === "s/k" && one.isDeleted)));
+  };
+  await ended(cluster, store.put("s/x", 1));
+  for (renewals = 0; renewals === 0;) await cluster.clock.advance(1);
+  await ended(cluster, store.put("s/k", 1));
+  await ended(cluster, store.delete("s/k"));
+  await ended(cluster, store.put("s/y", 1));
+  await ended(
+    cluster,
+    Promise.all(Array.from({ length: 50 }, (_, n) => store.put(`large${n}`, Buffer.alloc(100_000)))),
+  );
+  await cluster.clock.advance(10_000);
+  expect(all.findLast((event) => event.includes("s/k"))).toBe("-s/k");
+});
+
 describe("many watches (W3)", () => {
   it("hold back the answers to writers while their leader is far behind", async () => {
     const cluster = await serving();
