@@ -9,7 +9,8 @@ import { sentFrameBytes } from "#transport/nats-bus";
 const spareBytes = 80 * 2 ** 20;
 const leastPercent = 40;
 const largeFrameBytes = 32 * 1024;
-const mostGarbageBytes = 2 ** 20;
+/** With 1 MiB, large puts were a tenth slower. */
+const mostGarbageBytes = 8 * 2 ** 20;
 
 export function tuneHeapGrowth(): void {
   const tune = (): void => {
