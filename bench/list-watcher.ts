@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { connect, type QuorateClient, type Watch } from "#cli/quorate";
 import { untilTrue } from "./systems/system.ts";
 
-/** Replaces the open watches by so many new ones, lists all keys, or waits until the watches have read so many changes of the key `list.N`. */
+/** Opens so many watches, lists all keys, or waits until so many changes were read. Keys of the load do not count. */
 export type WatcherTask = { readonly watches: number } | { readonly list: true } | { readonly changes: number };
 
 const sockets: Socket[] = [];
