@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, stat
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { runCli } from "#cli/program";
 import { checkBackup } from "#cli/commands/backup-file";
 import { ProgressBar } from "#cli/commands/progress-bar";
@@ -204,13 +204,15 @@ describe("quorate verify", () => {
   });
 
   it("leaves nothing behind in the temporary directory", async () => {
-    const ours = (): string[] =>
-      readdirSync(tmpdir()).filter((name) => name.startsWith("quorate-verify-") && !root.endsWith(name));
-    const before = new Set(ours());
+    // One of its own: other tests verify at the same time.
+    const temporary = mkdtempSync(join(root, "temporary-"));
+    vi.stubEnv("TMPDIR", temporary);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(tmpdir()).toBe(temporary);
     await run(dir);
     flipByte(await tableFile(dir), 5000);
     await run(dir);
-    expect(ours().filter((name) => !before.has(name) && statSync(join(tmpdir(), name)).isDirectory())).toEqual([]);
+    expect(readdirSync(temporary)).toEqual([]);
   });
 });
 
