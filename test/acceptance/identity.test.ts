@@ -58,7 +58,9 @@ describe.skipIf(findNatsServer() === undefined)(
     });
 
     it("a directory is copied, and the copy is started: it is refused, and the first node works on", async () => {
-      cpSync(dirOf("n2"), dirOf("copy"), { recursive: true });
+      // The node may write meanwhile. A mark that is newer than the other files would show a damaged copy.
+      cpSync(join(dirOf("n2"), "high-water"), join(dirOf("copy"), "high-water"));
+      cpSync(dirOf("n2"), dirOf("copy"), { recursive: true, force: false });
       cluster.startProcess("copy", "n2", "--members", names.join(), "--json", "--set", "quorumTimeoutMs=10000");
       await ended("copy");
       expect(cluster.log("copy")).toContain("DUPLICATE_NODE");
