@@ -43,7 +43,7 @@ export async function scanObjects(
       records = (await next) ?? [];
       if (bytes > mostBytes) break;
     }
-    // Even a closed iterator keeps its last records until V8 collects it, and V8 does not know their size. So it reads nothing, once.
+    // Even a closed iterator keeps its last records until V8 collects it. An empty read frees them: "~" lies behind all objects.
     iterator.seek("~");
     await iterator.nextv(1);
   } finally {
