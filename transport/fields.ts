@@ -50,6 +50,11 @@ export function since<T>(field: Field<T>, missing: T): Field<T> {
   };
 }
 
+/** The place of a removed field. Older versions still read it, so `sent` is sent there. A received value is ignored. */
+export function retired(sent: string): Field<undefined> {
+  return { encode: () => sent, decode: () => undefined };
+}
+
 function checked<T>(what: string, isValid: (wire: unknown) => boolean): Field<T> {
   return {
     encode: (value) => value,

@@ -7,7 +7,7 @@ import type {
   ClusterState,
   EnsembleInfo,
 } from "#machines/protocol/cluster-state";
-import { faultOfState, maxOptionsLength } from "#machines/protocol/cluster-state";
+import { faultOfState, legacyBackend, maxOptionsLength } from "#machines/protocol/cluster-state";
 import {
   adminCodes,
   adminCommands,
@@ -111,13 +111,18 @@ const versions = f.tuple<Versions>({
   release: f.since(f.text(32), ""),
 });
 
-const ensembleInfo = f.tuple<EnsembleInfo>({
+/** Only on the wire, for older versions. */
+interface LegacyBackend {
+  readonly backend?: undefined;
+}
+
+const ensembleInfo = f.tuple<EnsembleInfo & LegacyBackend>({
   name: f.name,
   vsn: f.ballot,
   leader: f.peerOrEmpty,
   views: f.views,
   created: f.list(f.peer, maxNames),
-  backend: f.name,
+  backend: f.retired(legacyBackend),
   options: f.text(maxOptionsLength),
   deleted: f.bool,
 });
@@ -228,10 +233,10 @@ const shapes = {
     node: f.nameOrEmpty,
     add: names,
     remove: names,
-    backend: f.nameOrEmpty,
+    backend: f.retired(legacyBackend),
     options: f.text(maxOptionsLength),
     timeoutMs: f.ms,
-  } satisfies Fields<AdminRequest>,
+  } satisfies Fields<AdminRequest & LegacyBackend>,
   adminDone: {
     id: f.uint,
     code: f.oneOf(adminCodes),

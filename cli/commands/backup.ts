@@ -203,7 +203,7 @@ async function create(
   const seconds = Math.floor((Date.now() - startOf2020) / 1000);
   for (const { ensemble, members: before, epoch } of found) {
     const firstEpoch = epoch < seconds ? seconds : epoch + 2 ** 20;
-    const config = { members: members ?? before, options: { firstEpoch } };
+    const config = { members: members ?? before, firstEpoch };
     await client.admin.createEnsemble(nameOf(ensemble), config, { timeoutMs });
   }
 }

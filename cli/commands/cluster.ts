@@ -9,8 +9,6 @@ import { type Connect, type TargetOptions, withClient, withTargetOptions } from 
 
 interface ClusterOptions extends TargetOptions {
   readonly members?: readonly string[];
-  readonly backend?: string;
-  readonly options?: string;
   readonly add?: readonly string[];
   readonly remove?: readonly string[];
   readonly node?: string;
@@ -93,14 +91,10 @@ const commands: readonly ClusterCommand[] = [
     does: "create an ensemble with a peer on each of the nodes",
     takes: [["ensemble", "its name, which no other ever had"]],
     shape: (command) =>
-      command
-        .requiredOption("--members <nodes>", "nodes that hold a peer each, like n1,n2,n3", nameList)
-        .option("--backend <name>", "what keeps its data", "kv")
-        .option("--options <json>", "kept with the ensemble: a JSON object"),
+      command.requiredOption("--members <nodes>", "nodes that hold a peer each, like n1,n2,n3", nameList),
     example: "quorate cluster create-ensemble accounts --members n1,n2,n3",
-    run: async (client, [ensemble = ""], { members = [], backend = "kv", options, timeout }) => {
-      const config = { members, backend, ...(options === undefined ? {} : { options: objectOption(options) }) };
-      await client.admin.createEnsemble(ensemble, config, { timeoutMs: timeout });
+    run: async (client, [ensemble = ""], { members = [], timeout }) => {
+      await client.admin.createEnsemble(ensemble, { members }, { timeoutMs: timeout });
       return done(`${ensemble} was created`);
     },
   },
@@ -257,18 +251,6 @@ function addOne(cluster: Command, one: ClusterCommand, terminal: Terminal, conne
     );
     terminal.out(options.json === true ? `${toJson(printed.data)}\n` : printed.words);
   });
-}
-
-function objectOption(text: string): Readonly<Record<string, unknown>> {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    value = undefined;
-  }
-  if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw new UsageError("--options takes a JSON object");
-  return value as Readonly<Record<string, unknown>>;
 }
 
 /** One, or each with its nodes. */

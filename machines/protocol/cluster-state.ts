@@ -55,8 +55,7 @@ export interface EnsembleInfo {
   readonly views: Views;
   /** The view it was made with: what a peer that has never stored a fact may begin from, when it is one of them. */
   readonly created: View;
-  readonly backend: string;
-  /** JSON, for the backend. */
+  /** JSON. Only `firstEpoch` is read (recovery.ts). Older versions may have stored other properties. */
   readonly options: string;
   /** For ever: its name is not used again, since peers of it may still hold data. */
   readonly deleted: boolean;
@@ -102,6 +101,9 @@ export interface ClusterState {
   readonly features: readonly string[];
 }
 
+/** Older versions require a `backend` in each stored or sent ensemble. This is the only value that they accept. */
+export const legacyBackend = "kv";
+
 /** Longest options of an ensemble, in characters of JSON. */
 export const maxOptionsLength = 4096;
 const instancePattern = /^[0-9a-z]{8,32}$/;
@@ -135,7 +137,6 @@ export function newCluster(
     leader: "",
     views: [view],
     created: view,
-    backend: "kv",
     options: "{}",
     deleted: false,
   };
@@ -347,7 +348,6 @@ function isSameInfo(a: EnsembleInfo, b: EnsembleInfo): boolean {
     one.length === other.length && one.every((peer, at) => peer === other[at]);
   return (
     a.leader === b.leader &&
-    a.backend === b.backend &&
     a.options === b.options &&
     isSameView(a.created, b.created) &&
     a.views.length === b.views.length &&
@@ -355,8 +355,8 @@ function isSameInfo(a: EnsembleInfo, b: EnsembleInfo): boolean {
   );
 }
 
-function infoText({ leader, views, created, backend, options }: EnsembleInfo): unknown {
-  return [leader, views, created, backend, options];
+function infoText({ leader, views, created, options }: EnsembleInfo): unknown {
+  return [leader, views, created, options];
 }
 
 function comparePending(a: PendingViews, b: PendingViews): number {
@@ -546,9 +546,8 @@ function faultOfRing({ nodes, ring }: Members): string | null {
 }
 
 function faultOfEnsemble(info: EnsembleInfo): string | null {
-  const { name, leader, views, created, backend, options, deleted } = info;
+  const { name, leader, views, created, options, deleted } = info;
   if (leader !== "" && !isPeerId(leader)) return `the leader of ${name} is no peer`;
-  if (!isName(backend)) return `the backend of ${name} is no name`;
   if (typeof options !== "string" || options.length > maxOptionsLength) return `the options of ${name} are too long`;
   return deleted ? null : (faultOfViews(name, views) ?? faultOfViews(name, [created]));
 }

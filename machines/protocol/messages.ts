@@ -360,8 +360,7 @@ export interface AdminRequest {
   /** `createEnsemble`: its members. `updateMembers`: who is added, and who is removed. */
   readonly add: readonly NodeName[];
   readonly remove: readonly NodeName[];
-  readonly backend: string;
-  /** JSON. */
+  /** JSON. `createEnsemble`: its `firstEpoch`. `access`: the user and the rights. */
   readonly options: string;
   readonly timeoutMs: number;
 }
@@ -371,7 +370,7 @@ export type AdminParts = Pick<AdminRequest, "command"> & Partial<Omit<AdminReque
 
 /** All commands have one shape on the wire. Unused fields are empty. */
 export function adminRequest(id: number, parts: AdminParts, timeoutMs: number): AdminRequest {
-  const empty = { ensemble: "", node: "", add: [], remove: [], backend: "", options: "" };
+  const empty = { ensemble: "", node: "", add: [], remove: [], options: "" };
   return { type: "admin", id, ...empty, ...parts, timeoutMs };
 }
 

@@ -6,17 +6,19 @@ import type { PeerId } from "./identifiers.ts";
 const epochJump = 2 ** 20;
 
 /** Fencing tokens have 31 bits for the epoch; some are left for later leaders. */
-const mostFirstEpoch = 2 ** 31 - 2 ** 28;
+export const mostFirstEpoch = 2 ** 31 - 2 ** 28;
+
+export function isFirstEpoch(value: unknown): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= mostFirstEpoch;
+}
 
 /**
- * What the options of a new ensemble say: its leaders have higher epochs than this, and so have its versions and fencing tokens.
- * @param options JSON. @returns null when it cannot be used.
+ * The leaders, versions and fencing tokens of an ensemble have higher epochs than this one.
+ * @param options the JSON of `EnsembleInfo.options`. @returns null if the epoch is not valid.
  */
 export function firstEpochIn(options: string): number | null {
   const { firstEpoch = 0 } = (fromJson(options) ?? {}) as { readonly firstEpoch?: unknown };
-  const isSound =
-    Number.isInteger(firstEpoch) && (firstEpoch as number) >= 0 && (firstEpoch as number) <= mostFirstEpoch;
-  return isSound ? (firstEpoch as number) : null;
+  return isFirstEpoch(firstEpoch) ? firstEpoch : null;
 }
 
 function fromJson(text: string): unknown {

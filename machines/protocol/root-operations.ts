@@ -47,7 +47,7 @@ export type RootCommand =
       readonly type: "createEnsemble";
       readonly name: EnsembleName;
       readonly members: readonly NodeName[];
-      readonly backend: string;
+      /** See `EnsembleInfo`. */
       readonly options: string;
     }
   | { readonly type: "deleteEnsemble"; readonly name: EnsembleName }
@@ -64,9 +64,6 @@ export type RootOutcome =
   /** `state` is the one that was there when nothing had to be changed. */
   | { readonly ok: true; readonly state: ClusterState }
   | { readonly ok: false; readonly code: ErrorCode; readonly message: string };
-
-/** What an ensemble may be kept in. */
-export const backends: readonly string[] = ["kv"];
 
 function refused(code: ErrorCode, message: string): RootOutcome {
   return { ok: false, code, message };
@@ -209,7 +206,7 @@ function remove(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
 }
 
 function create(state: ClusterState, command: Extract<RootCommand, { type: "createEnsemble" }>): RootOutcome {
-  const { name, members, backend, options } = command;
+  const { name, members, options } = command;
   const present = find(state.ensembles, name);
   if (present !== undefined) {
     const why = present.deleted ? "was deleted, and names are not used again" : "exists";
@@ -219,12 +216,10 @@ function create(state: ClusterState, command: Extract<RootCommand, { type: "crea
   if (members.length > maxMembers)
     return refused("INVALID_ARGUMENT", `an ensemble has at most ${maxMembers} members, not ${members.length}`);
   if (new Set(members).size !== members.length) return refused("INVALID_ARGUMENT", "a member is named twice");
-  if (!backends.includes(backend))
-    return refused("INVALID_ARGUMENT", `there is no backend ${backend}; there are ${backends.join(", ")}`);
   if (options.length > maxOptionsLength)
     return refused("INVALID_ARGUMENT", `options take at most ${maxOptionsLength} characters of JSON`);
   if (firstEpochIn(options) === null)
-    return refused("INVALID_ARGUMENT", "the option firstEpoch takes a whole number below 1,879,048,193");
+    return refused("INVALID_ARGUMENT", "firstEpoch takes a whole number below 1,879,048,193");
   const nodes = members.map((node) => memberNamed(state, node));
   const foreign = members.filter((_, at) => nodes[at] === undefined || nodes[at].leaving);
   if (foreign.length > 0)
@@ -236,7 +231,6 @@ function create(state: ClusterState, command: Extract<RootCommand, { type: "crea
     leader: "",
     views: [view],
     created: view,
-    backend,
     options,
     deleted: false,
   };

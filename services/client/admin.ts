@@ -11,7 +11,7 @@ import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "./public-types.ts";
 import { onAbort } from "./abort.ts";
 import { checkName, checkOptions } from "./arguments.ts";
-import { asJson, checkChanges, checkConfig, checkRights } from "./cluster-arguments.ts";
+import { checkChanges, checkNewEnsemble, checkRights } from "./cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
 import * as ends from "./call-errors.ts";
@@ -64,15 +64,8 @@ export class Admin {
     },
     createEnsemble: async (ensemble, config, options) => {
       checkName("the ensemble", ensemble);
-      const { members, backend = "kv", options: backendOptions = {} } = checkConfig(config);
-      checkName("the backend", backend);
-      const parts: AdminParts = {
-        command: "createEnsemble",
-        ensemble,
-        add: members,
-        backend,
-        options: asJson(backendOptions),
-      };
+      const { members, options: json } = checkNewEnsemble(config);
+      const parts: AdminParts = { command: "createEnsemble", ensemble, add: members, options: json };
       await this.#askMember(parts, this.#timeout(options), options);
     },
     deleteEnsemble: async (ensemble, options) => {

@@ -3,18 +3,21 @@ import { type Rights, scopeOf } from "#machines/protocol/access";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { maxOptionsLength } from "#machines/protocol/cluster-state";
 import { maxMembers } from "#machines/protocol/quorum";
+import { isFirstEpoch, mostFirstEpoch } from "#machines/protocol/recovery";
 import type { MemberChange, NewEnsemble, UserRights } from "./public-types.ts";
 import { checkName, invalid, shown } from "./arguments.ts";
 
-/** What `createEnsemble` takes. */
-export function checkConfig(config: NewEnsemble): NewEnsemble {
-  if (typeof config !== "object" || config === null)
-    throw invalid("createEnsemble takes { members, backend?, options? }");
-  checkNames("members", config.members);
-  const { options } = config;
-  if (options !== undefined && (typeof options !== "object" || options === null || Array.isArray(options)))
-    throw invalid(`options must be an object, not ${shown(options)}`);
-  return config;
+/** Checks the argument of `createEnsemble`. @returns the members, and the JSON for `EnsembleInfo.options`. */
+export function checkNewEnsemble(config: NewEnsemble): { members: readonly NodeName[]; options: string } {
+  const usage = "createEnsemble takes { members, firstEpoch? }";
+  if (typeof config !== "object" || config === null) throw invalid(usage);
+  const { members, firstEpoch, ...others } = config;
+  checkNames("members", members);
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) throw invalid(`${usage}, not ${shown(unknown)}`);
+  if (firstEpoch !== undefined && !isFirstEpoch(firstEpoch))
+    throw invalid(`firstEpoch takes a whole number from 0 to ${mostFirstEpoch}, not ${shown(firstEpoch)}`);
+  return { members, options: JSON.stringify({ firstEpoch }) };
 }
 
 function checkNames(what: string, names: unknown): asserts names is readonly NodeName[] {
@@ -61,16 +64,4 @@ export function checkRights(rights: UserRights | null): Rights | null {
   if (length > maxRightsLength)
     throw invalid(`the rights of a user take at most ${maxRightsLength} characters, not ${length}`);
   return checked;
-}
-
-/** @throws QuorateError INVALID_ARGUMENT where they are no JSON. */
-export function asJson(options: object): string {
-  let json: unknown;
-  try {
-    json = JSON.stringify(options);
-  } catch (cause) {
-    throw invalid(`options must be JSON: ${String(cause)}`);
-  }
-  if (typeof json !== "string") throw invalid("options must be JSON");
-  return json;
 }

@@ -28,10 +28,8 @@ export type Modifier = (value: unknown, argument: unknown) => unknown;
 export interface NewEnsemble {
   /** Nodes that hold a peer each. */
   readonly members: readonly NodeName[];
-  /** What keeps its data; `kv` is the only one. */
-  readonly backend?: string;
-  /** Kept with the ensemble; JSON. `firstEpoch`: its versions and fencing tokens are above those of this epoch in another ensemble. */
-  readonly options?: Readonly<Record<string, unknown>>;
+  /** Versions and fencing tokens of the new ensemble are above all of this epoch. A restore sets it. Default: 0. */
+  readonly firstEpoch?: number;
 }
 
 /** Credentials of a NATS server: a user with a password, a token, or a file. And TLS. */

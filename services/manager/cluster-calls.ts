@@ -20,7 +20,7 @@ import type { Settings } from "#machines/protocol/settings";
 import { onAbort } from "../client/abort.ts";
 import { moveTimeoutMs } from "../client/admin.ts";
 import { checkName, checkOptions, invalid } from "../client/arguments.ts";
-import { asJson, checkChanges, checkConfig } from "../client/cluster-arguments.ts";
+import { checkChanges, checkNewEnsemble } from "../client/cluster-arguments.ts";
 import type { CallOptions, MemberChange, NewEnsemble } from "../client/public-types.ts";
 import type { Manager } from "./manager.ts";
 import {
@@ -78,15 +78,7 @@ export class ClusterCalls {
 
   async createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
     checkName("the ensemble", ensemble);
-    const { members, backend = "kv", options: backendOptions = {} } = checkConfig(config);
-    checkName("the backend", backend);
-    const command = {
-      type: "createEnsemble",
-      name: ensemble,
-      members,
-      backend,
-      options: asJson(backendOptions),
-    } as const;
+    const command = { type: "createEnsemble", name: ensemble, ...checkNewEnsemble(config) } as const;
     // Only a command of its own can be cancelled.
     if (options?.signal === undefined) await this.#creations.add(command, this.#timeout(options));
     else await this.#change(command, options);

@@ -1,6 +1,12 @@
 /** The cluster state and the manager's record as bytes: JSON, so that people can read what the root ensemble holds. */
 import type { ManagerRecord } from "#machines/manager/types";
-import { faultOfState, type ClusterRing, type ClusterState, type EnsembleInfo } from "#machines/protocol/cluster-state";
+import {
+  faultOfState,
+  legacyBackend,
+  type ClusterRing,
+  type ClusterState,
+  type EnsembleInfo,
+} from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { RootCommand } from "#machines/protocol/root-operations";
 
@@ -18,17 +24,9 @@ const ensembleTexts = new WeakMap<EnsembleInfo, string>();
 function ensembleText(info: EnsembleInfo): string {
   let text = ensembleTexts.get(info);
   if (text === undefined) {
-    const {
-      name,
-      vsn: { epoch, seq },
-      leader,
-      views,
-      created,
-      backend,
-      options,
-      deleted,
-    } = info;
-    text = JSON.stringify({ name, vsn: { epoch, seq }, leader, views, created, backend, options, deleted });
+    const { name, leader, views, created, options, deleted } = info;
+    const vsn = { epoch: info.vsn.epoch, seq: info.vsn.seq };
+    text = JSON.stringify({ name, vsn, leader, views, created, backend: legacyBackend, options, deleted });
     ensembleTexts.set(info, text);
   }
   return text;
@@ -65,7 +63,16 @@ export interface RootRequest {
 }
 
 export function encodeRequest({ cluster, command }: RootRequest): Uint8Array {
-  return encoder.encode(JSON.stringify({ cluster, command }));
+  return encoder.encode(JSON.stringify({ cluster, command: withLegacyBackend(command) }));
+}
+
+/** The leader of the root ensemble may run an older version. */
+function withLegacyBackend(command: RootCommand): object {
+  if (command.type === "batch") return { ...command, commands: command.commands.map(withLegacyBackend) };
+  if (command.type === "createEnsemble") return { ...command, backend: legacyBackend };
+  if (!("known" in command)) return command;
+  const ensembles = command.known.ensembles.map((info) => ({ ...info, backend: legacyBackend }));
+  return { ...command, known: { ...command.known, ensembles } };
 }
 
 /** @throws QuorateError INVALID_ARGUMENT */

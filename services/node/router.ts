@@ -449,7 +449,7 @@ export class Router {
   /** @returns what the command answers, as JSON. */
   async #carryOut(message: AdminRequest): Promise<string | void> {
     const { calls } = this.#ports;
-    const { command, ensemble, node, add, remove, backend, options, timeoutMs } = message;
+    const { command, ensemble, node, add, remove, options, timeoutMs } = message;
     const call = { timeoutMs: Math.max(1, timeoutMs) };
     switch (command) {
       case "stepDown":
@@ -463,7 +463,7 @@ export class Router {
       case "remove":
         return calls.remove(node, call);
       case "createEnsemble":
-        return calls.createEnsemble(ensemble, { members: add, backend, options: objectIn(options) }, call);
+        return calls.createEnsemble(ensemble, { ...objectIn(options), members: add }, call);
       case "deleteEnsemble":
         return calls.deleteEnsemble(ensemble, call);
       case "access": {

@@ -16,7 +16,6 @@ const kinds = {
   key: { good: "k", bad: ["", long] },
   value: { good: "1", bad: [] },
   list: { good: "n1,n2", bad: [...names, ",", "n1,", "n1,n1", "n1 n2", "n1,a b"] },
-  json: { good: "{}", bad: ["", "7", "[]", "null", "{", long] },
   version: { good: "1.1", bad: ["", long, "a b", "a\nb", "é"] },
   timeout: { good: "100", bad: ["", "0", "-1", "x", "1.5", "1e3", "99999999999"] },
 } as const;
@@ -34,7 +33,7 @@ const commands: Readonly<Record<string, readonly [readonly Kind[], Readonly<Reco
   "cluster enable": [["name"], {}],
   "cluster join": [["name", "name"], {}],
   "cluster remove": [["name"], {}],
-  "cluster create-ensemble": [["name"], { members: "list", backend: "name", options: "json" }],
+  "cluster create-ensemble": [["name"], { members: "list" }],
   "cluster delete-ensemble": [["name"], {}],
   "cluster members": [["name"], { add: "list", remove: "list" }],
   "cluster step-down": [["name"], {}],

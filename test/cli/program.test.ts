@@ -203,10 +203,7 @@ describe("cluster", () => {
     [["enable", "n1"], "enable n1"],
     [["join", "n4", "n1"], "join n4 n1"],
     [["remove", "n4"], "remove n4"],
-    [
-      ["create-ensemble", "a", "--members", "n1,n2", "--options", '{"x":1}'],
-      'createEnsemble a {"members":["n1","n2"],"backend":"kv","options":{"x":1}}',
-    ],
+    [["create-ensemble", "a", "--members", "n1,n2"], 'createEnsemble a {"members":["n1","n2"]}'],
     [["delete-ensemble", "a"], "deleteEnsemble a"],
     [
       ["members", "a", "--add", "n4,n5", "--remove", "n1"],
@@ -256,7 +253,7 @@ describe("cluster", () => {
     ["create-ensemble", "a"],
     ["create-ensemble", "a", "--members", ""],
     ["create-ensemble", "a", "--members", "n1,n1"],
-    ["create-ensemble", "a", "--members", "n1", "--options", "[]"],
+    ["create-ensemble", "a", "--members", "n1", "--options", "{}"],
     ["members", "a", "--add", "n 4"],
     ["join", "n4"],
   ])("refuses %j %j %j %j as usage", async (...args) => {

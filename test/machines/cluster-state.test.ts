@@ -57,8 +57,8 @@ const join = (node: string, letter = node.slice(-1), known = one): RootCommand =
   instance: instance(letter),
   known,
 });
-const create = (name: string, members: readonly string[], rest: { backend?: string; options?: string } = {}) =>
-  ({ type: "createEnsemble", name, members, backend: "kv", options: "{}", ...rest }) as const;
+const create = (name: string, members: readonly string[], rest: { options?: string } = {}) =>
+  ({ type: "createEnsemble", name, members, options: "{}", ...rest }) as const;
 const three = applied(one, join("n2"), join("n3"));
 
 describe("merge", () => {
@@ -235,7 +235,7 @@ describe("root operations", () => {
     expect(codeOf(made, create("b", []))).toBe("INVALID_ARGUMENT");
     expect(codeOf(made, create("b", ["n1", "n1"]))).toBe("INVALID_ARGUMENT");
     expect(codeOf(made, create("b", ["n1", "n7"]))).toBe("NOT_IN_CLUSTER");
-    expect(codeOf(made, create("b", ["n1"], { backend: "tape" }))).toBe("INVALID_ARGUMENT");
+    expect(codeOf(made, create("b", ["n1"], { options: '{"firstEpoch":-1}' }))).toBe("INVALID_ARGUMENT");
     expect(codeOf(made, create("b", ["n1"], { options: "x".repeat(5000) }))).toBe("INVALID_ARGUMENT");
   });
 
@@ -264,7 +264,6 @@ describe("root operations", () => {
         type: fc.constant("createEnsemble" as const),
         name: fc.constantFrom("a", "b"),
         members: fc.array(node, { maxLength: 3 }),
-        backend: fc.constant("kv"),
         options: fc.constant("{}"),
       }),
       fc.record({ type: fc.constant("deleteEnsemble" as const), name: fc.constantFrom("a", "b", "root") }),

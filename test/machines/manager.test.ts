@@ -173,7 +173,7 @@ describe("enable", () => {
 describe("join", () => {
   it("of a first member tells the root ensemble what all nodes know that have answered", async () => {
     const create = (name: string): RootCommand => ({
-      ...{ type: "createEnsemble", name, members: ["n1"], backend: "kv", options: "{}" },
+      ...{ type: "createEnsemble", name, members: ["n1"], options: "{}" },
     });
     const [a, b] = [after(alone, create("a")), after(alone, create("b"))];
     const x = start(null, ["n1", "n2", "n3", "n4"]);

@@ -42,7 +42,6 @@ const orders = (seq: number): EnsembleInfo => ({
   leader: "n2",
   views: [["n2"]],
   created: ["n2"],
-  backend: "kv",
   options: "{}",
   deleted: false,
 });

@@ -56,17 +56,9 @@ const kinds = {
         { members: [""] },
       ],
       ...[{ members: [long] }, { members: ["n1", "n1"] }, { members: Array.from({ length: 31 }, (_, at) => `n${at}`) }],
-      ...[
-        { members: ["n1"], backend: 7 },
-        { members: ["n1"], backend: "a b" },
-        { members: ["n1"], options: 7 },
-      ],
-      ...[
-        { members: ["n1"], options: [] },
-        { members: ["n1"], options: null },
-        { members: ["n1"], options: { big: 10n } },
-      ],
-      { members: ["n1"], options: { toJSON: () => undefined } },
+      ...[-1, 1.5, 2 ** 31, "1", null, 10n].map((firstEpoch) => ({ members: ["n1"], firstEpoch })),
+      { members: ["n1"], backend: "kv" },
+      { members: ["n1"], options: { firstEpoch: 1 } },
     ],
   },
   changes: {

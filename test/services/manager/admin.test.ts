@@ -36,9 +36,7 @@ describe("an operator's calls", () => {
   it("form a cluster, use it, and take it apart", async () => {
     await form();
     const { admin } = client;
-    expect(
-      await endOf(admin.createEnsemble("a", { members: ["n1", "n2", "n3"], options: { text: "x" } })),
-    ).toBeUndefined();
+    expect(await endOf(admin.createEnsemble("a", { members: ["n1", "n2", "n3"], firstEpoch: 7 }))).toBeUndefined();
     expect(await endOf(client.ensemble("a").put("k", 1))).toMatchObject({ value: 1 });
     expect(await endOf(client.ensemble<number>("a").modifyWith("k", "add", { argument: 4, initial: 0 }))).toMatchObject(
       { key: "k", value: 5 },
