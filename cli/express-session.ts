@@ -6,7 +6,7 @@
 import { type SessionData, Store } from "express-session";
 import type { EnsembleClient } from "#services/client/public-types";
 
-type Done<T = void> = (error: unknown, result?: T) => void;
+type StoreCallback<T = void> = (error: unknown, result?: T) => void;
 
 /** Of sessions whose cookie ends with the browser. */
 const defaultTtlMs = 24 * 3600 * 1000;
@@ -22,18 +22,18 @@ export class SessionStore extends Store {
     this.#prefix = prefix;
   }
 
-  override get(id: string, done: Done<SessionData | null>): void {
+  override get(id: string, done: StoreCallback<SessionData | null>): void {
     answer(async () => ((await this.#ensemble.get(this.#prefix + id))?.value ?? null) as SessionData | null, done);
   }
 
-  override set(id: string, session: SessionData, done?: Done): void {
+  override set(id: string, session: SessionData, done?: StoreCallback): void {
     // As JSON: cookies are objects with methods.
     const value = JSON.parse(JSON.stringify(session)) as unknown;
     answer(async () => void (await this.#ensemble.put(this.#prefix + id, value, { ttlMs: ttlOf(session) })), done);
   }
 
   /** The session was used: it lives on for its whole time. */
-  override touch(id: string, session: SessionData, done?: Done): void {
+  override touch(id: string, session: SessionData, done?: StoreCallback): void {
     answer(async () => {
       await this.#ensemble.touch(this.#prefix + id, ttlOf(session)).catch((error: { code?: string }) => {
         // It has ended meanwhile.
@@ -42,20 +42,20 @@ export class SessionStore extends Store {
     }, done);
   }
 
-  override destroy(id: string, done?: Done): void {
+  override destroy(id: string, done?: StoreCallback): void {
     answer(() => this.#ensemble.delete(this.#prefix + id), done);
   }
 
-  override clear(done?: Done): void {
+  override clear(done?: StoreCallback): void {
     answer(async () => void (await this.#ensemble.clear({ prefix: this.#prefix })), done);
   }
 
-  override length(done: Done<number>): void {
+  override length(done: StoreCallback<number>): void {
     const list = this.#ensemble.list({ prefix: this.#prefix }, { values: false });
     answer(async () => (await list.toArray()).length, done);
   }
 
-  override all(done: Done<SessionData[]>): void {
+  override all(done: StoreCallback<SessionData[]>): void {
     const list = this.#ensemble.list({ prefix: this.#prefix });
     answer(async () => (await list.toArray()).map(({ value }) => value as SessionData), done);
   }
@@ -67,7 +67,7 @@ function ttlOf({ cookie }: SessionData): number {
 }
 
 /** What the callback throws is its own, and no answer to the call. */
-function answer<T>(call: () => Promise<T>, done: Done<T> = () => undefined): void {
+function answer<T>(call: () => Promise<T>, done: StoreCallback<T> = () => undefined): void {
   call().then(
     (result) => setImmediate(done, null, result),
     (error: unknown) => setImmediate(done, error),

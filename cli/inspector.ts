@@ -26,14 +26,14 @@ export interface ActorInspection {
   stop(): Promise<void>;
 }
 
-interface Site {
+interface SharedInspector {
   readonly inspector: Promise<Inspector>;
   readonly actors: InspectedActors;
   readonly unfollows: Set<() => void>;
 }
 
 /** The page of this process; made by the first call. */
-let site: Site | null = null;
+let site: SharedInspector | null = null;
 
 /**
  * Follows an actor of a machine, with all machines that it invokes and spawns: call it before or after `start`. The page also shows the newest steps from
@@ -61,7 +61,7 @@ export async function inspectActor(actor: AnyActorRef, options: InspectActorOpti
   }
 }
 
-function open({ host = "127.0.0.1", port = 7070 }: InspectActorOptions): Site {
+function open({ host = "127.0.0.1", port = 7070 }: InspectActorOptions): SharedInspector {
   let link: ReturnType<Inspector["connect"]> | undefined;
   const actors = new InspectedActors({ isReady: () => link !== undefined, tell: (...told) => link?.take(...told) });
   const log = makeLog("warn", { part: "inspector" });

@@ -58,7 +58,7 @@ export type {
  * Starts one node in this process. Resolves when its store is open and verified and its peers run; `ready` tells when an
  * ensemble has a leader.
  * @throws QuorateError CONFIG (an option or setting), UNAVAILABLE (no NATS server answers), LOCKED (another process uses
- * `dataDir`), CORRUPT (what the store holds does not verify and cannot be mended).
+ * `dataDir`), CORRUPT (what the store holds does not verify and cannot be repaired).
  */
 export async function startNode(options: NodeOptions): Promise<QuorateNode> {
   checkNodeOptions(options);

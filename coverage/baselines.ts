@@ -6,10 +6,10 @@ import { getNextTransitions, type AnyMachineSnapshot, type AnyStateMachine } fro
 import { getAdjacencyMap, getShortestPaths, getSimplePaths } from "xstate/graph";
 import type { Input } from "./inputs.ts";
 import { expectationOf, planStep, type Plan, type PlanStep, type PlanTest } from "./plan.ts";
-import { Random } from "./random.ts";
+import { RepeatableRandom } from "./random.ts";
 import { keyOf, shortHash } from "./values.ts";
 import { messageOf, nextDueMs, type AnyEvent, type Step, type World } from "./world.ts";
-import { abstractOf, type Graph, type Start } from "./explore.ts";
+import { abstractOf, type Graph, type GraphStart } from "./explore.ts";
 
 export interface Suite {
   readonly name: string;
@@ -33,7 +33,7 @@ export function baselineSuites(plan: Plan, seed = 1): Suite[] {
 /** Random walks over the same inputs, as many steps as the plan has. */
 export function randomSuite(plan: Plan, seed: number): Suite {
   const { graph } = plan;
-  const random = new Random(seed);
+  const random = new RepeatableRandom(seed);
   const tests: PlanTest[] = [];
   for (let left = plan.steps; left > 0; left -= walkLength) {
     const recorder = new Recorder(graph, random.pick(graph.starts));
@@ -49,12 +49,12 @@ export function randomSuite(plan: Plan, seed: number): Suite {
 /** Makes a test of what is done to the chart. */
 class Recorder {
   readonly #graph: Graph;
-  readonly #start: Start;
+  readonly #start: GraphStart;
   readonly #steps: PlanStep[] = [];
   readonly #covers: Set<string>;
   world: World;
 
-  constructor(graph: Graph, start: Start) {
+  constructor(graph: Graph, start: GraphStart) {
     this.#graph = graph;
     this.#start = start;
     this.world = start.step.world;
@@ -126,14 +126,14 @@ export function graphSuite(plan: Plan, kind: "shortest" | "simple"): Suite {
   return { name, tests, note: [...notes].join("; ") };
 }
 
-function shortest(graph: Graph, start: Start): { readonly paths: AnyEvent[][]; readonly note: string } {
+function shortest(graph: Graph, start: GraphStart): { readonly paths: AnyEvent[][]; readonly note: string } {
   const options = graphOptions(graph, start, (snapshot) => stateKey(graph, snapshot));
   const paths = getShortestPaths(graph.model.machine, options as never);
   return { paths: paths.map(({ steps }) => eventsOf(steps)), note: "" };
 }
 
 /** By state value only, and by few ways out of each state: their number explodes. */
-function simple(graph: Graph, start: Start): { readonly paths: AnyEvent[][]; readonly note: string } {
+function simple(graph: Graph, start: GraphStart): { readonly paths: AnyEvent[][]; readonly note: string } {
   const byValue = (snapshot: AnyMachineSnapshot): string => keyOf(snapshot.value);
   const options = graphOptions(graph, start, byValue);
   const map = getAdjacencyMap(graph.model.machine, options as never) as unknown as Readonly<
@@ -191,7 +191,7 @@ function countSimplePaths(
 
 function graphOptions(
   graph: Graph,
-  start: Start,
+  start: GraphStart,
   serializeState: (snapshot: AnyMachineSnapshot) => string,
 ): GraphOptions {
   return {
@@ -210,7 +210,7 @@ function stateKey(graph: Graph, snapshot: AnyMachineSnapshot): string {
 /** Payload cases as events, and the delays and ends of actors that the state waits for. What throws is left out: it would end all. */
 function eventsAt(graph: Graph, snapshot: AnyMachineSnapshot): AnyEvent[] {
   if (snapshot.status !== "active") return [];
-  const world = { ...(graph.starts[0] as Start).step.world, snapshot, nowMs: 0 };
+  const world = { ...(graph.starts[0] as GraphStart).step.world, snapshot, nowMs: 0 };
   const events: AnyEvent[] = [];
   for (const input of graph.inputs.sends) {
     try {

@@ -32,17 +32,17 @@ export function isPassing(node: AnyStateNode): boolean {
   );
 }
 
-interface Part {
+interface PartialConfiguration {
   readonly leaves: AnyStateNode[];
   readonly name: string[];
   readonly active: AnyStateNode[];
 }
 
-function below(node: AnyStateNode): Part[] {
+function below(node: AnyStateNode): PartialConfiguration[] {
   const children = (Object.values(node.states) as AnyStateNode[]).filter(({ type }) => type !== "history");
   if (children.length === 0) return [{ leaves: [node], name: [node.key], active: [node] }];
   if (node.type === "parallel") {
-    return children.reduce<Part[]>(
+    return children.reduce<PartialConfiguration[]>(
       (all, region) =>
         all.flatMap((left) =>
           below(region).map((right) => ({

@@ -41,7 +41,7 @@ export interface GuardOutcome {
 }
 
 /** While payloads are looked for: which transition is taken whatever its guard says, and whether a guard or a delay runs now. */
-export interface Probe {
+export interface GuardProbe {
   readonly forced: string;
   isDeciding: boolean;
 }
@@ -54,7 +54,7 @@ export interface Chart {
   /** In place of what the guards would say. */
   decisions: Decisions;
   /** Set only while payloads are looked for. */
-  probe: Probe | null;
+  probe: GuardProbe | null;
   /** Whether a guard runs now. */
   isAsking: boolean;
   readonly states: readonly StateInfo[];
@@ -265,13 +265,13 @@ function join(above: string, name: string): string {
 // ------------------------------------------------------------------------------------------------------------- guards
 
 /** What XState accepts as a guard: a name, a name with parameters, a function, or one that combines others. */
-type Check = (snapshot: AnyMachineSnapshot, args: GuardArgs, self: unknown) => boolean;
+type GuardCheck = (snapshot: AnyMachineSnapshot, args: GuardArgs, self: unknown) => boolean;
 interface GuardArgs {
   readonly context: unknown;
   readonly event: unknown;
 }
 type GuardFunction = ((args: GuardArgs, params: unknown) => boolean) & {
-  readonly check?: Check;
+  readonly check?: GuardCheck;
   readonly guards?: readonly unknown[];
   readonly stateValue?: unknown;
 };

@@ -55,7 +55,7 @@ export function emit(plan: Plan, options: EmitOptions): string {
       `the model "${plan.model.name}" has reactions: run its plan with runPlan, it cannot be written as a file`,
     );
   }
-  return new Writer(plan, options).text();
+  return new TestWriter(plan, options).text();
 }
 
 /** A model as its own file: what was found, to be corrected and added to. */
@@ -141,16 +141,16 @@ export interface WrittenTest {
 
 /** The tests that `emit` writes. */
 export function writtenTests(plan: Plan): readonly WrittenTest[] {
-  return new Writer(plan, { runner: "vitest", from: { path: "", name: "machine", isModel: false } }).tests();
+  return new TestWriter(plan, { runner: "vitest", from: { path: "", name: "machine", isModel: false } }).tests();
 }
 
 /** A test as it is written. */
-interface Part extends Pick<PlanTest, "start" | "first" | "steps"> {
+interface EmittedTest extends Pick<PlanTest, "start" | "first" | "steps"> {
   /** The way to where it begins. */
   readonly before: readonly PlanStep[];
 }
 
-class Writer {
+class TestWriter {
   readonly #plan: Plan;
   readonly #options: EmitOptions;
   /** The shortest name of each state that no other has. */
@@ -234,9 +234,9 @@ class Writer {
    * A way that a test before has gone is not looked at again, and a long way is told in parts. So each test is about one thing,
    * and fits on a page.
    */
-  #parts(): Part[] {
+  #parts(): EmittedTest[] {
     const known = new Set<string>();
-    const parts: Part[] = [];
+    const parts: EmittedTest[] = [];
     for (const { start, first, steps } of this.#plan.tests) {
       const ways = steps.map((_, at) => keyOf([start, ...steps.slice(0, at + 1).map(({ label }) => label)]));
       const isNew = ways.findIndex((way) => !known.has(way));
@@ -255,7 +255,7 @@ class Writer {
     return parts;
   }
 
-  #test({ start, before, steps }: Part, title: string): string {
+  #test({ start, before, steps }: EmittedTest, title: string): string {
     const lines: string[] = [];
     let ignored: string[] = [];
     const flush = (): void => {

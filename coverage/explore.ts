@@ -18,17 +18,17 @@ export interface GraphNode {
   readonly world: World;
   readonly configuration: string;
   /** Undefined until it is expanded. */
-  edges?: readonly Edge[];
+  edges?: readonly GraphEdge[];
 }
 
-export interface Edge {
+export interface GraphEdge {
   readonly input: Input;
   readonly toKey: string;
   readonly items: readonly string[];
   readonly taken: readonly string[];
 }
 
-export interface Start {
+export interface GraphStart {
   readonly name: string;
   readonly input: unknown;
   readonly step: Step;
@@ -37,7 +37,7 @@ export interface Start {
 }
 
 /** A step that threw: a payload that does not fit, or a fault of the machine. */
-export interface Failure {
+export interface FailedStep {
   readonly configuration: string;
   readonly input: string;
   readonly message: string;
@@ -58,9 +58,9 @@ export class Graph {
   readonly cover: readonly Criterion[];
   readonly inputs: Inputs;
   readonly stepper: Stepper;
-  readonly starts: Start[] = [];
+  readonly starts: GraphStart[] = [];
   readonly nodes = new Map<string, GraphNode>();
-  readonly failures = new Map<string, Failure>();
+  readonly failures = new Map<string, FailedStep>();
   /** Sentences about limits that were met: what was found before is kept. */
   readonly cuts: string[] = [];
   /** Parts of a context that have no value: they count by name only. */
@@ -145,7 +145,7 @@ export class Graph {
     return node;
   }
 
-  edgesOf(node: GraphNode): readonly Edge[] {
+  edgesOf(node: GraphNode): readonly GraphEdge[] {
     node.edges ??= this.#expand(node);
     return node.edges;
   }
@@ -199,8 +199,8 @@ export class Graph {
     }
   }
 
-  #expand(node: GraphNode): Edge[] {
-    const edges: Edge[] = [];
+  #expand(node: GraphNode): GraphEdge[] {
+    const edges: GraphEdge[] = [];
     for (const input of this.inputs.at(node.world)) {
       const taken = this.take(node.world, input);
       if (taken === undefined) continue;

@@ -9,11 +9,11 @@ import { answersOf, answerText, asks } from "./inputs.ts";
 import { Cases, type Case } from "./found-cases.ts";
 import { declaredFor } from "./declared.ts";
 import { configurationOf, criterionOf, isIn, item, itemsOf } from "./items.ts";
-import { Lessons, type Move } from "./learn.ts";
+import { Lessons, type LearningMove } from "./learn.ts";
 import { defineModel, type Model, type ModelOptions } from "./model.ts";
 import { attempt, phantom, spy, useAt } from "./phantom.ts";
 import type { KeptTest } from "./plan.ts";
-import { Random, spread } from "./random.ts";
+import { RepeatableRandom, spread } from "./random.ts";
 import { project, relevantPaths } from "./relevant.ts";
 import { placesIn, type Samples } from "./samples.ts";
 import { keyOf } from "./values.ts";
@@ -38,13 +38,13 @@ export interface Found {
 }
 
 interface RouteStep {
-  readonly move: Move;
+  readonly move: LearningMove;
   readonly one: Case | null;
   readonly guards?: Decisions | undefined;
 }
 
 /** A place that was reached, and how. */
-interface Entry {
+interface ReachedState {
   readonly world: World;
   readonly start: Case;
   readonly route: readonly RouteStep[];
@@ -76,17 +76,17 @@ class Finder {
   readonly #stepper: Stepper;
   readonly #lessons: Lessons;
   readonly #cases: Cases;
-  readonly #random = new Random(1);
+  readonly #random = new RepeatableRandom(1);
   readonly #covered = new Set<string>();
   readonly #goals: readonly string[];
-  readonly #routes: Entry[] = [];
+  readonly #routes: ReachedState[] = [];
   /** Where to go on from: what reached something new comes first. */
-  readonly #fresh: Entry[] = [];
-  readonly #others: Entry[] = [];
+  readonly #fresh: ReachedState[] = [];
+  readonly #others: ReachedState[] = [];
   readonly #seen = new Set<string>();
   readonly #counts = new Map<string, number>();
   /** Some entries of each configuration. */
-  readonly #known = new Map<string, Entry[]>();
+  readonly #known = new Map<string, ReachedState[]>();
   readonly #searches = new Map<string, number>();
   readonly #wishes: Wishes;
   readonly #waits: readonly number[];
@@ -240,7 +240,7 @@ class Finder {
 
   // ------------------------------------------------------------------------------------------------------------- steps
 
-  #expand(entry: Entry): void {
+  #expand(entry: ReachedState): void {
     const { world } = entry;
     if (world.snapshot.status !== "active" || entry.route.length >= maxRoute) return;
     for (const move of this.#movesAt(world)) {
@@ -259,9 +259,9 @@ class Finder {
     }
   }
 
-  #movesAt(world: World): Move[] {
+  #movesAt(world: World): LearningMove[] {
     const types = new Set(this.#chart.transitions.map(({ event }) => event));
-    const moves: Move[] = [];
+    const moves: LearningMove[] = [];
     for (const type of types) {
       if (type === "" || type.startsWith("xstate.")) continue;
       const sent = type === "*" ? "anything" : type.endsWith(".*") ? `${type.slice(0, -1)}anything` : type;
@@ -284,7 +284,7 @@ class Finder {
   }
 
   /** @returns whether something new was seen */
-  #follow(entry: Entry, move: Move, one: Case | null, guards?: Decisions): boolean {
+  #follow(entry: ReachedState, move: LearningMove, one: Case | null, guards?: Decisions): boolean {
     const step = this.#stepper.decided(guards, () => this.#take(entry.world, move, one));
     if (step === null || step.error !== null) return false;
     const gained = this.#gain(itemsOf(this.#chart, null, null, step));
@@ -293,7 +293,7 @@ class Finder {
   }
 
   /** `isWatched`: what is read of the payload and is not in it will be from then on. */
-  #take(world: World, move: Move, one: Case | null, isWatched = false): Step | null {
+  #take(world: World, move: LearningMove, one: Case | null, isWatched = false): Step | null {
     if (move.kind === "advance")
       return move.ms === undefined ? this.#stepper.advance(world) : this.#stepper.wait(world, move.ms);
     const { context } = world.snapshot;
@@ -327,7 +327,7 @@ class Finder {
     return true;
   }
 
-  #add(entry: Entry, isNew: boolean): void {
+  #add(entry: ReachedState, isNew: boolean): void {
     const { world } = entry;
     if (isNew) this.#routes.push(entry);
     const configuration = configurationOf(world);
@@ -369,7 +369,7 @@ class Finder {
   }
 
   /** Tries other payloads for an event whose transitions are not all taken, or whose guards always say the same. */
-  #search(entry: Entry, move: Move, declared: readonly string[]): void {
+  #search(entry: ReachedState, move: LearningMove, declared: readonly string[]): void {
     const uses = this.#lessons.usesOf(move.key);
     for (let size = -1, rounds = 0; size !== uses.size && rounds < 4; rounds += 1) {
       size = uses.size;
@@ -377,7 +377,7 @@ class Finder {
     }
   }
 
-  #searchOnce(entry: Entry, move: Move, declared: readonly string[]): void {
+  #searchOnce(entry: ReachedState, move: LearningMove, declared: readonly string[]): void {
     const template = this.#lessons.templateOf(move.key);
     this.#asked = 0;
     const usual = this.#take(entry.world, move, this.#cases.usual(move.key), true);

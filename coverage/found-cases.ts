@@ -1,6 +1,6 @@
 /** Payloads that were found: what is sent, what actors answer, what the machine starts with. Each has a name that says why it is there. */
 import { usualCase } from "./inputs.ts";
-import type { Lessons, Move } from "./learn.ts";
+import type { Lessons, LearningMove } from "./learn.ts";
 import type { Outcome } from "./model.ts";
 import { valueAt, type Samples } from "./samples.ts";
 import { Expression, literal, withText } from "./values.ts";
@@ -54,13 +54,13 @@ export class Cases {
     return template.build(samples, context);
   }
 
-  eventOf(move: Move, one: Case, context: unknown): AnyEvent | undefined {
+  eventOf(move: LearningMove, one: Case, context: unknown): AnyEvent | undefined {
     const payload = this.payload(move.key, one, context);
     if (payload === undefined && one.samples.size > 0) return undefined;
     return { ...(payload as object | undefined), type: move.type };
   }
 
-  outcomeOf(move: Move, one: Case, context: unknown): Outcome {
+  outcomeOf(move: LearningMove, one: Case, context: unknown): Outcome {
     const payload = this.payload(move.key, one, context) as Readonly<Record<string, unknown>> | undefined;
     if (move.kind === "done") return { done: payload?.["output"] };
     if (move.kind === "snapshot") return { snapshot: payload?.["snapshot"] };
@@ -74,7 +74,7 @@ export class Cases {
     };
   }
 
-  labelOf(move: Move, one: Case | null): string {
+  labelOf(move: LearningMove, one: Case | null): string {
     if (move.kind === "advance") return move.ms === undefined ? "advance" : `wait ${move.ms}`;
     const name = (one as Case).name;
     if (move.kind !== "send") return `${move.child}=${endName(move.kind, name)}`;
@@ -100,7 +100,7 @@ export class Cases {
       const [kind = "", name = ""] = /^(done|error|snapshot) (.*)$/.exec(key)?.slice(1) ?? [];
       if (key === "input") inputs = Object.fromEntries(all.map((one) => [one.name, this.payload(key, one, {})]));
       else if (kind !== "") {
-        const move = { kind, key, type: "", child: "" } as Move;
+        const move = { kind, key, type: "", child: "" } as LearningMove;
         outcomes[name] = {
           ...outcomes[name],
           ...Object.fromEntries(cases.map((one) => [endName(kind, one.name), this.outcomeOf(move, one, {})])),

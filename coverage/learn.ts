@@ -28,7 +28,7 @@ import { literalsIn, namedLiterals, Template, valueAt } from "./samples.ts";
 import type { Stepper, World } from "./world.ts";
 
 /** What can be done next. `key` names what it takes: an event's type, `done save`, `error save`. */
-export interface Move {
+export interface LearningMove {
   readonly kind: "send" | "done" | "error" | "snapshot" | "advance";
   readonly key: string;
   readonly type: string;
@@ -131,7 +131,7 @@ export class Lessons {
   }
 
   /** Takes each transition that is declared for an event here, whatever its guard says, with a payload that has everything. */
-  learn(world: World, { key, type, child }: Move, transitions: readonly string[]): void {
+  learn(world: World, { key, type, child }: LearningMove, transitions: readonly string[]): void {
     for (const id of transitions) {
       const times = this.#attempts.get(`${type} ${id}`) ?? 0;
       if (times >= maxAttempts) continue;

@@ -1,7 +1,7 @@
 /** How good a suite is: the share of charts with one fault each that it tells from the right one. */
 import { activePaths, readChart, type Chart } from "./chart.ts";
 import { baselineSuites, type Suite } from "./baselines.ts";
-import type { Edge } from "./explore.ts";
+import type { GraphEdge } from "./explore.ts";
 import type { Input } from "./inputs.ts";
 import { criterionOf, item } from "./items.ts";
 import type { AnyModel } from "./model.ts";
@@ -143,7 +143,7 @@ export function isLikeOriginal(plan: Plan, mutant: Mutant): boolean {
   for (const node of graph.nodes.values()) {
     if (node.edges === undefined || node.world.snapshot.status !== "active") continue;
     const around = new Set(activePaths(node.world.snapshot.value).map((path) => item.state(path)));
-    const isMet = (edge: Edge): boolean =>
+    const isMet = (edge: GraphEdge): boolean =>
       mutant.touches.some((touch) => touch === "*" || around.has(touch) || edge.items.includes(touch));
     const edges = node.edges.filter(isMet);
     if (edges.length === 0) continue;

@@ -7,12 +7,12 @@
  */
 import { leafPaths, type Decisions } from "./chart.ts";
 import { coverageOf, type Coverage } from "./cover.ts";
-import { Graph, type Edge, type GraphNode, type Start } from "./explore.ts";
+import { Graph, type GraphEdge, type GraphNode, type GraphStart } from "./explore.ts";
 import type { Input } from "./inputs.ts";
 import { usualCriteria, type Criterion } from "./criteria.ts";
 import { criterionOf, item } from "./items.ts";
 import type { AnyModel, Outcome } from "./model.ts";
-import { Random } from "./random.ts";
+import { RepeatableRandom } from "./random.ts";
 import { isEqual, shortHash } from "./values.ts";
 import type { AnyEvent, Effect, Step, World } from "./world.ts";
 
@@ -105,8 +105,8 @@ export function repeatTests(model: AnyModel, keep: readonly KeptTest[]): readonl
 }
 
 /** A test while it is made. */
-interface Walk {
-  readonly start: Start;
+interface TestInProgress {
+  readonly start: GraphStart;
   world: World;
   readonly steps: PlanStep[];
   readonly covers: Set<string>;
@@ -120,15 +120,15 @@ class Planner {
   readonly #graph: Graph;
   readonly #cover: readonly Criterion[];
   readonly #maxSteps: number;
-  readonly #random: Random | null;
+  readonly #random: RepeatableRandom | null;
   readonly #seed: number;
   readonly #keep: readonly KeptTest[];
   readonly #routes: readonly KeptTest[];
   readonly #hasPairs: boolean;
   readonly #todo = new Set<string>();
-  readonly #open = new Map<Edge, string[]>();
-  readonly #openEdgesOf = new Map<GraphNode, readonly Edge[]>();
-  readonly #waysOutOf = new Map<GraphNode, readonly Edge[]>();
+  readonly #open = new Map<GraphEdge, string[]>();
+  readonly #openEdgesOf = new Map<GraphNode, readonly GraphEdge[]>();
+  readonly #waysOutOf = new Map<GraphNode, readonly GraphEdge[]>();
   readonly #diversions = new Map<string, number>();
   readonly #givenUp = new Set<string>();
   #wasDiverted = false;
@@ -138,7 +138,7 @@ class Planner {
     this.#cover = options.cover ?? usualCriteria;
     this.#maxSteps = options.maxSteps ?? defaultMaxSteps;
     this.#seed = options.seed ?? 0;
-    this.#random = this.#seed === 0 ? null : new Random(this.#seed);
+    this.#random = this.#seed === 0 ? null : new RepeatableRandom(this.#seed);
     this.#keep = options.keep ?? [];
     this.#routes = options.routes ?? [];
     this.#hasPairs = this.#cover.includes("pairs");
@@ -181,8 +181,8 @@ class Planner {
 
   // --------------------------------------------------------------------------------------------------------- walking
 
-  #begin(start: Start): Walk {
-    const walk: Walk = {
+  #begin(start: GraphStart): TestInProgress {
+    const walk: TestInProgress = {
       start,
       world: start.step.world,
       steps: [],
@@ -194,7 +194,7 @@ class Planner {
     return walk;
   }
 
-  #note(walk: Walk, items: readonly string[]): void {
+  #note(walk: TestInProgress, items: readonly string[]): void {
     for (const id of items) {
       walk.covers.add(id);
       this.#todo.delete(id);
@@ -202,7 +202,7 @@ class Planner {
   }
 
   /** @returns whether the input could be taken. */
-  #take(walk: Walk, input: Input): boolean {
+  #take(walk: TestInProgress, input: Input): boolean {
     const { world } = walk;
     const taken = this.#graph.take(world, input);
     if (taken === undefined) return false;
@@ -220,8 +220,8 @@ class Planner {
     return true;
   }
 
-  #replay(tests: readonly KeptTest[]): Walk[] {
-    const walks: Walk[] = [];
+  #replay(tests: readonly KeptTest[]): TestInProgress[] {
+    const walks: TestInProgress[] = [];
     for (const { start: name, labels } of tests) {
       const start = this.#graph.starts.find((other) => other.name === name);
       if (start === undefined) continue;
@@ -237,7 +237,7 @@ class Planner {
   }
 
   /** Without the steps that are not needed for what is wanted. */
-  #shortened(walk: Walk, wanted: readonly string[]): Walk {
+  #shortened(walk: TestInProgress, wanted: readonly string[]): TestInProgress {
     let shortest = walk;
     for (let at = walk.steps.length - 1; at >= 0; at -= 1) {
       const labels = shortest.steps.map(({ label }) => label).toSpliced(at, 1);
@@ -247,8 +247,8 @@ class Planner {
     return shortest;
   }
 
-  #walkAll(): Walk[] {
-    const walks: Walk[] = [];
+  #walkAll(): TestInProgress[] {
+    const walks: TestInProgress[] = [];
     const { starts } = this.#graph;
     for (const start of starts) {
       // What the start alone covers needs a test too, if only one.
@@ -270,7 +270,7 @@ class Planner {
     return walks;
   }
 
-  #walk(start: Start): Walk {
+  #walk(start: GraphStart): TestInProgress {
     const walk = this.#begin(start);
     while (walk.moves < this.#maxSteps) {
       const node = this.#graph.nodeOf(walk.world);
@@ -282,8 +282,8 @@ class Planner {
     return walk;
   }
 
-  #follow(walk: Walk, route: readonly Edge[]): void {
-    const goal = route.at(-1) as Edge;
+  #follow(walk: TestInProgress, route: readonly GraphEdge[]): void {
+    const goal = route.at(-1) as GraphEdge;
     for (const edge of route) {
       const input = this.#graph.inputs.named(walk.world, edge.input.label);
       const isTaken = input !== undefined && this.#take(walk, input);
@@ -294,7 +294,7 @@ class Planner {
     for (const id of this.#openItems(goal)) if (this.#todo.has(id)) this.#divertItem(id);
   }
 
-  #divert(goal: Edge): void {
+  #divert(goal: GraphEdge): void {
     for (const id of this.#openItems(goal)) this.#divertItem(id);
   }
 
@@ -310,11 +310,11 @@ class Planner {
   // ----------------------------------------------------------------------------------------------------------- routes
 
   /** The shortest way to a step that covers something new; of several as short, the one that covers most. */
-  #route(from: GraphNode, last: readonly string[]): Edge[] | null {
+  #route(from: GraphNode, last: readonly string[]): GraphEdge[] | null {
     interface Place {
       readonly node: GraphNode;
       readonly last: readonly string[];
-      readonly via: Edge | null;
+      readonly via: GraphEdge | null;
       readonly from: Place | null;
     }
     const seen = new Set<string>();
@@ -324,7 +324,7 @@ class Planner {
     seen.add(nameOf(from, last));
     while (layer.length > 0) {
       const next: Place[] = [];
-      let best: { readonly place: Place; readonly edge: Edge; readonly gain: number } | null = null;
+      let best: { readonly place: Place; readonly edge: GraphEdge; readonly gain: number } | null = null;
       for (const place of layer) {
         for (const edge of this.#ordered(this.#openEdges(place.node))) {
           // An ignored event is tried at once where the test stands: it leads nowhere else.
@@ -352,12 +352,12 @@ class Planner {
     return null;
   }
 
-  #ordered(edges: readonly Edge[]): readonly Edge[] {
+  #ordered(edges: readonly GraphEdge[]): readonly GraphEdge[] {
     return this.#random === null ? edges : this.#random.shuffled(edges);
   }
 
   /** Edges that may still cover something. Covered items never come back, so the list only shrinks. */
-  #openEdges(node: GraphNode): readonly Edge[] {
+  #openEdges(node: GraphNode): readonly GraphEdge[] {
     const before = this.#openEdgesOf.get(node) ?? this.#graph.edgesOf(node);
     if (this.#hasPairs) return before;
     const open = before.length === 0 ? before : before.filter((edge) => this.#openItems(edge).length > 0);
@@ -366,7 +366,7 @@ class Planner {
   }
 
   /** The first edge to each other node: what routes are made of. With pairs, all of them. */
-  #waysOut(node: GraphNode): readonly Edge[] {
+  #waysOut(node: GraphNode): readonly GraphEdge[] {
     const known = this.#waysOutOf.get(node);
     if (known !== undefined) return known;
     const to = new Set([node.key]);
@@ -376,21 +376,21 @@ class Planner {
     return ways;
   }
 
-  #gain(edge: Edge, last: readonly string[]): number {
+  #gain(edge: GraphEdge, last: readonly string[]): number {
     let gain = this.#openItems(edge).length;
     if (this.#hasPairs) for (const pair of pairsOf(last, edge.taken)) if (this.#todo.has(pair)) gain += 1;
     return gain;
   }
 
   /** What the edge would still cover. Covered items never come back, so the list only shrinks. */
-  #openItems(edge: Edge): readonly string[] {
+  #openItems(edge: GraphEdge): readonly string[] {
     let open = this.#open.get(edge) ?? (edge.items as string[]);
     if (open.some((id) => !this.#todo.has(id))) open = open.filter((id) => this.#todo.has(id));
     this.#open.set(edge, open);
     return open;
   }
 
-  #finish(walk: Walk): PlanTest {
+  #finish(walk: TestInProgress): PlanTest {
     const { start, steps, covers } = walk;
     const labels = steps.map(({ label }) => label);
     const first = expectationOf(this.#graph.model, null, start.step);

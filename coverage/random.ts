@@ -1,5 +1,5 @@
 /** Numbers that look random and are the same for the same seed: a 32-bit mixing generator (mulberry32). */
-export class Random {
+export class RepeatableRandom {
   #state: number;
 
   constructor(seed: number) {

@@ -32,7 +32,7 @@ export interface MachineCoverage {
 }
 
 const parts = ["states", "transitions", "cells", "empty"] as const;
-type Tally = Readonly<Record<(typeof parts)[number], Map<string, number>>>;
+type MachineTally = Readonly<Record<(typeof parts)[number], Map<string, number>>>;
 
 /** An inspected actor: where it was before the step that is told next. */
 interface Inspected {
@@ -42,7 +42,7 @@ interface Inspected {
 
 export class CoverageRecorder {
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
-  readonly #tallies = new Map<string, Tally>();
+  readonly #tallies = new Map<string, MachineTally>();
 
   /** @param machines by the name that traces call them */
   constructor(machines: Readonly<Record<string, AnyStateMachine>>) {
@@ -162,7 +162,7 @@ export class CoverageRecorder {
       add(tally.cells, `${before.join(" + ")}|${event}`, 1);
   }
 
-  #tally(machine: string): Tally {
+  #tally(machine: string): MachineTally {
     let tally = this.#tallies.get(machine);
     if (tally === undefined) {
       tally = { states: new Map(), transitions: new Map(), cells: new Map(), empty: new Map() };
@@ -185,7 +185,7 @@ function around(leaf: string): string[] {
   return keys.map((_, at) => keys.slice(0, at + 1).join("."));
 }
 
-function countsOf(tally: Tally): Counts {
+function countsOf(tally: MachineTally): Counts {
   const sorted = (counts: ReadonlyMap<string, number>): Record<string, number> =>
     Object.fromEntries([...counts].sort(([a], [b]) => (a < b ? -1 : 1)));
   const { states, transitions, cells, empty } = tally;
@@ -201,7 +201,7 @@ function machineCoverage(
   name: string,
   chart: Chart,
   machine: AnyStateMachine,
-  tally: Tally,
+  tally: MachineTally,
   empty: Readonly<Record<string, readonly EmptyCell[]>> | undefined,
 ): MachineCoverage {
   const states = chart.states.filter(({ type }) => type !== "history").map(({ path }) => path);

@@ -8,7 +8,7 @@ import { allowOperations, isPlain, phantom, phantomPath, type Uses } from "./pha
 import { isActorRef, tagOf } from "./values.ts";
 
 /** A field that an action writes, and the fields of the context that it reads for it. */
-interface Write {
+interface FieldWrite {
   readonly field: string;
   readonly reads: readonly string[];
 }
@@ -36,7 +36,7 @@ export function relevantPaths(machine: AnyStateMachine, deciding: ReadonlySet<st
   return all.filter((path) => !all.some((other) => other.startsWith(`${path}.`)));
 }
 
-function writesOf(machine: AnyStateMachine): Write[] {
+function writesOf(machine: AnyStateMachine): FieldWrite[] {
   const named = machine.implementations.actions as Readonly<Record<string, unknown>>;
   const inline = nodesBelow(machine.root as AnyStateNode).flatMap((node) => [
     ...(node.entry as readonly unknown[]),
@@ -46,11 +46,11 @@ function writesOf(machine: AnyStateMachine): Write[] {
   return [...Object.values(named), ...inline].flatMap((action) => writesOfAction(action, machine));
 }
 
-function writesOfAction(action: unknown, machine: AnyStateMachine): Write[] {
+function writesOfAction(action: unknown, machine: AnyStateMachine): FieldWrite[] {
   if (typeof action !== "function") return [];
   const { assignment, collect } = action as Builtin;
   if (collect !== undefined) {
-    const found: Write[] = [];
+    const found: FieldWrite[] = [];
     const uses: Uses = new Map();
     const enqueue = Object.assign(() => undefined, {
       assign: (inner: unknown) => void found.push(...writesOfAssignment(inner as never)),
@@ -69,7 +69,7 @@ function writesOfAction(action: unknown, machine: AnyStateMachine): Write[] {
   return writesOfAssignment(assignment);
 }
 
-function writesOfAssignment(assignment: Builtin["assignment"]): Write[] {
+function writesOfAssignment(assignment: Builtin["assignment"]): FieldWrite[] {
   if (assignment === undefined) return [];
   if (typeof assignment === "function") {
     const uses: Uses = new Map();

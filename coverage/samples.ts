@@ -4,7 +4,7 @@ import { isPlain, type Use, type Uses } from "./phantom.ts";
 import { literal, withText } from "./values.ts";
 
 /** A place in a payload that can hold different values. */
-export interface Place {
+export interface PayloadSlot {
   readonly path: string;
   readonly kind: "text" | "number" | "flag" | "date" | "list" | "object" | "function" | "any";
 }
@@ -14,11 +14,11 @@ export type Sample = { readonly value: unknown } | { readonly from: string };
 
 export type Samples = ReadonlyMap<string, Sample>;
 
-interface Shape {
+interface PayloadShape {
   readonly path: string;
   readonly name: string;
   readonly use: Use | undefined;
-  readonly inner: Map<string, Shape>;
+  readonly inner: Map<string, PayloadShape>;
 }
 
 const listCalls = /^(map|filter|forEach|some|every|find.*|reduce.*|push|pop|shift|flatMap|join|sort|toSorted|flat)$/;
@@ -26,20 +26,20 @@ const textCalls =
   /^(trim.*|to(Locale)?(Lower|Upper)Case|split|startsWith|endsWith|match|replace.*|substr.*|pad.*|normalize|search|charAt)$/;
 const dateCalls = /^(getTime|toISOString|getFullYear|toLocaleDateString|toLocaleTimeString)$/;
 
-function shapeOf(uses: Uses): Shape {
-  const root: Shape = { path: "", name: "", use: undefined, inner: new Map() };
+function shapeOf(uses: Uses): PayloadShape {
+  const root: PayloadShape = { path: "", name: "", use: undefined, inner: new Map() };
   for (const path of uses.keys()) {
     let at = root;
     for (const name of path.split(".")) {
       const next = at.path === "" ? name : `${at.path}.${name}`;
       if (!at.inner.has(name)) at.inner.set(name, { path: next, name, use: uses.get(next), inner: new Map() });
-      at = at.inner.get(name) as Shape;
+      at = at.inner.get(name) as PayloadShape;
     }
   }
   return root;
 }
 
-function kindOf({ path, use, inner }: Shape, like: unknown): Place["kind"] {
+function kindOf({ path, use, inner }: PayloadShape, like: unknown): PayloadSlot["kind"] {
   // What `isOk()` gives is called like the function.
   const name = path.split(".").findLast((part) => part !== "()") ?? "";
   const calls = [...(use?.calls ?? [])];
@@ -101,7 +101,7 @@ const structured = [
 ];
 
 /** Values in the order in which they are tried; the first is the usual one. */
-export function candidates(place: Place, literals: readonly unknown[]): unknown[] {
+export function candidates(place: PayloadSlot, literals: readonly unknown[]): unknown[] {
   const name = place.path.split(".").findLast((part) => part !== "*" && part !== "()") ?? "";
   const texts = literals.filter((one) => typeof one === "string");
   const numbers = literals.filter((one) => typeof one === "number");
@@ -153,16 +153,16 @@ const maxLength = 2000;
 const shortList = 5;
 
 export class Template {
-  readonly #shape: Shape;
-  readonly places: readonly Place[];
-  readonly #kinds = new Map<string, Place["kind"]>();
+  readonly #shape: PayloadShape;
+  readonly places: readonly PayloadSlot[];
+  readonly #kinds = new Map<string, PayloadSlot["kind"]>();
   readonly #optional = new Set<string>();
 
   /** @param likeAt the value that stands where a part of the payload goes to, if anything is known of it */
   constructor(uses: Uses, likeAt: (path: string) => unknown = () => undefined) {
     this.#shape = shapeOf(uses);
-    const places: Place[] = [];
-    const visit = (shape: Shape): void => {
+    const places: PayloadSlot[] = [];
+    const visit = (shape: PayloadShape): void => {
       const kind = shape.path === "" ? "object" : kindOf(shape, likeAt(shape.path));
       this.#kinds.set(shape.path, kind);
       if (shape.path !== "") places.push({ path: shape.path, kind });
@@ -189,13 +189,13 @@ export class Template {
     return this.#build(this.#shape, samples, context);
   }
 
-  #build(shape: Shape, samples: Samples, context: unknown): unknown {
+  #build(shape: PayloadShape, samples: Samples, context: unknown): unknown {
     const { path, inner } = shape;
     const sample = samples.get(path);
     if (sample !== undefined && "from" in sample) return valueAt(context, sample.from);
     const given = sample === undefined ? undefined : sample.value;
     const kind = this.#kinds.get(path) ?? "any";
-    const build = (one: Shape): unknown => this.#build(one, samples, context);
+    const build = (one: PayloadShape): unknown => this.#build(one, samples, context);
     if (kind === "list") {
       if (sample !== undefined && typeof given !== "number") return given;
       const element = inner.get("*");
@@ -208,7 +208,7 @@ export class Template {
     const isWanted = [...samples.keys()].some((one) => one.startsWith(`${path}.`));
     if (shape.use?.hints.has("optional") === true && !isWanted) return undefined;
     if (kind === "function") {
-      const result = inner.get("()") as Shape;
+      const result = inner.get("()") as PayloadShape;
       const made = build(result);
       const returned = (): string => literal(made).replace(/^\{[^]*$/, "($&)");
       return withText(
@@ -222,7 +222,7 @@ export class Template {
   }
 
   /** Values to try in a place. */
-  samplesFor(place: Place, literals: readonly unknown[], fromContext: readonly string[]): Sample[] {
+  samplesFor(place: PayloadSlot, literals: readonly unknown[], fromContext: readonly string[]): Sample[] {
     if (place.kind === "list") {
       const limits = literals.filter(
         (one): one is number => typeof one === "number" && one > 2 && one <= maxLength && Number.isInteger(one),

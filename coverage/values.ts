@@ -49,7 +49,7 @@ export function keyOf(value: unknown, options: KeyOptions = { opaque: "refuse" }
   return textOf(value, "", { ...options, above: new Set(), known: new Map() });
 }
 
-interface Walk extends KeyOptions {
+interface KeyWalk extends KeyOptions {
   /** Objects that are being written: one of them again is a cycle. */
   readonly above: Set<object>;
   /** Objects that were written: what is shared many times over is walked once. */
@@ -59,7 +59,7 @@ interface Walk extends KeyOptions {
 /** Longer texts inside others are replaced by their hash, or values that share parts would grow without bound. */
 const longText = 400;
 
-function textOf(value: unknown, path: string, options: Walk): string {
+function textOf(value: unknown, path: string, options: KeyWalk): string {
   switch (typeof value) {
     case "string":
       return JSON.stringify(value);
@@ -89,7 +89,7 @@ function opaque(path: string, what: string, options: KeyOptions): string {
   return `<${what}>`;
 }
 
-function objectText(value: object, path: string, options: Walk): string {
+function objectText(value: object, path: string, options: KeyWalk): string {
   const { above, known } = options;
   const before = known.get(value);
   if (before !== undefined) return before;

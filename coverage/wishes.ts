@@ -4,15 +4,15 @@ import type { Cases } from "./found-cases.ts";
 import { freeze } from "./freeze.ts";
 import type { Flow, Lessons } from "./learn.ts";
 import { isPlain, join, spy } from "./phantom.ts";
-import type { Random } from "./random.ts";
-import { candidates, valueAt, type Place, type Sample, type Samples } from "./samples.ts";
+import type { RepeatableRandom } from "./random.ts";
+import { candidates, valueAt, type PayloadSlot, type Sample, type Samples } from "./samples.ts";
 import { keyOf } from "./values.ts";
 import type { World } from "./world.ts";
 
 /** Values by place. */
 export type Wish = ReadonlyMap<string, unknown>;
 
-interface Pool {
+interface ValuePool {
   readonly path: string;
   readonly values: readonly unknown[];
   /** Those that look like what has come there before: it has passed the checks on the way. */
@@ -29,9 +29,9 @@ export class Wishes {
   readonly #chart: Chart;
   readonly #lessons: Lessons;
   readonly #cases: Cases;
-  readonly #random: Random;
+  readonly #random: RepeatableRandom;
 
-  constructor(chart: Chart, lessons: Lessons, cases: Cases, random: Random) {
+  constructor(chart: Chart, lessons: Lessons, cases: Cases, random: RepeatableRandom) {
     this.#chart = chart;
     this.#lessons = lessons;
     this.#cases = cases;
@@ -73,7 +73,7 @@ export class Wishes {
       }
     };
     decide(snapshot.context);
-    const pools = new Map<string, Pool>();
+    const pools = new Map<string, ValuePool>();
     const literals = this.#lessons.literalsFor([id]);
     const wishes = new Map<string, Wish>();
     let best: Wish = new Map();
@@ -102,7 +102,7 @@ export class Wishes {
     return ![...reads].some((other) => other.startsWith(`${path}.`)) && this.#flowTo(path) !== undefined;
   }
 
-  #pool(path: string, snapshot: World["snapshot"], literals: readonly unknown[]): Pool {
+  #pool(path: string, snapshot: World["snapshot"], literals: readonly unknown[]): ValuePool {
     const { type = "", leaf = "" } = this.#flowTo(path) ?? {};
     const values = candidates(placeLike(path, valueAt(snapshot.context, path)), literals);
     const before = new Set(
@@ -157,9 +157,9 @@ export class Wishes {
   }
 }
 
-function placeLike(path: string, value: unknown): Place {
+function placeLike(path: string, value: unknown): PayloadSlot {
   // A text may stand there only because nothing better was known.
-  const kinds: Readonly<Record<string, Place["kind"]>> = { number: "number", boolean: "flag" };
+  const kinds: Readonly<Record<string, PayloadSlot["kind"]>> = { number: "number", boolean: "flag" };
   return { path, kind: kinds[typeof value] ?? "any" };
 }
 

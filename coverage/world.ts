@@ -28,7 +28,7 @@ export interface Effect {
   readonly params?: unknown;
 }
 
-export interface Timer {
+export interface PendingTimer {
   readonly id: string;
   readonly event: AnyEvent;
   readonly dueMs: number;
@@ -39,7 +39,7 @@ export interface Timer {
 export interface World {
   readonly snapshot: AnyMachineSnapshot;
   readonly nowMs: number;
-  readonly timers: readonly Timer[];
+  readonly timers: readonly PendingTimer[];
   /** Invoked actors that have ended already. */
   readonly settled: ReadonlySet<unknown>;
   readonly order: number;
@@ -85,10 +85,10 @@ interface SpawnParams {
   readonly input?: unknown;
 }
 
-interface Draft {
+interface WorldDraft {
   snapshot: AnyMachineSnapshot;
   nowMs: number;
-  timers: Timer[];
+  timers: PendingTimer[];
   settled: ReadonlySet<unknown>;
   order: number;
   events: number;
@@ -108,7 +108,7 @@ export class Stepper {
   readonly #scope: object;
   readonly #habits: Habits;
   #actions: ExecutableAction[] = [];
-  #draft: Draft | null = null;
+  #draft: WorldDraft | null = null;
   /** Steps taken so far. */
   count = 0;
 
@@ -146,7 +146,7 @@ export class Stepper {
   }
 
   start(input: unknown): Step {
-    const draft: Draft = {
+    const draft: WorldDraft = {
       snapshot: undefined as never,
       nowMs: 0,
       timers: [],
@@ -213,8 +213,8 @@ export class Stepper {
     });
   }
 
-  #on(world: World, run: (draft: Draft) => void): Step {
-    const draft: Draft = {
+  #on(world: World, run: (draft: WorldDraft) => void): Step {
+    const draft: WorldDraft = {
       snapshot: world.snapshot,
       nowMs: world.nowMs,
       timers: [...world.timers],
@@ -226,7 +226,7 @@ export class Stepper {
     return this.#run(draft, world, () => run(draft));
   }
 
-  #run(draft: Draft, before: World | null, run: () => void): Step {
+  #run(draft: WorldDraft, before: World | null, run: () => void): Step {
     this.count += 1;
     this.#draft = draft;
     let error: string | null = null;
@@ -248,7 +248,7 @@ export class Stepper {
     return { world, taken, outcomes, effects, visited, error };
   }
 
-  #receive(draft: Draft, event: AnyEvent): void {
+  #receive(draft: WorldDraft, event: AnyEvent): void {
     this.#handle(draft, event);
     for (let sent = 0; draft.own.length > 0; sent += 1) {
       if (sent > maxOwnEvents)
@@ -257,7 +257,7 @@ export class Stepper {
     }
   }
 
-  #handle(draft: Draft, event: AnyEvent): void {
+  #handle(draft: WorldDraft, event: AnyEvent): void {
     // An actor whose machine is done takes nothing any more.
     if (draft.snapshot.status !== "active") return;
     const taken = draft.taken.length;
@@ -278,7 +278,7 @@ export class Stepper {
     if (!isEqual(copy.context, snapshot.context)) this.#habits.isInPlace = true;
   }
 
-  #macrostep(draft: Draft, step: () => AnyMachineSnapshot): void {
+  #macrostep(draft: WorldDraft, step: () => AnyMachineSnapshot): void {
     this.#actions = [];
     const { outcomes } = this.chart;
     outcomes.length = 0;
@@ -302,7 +302,7 @@ export class Stepper {
   }
 
   /** What an action asks for: a timer, an event to itself, or an effect that is only told. */
-  #take(draft: Draft, { type, params }: ExecutableAction): void {
+  #take(draft: WorldDraft, { type, params }: ExecutableAction): void {
     switch (type) {
       case "xstate.raise": {
         const { event, id, delay } = params as RaiseParams;
@@ -352,13 +352,13 @@ export class Stepper {
     return to === this.#parent ? "parent" : to.id;
   }
 
-  #arm(draft: Draft, id: string, event: AnyEvent, delayMs: number): void {
+  #arm(draft: WorldDraft, id: string, event: AnyEvent, delayMs: number): void {
     draft.timers = draft.timers.filter((timer) => timer.id !== id);
     draft.order += 1;
     draft.timers.push({ id, event, dueMs: draft.nowMs + Math.max(0, delayMs), order: draft.order });
   }
 
-  #tell(draft: Draft, effect: Effect): void {
+  #tell(draft: WorldDraft, effect: Effect): void {
     draft.effects.push(effect);
     const react = this.#model.reactions?.[effect.type];
     if (react === undefined) return;
@@ -401,11 +401,11 @@ function withCopiedContext(snapshot: AnyMachineSnapshot, limit: number): AnyMach
   return Object.assign(made, snapshot, { context: copyPlain(snapshot.context as unknown, limit) });
 }
 
-function earliest(timers: readonly Timer[]): Timer | undefined {
+function earliest(timers: readonly PendingTimer[]): PendingTimer | undefined {
   return [...timers].sort((a, b) => a.dueMs - b.dueMs || a.order - b.order)[0];
 }
 
-function emptyRecord(): Pick<Draft, "taken" | "outcomes" | "effects" | "visited" | "own"> {
+function emptyRecord(): Pick<WorldDraft, "taken" | "outcomes" | "effects" | "visited" | "own"> {
   return { taken: [], outcomes: [], effects: [], visited: new Set(), own: [] };
 }
 

@@ -1,3 +1,5 @@
+import type { AnyStateMachine, StateValueFrom } from "xstate";
+
 /** A row of a table of empty cells: see cells.ts. */
 export interface EmptyCells<Configuration extends string = string> {
   readonly kind: "ignored" | "refused" | "forwarded";
@@ -6,3 +8,12 @@ export interface EmptyCells<Configuration extends string = string> {
   readonly why: string;
   readonly where: readonly Configuration[];
 }
+
+type TopOf<Value> = Value extends string ? Value : keyof Value;
+type FirstOf<Name> = Name extends `${infer First}.${string}` ? First : Name;
+type TrueIfNone<Missing> = [Missing] extends [never] ? true : Missing;
+
+/** `true`, if each top-level state of the machine begins one of the configurations. Otherwise the missing states. */
+export type ListsEveryState<Machine extends AnyStateMachine, Configuration> = TrueIfNone<
+  Exclude<TopOf<StateValueFrom<Machine>>, FirstOf<Configuration>>
+>;

@@ -192,7 +192,7 @@ export interface ClockOptions {
   readonly onError: (error: unknown) => void;
 }
 
-interface Timer {
+interface VirtualTimer {
   readonly dueMs: number;
   readonly callback: () => void;
   due: Due | undefined;
@@ -206,7 +206,7 @@ export class ProcessClock implements Clock {
   readonly name: string;
   readonly #options: ClockOptions;
   readonly #time: VirtualTime;
-  readonly #timers = new Set<Timer>();
+  readonly #timers = new Set<VirtualTimer>();
   #rate: number;
   /** Monotonic milliseconds at `#baseUs`. */
   #baseMs: number;
@@ -244,8 +244,8 @@ export class ProcessClock implements Clock {
     return Math.floor(wallEpochMs + (this.#time.nowUs * this.#wallRate) / 1000 + this.#wallOffsetMs);
   }
 
-  setTimer(callback: () => void, delayMs: number): Timer {
-    const timer: Timer = { dueMs: this.now() + Math.max(0, delayMs), callback, due: undefined };
+  setTimer(callback: () => void, delayMs: number): VirtualTimer {
+    const timer: VirtualTimer = { dueMs: this.now() + Math.max(0, delayMs), callback, due: undefined };
     if (!this.#alive) return timer;
     this.#timers.add(timer);
     this.#arm(timer);
@@ -253,7 +253,7 @@ export class ProcessClock implements Clock {
   }
 
   clearTimer(handle: unknown): void {
-    const timer = handle as Timer;
+    const timer = handle as VirtualTimer;
     this.#timers.delete(timer);
     if (timer.due !== undefined) this.#time.cancel(timer.due);
     timer.due = undefined;
@@ -338,7 +338,7 @@ export class ProcessClock implements Clock {
     return this.#rate;
   }
 
-  #arm(timer: Timer): void {
+  #arm(timer: VirtualTimer): void {
     const { timerSlackUs, random } = this.#options;
     const delayUs = Math.max(0, ((timer.dueMs - this.now()) * 1000) / this.#rate);
     // One more, so that rounding never lets a timer see a time before its own.

@@ -51,8 +51,8 @@ export type FaultKind = (typeof faultKinds)[number];
  * of the scene's own; `sender` and `receiver` are those of the frame that set a fault off.
  */
 export const leaderRole = "leader";
-export type Role = typeof leaderRole | `other${number}` | "sender" | "receiver";
-export type Who = NodeName | Role;
+export type FaultRole = typeof leaderRole | `other${number}` | "sender" | "receiver";
+export type Who = NodeName | FaultRole;
 
 /** Faults that belong together agree on who is who: decided at `atMs`. */
 export interface Scene {

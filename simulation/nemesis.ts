@@ -18,7 +18,7 @@ import type { FramePick } from "./frame-rules.ts";
 import { Losses } from "./losses.ts";
 import { calmNetwork, type LinkConditions } from "./network.ts";
 import { isKnownAsOld } from "./old-copies.ts";
-import { Operator } from "./operator.ts";
+import { SimulatedOperator } from "./operator.ts";
 import { streamOf, type SeededRandom } from "./random.ts";
 
 export { faultKinds, type FaultKind } from "./faults.ts";
@@ -39,7 +39,7 @@ export class Nemesis {
   /** How often each kind has happened to somebody. */
   readonly counts = Object.fromEntries(faultKinds.map((kind) => [kind, 0])) as Record<FaultKind, number>;
   readonly losses: Losses;
-  readonly operator: Operator;
+  readonly operator: SimulatedOperator;
   readonly #cluster: Cluster;
   readonly #baseline: LinkConditions;
   readonly #disk: DiskConditions;
@@ -63,7 +63,7 @@ export class Nemesis {
   constructor(cluster: Cluster, network: LinkConditions, disk: DiskConditions, seed: string | number) {
     this.#cluster = cluster;
     this.losses = new Losses(cluster);
-    this.operator = new Operator(cluster, this.losses);
+    this.operator = new SimulatedOperator(cluster, this.losses);
     this.#baseline = network;
     this.#disk = disk;
     this.#seed = seed;

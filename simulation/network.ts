@@ -71,7 +71,7 @@ interface Subscriber {
 }
 
 /** What is known of one direction between two processes, over all their boots. */
-interface Link {
+interface NetworkLink {
   readonly random: SeededRandom;
   /** When its last ordered frame arrives. */
   lastArrivalUs: number;
@@ -97,7 +97,7 @@ export class Network {
   /** By kind of channel, then by its node or client. */
   readonly #subscribers = new Map<Channel["kind"], Map<string, Set<Subscriber>>>();
   /** By sender, then by receiver. */
-  readonly #links = new Map<string, Map<string, Link>>();
+  readonly #links = new Map<string, Map<string, NetworkLink>>();
   /** Frames that were reported undelivered: nobody gets them later either. */
   readonly #refused = new WeakSet<Batch>();
   /** By receiver: when the last held frame arrives. */
@@ -190,7 +190,7 @@ export class Network {
     }
   }
 
-  #arrivalUs(link: Link): number {
+  #arrivalUs(link: NetworkLink): number {
     const { random } = link;
     const { time } = this.options;
     const { late, lateUs, ordered } = this.conditions;
@@ -204,7 +204,7 @@ export class Network {
     return link.lastArrivalUs;
   }
 
-  #link(from: string, to: string): Link {
+  #link(from: string, to: string): NetworkLink {
     let links = this.#links.get(from);
     if (links === undefined) this.#links.set(from, (links = new Map()));
     let link = links.get(to);

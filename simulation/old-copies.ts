@@ -2,7 +2,7 @@
 import type { Start } from "#machines/protocol/messages";
 import { hasSeen } from "#services/identity/node-record";
 
-interface NodeFile {
+interface NodeRecordJson {
   readonly instance: string;
   readonly starts: readonly Start[];
   readonly others: readonly (readonly [string, Start])[];
@@ -16,6 +16,6 @@ export function isKnownAsOld(copy: Uint8Array | undefined, other: Uint8Array | u
   return known !== undefined && !hasSeen(starts, known);
 }
 
-function read(bytes: Uint8Array): NodeFile {
-  return JSON.parse(Buffer.from(bytes).toString()) as NodeFile;
+function read(bytes: Uint8Array): NodeRecordJson {
+  return JSON.parse(Buffer.from(bytes).toString()) as NodeRecordJson;
 }

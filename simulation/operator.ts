@@ -16,7 +16,7 @@ const moveTimeoutMs = 6000;
 /** The cluster forms within this; it takes a tenth. */
 const formWithinMs = 20_000;
 
-export class Operator {
+export class SimulatedOperator {
   /** How calls ended, by command and code. */
   readonly counts: Record<string, number> = {};
   /** Ensembles that were deleted, or may have been. */

@@ -50,7 +50,7 @@ export interface Schedule {
   readonly operations: readonly PlannedOperation[];
 }
 
-export interface PlanOptions {
+export interface RunPlanOptions {
   readonly seed: string | number;
   /** 5 unless given. */
   readonly nodes?: number;
@@ -88,7 +88,7 @@ const simulationSettings: Partial<Settings> = { restartMaxMs: 2000, requestTimeo
 /** Where reads ask a quorum, a machine may stand still with both its clocks: docs/SETTINGS.md. */
 const virtualMachine: Partial<Settings> = { trustLease: false };
 
-export function planOf(options: PlanOptions): Required<Schedule> {
+export function planOf(options: RunPlanOptions): Required<Schedule> {
   const { seed, schedule } = options;
   if (schedule?.setup !== undefined) return { ...schedule, setup: schedule.setup };
   const random = streamOf(seed, "plan");
@@ -168,7 +168,7 @@ function drawSharers(seed: string | number): number {
   return random.chance(0.25) ? random.between(2, 4) : 0;
 }
 
-function isSized({ clients, keys, operationsPerSecond }: PlanOptions): boolean {
+function isSized({ clients, keys, operationsPerSecond }: RunPlanOptions): boolean {
   return [clients, keys, operationsPerSecond].some((size) => size !== undefined);
 }
 
@@ -189,7 +189,7 @@ function planLosses(options: Omit<NemesisOptions, "kinds">): Fault[] {
 
 type Load = Omit<Parameters<typeof planWorkload>[0], "scenes">;
 
-function loadOf(options: PlanOptions, theme: Theme, random: SeededRandom, untilMs: number): Load {
+function loadOf(options: RunPlanOptions, theme: Theme, random: SeededRandom, untilMs: number): Load {
   const { seed, fixed = false } = options;
   const drawnStyle = random.pick(theme.styles);
   const style = isSized(options) ? "crowd" : drawnStyle;
@@ -214,7 +214,7 @@ function loadOf(options: PlanOptions, theme: Theme, random: SeededRandom, untilM
   };
 }
 
-function settingsFor({ settings }: PlanOptions, theme: Theme, random: SeededRandom): Partial<Settings> {
+function settingsFor({ settings }: RunPlanOptions, theme: Theme, random: SeededRandom): Partial<Settings> {
   const timing = random.pick(theme.timings)(random);
   const withoutTrust = random.chance(0.1);
   const checksAll = random.chance(0.15);

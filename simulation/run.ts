@@ -4,7 +4,7 @@ import type { Batch } from "#machines/protocol/ports";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { loadLocks } from "#services/client/locks/calls";
 import { Cluster, ensembleName, spareEnsemble, type LogLine } from "./cluster.ts";
-import type { Operation } from "./judges/history.ts";
+import type { RecordedOperation } from "./judges/history.ts";
 import { explainFault, judgeHistory, type LinearizabilityFault } from "./judges/linearizability.ts";
 import type { Violation } from "./judges/verdict.ts";
 import type { FaultKind } from "./faults.ts";
@@ -12,13 +12,13 @@ import type { FrameKind } from "./frame-rules.ts";
 import { ServiceJudge } from "./judges/service.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { NetworkCounts } from "./network.ts";
-import { planOf, warmUpMs, type PlanOptions, type Schedule } from "./plan.ts";
+import { planOf, warmUpMs, type RunPlanOptions, type Schedule } from "./plan.ts";
 import { Sharers } from "./sharers.ts";
 import { ensembleOf, modifiers, Workload, type WorkloadCounts } from "./workload.ts";
 
 export type { Schedule } from "./plan.ts";
 
-export interface SimulateOptions extends PlanOptions {
+export interface SimulateOptions extends RunPlanOptions {
   /** Ends at the first violation that is found while it runs. */
   readonly stopAtFirst?: boolean;
   readonly freeze?: boolean;
@@ -59,7 +59,7 @@ export interface SimulationResult {
   readonly traceHash: string;
   readonly stats: SimulationStats;
   readonly schedule: Schedule;
-  readonly history: readonly Operation[];
+  readonly history: readonly RecordedOperation[];
   readonly recording: readonly TraceRecord[];
 }
 

@@ -11,7 +11,8 @@ export interface Shrunk {
   readonly runs: number;
 }
 
-type Part = { readonly fault: Schedule["faults"][number] } | { readonly operation: Schedule["operations"][number] };
+type SchedulePart =
+  { readonly fault: Schedule["faults"][number] } | { readonly operation: Schedule["operations"][number] };
 
 export interface ShrinkLimits {
   /** Most runs to spend. */
@@ -70,16 +71,19 @@ export async function shrink(
   return { result: best, runs };
 }
 
-function inOrder({ faults, operations }: Schedule): Part[] {
-  const parts: Part[] = [...faults.map((fault) => ({ fault })), ...operations.map((operation) => ({ operation }))];
+function inOrder({ faults, operations }: Schedule): SchedulePart[] {
+  const parts: SchedulePart[] = [
+    ...faults.map((fault) => ({ fault })),
+    ...operations.map((operation) => ({ operation })),
+  ];
   return parts.sort((a, b) => startOf(a) - startOf(b));
 }
 
-function startOf(part: Part): number {
+function startOf(part: SchedulePart): number {
   return "fault" in part ? part.fault.atMs : part.operation.atMs;
 }
 
-function toSchedule(parts: readonly Part[]): Pick<Schedule, "faults" | "operations"> {
+function toSchedule(parts: readonly SchedulePart[]): Pick<Schedule, "faults" | "operations"> {
   return {
     faults: parts.flatMap((part) => ("fault" in part ? [part.fault] : [])),
     operations: parts.flatMap((part) => ("operation" in part ? [part.operation] : [])),

@@ -39,14 +39,14 @@ const headerBytes = 350;
 /** Elements of a frame beside its messages. */
 const headerElements = 8;
 
-interface Size {
+interface EncodedSize {
   /** No fewer than msgpack will use. */
   bytes: number;
   /** Exactly what the receiver's scan will count. */
   elements: number;
 }
 
-function measure(wire: unknown, size: Size): void {
+function measure(wire: unknown, size: EncodedSize): void {
   size.elements += 1;
   if (typeof wire === "string") {
     size.bytes += (wire.length > 64 ? Buffer.byteLength(wire) : wire.length * 3) + 5;
@@ -70,7 +70,7 @@ class Filling {
   #bytes = headerBytes;
   #elements = headerElements;
   readonly #maxBytes: number;
-  readonly #size: Size = { bytes: 0, elements: 0 };
+  readonly #size: EncodedSize = { bytes: 0, elements: 0 };
   /** The run that the last message is in. */
   #run: Run | null = null;
   #first: Message | null = null;
@@ -178,13 +178,13 @@ export function encodeFrame(header: FrameHeader, messages: readonly unknown[]): 
   return packr.pack(fields);
 }
 
-export type Decoded =
+export type DecodedFrame =
   /** `skipped`: messages and fields of a newer version that were left out. `part`: what the frame holds instead of messages. */
   | { readonly ok: true; readonly batch: Batch; readonly skipped: number; readonly part?: Part }
   | { readonly ok: false; readonly reason: string };
 
 /** Never throws. @param user whose frame it is, as the bus knows it: the frame does not say. */
-export function decodeFrame(bytes: Uint8Array, maxFrameBytes: number, user = ""): Decoded {
+export function decodeFrame(bytes: Uint8Array, maxFrameBytes: number, user = ""): DecodedFrame {
   if (bytes.length > maxFrameBytes) return { ok: false, reason: "too large" };
   const decoded = decodeSafely(bytes, (wire) => toBatch(wire, user));
   return decoded.ok ? decoded.value : decoded;
@@ -204,7 +204,7 @@ function decodeSafely<T>(bytes: Uint8Array, decode: (wire: unknown) => T): Safel
   }
 }
 
-function toBatch(wire: unknown, user: string): Decoded {
+function toBatch(wire: unknown, user: string): DecodedFrame {
   if (!Array.isArray(wire)) throw new Malformed("a frame");
   const [version, cluster, sender, boot, frame, messages, connection] = wire as unknown[];
   if (version !== frameVersion) throw new Malformed(`frame version ${frameVersion}, not ${String(version)}`);
@@ -238,7 +238,7 @@ export class FrameReader {
   }
 
   /** As `decodeFrame`. A frame with a part gives no messages, but for the last one: it gives the whole. */
-  read(bytes: Uint8Array, maxFrameBytes: number, user = ""): Decoded {
+  read(bytes: Uint8Array, maxFrameBytes: number, user = ""): DecodedFrame {
     const frame = decodeFrame(bytes, maxFrameBytes, user);
     if (!frame.ok || frame.part === undefined) return frame;
     const whole = this.#parts.add(frame.batch, frame.part);

@@ -211,7 +211,9 @@ export function list<T>(item: Field<T>, most: number): Field<readonly T[]> {
   };
 }
 
-type Fields<T> = { readonly [K in keyof T]-?: Field<T[K]> };
+/** The fields of a message. Its `type` is sent as a number before them. */
+export type MessageFields<T> = { readonly [K in Exclude<keyof T, "type">]-?: Field<T[K]> };
+type TupleFields<T> = { readonly [K in keyof T]-?: Field<T[K]> };
 type Entries = readonly (readonly [string, Field<unknown>])[];
 type Loose = Record<string, unknown>;
 
@@ -242,7 +244,7 @@ function decodeInto(into: Loose, entries: Entries, wire: readonly unknown[], sta
 }
 
 /** Fields in a fixed order. A newer version may add some at the end. */
-export function tuple<T extends object>(fields: Fields<T>): Field<T> {
+export function tuple<T extends object>(fields: TupleFields<T>): Field<T> {
   const entries = entriesOf(fields);
   const least = leastOf(entries);
   return {

@@ -15,8 +15,6 @@ import type { Stamp } from "#machines/protocol/ring-stamp";
 import { isAtomText, type RingTerm } from "#machines/protocol/ring-key";
 import * as f from "./fields.ts";
 
-type Fields<T> = { readonly [K in Exclude<keyof T, "type">]-?: f.Field<T[K]> };
-
 const term: f.Field<RingTerm> = {
   encode: (value) => (typeof value === "string" ? value : [value.atom]),
   decode: (wire) => {
@@ -46,7 +44,7 @@ const stampOrNull: f.Field<Stamp | null> = {
   decode: (wire) => (wire === null ? null : stamp.decode(wire)),
 };
 
-type BodyOf<K> = Omit<Extract<VnodeBody, { kind: K }>, "kind">;
+type VnodeBodyOf<K> = Omit<Extract<VnodeBody, { kind: K }>, "kind">;
 
 /** Bodies in the order of their numbers: never reorder, only append. */
 const bodies = {
@@ -54,7 +52,7 @@ const bodies = {
   notFound: { stamp: stampOrNull },
   found: { value: bytes, stamp },
   error: { reason: f.oneOf(vnodeErrors), stamp: stampOrNull },
-} satisfies { readonly [K in VnodeBody["kind"]]: Fields<BodyOf<K>> };
+} satisfies { readonly [K in VnodeBody["kind"]]: f.MessageFields<VnodeBodyOf<K>> };
 const body = f.tagged<VnodeBody>("a vnode's reply", "kind", bodies);
 
 const question = { op: f.oneOf(ringOps), bucket: term, key: term, value: f.value, stamp: stampOrNull };
@@ -62,8 +60,8 @@ const reply = f.tuple<RingReply>({ partition, node: f.name, fallback: f.bool, bo
 
 /** In the order of their numbers, after those of schema.ts. */
 export const ringShapes = {
-  vnodeCommand: { req: f.uint, partition, ...question } satisfies Fields<VnodeCommand>,
-  vnodeReply: { req: f.uint, partition, body } satisfies Fields<VnodeReply>,
+  vnodeCommand: { req: f.uint, partition, ...question } satisfies f.MessageFields<VnodeCommand>,
+  vnodeReply: { req: f.uint, partition, body } satisfies f.MessageFields<VnodeReply>,
   ringRequest: {
     id: f.uint,
     ...question,
@@ -71,7 +69,7 @@ export const ringShapes = {
     required: f.uint,
     primaries: f.uint,
     timeoutMs: f.ms,
-  } satisfies Fields<RingRequest>,
+  } satisfies f.MessageFields<RingRequest>,
   ringResponse: {
     id: f.uint,
     end: f.oneOf(ringEnds),
@@ -81,5 +79,5 @@ export const ringShapes = {
     replies: f.list(reply, maxPartitions),
     missing: f.list(partition, maxPartitions),
     message: f.explanation,
-  } satisfies Fields<RingResponse>,
+  } satisfies f.MessageFields<RingResponse>,
 };

@@ -64,8 +64,6 @@ import * as f from "./fields.ts";
 import { ringShapes } from "./ring-fields.ts";
 import { traceRecord } from "./trace-field.ts";
 
-type Fields<T> = { readonly [K in Exclude<keyof T, "type">]-?: f.Field<T[K]> };
-
 const header = { ensemble: f.name, from: f.peer, to: f.peer };
 const maxListed = 65_536;
 /** Of the tree, in one question and in its answer. */
@@ -73,7 +71,7 @@ const maxPages = 4096;
 /** Most nodes that one list of names may have. */
 const maxNames = 1024;
 
-type BodyOf<K> = Omit<Extract<ReplyBody, { kind: K }>, "kind">;
+type ReplyBodyOf<K> = Omit<Extract<ReplyBody, { kind: K }>, "kind">;
 
 /** Bodies in the order of their numbers: never reorder, only append. */
 const bodies = {
@@ -88,7 +86,7 @@ const bodies = {
   objects: { trusted: f.bool, objects: f.list(f.object, maxListed), missing: f.list(f.key, maxListed) },
   stored: { seq: f.uint },
   holding: { keys: f.list(f.key, maxListed) },
-} satisfies { readonly [K in ReplyBody["kind"]]: Fields<BodyOf<K>> };
+} satisfies { readonly [K in ReplyBody["kind"]]: f.MessageFields<ReplyBodyOf<K>> };
 
 const body = f.tagged<ReplyBody>("a reply body", "kind", bodies);
 
@@ -168,23 +166,29 @@ const clusterDigest = f.tuple<ClusterDigest>({
 const start = f.tuple<Start>({ boot: f.name, age: f.uint });
 
 const shapes = {
-  probe: { ...header, req: f.uint } satisfies Fields<Probe>,
-  prepare: { ...header, req: f.uint, epoch: f.uint } satisfies Fields<Prepare>,
-  newEpoch: { ...header, req: f.uint, epoch: f.uint } satisfies Fields<NewEpoch>,
-  commit: { ...header, req: f.uint, fact: f.fact } satisfies Fields<Commit>,
-  checkEpoch: { ...header, req: f.uint, epoch: f.uint } satisfies Fields<CheckEpoch>,
-  exchange: { ...header, req: f.uint, epoch: f.uint, sync: f.bool, joined: f.joined } satisfies Fields<ExchangeRequest>,
+  probe: { ...header, req: f.uint } satisfies f.MessageFields<Probe>,
+  prepare: { ...header, req: f.uint, epoch: f.uint } satisfies f.MessageFields<Prepare>,
+  newEpoch: { ...header, req: f.uint, epoch: f.uint } satisfies f.MessageFields<NewEpoch>,
+  commit: { ...header, req: f.uint, fact: f.fact } satisfies f.MessageFields<Commit>,
+  checkEpoch: { ...header, req: f.uint, epoch: f.uint } satisfies f.MessageFields<CheckEpoch>,
+  exchange: {
+    ...header,
+    req: f.uint,
+    epoch: f.uint,
+    sync: f.bool,
+    joined: f.joined,
+  } satisfies f.MessageFields<ExchangeRequest>,
   tree: {
     ...header,
     req: f.uint,
     epoch: f.uint,
     level: f.level,
     indices: f.list(f.segment, maxPages),
-  } satisfies Fields<TreeRequest>,
-  fetch: { ...header, req: f.uint, epoch: f.uint, keys: f.list(f.key, maxListed) } satisfies Fields<Fetch>,
-  put: { ...header, req: f.uint, epoch: f.uint, object: f.object } satisfies Fields<Put>,
-  handover: { ...header, epoch: f.uint, successor: f.peerOrEmpty } satisfies Fields<Handover>,
-  reply: { ...header, req: f.uint, epoch: f.uint, body } satisfies Fields<Reply>,
+  } satisfies f.MessageFields<TreeRequest>,
+  fetch: { ...header, req: f.uint, epoch: f.uint, keys: f.list(f.key, maxListed) } satisfies f.MessageFields<Fetch>,
+  put: { ...header, req: f.uint, epoch: f.uint, object: f.object } satisfies f.MessageFields<Put>,
+  handover: { ...header, epoch: f.uint, successor: f.peerOrEmpty } satisfies f.MessageFields<Handover>,
+  reply: { ...header, req: f.uint, epoch: f.uint, body } satisfies f.MessageFields<Reply>,
   request: {
     id: f.uint,
     floor: f.uint,
@@ -198,7 +202,7 @@ const shapes = {
     version: f.version,
     readRepair: f.bool,
     timeoutMs: f.ms,
-  } satisfies Fields<ClientRequest>,
+  } satisfies f.MessageFields<ClientRequest>,
   response: {
     id: f.uint,
     code: f.oneOf(responseCodes),
@@ -208,8 +212,8 @@ const shapes = {
     leader: f.nameOrEmpty,
     epoch: f.uint,
     nodeTime: f.uint,
-  } satisfies Fields<ClientResponse>,
-  locate: { id: f.uint, ensemble: f.nameOrNull } satisfies Fields<Locate>,
+  } satisfies f.MessageFields<ClientResponse>,
+  locate: { id: f.uint, ensemble: f.nameOrNull } satisfies f.MessageFields<Locate>,
   located: {
     id: f.uint,
     node: f.name,
@@ -225,7 +229,7 @@ const shapes = {
       }),
     ),
     versions: f.since(f.orNull(versions), null),
-  } satisfies Fields<Located>,
+  } satisfies f.MessageFields<Located>,
   admin: {
     id: f.uint,
     command: f.oneOf(adminCommands),
@@ -236,47 +240,52 @@ const shapes = {
     backend: f.retired(legacyBackend),
     options: f.text(maxOptionsLength),
     timeoutMs: f.ms,
-  } satisfies Fields<AdminRequest & LegacyBackend>,
+  } satisfies f.MessageFields<AdminRequest & LegacyBackend>,
   adminDone: {
     id: f.uint,
     code: f.oneOf(adminCodes),
     message: f.explanation,
     result: f.text(4 * maxAccessLength),
-  } satisfies Fields<AdminDone>,
-  watch: { id: f.name, ms: f.ms } satisfies Fields<Watch>,
-  trace: { node: f.name, boot: f.name, records: f.list(traceRecord, 4096), gap: f.uint } satisfies Fields<TraceBatch>,
+  } satisfies f.MessageFields<AdminDone>,
+  watch: { id: f.name, ms: f.ms } satisfies f.MessageFields<Watch>,
+  trace: {
+    node: f.name,
+    boot: f.name,
+    records: f.list(traceRecord, 4096),
+    gap: f.uint,
+  } satisfies f.MessageFields<TraceBatch>,
   reapCheck: {
     ...header,
     req: f.uint,
     epoch: f.uint,
     tombstones: f.list(f.tombstone, maxListed),
-  } satisfies Fields<ReapCheck>,
-  reap: { ...header, epoch: f.uint, tombstones: f.list(f.tombstone, maxListed) } satisfies Fields<Reap>,
-  askCluster: {} satisfies Fields<AskCluster>,
+  } satisfies f.MessageFields<ReapCheck>,
+  reap: { ...header, epoch: f.uint, tombstones: f.list(f.tombstone, maxListed) } satisfies f.MessageFields<Reap>,
+  askCluster: {} satisfies f.MessageFields<AskCluster>,
   knownCluster: {
     node: f.name,
     instance: f.name,
     members: names,
     state: f.orNull(clusterState),
-  } satisfies Fields<KnownCluster>,
+  } satisfies f.MessageFields<KnownCluster>,
   gossip: {
     node: f.name,
     cluster: f.name,
     summary: f.text(64),
     digest: f.orNull(clusterDigest),
     news: f.orNull(clusterState),
-  } satisfies Fields<Gossip>,
+  } satisfies f.MessageFields<Gossip>,
   members: {
     id: f.uint,
     ensemble: f.name,
     changes: f.list(f.tuple<MemberChange>({ op: f.oneOf(["add", "remove"] as const), peer: f.peer }), maxMembers),
-  } satisfies Fields<MembersRequest>,
+  } satisfies f.MessageFields<MembersRequest>,
   membersDone: {
     id: f.uint,
     code: f.oneOf(membersCodes),
     message: f.explanation,
     leader: f.nameOrEmpty,
-  } satisfies Fields<MembersDone>,
+  } satisfies f.MessageFields<MembersDone>,
   ...ringShapes,
   hello: {
     instance: f.name,
@@ -285,22 +294,22 @@ const shapes = {
     wantsAnswer: f.bool,
     versions,
     incarnation: f.since(f.orNull(f.uint), null),
-  } satisfies Fields<Hello>,
-  staleStart: { instance: f.name, start } satisfies Fields<StaleStart>,
-  beat: { number: f.uint, sums: f.bytes(beatBuckets * beatSumBytes) } satisfies Fields<Beat>,
+  } satisfies f.MessageFields<Hello>,
+  staleStart: { instance: f.name, start } satisfies f.MessageFields<StaleStart>,
+  beat: { number: f.uint, sums: f.bytes(beatBuckets * beatSumBytes) } satisfies f.MessageFields<Beat>,
   beatReply: {
     boot: f.name,
     number: f.uint,
     leaseMs: f.uint,
     equal: f.bytes(beatBuckets / 8),
-  } satisfies Fields<BeatReply>,
+  } satisfies f.MessageFields<BeatReply>,
   lockGranted: {
     ensemble: f.name,
     session: f.name,
     id: f.name,
     epoch: f.uint,
     seq: f.uint,
-  } satisfies Fields<LockGranted>,
+  } satisfies f.MessageFields<LockGranted>,
   change: {
     ensemble: f.name,
     id: f.name,
@@ -311,7 +320,7 @@ const shapes = {
     isDeleted: f.bool,
     value: f.value,
     position: f.since(f.uint, 0),
-  } satisfies Fields<Change>,
+  } satisfies f.MessageFields<Change>,
 } satisfies { readonly [T in MessageType]: object };
 
 /** Types in the order of their numbers: never reorder, only append. */

@@ -20,22 +20,22 @@ export interface SendFrame {
   readonly event: { readonly type: string; readonly [key: string]: Json };
 }
 
-type Check = (one: unknown) => boolean;
-const text: Check = (one) => typeof one === "string";
-const flag: Check = (one) => typeof one === "boolean";
+type FieldCheck = (one: unknown) => boolean;
+const text: FieldCheck = (one) => typeof one === "string";
+const flag: FieldCheck = (one) => typeof one === "boolean";
 const oneOf =
-  (...all: unknown[]): Check =>
+  (...all: unknown[]): FieldCheck =>
   (one) =>
     all.includes(one);
 const listOf =
-  (check: Check): Check =>
+  (check: FieldCheck): FieldCheck =>
   (one) =>
     Array.isArray(one) && one.every(check);
 const texts = listOf(text);
 
 /** Exactly these fields. */
-function shaped<T>(fields: Record<keyof T, Check>): Check {
-  const checks = Object.entries<Check>(fields);
+function shaped<T>(fields: Record<keyof T, FieldCheck>): FieldCheck {
+  const checks = Object.entries<FieldCheck>(fields);
   return (one) =>
     typeof one === "object" &&
     one !== null &&
@@ -66,7 +66,7 @@ function isTree({ states }: ChartDefinition): boolean {
   );
 }
 
-const definition: Check = (one) => chart(one) && isTree(one as ChartDefinition);
+const definition: FieldCheck = (one) => chart(one) && isTree(one as ChartDefinition);
 
 /** Whether it is a list of named charts, as a recording holds it. */
 export const isChartList = listOf(shaped({ name: text, definition }));

@@ -5,7 +5,7 @@ import type { Clock } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
 import type { ApplicationFrame, SendFrame, SendOutcome } from "./application-frames.ts";
 import type { Charts } from "./charts.ts";
-import type { Args } from "./commands.ts";
+import type { CommandArgs } from "./commands.ts";
 import type { Hub } from "./hub.ts";
 import { freeName, nameOf } from "./place.ts";
 
@@ -70,7 +70,7 @@ export class Applications {
   }
 
   /** The command `actor.send`. @returns a `SendOutcome`. @throws QuorateError INVALID_ARGUMENT, UNAVAILABLE */
-  async send({ actor, event }: Args): Promise<Json> {
+  async send({ actor, event }: CommandArgs): Promise<Json> {
     const { type } = (event ?? {}) as { readonly type?: unknown };
     if (typeof actor !== "string" || typeof type !== "string" || /^$|^\*$|^xstate\./.test(type))
       throw new QuorateError("INVALID_ARGUMENT", "an event needs an actor, and a type that is not one of XState's own");
@@ -81,7 +81,7 @@ export class Applications {
     const id = (this.#count += 1);
     return new Promise<SendOutcome>((resolve) => {
       waiting.set(id, resolve);
-      tell({ id, actor: nameOf(actor).slice(prefix.length), event: { ...(event as Args), type } });
+      tell({ id, actor: nameOf(actor).slice(prefix.length), event: { ...(event as CommandArgs), type } });
     }).finally(() => waiting.delete(id));
   }
 }

@@ -4,7 +4,7 @@
  * `cause`.
  */
 import { groupOf, messageMachine, ownerOf } from "./place.ts";
-import type { Entry, LogEntry } from "./stream.ts";
+import type { StreamEntry, LogEntry } from "./stream.ts";
 
 export interface SentMessage {
   readonly to: string;
@@ -35,7 +35,7 @@ export class Causes {
   readonly #caused = new Map<string, LogEntry[]>();
   readonly #messages = new Messages();
 
-  constructor(entries: readonly Entry[]) {
+  constructor(entries: readonly StreamEntry[]) {
     for (const entry of entries) {
       if (entry.what !== "record") continue;
       const { record } = entry;
@@ -155,7 +155,7 @@ function nearest(named: readonly LogEntry[], entry: LogEntry): LogEntry | undefi
   );
 }
 
-interface MessageFields {
+interface TracedMessageFields {
   readonly from: string;
   readonly to: string;
   readonly req: string;
@@ -163,7 +163,7 @@ interface MessageFields {
   readonly ensemble: string;
 }
 
-function fieldsOf({ record }: LogEntry): MessageFields {
+function fieldsOf({ record }: LogEntry): TracedMessageFields {
   const text = (name: string): string => {
     const value = record.data[name];
     return typeof value === "string" ? value : "";
@@ -182,6 +182,6 @@ function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
   else list.push(value);
 }
 
-export function isMessageRecord(entry: Entry): entry is LogEntry {
+export function isMessageRecord(entry: StreamEntry): entry is LogEntry {
   return entry.what === "record" && entry.record.machine === messageMachine;
 }

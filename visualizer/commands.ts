@@ -4,9 +4,9 @@
  */
 import type { Json } from "#machines/protocol/trace";
 import { QuorateError } from "#machines/protocol/errors";
-import type { Command, PageFrame } from "./stream.ts";
+import type { CommandFrame, PageFrame } from "./stream.ts";
 
-export type Args = Readonly<Record<string, Json>>;
+export type CommandArgs = Readonly<Record<string, Json>>;
 
 export interface CommandPort {
   /** True for commands that change something: taken with controls only. */
@@ -14,11 +14,11 @@ export interface CommandPort {
   /** Names of the arguments; others are refused. */
   readonly args: readonly string[];
   /** @throws QuorateError, which the page shows. */
-  run(args: Args): Promise<Json>;
+  run(args: CommandArgs): Promise<Json>;
   /** For the timeline, once it is done; empty for nothing. */
-  note?(args: Args): string;
+  note?(args: CommandArgs): string;
   /** The node that is gone once it is done: the page need not wait for its silence. */
-  ends?(args: Args): string;
+  ends?(args: CommandArgs): string;
 }
 
 export type Commands = ReadonlyMap<string, CommandPort>;
@@ -49,7 +49,7 @@ export class PageFrameError {
  */
 export async function runCommand(
   commands: Commands,
-  { name, args }: Command,
+  { name, args }: CommandFrame,
   values: boolean,
   noted: (text: string) => void,
 ): Promise<Json> {
@@ -75,8 +75,8 @@ export async function runCommand(
 /** Values of keys do not leave the server unless it was told to show them: their length does. */
 function withoutValues(result: Json): Json {
   if (typeof result !== "object" || result === null || Array.isArray(result)) return result;
-  const { entries } = result as Args;
-  if (Array.isArray(entries)) return { ...(result as Args), entries: entries.map(withoutValues) };
+  const { entries } = result as CommandArgs;
+  if (Array.isArray(entries)) return { ...(result as CommandArgs), entries: entries.map(withoutValues) };
   if (!("value" in result)) return result;
   const { value, ...rest } = result as { readonly [key: string]: Json };
   return { ...rest, hidden: `${JSON.stringify(value ?? null).length} characters` };
@@ -115,7 +115,7 @@ export function readPageFrame(text: string): PageFrame | null {
   }
   if (type !== "command" || typeof name !== "string") return null;
   if (typeof args !== "object" || args === null || Array.isArray(args) || !isShallow(args, maxDepth)) return null;
-  return { type, id, name, args: args as Args };
+  return { type, id, name, args: args as CommandArgs };
 }
 
 function isShallow(one: unknown, depth: number): boolean {

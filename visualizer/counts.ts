@@ -12,7 +12,7 @@ interface Tallies {
 /** Names come from the network: their number is bounded. */
 const maxNames = 5000;
 
-export class Coverage {
+export class TraceCounts {
   readonly #machines = new Map<string, Tallies>();
 
   take(record: TraceRecord): void {

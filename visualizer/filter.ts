@@ -3,7 +3,7 @@
  * looked for anywhere; `-` before a word means that it must not hold.
  */
 import { groupOfRecord, placeOf } from "./place.ts";
-import type { Entry, LogEntry } from "./stream.ts";
+import type { StreamEntry, LogEntry } from "./stream.ts";
 
 export const filterFields = [
   "ensemble",
@@ -16,15 +16,15 @@ export const filterFields = [
   "request",
   "actor",
 ] as const;
-type Field = (typeof filterFields)[number];
+type FilterField = (typeof filterFields)[number];
 
 interface Word {
-  readonly field: Field | null;
+  readonly field: FilterField | null;
   readonly text: string;
   readonly isNot: boolean;
 }
 
-export function parseFilter(text: string): (entry: Entry) => boolean {
+export function parseFilter(text: string): (entry: StreamEntry) => boolean {
   const words = text.split(/\s+/).filter((word) => word !== "" && word !== "-");
   const parsed = words.map(parseWord);
   if (parsed.length === 0) return () => true;

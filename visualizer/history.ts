@@ -1,22 +1,22 @@
 /** A stretch of entries with the world before them: tells the world at any of them. Shared by the server and the page. */
-import type { Entry, WorldData } from "./stream.ts";
-import { World } from "./world.ts";
+import type { StreamEntry, WorldData } from "./stream.ts";
+import { InspectedState } from "./world.ts";
 
 /** A copy of the world is kept each so many entries, so that no question folds more than that. */
 const checkpointEvery = 256;
 
-export class History {
-  #base: World;
-  #entries: Entry[];
+export class StreamHistory {
+  #base: InspectedState;
+  #entries: StreamEntry[];
   /** World before entry `index * checkpointEvery`. */
-  #checkpoints: World[] = [];
+  #checkpoints: InspectedState[] = [];
 
-  constructor(base: WorldData, entries: readonly Entry[]) {
-    this.#base = new World(base);
+  constructor(base: WorldData, entries: readonly StreamEntry[]) {
+    this.#base = new InspectedState(base);
     this.#entries = [...entries];
   }
 
-  get entries(): readonly Entry[] {
+  get entries(): readonly StreamEntry[] {
     return this.#entries;
   }
 
@@ -32,7 +32,7 @@ export class History {
     return this.#entries.length > 0 && serial >= this.first && serial <= this.last;
   }
 
-  push(entry: Entry): void {
+  push(entry: StreamEntry): void {
     this.#entries.push(entry);
   }
 
@@ -58,7 +58,7 @@ export class History {
   }
 
   /** The world right after the entry of that serial. */
-  worldAt(serial: number): World {
+  worldAt(serial: number): InspectedState {
     const end = this.indexOf(serial) + 1;
     const from = Math.floor(end / checkpointEvery) * checkpointEvery;
     const world = this.#before(from).copy();
@@ -67,7 +67,7 @@ export class History {
   }
 
   /** `index` is a multiple of `checkpointEvery`. */
-  #before(index: number): World {
+  #before(index: number): InspectedState {
     const wanted = index / checkpointEvery;
     if (this.#checkpoints.length === 0) this.#checkpoints.push(this.#base.copy());
     for (let at = this.#checkpoints.length; at <= wanted; at += 1) {

@@ -7,13 +7,13 @@ import { isMove } from "./place.ts";
 import type {
   AskWindow,
   Definitions,
-  Entry,
+  StreamEntry,
   Gap,
-  Link,
+  LinkState,
   MachineCounts,
   PageFrame,
   ServerFrame,
-  Snapshot,
+  SnapshotFrame,
 } from "./stream.ts";
 import { PageFrameError, type Commands, runCommand } from "./commands.ts";
 
@@ -37,10 +37,10 @@ export interface HubOptions {
 export class Hub {
   readonly #options: HubOptions;
   readonly #pages = new Set<PageLink>();
-  readonly #listeners = new Set<(entries: readonly Entry[]) => void>();
-  #pending: Entry[] = [];
+  readonly #listeners = new Set<(entries: readonly StreamEntry[]) => void>();
+  #pending: StreamEntry[] = [];
   #timer: TimerHandle | null = null;
-  #link: Link = "connected";
+  #link: LinkState = "connected";
 
   constructor(options: HubOptions) {
     this.#options = options;
@@ -54,7 +54,7 @@ export class Hub {
     return this.#pages;
   }
 
-  set link(link: Link) {
+  set link(link: LinkState) {
     this.#link = link;
     this.#schedule();
   }
@@ -68,7 +68,7 @@ export class Hub {
   }
 
   /** Sees every entry as it comes. @returns stops it. */
-  listen(listener: (entries: readonly Entry[]) => void): () => void {
+  listen(listener: (entries: readonly StreamEntry[]) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
@@ -88,7 +88,7 @@ export class Hub {
   }
 
   /** Entries that `live` has made, for the pages. */
-  add(entries: readonly Entry[]): void {
+  add(entries: readonly StreamEntry[]): void {
     if (entries.length === 0) return;
     for (const listener of this.#listeners) listener(entries);
     if (this.#pages.size === 0) return;
@@ -100,7 +100,7 @@ export class Hub {
     for (const page of this.#pages) page.tell(frame);
   }
 
-  snapshot(): Snapshot {
+  snapshot(): SnapshotFrame {
     const { live } = this.#options;
     const { base, entries } = live.retention.tail(tailEntries);
     return {
@@ -177,20 +177,20 @@ export class Hub {
 }
 
 /** Keeps what is no plain step, moves and each actor's last record; says how many others there were. */
-export function thin(entries: readonly Entry[]): readonly Entry[] {
+export function thin(entries: readonly StreamEntry[]): readonly StreamEntry[] {
   if (entries.length <= maxEntriesPerFlush) return entries;
-  const last = new Map<string, Entry>();
+  const last = new Map<string, StreamEntry>();
   for (const entry of entries) if (entry.what === "record") last.set(entry.record.actor, entry);
   const kept = entries.filter(
     (entry) => entry.what !== "record" || isMove(entry.record) || last.get(entry.record.actor) === entry,
   );
   const { serial, time } = entries.at(-1)!;
-  return [...kept, ...gapsOf(entries, kept).map((gap): Entry => ({ serial, time, what: "gap", gap }))];
+  return [...kept, ...gapsOf(entries, kept).map((gap): StreamEntry => ({ serial, time, what: "gap", gap }))];
 }
 
-function gapsOf(all: readonly Entry[], kept: readonly Entry[]): Gap[] {
+function gapsOf(all: readonly StreamEntry[], kept: readonly StreamEntry[]): Gap[] {
   const missed = new Map<string, number>();
-  const add = (entries: readonly Entry[], by: number): void => {
+  const add = (entries: readonly StreamEntry[], by: number): void => {
     for (const entry of entries) {
       if (entry.what === "record") missed.set(entry.record.node, (missed.get(entry.record.node) ?? 0) + by);
     }

@@ -2,10 +2,10 @@
 import type { Batch } from "#machines/protocol/ports";
 import type { TraceBatch } from "#machines/protocol/messages";
 import type { TraceRecord } from "#machines/protocol/trace";
-import { Coverage } from "./counts.ts";
+import { TraceCounts } from "./counts.ts";
 import { isMove } from "./place.ts";
 import { Retention } from "./retention.ts";
-import type { Entry, Gap, LogEntry, Mark, NodeNow, NoteEntry } from "./stream.ts";
+import type { StreamEntry, Gap, LogEntry, TimelineMark, NodeNow, NoteEntry } from "./stream.ts";
 import { markOf } from "./world.ts";
 
 /** A watched node sends a batch, if an empty one, at least each second: this long without one and it is gone. */
@@ -16,7 +16,7 @@ const maxRetiredBoots = 8;
 const maxMarks = 2000;
 const maxMoves = 2000;
 
-interface NodeEntry {
+interface LiveNode {
   boot: string;
   state: NodeNow["state"];
   heardAt: number;
@@ -35,10 +35,10 @@ type Fresh =
 
 export class LiveState {
   readonly retention: Retention;
-  readonly coverage = new Coverage();
-  readonly #nodes = new Map<string, NodeEntry>();
+  readonly coverage = new TraceCounts();
+  readonly #nodes = new Map<string, LiveNode>();
   #moves: LogEntry[] = [];
-  #marks: Mark[] = [];
+  #marks: TimelineMark[] = [];
   #serial = 0;
 
   constructor(capacity?: number) {
@@ -49,7 +49,7 @@ export class LiveState {
     return this.#serial;
   }
 
-  get marks(): readonly Mark[] {
+  get marks(): readonly TimelineMark[] {
     return this.#marks.slice(-maxMarks);
   }
 
@@ -59,7 +59,7 @@ export class LiveState {
   }
 
   /** Takes a node's batch in. Batches that claim another sender's name are ignored. */
-  apply(batch: Batch, now: number, wall: number): Entry[] {
+  apply(batch: Batch, now: number, wall: number): StreamEntry[] {
     return batch.messages
       .filter((message) => message.type === "trace")
       .filter((message) => message.node === batch.sender)
@@ -67,29 +67,29 @@ export class LiveState {
   }
 
   /** A record of a recording: in order, and said once. */
-  replay(record: TraceRecord, time: number): Entry[] {
+  replay(record: TraceRecord, time: number): StreamEntry[] {
     const known = this.retention.world.nodes.get(record.node);
     const node: NodeNow = { node: record.node, boot: record.boot, state: "live" };
     const isNews = known?.boot !== record.boot || known.state === "gone";
     return [...(isNews ? [this.add({ what: "node", node }, time)] : []), ...this.#take(record, time)];
   }
 
-  note(kind: NoteEntry["kind"], text: string, wall: number): Entry {
+  note(kind: NoteEntry["kind"], text: string, wall: number): StreamEntry {
     return this.add({ what: "note", kind, text }, wall);
   }
 
   /** Takes an entry of a recording as it was. */
-  restore(entry: Entry): void {
+  restore(entry: StreamEntry): void {
     this.#serial = Math.max(this.#serial, entry.serial);
     if (entry.what === "record") this.coverage.take(entry.record);
     this.#keep(entry);
   }
 
-  #applyTrace(batch: TraceBatch, now: number, wall: number): Entry[] {
+  #applyTrace(batch: TraceBatch, now: number, wall: number): StreamEntry[] {
     const known = this.#nodes.get(batch.node);
     if (known === undefined && this.#nodes.size >= maxNodes) return [];
     if (known?.retired.includes(batch.boot) === true) return [];
-    const entry: NodeEntry = known ?? { boot: "", state: "gone", heardAt: now, lastN: 0, retired: [] };
+    const entry: LiveNode = known ?? { boot: "", state: "gone", heardAt: now, lastN: 0, retired: [] };
     this.#nodes.set(batch.node, entry);
     const isNews = entry.boot !== batch.boot || entry.state === "gone";
     if (entry.boot !== batch.boot) {
@@ -101,7 +101,7 @@ export class LiveState {
     entry.state = "live";
     entry.heardAt = now;
 
-    const entries: Entry[] = [];
+    const entries: StreamEntry[] = [];
     if (isNews) {
       const node: NodeNow = { node: batch.node, boot: batch.boot, state: "live" };
       entries.push(this.add({ what: "node", node }, wall));
@@ -118,21 +118,21 @@ export class LiveState {
   }
 
   /** Nodes answer each renewal of a watch with where everything is: news only when it is. */
-  #take(record: TraceRecord, time: number): Entry[] {
+  #take(record: TraceRecord, time: number): StreamEntry[] {
     if (record.kind === "snapshot" && this.retention.world.knows({ record })) return [];
     this.coverage.take(record);
     return [this.add({ what: "record", record }, time)];
   }
 
   /** Gives an entry its place. */
-  add(fresh: Fresh, time: number): Entry {
+  add(fresh: Fresh, time: number): StreamEntry {
     this.#serial += 1;
-    const entry: Entry = { serial: this.#serial, time, ...fresh };
+    const entry: StreamEntry = { serial: this.#serial, time, ...fresh };
     this.#keep(entry);
     return entry;
   }
 
-  #keep(entry: Entry): void {
+  #keep(entry: StreamEntry): void {
     this.retention.push(entry);
     if (entry.what === "record" && isMove(entry.record)) {
       this.#moves.push(entry);
@@ -145,31 +145,31 @@ export class LiveState {
   }
 
   /** Nodes not heard for too long are gone, and their actors with them. */
-  checkSilence(now: number, wall: number): Entry[] {
+  checkSilence(now: number, wall: number): StreamEntry[] {
     return this.#retire((entry) => now - entry.heardAt > silenceMs, wall);
   }
 
   /** The node's process is known to have ended. What it sent last does not bring it back. */
-  ended(node: string, wall: number): Entry[] {
+  ended(node: string, wall: number): StreamEntry[] {
     const known = this.#nodes.get(node);
     if (known?.retired.includes(known.boot) === false) known.retired.push(known.boot);
     return this.#retire((entry) => entry === known, wall);
   }
 
   /** The bus says that no node listens. */
-  allGone(wall: number): Entry[] {
+  allGone(wall: number): StreamEntry[] {
     return this.#retire(() => true, wall);
   }
 
   /** Forgets where actors are (a watch lapsed, so it is not known any more); what was heard stays. */
-  forgetActors(wall: number): Entry[] {
+  forgetActors(wall: number): StreamEntry[] {
     const entries = this.allGone(wall);
     this.#nodes.clear();
     return entries;
   }
 
-  #retire(isGone: (entry: NodeEntry) => boolean, wall: number): Entry[] {
-    const entries: Entry[] = [];
+  #retire(isGone: (entry: LiveNode) => boolean, wall: number): StreamEntry[] {
+    const entries: StreamEntry[] = [];
     for (const [node, entry] of this.#nodes) {
       if (entry.state === "gone" || !isGone(entry)) continue;
       entry.state = "gone";

@@ -1,6 +1,6 @@
 /** One open page: what it is sent, and what happens when it reads too slowly. */
 import type { WebSocket } from "ws";
-import type { Entry, ServerFrame, Snapshot } from "./stream.ts";
+import type { StreamEntry, ServerFrame, SnapshotFrame } from "./stream.ts";
 
 /** Unsent bytes at which a page is behind: it then gets no more records, later one snapshot and the number it missed. */
 export const maxUnsentBytes = 1_000_000;
@@ -24,7 +24,7 @@ export class PageLink {
   }
 
   /** `text` is the delta as JSON, made once for all pages. */
-  sendDelta(text: string, entries: readonly Entry[], snapshot: () => Snapshot): void {
+  sendDelta(text: string, entries: readonly StreamEntry[], snapshot: () => SnapshotFrame): void {
     if (!this.#isWelcomed) return;
     const unsent = this.#socket.bufferedAmount;
     if (this.#isBehind && unsent <= caughtUpBytes) return this.#catchUp(snapshot());
@@ -59,10 +59,10 @@ export class PageLink {
     this.#missed.set(node, (this.#missed.get(node) ?? 0) + count);
   }
 
-  #catchUp(now: Snapshot): void {
+  #catchUp(now: SnapshotFrame): void {
     const { serial } = now;
     const time = now.entries.at(-1)?.time ?? now.firstTime;
-    const gaps = [...this.#missed].map(([node, missed]): Entry => ({
+    const gaps = [...this.#missed].map(([node, missed]): StreamEntry => ({
       serial,
       time,
       what: "gap",

@@ -9,7 +9,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { isChartList } from "./application-frames.ts";
 import { LiveState } from "./live-state.ts";
-import { type Definitions, type Delta, type Hello, type Snapshot, streamVersion } from "./stream.ts";
+import { type Definitions, type Delta, type HelloFrame, type SnapshotFrame, streamVersion } from "./stream.ts";
 
 export interface Recording {
   readonly live: LiveState;
@@ -18,7 +18,7 @@ export interface Recording {
   readonly definitions: Definitions | null;
 }
 
-interface Violation {
+interface RecordedViolation {
   readonly judge: string;
   readonly what: string;
   readonly atMs: number;
@@ -30,7 +30,7 @@ const maxEntries = 2_000_000;
 /** @throws QuorateError CONFIG with what is wrong with the file. */
 export async function readRecording(path: string): Promise<Recording> {
   const live = new LiveState(maxEntries);
-  const reader = new Reader(live, await readViolations(path));
+  const reader = new RecordingReader(live, await readViolations(path));
   let count = 0;
   try {
     for await (const line of createInterface({ input: createReadStream(path), crlfDelay: Infinity })) {
@@ -52,7 +52,7 @@ export async function readRecording(path: string): Promise<Recording> {
 }
 
 /** `seed-7.json` beside `seed-7.ndjson`. */
-async function readViolations(path: string): Promise<readonly Violation[]> {
+async function readViolations(path: string): Promise<readonly RecordedViolation[]> {
   if (!path.endsWith(".ndjson")) return [];
   const text = await readFile(path.replace(/\.ndjson$/, ".json"), "utf8").catch(() => "{}");
   try {
@@ -65,21 +65,21 @@ async function readViolations(path: string): Promise<readonly Violation[]> {
   }
 }
 
-function isViolation(one: unknown): one is Violation {
-  const { judge, what, atMs } = (one ?? {}) as Partial<Violation>;
+function isViolation(one: unknown): one is RecordedViolation {
+  const { judge, what, atMs } = (one ?? {}) as Partial<RecordedViolation>;
   return typeof judge === "string" && typeof what === "string" && typeof atMs === "number";
 }
 
-class Reader {
+class RecordingReader {
   readonly #live: LiveState;
-  readonly #violations: Violation[];
+  readonly #violations: RecordedViolation[];
   readonly #time = new CommonTime();
   #kind: "unknown" | "records" | "frames" = "unknown";
-  #hello: Hello | null = null;
+  #hello: HelloFrame | null = null;
   #definitions: Definitions | null = null;
   #startTime = 0;
 
-  constructor(live: LiveState, violations: readonly Violation[]) {
+  constructor(live: LiveState, violations: readonly RecordedViolation[]) {
     this.#live = live;
     this.#violations = [...violations];
   }
@@ -87,7 +87,7 @@ class Reader {
   take(value: unknown): void {
     const { type, actor } = (value ?? {}) as { type?: unknown; actor?: unknown };
     if (this.#kind === "unknown") this.#kind = typeof type === "string" ? "frames" : "records";
-    if (this.#kind === "frames") return this.#frame(value as Hello | Definitions | Snapshot | Delta);
+    if (this.#kind === "frames") return this.#frame(value as HelloFrame | Definitions | SnapshotFrame | Delta);
     if (typeof actor !== "string") throw new Error("this is neither a trace record nor a frame of the inspector");
     return this.#record(value as TraceRecord);
   }
@@ -102,7 +102,7 @@ class Reader {
     };
   }
 
-  #frame(frame: Hello | Definitions | Snapshot | Delta): void {
+  #frame(frame: HelloFrame | Definitions | SnapshotFrame | Delta): void {
     switch (frame.type) {
       case "hello":
         if (frame.version !== streamVersion)
@@ -130,7 +130,7 @@ class Reader {
     this.#live.replay(record, this.#startTime + sinceStartMs);
   }
 
-  #violation({ judge, what, atMs }: Violation): void {
+  #violation({ judge, what, atMs }: RecordedViolation): void {
     this.#live.note("violation", `${judge}: ${what}`, this.#startTime + Math.round(atMs));
   }
 }
@@ -160,8 +160,8 @@ class CommonTime {
 }
 
 /** The lines of a recording of everything that the inspector still has. */
-export function* recordingLines(hello: Hello, definitions: Definitions, live: LiveState): Generator<string> {
-  const line = (frame: Hello | Definitions | Snapshot | Delta): string => `${JSON.stringify(frame)}\n`;
+export function* recordingLines(hello: HelloFrame, definitions: Definitions, live: LiveState): Generator<string> {
+  const line = (frame: HelloFrame | Definitions | SnapshotFrame | Delta): string => `${JSON.stringify(frame)}\n`;
   yield line({ ...hello, mode: "recording", controls: false, commands: [], counts: "" });
   yield line(definitions);
   const { serial, retention } = live;

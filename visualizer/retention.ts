@@ -3,12 +3,12 @@
  * so that a page can ask for any piece of the past and a recording can be saved.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
-import type { Entry, WorldData } from "./stream.ts";
-import { World } from "./world.ts";
+import type { StreamEntry, WorldData } from "./stream.ts";
+import { InspectedState } from "./world.ts";
 
 const blockSize = 512;
 
-interface Block {
+interface EntryBlock {
   readonly first: number;
   readonly firstTime: number;
   readonly last: number;
@@ -20,17 +20,17 @@ interface Block {
 
 export class Retention {
   readonly #capacity: number;
-  #blocks: Block[] = [];
-  #open: Entry[] = [];
+  #blocks: EntryBlock[] = [];
+  #open: StreamEntry[] = [];
   #openBase: WorldData = { nodes: [], actors: [] };
-  readonly #world = new World();
+  readonly #world = new InspectedState();
 
   constructor(capacity = 200_000) {
     this.#capacity = capacity;
   }
 
   /** The world after everything. Its owner feeds entries to `push` only. */
-  get world(): World {
+  get world(): InspectedState {
     return this.#world;
   }
 
@@ -46,7 +46,7 @@ export class Retention {
     return this.#blocks.length * blockSize + this.#open.length;
   }
 
-  push(entry: Entry): void {
+  push(entry: StreamEntry): void {
     this.#open.push(entry);
     this.#world.take(entry);
     if (this.#open.length < blockSize) return;
@@ -64,7 +64,7 @@ export class Retention {
   }
 
   /** The newest entries, at least `count` when there are as many, and the world before them. */
-  tail(count: number): { readonly base: WorldData; readonly entries: readonly Entry[] } {
+  tail(count: number): { readonly base: WorldData; readonly entries: readonly StreamEntry[] } {
     let { base, entries } = { base: this.#openBase, entries: [...this.#open] };
     for (const block of this.#blocks.toReversed()) {
       if (entries.length >= count) break;
@@ -75,7 +75,7 @@ export class Retention {
   }
 
   /** The block with that entry, its neighbours with it; null when it is not here. */
-  around(serial: number): { readonly base: WorldData; readonly entries: readonly Entry[] } | null {
+  around(serial: number): { readonly base: WorldData; readonly entries: readonly StreamEntry[] } | null {
     if (
       this.size === 0 ||
       serial < this.first ||
@@ -93,7 +93,7 @@ export class Retention {
   /** The serial of the entry that holds that record, or 0. */
   find(name: { readonly node: string; readonly boot: string; readonly n: number }): number {
     const key = `${name.node} ${name.boot}`;
-    const isIt = (entry: Entry): boolean =>
+    const isIt = (entry: StreamEntry): boolean =>
       entry.what === "record" &&
       entry.record.n === name.n &&
       entry.record.node === name.node &&
@@ -110,13 +110,13 @@ export class Retention {
   }
 
   /** Block by block, oldest first: a recording. */
-  *all(): Generator<{ readonly base: WorldData; readonly entries: readonly Entry[] }> {
+  *all(): Generator<{ readonly base: WorldData; readonly entries: readonly StreamEntry[] }> {
     for (const block of [...this.#blocks]) yield { base: block.base, entries: unseal(block) };
     if (this.#open.length > 0) yield { base: this.#openBase, entries: [...this.#open] };
   }
 }
 
-function seal(entries: readonly Entry[], base: WorldData): Block {
+function seal(entries: readonly StreamEntry[], base: WorldData): EntryBlock {
   const numbers = new Map<string, [number, number]>();
   for (const entry of entries) {
     if (entry.what !== "record") continue;
@@ -135,6 +135,6 @@ function seal(entries: readonly Entry[], base: WorldData): Block {
   };
 }
 
-function unseal(block: Block): Entry[] {
-  return JSON.parse(inflateRawSync(block.packed).toString()) as Entry[];
+function unseal(block: EntryBlock): StreamEntry[] {
+  return JSON.parse(inflateRawSync(block.packed).toString()) as StreamEntry[];
 }

@@ -5,10 +5,10 @@
  */
 import { Causes, isMessageRecord, sentBy } from "./causes.ts";
 import { groupOfRecord, isMove, messageMachine, placeOf } from "./place.ts";
-import type { Entry, LogEntry } from "./stream.ts";
+import type { StreamEntry, LogEntry } from "./stream.ts";
 
 export interface SequenceRow {
-  readonly entry: Entry;
+  readonly entry: StreamEntry;
   /** Lanes; equal when the row stays on one. */
   readonly from: string;
   readonly to: string;
@@ -28,7 +28,7 @@ export interface Sequence {
 const heartbeats: ReadonlySet<string> = new Set(["commit", "granted"]);
 
 /** A step that gives no row but heartbeats: most of what a quiet cluster tells. */
-export function isRoutine(entry: Entry): boolean {
+export function isRoutine(entry: StreamEntry): boolean {
   if (entry.what !== "record" || entry.record.machine === messageMachine || isMove(entry.record)) return false;
   const { event, data } = entry.record;
   const kind = event === "reply" && typeof data["body"] === "string" ? data["body"] : event;
@@ -41,8 +41,8 @@ export function isRoutine(entry: Entry): boolean {
  * `wholeFrom` only moves are there: that no receipt of a message is among them says nothing.
  */
 export function sequenceOf(
-  entries: readonly Entry[],
-  isWanted: (entry: Entry, group: string) => boolean,
+  entries: readonly StreamEntry[],
+  isWanted: (entry: StreamEntry, group: string) => boolean,
   wholeFrom = 0,
 ): Sequence {
   const rows: SequenceRow[] = [];
@@ -69,7 +69,7 @@ export function sequenceOf(
 }
 
 /** K/V messages that nodes did not tell of, because there were too many. */
-export function untoldOf(entries: readonly Entry[]): number {
+export function untoldOf(entries: readonly StreamEntry[]): number {
   return entries.reduce((sum, entry) => {
     const missed = entry.what === "record" ? entry.record.data["untold"] : 0;
     return typeof missed === "number" ? sum + missed : sum;
@@ -77,7 +77,7 @@ export function untoldOf(entries: readonly Entry[]): number {
 }
 
 /** Whoever asks and is no node: a node's manager asks the root ensemble as a client does. */
-function clientsOf(entries: readonly Entry[]): ReadonlySet<string> {
+function clientsOf(entries: readonly StreamEntry[]): ReadonlySet<string> {
   const asking = new Set<string>();
   const nodes = new Set<string>();
   for (const entry of entries) {
@@ -95,7 +95,7 @@ function clientsOf(entries: readonly Entry[]): ReadonlySet<string> {
 // --------------------------------------------------------------------------------------------------------------- order
 
 /** Within a node by its numbers; a receiver's step after the step that sent. As they came, where neither decides. */
-export function causalOrder(entries: readonly Entry[]): Entry[] {
+export function causalOrder(entries: readonly StreamEntry[]): StreamEntry[] {
   const causes = new Causes(entries);
   const queues = new Map<string, LogEntry[]>();
   for (const entry of entries) {
@@ -107,8 +107,8 @@ export function causalOrder(entries: readonly Entry[]): Entry[] {
   }
   for (const queue of queues.values()) queue.sort((a, b) => a.record.n - b.record.n);
   const next = new Map([...queues.keys()].map((key) => [key, 0]));
-  const done = new Set<Entry>();
-  const ordered: Entry[] = [];
+  const done = new Set<StreamEntry>();
+  const ordered: StreamEntry[] = [];
   /** Puts out a node's records up to this one, each after its cause. Depth is bounded by the number of nodes. */
   const emit = (entry: LogEntry, depth: number): void => {
     const key = `${entry.record.node} ${entry.record.boot}`;
@@ -140,7 +140,7 @@ interface Receipts {
   readonly answered: ReadonlySet<string>;
 }
 
-function receipts(entries: readonly Entry[]): Receipts {
+function receipts(entries: readonly StreamEntry[]): Receipts {
   const taken = new Set<string>();
   const answered = new Set<string>();
   for (const entry of entries) {
@@ -165,7 +165,7 @@ function requestName({ record }: LogEntry): string {
 }
 
 /** Answers name neither what was asked nor of which ensemble: their requests do. */
-function requestsOf(entries: readonly Entry[]): ReadonlyMap<string, Request> {
+function requestsOf(entries: readonly StreamEntry[]): ReadonlyMap<string, Request> {
   const requests = new Map<string, Request>();
   for (const entry of entries) {
     if (!isMessageRecord(entry) || entry.record.event !== "request") continue;
@@ -180,7 +180,7 @@ function requestsOf(entries: readonly Entry[]): ReadonlyMap<string, Request> {
 
 // ---------------------------------------------------------------------------------------------------------------- rows
 
-function rowsOf(entry: Entry, seen: Receipts): SequenceRow[] {
+function rowsOf(entry: StreamEntry, seen: Receipts): SequenceRow[] {
   const plain = { entry, isHeartbeat: false, isUnseen: false };
   if (entry.what === "node") {
     const { node, state } = entry.node;
@@ -282,7 +282,7 @@ function messageLabel(kind: string, { data }: LogEntry["record"]): string {
 }
 
 /** Whether a row belongs to an ensemble; messages of nobody's and what is no record belong to all. */
-export function isOfGroup(entry: Entry, own: string, group: string): boolean {
+export function isOfGroup(entry: StreamEntry, own: string, group: string): boolean {
   if (entry.what !== "record" || group === "") return true;
   return own === "" ? entry.record.machine === "messages" : own === group;
 }

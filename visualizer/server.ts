@@ -31,8 +31,8 @@ import { readPageFiles } from "./page-files.ts";
 import { PageLink } from "./page-link.ts";
 import { type Recording, recordingLines } from "./recording.ts";
 import { StatelyStream } from "./stately.ts";
-import { closeCodes, type Hello, maxPageFrameBytes, type Opening, streamVersion } from "./stream.ts";
-import { Watcher } from "./watcher.ts";
+import { closeCodes, type HelloFrame, maxPageFrameBytes, type Opening, streamVersion } from "./stream.ts";
+import { ClusterWatcher } from "./watcher.ts";
 
 export interface InspectorOptions {
   /** Reaches the cluster; the inspector subscribes to traces on it and publishes `watch`. Not closed by it. Null for a recording and for applications. */
@@ -110,7 +110,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     ...{ live, clock: options.clock, commands, values: options.showValues === true },
     counts: options.counts?.machines ?? {},
   });
-  const watcher = options.bus === null ? null : new Watcher({ ...options, bus: options.bus }, hub);
+  const watcher = options.bus === null ? null : new ClusterWatcher({ ...options, bus: options.bus }, hub);
   const charts = new Charts({
     ...{ machines: options.machines, recorded: options.recording?.definitions ?? null },
     clock: options.clock,
@@ -166,7 +166,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   };
 }
 
-function helloOf(options: InspectorOptions, commands: readonly string[]): Hello {
+function helloOf(options: InspectorOptions, commands: readonly string[]): HelloFrame {
   return {
     type: "hello",
     version: streamVersion,
@@ -179,7 +179,12 @@ function helloOf(options: InspectorOptions, commands: readonly string[]): Hello 
   };
 }
 
-async function openingOf(hub: Hub, watcher: Watcher | null, hello: Hello, charts: Charts): Promise<Opening> {
+async function openingOf(
+  hub: Hub,
+  watcher: ClusterWatcher | null,
+  hello: HelloFrame,
+  charts: Charts,
+): Promise<Opening> {
   // One lease: outdated states are forgotten, and the nodes answer while the page loads.
   const release = watcher?.hold();
   release?.();
@@ -229,7 +234,13 @@ function refuse(socket: Duplex, status: number): void {
   socket.end(`HTTP/1.1 ${status} Refused\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
 }
 
-function servePage(socket: WebSocket, hub: Hub, watcher: Watcher | null, hello: Hello, charts: Charts): void {
+function servePage(
+  socket: WebSocket,
+  hub: Hub,
+  watcher: ClusterWatcher | null,
+  hello: HelloFrame,
+  charts: Charts,
+): void {
   const link = new PageLink(socket);
   if (watcher === null) hub.addPage(link);
   else watcher.addPage(link);
@@ -276,7 +287,7 @@ const maxStatelyUnsentBytes = 4_000_000;
 function serveStately(
   socket: WebSocket,
   hub: Hub,
-  watcher: Watcher | null,
+  watcher: ClusterWatcher | null,
   machines: ReadonlyMap<string, AnyStateMachine>,
 ): void {
   const stream = new StatelyStream(machines);

@@ -5,7 +5,7 @@
 import type { StatelyInspectionEvent } from "@statelyai/inspect";
 import type { AnyStateMachine } from "xstate";
 import type { TraceRecord } from "#machines/protocol/trace";
-import type { ActorNow, Entry } from "./stream.ts";
+import type { ActorNow, StreamEntry } from "./stream.ts";
 import { locksMachine, messageMachine } from "./place.ts";
 
 /** Of the package whose events these are. */
@@ -29,7 +29,7 @@ export class StatelyStream {
   }
 
   /** What an entry is there. */
-  convert(entry: Entry): StatelyEvent[] {
+  convert(entry: StreamEntry): StatelyEvent[] {
     if (entry.what !== "record") return [];
     const { record, time } = entry;
     if (record.machine === messageMachine || record.machine === locksMachine) return [];
@@ -96,21 +96,21 @@ function snapshotOf(record: TraceRecord): object {
   return { status, value: valueOf(record.after), context: record.context };
 }
 
-interface Tree {
-  [key: string]: Tree;
+interface StateValueTree {
+  [key: string]: StateValueTree;
 }
 
 /** `["leading.tree.ready", "leading.commit.idle"]` as XState's state value. */
 export function valueOf(paths: readonly string[]): unknown {
-  const root: Tree = Object.create(null) as Tree;
+  const root: StateValueTree = Object.create(null) as StateValueTree;
   for (const path of paths) {
     let at = root;
-    for (const key of path.split(".")) at = at[key] ??= Object.create(null) as Tree;
+    for (const key of path.split(".")) at = at[key] ??= Object.create(null) as StateValueTree;
   }
   return simplify(root);
 }
 
-function simplify(tree: Tree): unknown {
+function simplify(tree: StateValueTree): unknown {
   const names = Object.keys(tree);
   const [only] = names;
   if (names.length === 1 && only !== undefined && Object.keys(tree[only]!).length === 0) return only;

@@ -2,10 +2,10 @@
 import { Causes, isMessageRecord } from "./causes.ts";
 import { groupOf, isAbdication, isElection, isMove, placeOf } from "./place.ts";
 import type { ChartTransition } from "./chart/definition.ts";
-import type { Entry, LogEntry } from "./stream.ts";
+import type { StreamEntry, LogEntry } from "./stream.ts";
 
 export interface StoryLine {
-  readonly entry: Entry;
+  readonly entry: StreamEntry;
   readonly text: string;
   /** `end`: how the leader before ended; `way`: how the new one came; `lead`: it leads. */
   readonly part: "end" | "way" | "lead";
@@ -21,7 +21,7 @@ export interface Story {
 }
 
 /** The elections of a group, newest first. */
-export function elections(entries: readonly Entry[], group: string): LogEntry[] {
+export function elections(entries: readonly StreamEntry[], group: string): LogEntry[] {
   return entries
     .filter((entry): entry is LogEntry => entry.what === "record" && isElection(entry.record))
     .filter(({ record }) => group === "" || groupOf(record.actor) === group)
@@ -35,7 +35,7 @@ const noticedWithinMs = 10_000;
 /** The sender of an older message is not looked for: that would mean to index all entries. */
 const deliveredWithinMs = 2000;
 
-export function storyOf(election: LogEntry, entries: readonly Entry[], find: FindTransition): Story {
+export function storyOf(election: LogEntry, entries: readonly StreamEntry[], find: FindTransition): Story {
   const group = groupOf(election.record.actor);
   const before = entries.filter(({ serial }) => serial <= election.serial);
   const previous = elections(before, group).find(({ serial }) => serial < election.serial);
@@ -84,7 +84,13 @@ function leaderBefore(start: LogEntry | undefined, causes: Causes): string {
 }
 
 /** What ended the leader before: a command of this page, its leaving `leading`, its node's end. A quick restart is all that shows of some ends. */
-function endOf(old: string, group: string, since: readonly Entry[], election: LogEntry, start: LogEntry): Entry[] {
+function endOf(
+  old: string,
+  group: string,
+  since: readonly StreamEntry[],
+  election: LogEntry,
+  start: LogEntry,
+): StreamEntry[] {
   const asked = since.findLast(
     (entry) =>
       entry.what === "note" &&
@@ -109,7 +115,7 @@ function endOf(old: string, group: string, since: readonly Entry[], election: Lo
 }
 
 /** The new leader's moves since it last followed or started. */
-function wayOf(election: LogEntry, before: readonly Entry[], sinceSerial: number): LogEntry[] {
+function wayOf(election: LogEntry, before: readonly StreamEntry[], sinceSerial: number): LogEntry[] {
   const { actor, boot } = election.record;
   const moves = before.filter(
     (entry): entry is LogEntry =>
@@ -126,7 +132,7 @@ function wayOf(election: LogEntry, before: readonly Entry[], sinceSerial: number
   return moves.slice(Math.max(0, start));
 }
 
-function tellEnd(entry: Entry, find: FindTransition): string {
+function tellEnd(entry: StreamEntry, find: FindTransition): string {
   switch (entry.what) {
     case "note":
       return `${entry.text}, by the controls of this page.`;

@@ -13,7 +13,7 @@ export const streamVersion = 2;
 export const closeCodes = { tooManyPages: 4001, malformed: 4003 } as const;
 
 /** Whether the inspector itself reaches the cluster. */
-export type Link = "connected" | "disconnected" | "closed";
+export type LinkState = "connected" | "disconnected" | "closed";
 
 // ------------------------------------------------------------------------------------------------------------- entries
 
@@ -49,7 +49,7 @@ export interface NoteEntry extends EntryBase {
   readonly text: string;
 }
 
-export type Entry = LogEntry | NodeEntry | GapEntry | NoteEntry;
+export type StreamEntry = LogEntry | NodeEntry | GapEntry | NoteEntry;
 
 export interface Gap {
   readonly node: string;
@@ -88,7 +88,7 @@ export interface WorldData {
 }
 
 /** A moment worth finding again on the timeline. */
-export interface Mark {
+export interface TimelineMark {
   readonly serial: number;
   readonly time: number;
   readonly kind: "leader" | "node" | "gap" | "violation" | "command";
@@ -99,7 +99,7 @@ export interface Mark {
 
 // ------------------------------------------------------------------------------------------------- from server to page
 
-export interface Hello {
+export interface HelloFrame {
   readonly type: "hello";
   readonly version: number;
   /** Empty when applications are shown. */
@@ -108,7 +108,7 @@ export interface Hello {
   readonly mode: "live" | "recording";
   /** Whether the server takes commands that change something; false means read-only. */
   readonly controls: boolean;
-  /** Commands that it takes, see `Command`. */
+  /** Commands that it takes, see `CommandFrame`. */
   readonly commands: readonly string[];
   /** Whether values of keys are shown. */
   readonly values: boolean;
@@ -157,28 +157,28 @@ export interface PlannedStep {
 }
 
 /** Everything up to `serial`. Replaces what the page knows. */
-export interface Snapshot {
+export interface SnapshotFrame {
   readonly type: "snapshot";
   readonly serial: number;
   /** The oldest entry that the server still has. */
   readonly first: number;
   readonly firstTime: number;
-  readonly link: Link;
+  readonly link: LinkState;
   /** The world before the first of `entries`. */
   readonly base: WorldData;
   /** The newest entries, without holes. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly StreamEntry[];
   /** Moves before those: for the log. */
   readonly moves: readonly LogEntry[];
-  readonly marks: readonly Mark[];
+  readonly marks: readonly TimelineMark[];
 }
 
 export interface Delta {
   readonly type: "delta";
   readonly serial: number;
   readonly first: number;
-  readonly link: Link;
-  readonly entries: readonly Entry[];
+  readonly link: LinkState;
+  readonly entries: readonly StreamEntry[];
 }
 
 /** Sent each second when nothing else is, so that a page knows a dead connection from a quiet cluster. */
@@ -193,11 +193,11 @@ export interface Window {
   /** The entry that was asked for; 0 when the server does not have it (any more). */
   readonly serial: number;
   readonly base: WorldData;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly StreamEntry[];
 }
 
 /** How often each thing of each machine was seen since the inspector began to watch. */
-export interface Counts {
+export interface CountsFrame {
   readonly type: "counts";
   readonly id: number;
   readonly machines: Readonly<Record<string, MachineCounts>>;
@@ -210,7 +210,7 @@ export interface MachineCounts {
   readonly cells: Readonly<Record<string, number>>;
 }
 
-export interface Done {
+export interface DoneFrame {
   readonly type: "done";
   readonly id: number;
   readonly ok: boolean;
@@ -228,14 +228,15 @@ export interface Layout {
 
 /** Comes within the page's HTML, so that the first chart waits for no connection. */
 export interface Opening {
-  readonly hello: Hello;
+  readonly hello: HelloFrame;
   readonly definitions: Definitions;
   readonly world: WorldData;
   /** Of the chart that the first page shows; null if it has no layout yet. */
   readonly layout: { readonly machine: string; readonly view: ChartView; readonly drawing: Drawing } | null;
 }
 
-export type ServerFrame = Hello | Definitions | Snapshot | Delta | Alive | Window | Counts | Done | Layout;
+export type ServerFrame =
+  HelloFrame | Definitions | SnapshotFrame | Delta | Alive | Window | CountsFrame | DoneFrame | Layout;
 
 // ------------------------------------------------------------------------------------------------- from page to server
 
@@ -250,12 +251,12 @@ export interface AskWindow {
 export interface AskCounts {
   readonly type: "counts";
   readonly id: number;
-  /** What the inspector has seen, or the file of `Hello.counts`. */
+  /** What the inspector has seen, or the file of `HelloFrame.counts`. */
   readonly of: "here" | "file";
 }
 
-/** One of `Hello.commands`, with its arguments. */
-export interface Command {
+/** One of `HelloFrame.commands`, with its arguments. */
+export interface CommandFrame {
   readonly type: "command";
   readonly id: number;
   readonly name: string;
@@ -272,4 +273,4 @@ export interface AskLayout {
 /** What a page may send at once: a put of a small value. */
 export const maxPageFrameBytes = 8192;
 
-export type PageFrame = AskLayout | AskWindow | AskCounts | Command;
+export type PageFrame = AskLayout | AskWindow | AskCounts | CommandFrame;

@@ -17,7 +17,7 @@ interface Ports {
   readonly random: Random;
 }
 
-export class Watcher {
+export class ClusterWatcher {
   readonly #ports: Ports;
   readonly #hub: Hub;
   readonly #subscriptions: Subscription[];

@@ -1,10 +1,10 @@
 /** The world at one moment, and how an entry changes it: the one place that folds entries. Shared by the server and the page. */
 import { groupOf, isElection, isMove, messageMachine } from "./place.ts";
-import type { ActorNow, Entry, LogEntry, Mark, NodeNow, WorldData } from "./stream.ts";
+import type { ActorNow, StreamEntry, LogEntry, TimelineMark, NodeNow, WorldData } from "./stream.ts";
 
 const maxActors = 4096;
 
-export class World {
+export class InspectedState {
   readonly nodes: Map<string, NodeNow>;
   readonly actors: Map<string, ActorNow>;
 
@@ -17,11 +17,11 @@ export class World {
     return { nodes: [...this.nodes.values()], actors: [...this.actors.values()] };
   }
 
-  copy(): World {
-    return new World(this.data());
+  copy(): InspectedState {
+    return new InspectedState(this.data());
   }
 
-  take(entry: Entry): void {
+  take(entry: StreamEntry): void {
     if (entry.what === "record") this.#takeRecord(entry);
     else if (entry.what === "node") this.#takeNode(entry.node);
   }
@@ -71,7 +71,7 @@ function isSameData(a: object, b: object): boolean {
 }
 
 /** What the timeline shows of an entry, or null. */
-export function markOf(entry: Entry): Mark | null {
+export function markOf(entry: StreamEntry): TimelineMark | null {
   const { serial, time } = entry;
   switch (entry.what) {
     case "record": {
@@ -92,7 +92,7 @@ export function markOf(entry: Entry): Mark | null {
 }
 
 /** The entry of a mark, as far as a mark tells; none for those whose entries are moves. */
-export function entryOf({ serial, time, kind, text }: Mark): Entry[] {
+export function entryOf({ serial, time, kind, text }: TimelineMark): StreamEntry[] {
   if (kind === "command" || kind === "violation") return [{ serial, time, what: "note", kind, text }];
   const [, node, state] = (kind === "node" ? /^(\S+) is (gone|live)$/.exec(text) : null) ?? [];
   return node === undefined

@@ -14,7 +14,7 @@ function lineOf(value: object): string {
   return `${json.replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029")}\n`;
 }
 
-interface Head {
+interface BackupHeader {
   readonly quorate: "backup";
   readonly format: number;
   readonly cluster: string;
@@ -75,7 +75,7 @@ async function writeLines(file: FileHandle, cluster: string, lines: AsyncIterabl
     await file.appendFile(block);
     block = "";
   };
-  const head: Head = { quorate: "backup", format, cluster, time: new Date().toISOString() };
+  const head: BackupHeader = { quorate: "backup", format, cluster, time: new Date().toISOString() };
   block = lineOf(head);
   for await (const line of lines) {
     block += lineOf(line);
@@ -96,11 +96,13 @@ export interface CheckedBackup {
 export async function checkBackup(path: string): Promise<CheckedBackup> {
   const ensembles: EnsembleLine[] = [];
   const hash = createHash("sha256");
-  let head: Partial<Head> | undefined;
+  let head: Partial<BackupHeader> | undefined;
   let end: { readonly sha256?: string } | undefined;
   for await (const text of linesIn(path)) {
     if (end !== undefined) throw damaged(path);
-    const line = parsed(path, text, head === undefined) as Partial<Head & EnsembleLine & { readonly sha256: string }>;
+    const line = parsed(path, text, head === undefined) as Partial<
+      BackupHeader & EnsembleLine & { readonly sha256: string }
+    >;
     if (head === undefined) {
       head = line;
       if (head.quorate !== "backup") throw new QuorateError("CONFIG", `${path} is no backup of Quorate`);

@@ -271,14 +271,14 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
     );
 }
 
-interface Report {
+interface BackupReport {
   readonly file: string;
   readonly ensembles: readonly string[];
   readonly entries: number;
   readonly damaged?: number;
 }
 
-function tell(terminal: Terminal, { json }: { readonly json?: true }, report: Report): void {
+function tell(terminal: Terminal, { json }: { readonly json?: true }, report: BackupReport): void {
   const { file, ensembles, entries } = report;
   terminal.out(
     json === true ? `${toJson(report)}\n` : `${file}: ${entries} entries of ${ensembles.join(", ") || "no ensemble"}\n`,

@@ -40,7 +40,7 @@ export async function measure(
   };
 }
 
-interface Run {
+interface LoadRun {
   readonly latencies: number[];
   readonly errors: number;
   readonly tookMs: number;
@@ -51,7 +51,7 @@ async function run(
   ms: number,
   operation: () => Promise<unknown>,
   failed: (error: unknown) => void,
-): Promise<Run> {
+): Promise<LoadRun> {
   const latencies: number[] = [];
   let errors = 0;
   const began = performance.now();

@@ -10,7 +10,7 @@ import { ProgressBar } from "./progress-bar.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
 
 const operations = ["put", "get", "cas"] as const;
-type Operation = (typeof operations)[number];
+type BenchOperation = (typeof operations)[number];
 
 interface BenchOptions extends TargetOptions {
   readonly ensemble: string;
@@ -19,11 +19,11 @@ interface BenchOptions extends TargetOptions {
   readonly size: number;
   readonly keys: number;
   readonly prefix: string;
-  readonly operations: readonly Operation[];
+  readonly operations: readonly BenchOperation[];
 }
 
 interface Result extends Measured {
-  readonly operation: Operation;
+  readonly operation: BenchOperation;
 }
 
 type Store = EnsembleClient<Uint8Array>;
@@ -70,12 +70,12 @@ function seconds(text: string): number {
   return value;
 }
 
-function operationList(text: string): readonly Operation[] {
+function operationList(text: string): readonly BenchOperation[] {
   const chosen = text.split(",");
   const known = operations.filter((one) => chosen.includes(one));
   if (known.length !== new Set(chosen).size)
     throw new InvalidArgumentError(`It takes some of ${operations.join(",")}, with commas.`);
-  return chosen as Operation[];
+  return chosen as BenchOperation[];
 }
 
 function prefix(text: string): string {
@@ -129,7 +129,7 @@ async function untilDone<T>(work: () => Promise<T>, repeats: () => void = () => 
 /** A compare-and-swap takes a key that no other caller has in hand, so that none fails by another. */
 async function onceOf(
   store: Store,
-  operation: Operation,
+  operation: BenchOperation,
   keyOf: (n: number) => string,
   value: Uint8Array,
   versions: [string, string][],
@@ -157,7 +157,7 @@ async function onceOf(
 /** @throws what the operations failed with, when none succeeded. */
 async function measured(
   options: BenchOptions,
-  operation: Operation,
+  operation: BenchOperation,
   once: (n: number) => Promise<unknown>,
   bar: ProgressBar,
 ): Promise<Measured> {

@@ -7,7 +7,7 @@ import { type Terminal, table, toJson, UsageError } from "../output.ts";
 import { nameList } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
 
-interface ClusterOptions extends TargetOptions {
+interface ClusterFlags extends TargetOptions {
   readonly members?: readonly string[];
   readonly add?: readonly string[];
   readonly remove?: readonly string[];
@@ -28,7 +28,7 @@ interface ClusterCommand {
   readonly isLong?: true;
   readonly example: string;
   /** What it prints: data for --json, and words. */
-  readonly run: (client: QuorateClient, args: readonly string[], options: ClusterOptions) => Promise<Printed>;
+  readonly run: (client: QuorateClient, args: readonly string[], options: ClusterFlags) => Promise<Printed>;
 }
 
 interface Printed {
@@ -186,7 +186,7 @@ function patterns(text: string): readonly string[] {
   return text.split(",").filter((pattern) => pattern !== "");
 }
 
-async function access(client: QuorateClient, user: string | undefined, options: ClusterOptions): Promise<Printed> {
+async function access(client: QuorateClient, user: string | undefined, options: ClusterFlags): Promise<Printed> {
   const { read, write, clear, timeout } = options;
   const isChange = read !== undefined || write !== undefined || clear === true;
   if (isChange && user === undefined) throw new UsageError("--read, --write and --clear need a user");
@@ -210,7 +210,7 @@ async function access(client: QuorateClient, user: string | undefined, options: 
 async function recover(
   client: QuorateClient,
   ensemble: string,
-  { node = "", yes, timeout }: ClusterOptions,
+  { node = "", yes, timeout }: ClusterFlags,
 ): Promise<Printed> {
   const { ensembles } = await client.status({ timeoutMs: timeout });
   const { views = [], peers = [] } = ensembles[ensemble] ?? {};
@@ -245,7 +245,7 @@ function addOne(cluster: Command, one: ClusterCommand, terminal: Terminal, conne
   withTargetOptions(command, one.isLong === true ? longTimeoutMs : undefined);
   command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
   command.action(async () => {
-    const options = command.opts<ClusterOptions>();
+    const options = command.opts<ClusterFlags>();
     const printed = await withClient(connect, options, terminal.env, (client) =>
       one.run(client, command.args, options),
     );

@@ -18,6 +18,7 @@ import {
   toJUnit,
   toText,
   type Criterion,
+  type EmitOptions,
   type KeptTest,
   type Model,
   type Plan,
@@ -37,18 +38,17 @@ import { withNatsFlags } from "../target.ts";
 
 const kinds = ["text", "json", "html", "junit", "svg", "recording"] as const;
 type Kind = (typeof kinds)[number];
-type Runner = "vitest" | "node:test";
 /** Tests that one reads are short. */
 const defaultMaxSteps = 10;
 
-interface Options extends Omit<RecordingOptions, "report"> {
+interface CoverageFlags extends Omit<RecordingOptions, "report"> {
   readonly criterion?: readonly Criterion[];
   readonly maxSteps?: number;
   readonly seed?: number;
   readonly out?: string;
   readonly init?: true;
   readonly check?: true;
-  readonly runner: Runner;
+  readonly runner: NonNullable<EmitOptions["runner"]>;
   readonly report: Kind;
   readonly mutate?: true;
   readonly threshold?: number;
@@ -122,7 +122,7 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
     .option("--counts <file>", "add the counts of earlier runs in this file, and write all to it")
     .option("--json", "as --report json")
     .addHelpText("after", examples)
-    .action(async (file: string | undefined, options: Options) => {
+    .action(async (file: string | undefined, options: CoverageFlags) => {
       const { recording, live, merge } = options;
       if (recording !== undefined || live !== undefined || merge !== undefined) {
         const report = options.json === true ? "json" : options.report;
@@ -155,11 +155,11 @@ async function ifInstalled<T>(load: () => Promise<T>): Promise<T> {
   }
 }
 
-function loadFile(target: string, { conditions }: Options, isAgain = false): Promise<LoadedModel> {
+function loadFile(target: string, { conditions }: CoverageFlags, isAgain = false): Promise<LoadedModel> {
   return loadModel(target, { cwd: process.cwd(), isAgain, ...(conditions === undefined ? {} : { conditions }) });
 }
 
-async function run(target: string, options: Options, terminal: Terminal): Promise<void> {
+async function run(target: string, options: CoverageFlags, terminal: Terminal): Promise<void> {
   if (options.check === true && options.out === undefined)
     throw new UsageError("--check needs --out: it says which files to look at");
   const ended = (code: number): void => {
@@ -200,7 +200,7 @@ async function quietly<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /** @returns what is wrong */
-async function planAndReport(target: string, options: Options, terminal: Terminal): Promise<string[]> {
+async function planAndReport(target: string, options: CoverageFlags, terminal: Terminal): Promise<string[]> {
   const before = openServers();
   const loaded = await loadFile(target, options);
   const { isModel } = loaded.from;
@@ -265,7 +265,7 @@ function fileNameOf(name: string): string {
 function makePlan(
   model: Model,
   routes: readonly KeptTest[],
-  { criterion, maxSteps = defaultMaxSteps, seed }: Options,
+  { criterion, maxSteps = defaultMaxSteps, seed }: CoverageFlags,
   old: string | null,
 ): Plan {
   try {
@@ -282,7 +282,7 @@ function makePlan(
   }
 }
 
-function* judge(found: Report, { threshold, minScore }: Options, passed: boolean): Generator<string> {
+function* judge(found: Report, { threshold, minScore }: CoverageFlags, passed: boolean): Generator<string> {
   if (!passed)
     yield "the chart does not repeat itself: a guard, an action or a delay depends on something else than context and event";
   for (const claim of found.wrongClaims) yield claim;
@@ -308,7 +308,7 @@ function testFile(
   loaded: LoadedModel,
   path: string,
   target: string,
-  { runner, out, conditions }: Options,
+  { runner, out, conditions }: CoverageFlags,
   remark: string,
 ): string {
   return emit(plan, {
@@ -323,7 +323,7 @@ function writeOrCheck(
   path: string,
   old: string | null,
   text: string,
-  { check }: Options,
+  { check }: CoverageFlags,
   terminal: Terminal,
 ): string[] {
   if (check === true) {

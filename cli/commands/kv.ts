@@ -13,7 +13,7 @@ interface KvOptions extends TargetOptions {
   readonly ttl?: number;
 }
 
-type Operation = (
+type KvAction = (
   ensemble: EnsembleClient,
   key: string,
   value: unknown,
@@ -29,7 +29,7 @@ interface KvCommand {
   /** What is printed when there is no entry to print. */
   readonly absent: string;
   readonly example: string;
-  readonly run: Operation;
+  readonly run: KvAction;
 }
 
 const commands: readonly KvCommand[] = [

@@ -16,7 +16,7 @@ import { linesOf } from "../simulate/schedule.ts";
 import { minutesOf, nodesOf, optionsOf, toRun, type Seed, type SeedFlags, type SeedRun } from "../simulate/seed.ts";
 import { Tally } from "../simulate/totals.ts";
 
-interface Options extends SeedFlags {
+interface SimulateFlags extends SeedFlags {
   readonly seed?: string;
   readonly seeds: number;
   readonly from: number;
@@ -67,10 +67,10 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
     .option("--no-shrink", "do not make a failing schedule smaller")
     .option("--json", "one line of JSON a seed, and one in the end")
     .addHelpText("after", examples)
-    .action(async (options: Options) => run(options, terminal, version));
+    .action(async (options: SimulateFlags) => run(options, terminal, version));
 }
 
-async function run(options: Options, terminal: Terminal, version: string): Promise<void> {
+async function run(options: SimulateFlags, terminal: Terminal, version: string): Promise<void> {
   const failures =
     options.seed === undefined ? await runMany(options, terminal, version) : await runOne(options, terminal);
   if (failures.length > 0)
@@ -81,12 +81,12 @@ async function run(options: Options, terminal: Terminal, version: string): Promi
 }
 
 /** One seed, told in full. */
-async function runOne(options: Options, terminal: Terminal): Promise<readonly Seed[]> {
+async function runOne(options: SimulateFlags, terminal: Terminal): Promise<readonly Seed[]> {
   const seed = options.seed ?? "";
   if (options.results !== undefined) throw new UsageError("--results goes with --seeds, not with --seed");
   const schedule = options.schedule === undefined ? undefined : await readSchedule(options.schedule);
   const wanted = { ...optionsOf(seed, flagsOf(options)), ...(schedule === undefined ? {} : { schedule }) };
-  const progress = new Progress(terminal, options.json === true, 1);
+  const progress = new ProgressPrinter(terminal, options.json === true, 1);
   const result = await simulate(wanted);
   const done = toRun(seed, flagsOf(options), result);
   progress.add(done);
@@ -98,12 +98,12 @@ async function runOne(options: Options, terminal: Terminal): Promise<readonly Se
 }
 
 /** Seeds from `--from` on; stops at the first that fails, unless told otherwise, and at a signal. */
-async function runMany(options: Options, terminal: Terminal, version: string): Promise<readonly Seed[]> {
+async function runMany(options: SimulateFlags, terminal: Terminal, version: string): Promise<readonly Seed[]> {
   if (options.schedule !== undefined) throw new UsageError("--schedule needs --seed");
   const flags = flagsOf(options);
   const results = options.results === undefined ? undefined : new Results(options.results, buildName(version), flags);
   const wanted = Array.from({ length: options.seeds }, (_, index) => options.from + index);
-  const progress = new Progress(terminal, options.json === true, wanted.length);
+  const progress = new ProgressPrinter(terminal, options.json === true, wanted.length);
   const known = new Set<Seed>();
   for (const done of results?.read() ?? []) {
     if (Number(done.seed) < options.from || Number(done.seed) >= options.from + options.seeds) continue;
@@ -139,7 +139,7 @@ async function runMany(options: Options, terminal: Terminal, version: string): P
   return progress.failed;
 }
 
-function flagsOf({ minutes, nodes, members, fixed, theme, nemesis }: Options): SeedFlags {
+function flagsOf({ minutes, nodes, members, fixed, theme, nemesis }: SimulateFlags): SeedFlags {
   return {
     minutes,
     nodes,
@@ -153,7 +153,7 @@ function flagsOf({ minutes, nodes, members, fixed, theme, nemesis }: Options): S
 async function reportFailure(
   wanted: SimulateOptions,
   failing: SimulationResult,
-  options: Options,
+  options: SimulateFlags,
   terminal: Terminal,
 ): Promise<void> {
   const { seed, violations } = failing;
@@ -216,7 +216,7 @@ async function readJson(path: string): Promise<unknown> {
 }
 
 /** What is printed on the way, and in the end. */
-class Progress {
+class ProgressPrinter {
   readonly #terminal: Terminal;
   readonly #json: boolean;
   readonly #of: number;

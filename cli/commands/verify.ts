@@ -5,7 +5,7 @@ import type { Finding, StoreReport } from "#services/storage/check/findings";
 import { type Terminal, table, toJson, UsageError } from "../output.ts";
 import { ProgressBar } from "./progress-bar.ts";
 
-interface Options {
+interface VerifyFlags {
   readonly json?: true;
 }
 
@@ -30,10 +30,10 @@ export function addVerifyCommand(program: Command, terminal: Terminal): void {
     .argument("<dir>", "the node's data directory")
     .option("--json", "print the report as JSON, errors too")
     .addHelpText("after", details)
-    .action(async (dir: string, options: Options) => verify(dir, options, terminal));
+    .action(async (dir: string, options: VerifyFlags) => verify(dir, options, terminal));
 }
 
-async function verify(dir: string, options: Options, terminal: Terminal): Promise<void> {
+async function verify(dir: string, options: VerifyFlags, terminal: Terminal): Promise<void> {
   const { isStore } = await import("#services/storage/check/store-check");
   if (!(await isStore(dir))) throw new UsageError(`${dir} is not the data directory of a node`);
   const report = await check(dir, terminal);

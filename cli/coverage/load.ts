@@ -31,7 +31,7 @@ export interface LoadOptions {
 }
 
 type Exports = Readonly<Record<string, unknown>>;
-type Found = Pick<LoadedModel, "model" | "from">;
+type FoundModel = Pick<LoadedModel, "model" | "from">;
 
 const javascript = new Set([".js", ".mjs", ".cjs", ".jsx"]);
 const typescript = new Set([".ts", ".mts", ".cts", ".tsx"]);
@@ -83,7 +83,7 @@ async function pick(
   path: string,
   file: string,
   wanted: string,
-): Promise<Found> {
+): Promise<FoundModel> {
   const usable = Object.entries(found).filter(([, value]) => isModel(value) || isMachine(value));
   const list = usable.map(([name]) => name).join(", ");
   if (wanted !== "" && wanted in found) return use(wanted, found[wanted], file);
@@ -102,7 +102,12 @@ async function pick(
 }
 
 /** A machine that a function or a class of the file makes, or one that the file keeps for itself. */
-async function pickMade(found: Exports, made: readonly AnyStateMachine[], file: string, path: string): Promise<Found> {
+async function pickMade(
+  found: Exports,
+  made: readonly AnyStateMachine[],
+  file: string,
+  path: string,
+): Promise<FoundModel> {
   const children = new Set(made.flatMap((machine) => Object.values(machine.implementations.actors as Exports)));
   const own = new Map(made.filter((machine) => !children.has(machine)).map((machine) => [machine.id, machine]));
   const [hidden, ...others] = own.values();
@@ -166,7 +171,7 @@ async function callFor(
   }
 }
 
-function useMade(machine: AnyStateMachine, name: string, made: string): Found {
+function useMade(machine: AnyStateMachine, name: string, made: string): FoundModel {
   return { model: defineModel(machine), from: { name, isModel: false, as: nameFor(machine), made } };
 }
 
@@ -175,12 +180,12 @@ function nameFor({ id }: AnyStateMachine): string {
   return /^[A-Za-z]/.test(name) ? name : "machine";
 }
 
-function useHidden(machine: AnyStateMachine, file: string): Found {
+function useHidden(machine: AnyStateMachine, file: string): FoundModel {
   const made = `await machineIn(() => import(${placeOfPath}), ${JSON.stringify(machine.id)})`;
   return { model: defineModel(machine), from: { name: basename(file), isModel: false, as: nameFor(machine), made } };
 }
 
-function use(name: string, value: unknown, file: string): Found {
+function use(name: string, value: unknown, file: string): FoundModel {
   // What XState calls a machine that has no id.
   const called = (id: string): string =>
     id !== "(machine)" ? id : name === "default" ? basename(file).replace(/\..*$/, "") : name;

@@ -15,12 +15,12 @@ export interface MergeOptions {
 }
 
 /** Machines by id, and those of their cells that are empty for a reason. */
-interface Wanted {
+interface WantedCells {
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
   readonly cells?: Parameters<CoverageRecorder["coverage"]>[0];
 }
 
-export function reportMerged(options: MergeOptions, { machines, cells }: Wanted, terminal: Terminal): void {
+export function reportMerged(options: MergeOptions, { machines, cells }: WantedCells, terminal: Terminal): void {
   const recorder = new CoverageRecorder(machines);
   addEarlier(recorder, options.counts);
   const files = (options.merge ?? []).flatMap(countFiles);

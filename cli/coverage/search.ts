@@ -18,13 +18,13 @@ interface Reach {
   readonly steps: number;
 }
 
-export interface Search {
+export interface ModelSearch {
   readonly found: Found;
   readonly rounds: number;
 }
 
 /** @param old the written file, if there is one */
-export function searchModel({ model, text }: LoadedModel, old: string | null, isCheck: boolean): Search {
+export function searchModel({ model, text }: LoadedModel, old: string | null, isCheck: boolean): ModelSearch {
   const known = old === null ? null : readReach(old);
   const times = known === null ? 1 : patience[isCheck ? "check" : "write"];
   const before = process.cpuUsage();
@@ -48,7 +48,7 @@ export function searchModel({ model, text }: LoadedModel, old: string | null, is
 }
 
 /** A comment for the written file; empty if the search came to its end. */
-export function reachOf({ rounds }: Search, { model, coverage }: Plan): string {
+export function reachOf({ rounds }: ModelSearch, { model, coverage }: Plan): string {
   const steps = coverage.cuts.some((cut) => cut.includes("limits.steps")) ? (model.limits?.steps ?? 0) : 0;
   return rounds + steps === 0 ? "" : `The search was cut short at ${rounds}/${steps}. --check repeats it that far.`;
 }

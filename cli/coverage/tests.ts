@@ -3,13 +3,13 @@ import type { Plan, Report } from "#coverage/coverage";
 import { playedTests } from "#coverage/played";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { boxesOf } from "#visualizer/place";
-import { type Definitions, type Hello, type PlannedTest, streamVersion } from "#visualizer/stream";
+import { type Definitions, type HelloFrame, type PlannedTest, streamVersion } from "#visualizer/stream";
 
 export function testRecording(plan: Plan, { taken, visited, uncovered }: Report): string {
   const { name, machine } = plan.model;
   const definition = chartDefinition(machine);
   const list = playedTests(plan);
-  const hello: Hello = {
+  const hello: HelloFrame = {
     type: "hello",
     version: streamVersion,
     cluster: `tests of ${name}`,

@@ -27,12 +27,12 @@ export async function inspect(options: InspectOptions, terminal: Terminal): Prom
   await opened.close();
 }
 
-interface Opened {
+interface OpenedInspector {
   readonly inspector: Inspector;
   close(): Promise<void>;
 }
 
-async function openForApplications({ host, port }: InspectOptions): Promise<Opened> {
+async function openForApplications({ host, port }: InspectOptions): Promise<OpenedInspector> {
   const log = makeLog("warn", { part: "inspector" });
   const inspector = await startInspector({
     ...forApplications,
@@ -45,7 +45,7 @@ async function openForApplications({ host, port }: InspectOptions): Promise<Open
   return { inspector, close: () => inspector.close() };
 }
 
-async function openRecording(options: InspectOptions): Promise<Opened> {
+async function openRecording(options: InspectOptions): Promise<OpenedInspector> {
   const recording = await readRecording(options.recording ?? "");
   const drawn = recording.definitions?.machines.map(({ name }) => name) ?? Object.keys(catalogue);
   const counts = await readCounts(options.counts, drawn);
@@ -74,7 +74,7 @@ async function readCounts(path: string | undefined, drawn: readonly string[]): P
   throw new QuorateError("CONFIG", `${path} counts ${counted.join(", ")}: there is no such chart here, but ${all}`);
 }
 
-async function openLive(options: InspectOptions, terminal: Terminal): Promise<Opened> {
+async function openLive(options: InspectOptions, terminal: Terminal): Promise<OpenedInspector> {
   const counts = await readCounts(options.counts, Object.keys(catalogue));
   const target = findTarget({ ...options, timeout: 5000 }, terminal.env);
   const undo: (() => Promise<void>)[] = [];

@@ -5,19 +5,19 @@ import { adminRequest } from "#machines/protocol/messages";
 import type { Bus, Clock } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
 import type { EnsembleClient, QuorateClient } from "#services/client/public-types";
-import type { Args, CommandPort } from "#visualizer/commands";
+import type { CommandArgs, CommandPort } from "#visualizer/commands";
 import type { NodeFaults } from "../up/fault-bus.ts";
 import { toJson } from "../output.ts";
 
-type Commands = Readonly<Record<string, CommandPort>>;
+type CommandsByName = Readonly<Record<string, CommandPort>>;
 
-function text(args: Args, name: string): string {
+function text(args: CommandArgs, name: string): string {
   const value = args[name];
   if (typeof value !== "string" || value === "") throw new QuorateError("INVALID_ARGUMENT", `${name} is missing`);
   return value;
 }
 
-function whole(args: Args, name: string, most: number): number {
+function whole(args: CommandArgs, name: string, most: number): number {
   const value = args[name];
   if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > most)
     throw new QuorateError("INVALID_ARGUMENT", `${name} takes a whole number from 0 to ${most}`);
@@ -29,9 +29,9 @@ function shown(entry: { readonly key: string; readonly value: unknown; readonly 
   return entry === undefined ? null : (JSON.parse(toJson(entry)) as Json);
 }
 
-export function kvCommands(client: QuorateClient): Commands {
-  const of = (args: Args) => client.ensemble(text(args, "ensemble"));
-  const key = (args: Args): string => text(args, "key");
+export function kvCommands(client: QuorateClient): CommandsByName {
+  const of = (args: CommandArgs) => client.ensemble(text(args, "ensemble"));
+  const key = (args: CommandArgs): string => text(args, "key");
   const changing = (args: readonly string[], run: CommandPort["run"]): CommandPort => ({
     changes: true,
     args: ["ensemble", "key", ...args],
@@ -57,7 +57,7 @@ const listed = { entries: 100, characters: 1_000_000 };
 const longestWatchMs = 8000;
 
 /** The first keys with a prefix. If they are what the page has `seen`, it first waits for a change: a long poll. */
-async function listOnChange(store: EnsembleClient<unknown>, { prefix, seen }: Args): Promise<Json> {
+async function listOnChange(store: EnsembleClient<unknown>, { prefix, seen }: CommandArgs): Promise<Json> {
   if (typeof prefix !== "string") throw new QuorateError("INVALID_ARGUMENT", "prefix is missing");
   const selector = prefix === "" ? undefined : { prefix };
   const list = async () => {
@@ -91,7 +91,7 @@ async function listOnChange(store: EnsembleClient<unknown>, { prefix, seen }: Ar
 
 const adminPatienceMs = 3000;
 
-export function stepDownCommand(bus: Bus, clock: Clock): Commands {
+export function stepDownCommand(bus: Bus, clock: Clock): CommandsByName {
   let last = 0;
   const waiting = new Map<number, (code: string, message: string) => void>();
   bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
@@ -137,7 +137,7 @@ export interface LocalControls {
   faults(faults: NodeFaults): void;
 }
 
-export function localCommands(controls: LocalControls): Commands {
+export function localCommands(controls: LocalControls): CommandsByName {
   const onNode = (did: string, run: (node: string) => void | Promise<void>): CommandPort => ({
     changes: true,
     args: ["node"],
@@ -172,7 +172,7 @@ export function localCommands(controls: LocalControls): Commands {
   };
 }
 
-function faultsOf(args: Args): NodeFaults {
+function faultsOf(args: CommandArgs): NodeFaults {
   const { cut } = args;
   if (!Array.isArray(cut) || !(cut as unknown[]).every((one) => typeof one === "string"))
     throw new QuorateError("INVALID_ARGUMENT", "cut takes a list of nodes");

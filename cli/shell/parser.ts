@@ -28,7 +28,7 @@ export interface Statement {
 export class Unfinished extends Error {}
 export class SyntaxFault extends Error {}
 
-interface Token {
+interface ShellToken {
   readonly kind: "atom" | "variable" | "number" | "string" | "sign";
   readonly text: string;
 }
@@ -36,8 +36,8 @@ interface Token {
 const tokenPattern =
   /\s+|%[^\n]*|(?<number>-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)|(?<variable>[A-Z_][\w@]*)|(?<atom>[a-z][\w@]*)|'(?<quoted>(?:[^'\\]|\\.)*)'|"(?<string>(?:[^"\\]|\\.)*)"|(?<sign><<|>>|=>|#\{|[{}[\](),:=.])/gsuy;
 
-function tokensOf(text: string): Token[] {
-  const tokens: Token[] = [];
+function tokensOf(text: string): ShellToken[] {
+  const tokens: ShellToken[] = [];
   let at = 0;
   while (at < text.length) {
     tokenPattern.lastIndex = at;
@@ -72,10 +72,10 @@ export function parseStatements(text: string): Statement[] {
 }
 
 class Parser {
-  readonly #tokens: readonly Token[];
+  readonly #tokens: readonly ShellToken[];
   #at = 0;
 
-  constructor(tokens: readonly Token[]) {
+  constructor(tokens: readonly ShellToken[]) {
     this.#tokens = tokens;
   }
 
@@ -92,7 +92,7 @@ class Parser {
     return { variable: isBinding ? first.text : undefined, expression };
   }
 
-  #next(): Token {
+  #next(): ShellToken {
     const token = this.#tokens[this.#at];
     if (token === undefined) throw new Unfinished("a statement ends with a dot");
     this.#at += 1;

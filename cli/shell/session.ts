@@ -60,7 +60,7 @@ Commands are those of the command line:
   quit                      also q(). and Ctrl-D
 `;
 
-class Failure extends Error {}
+class ShellError extends Error {}
 
 export class ShellSession {
   readonly #options: ShellSessionOptions;
@@ -134,7 +134,7 @@ export class ShellSession {
         if (variable !== undefined) this.#bind(variable, term);
         text += `${layout(term)}\n${notes}`;
       } catch (error) {
-        if (error instanceof Failure) return { kind: "failed", text: `${text}${error.message}\n` };
+        if (error instanceof ShellError) return { kind: "failed", text: `${text}${error.message}\n` };
         if (error instanceof QuorateError) return { kind: "failed", text: `${text}${layout(errorTerm(error))}\n` };
         throw error;
       }
@@ -146,7 +146,7 @@ export class ShellSession {
     const bound = this.#variables.get(name);
     if (bound === undefined) this.#variables.set(name, term);
     else if (printTerm(bound) !== printTerm(term))
-      throw new Failure(`** exception error: no match of right hand side value ${printTerm(term)}`);
+      throw new ShellError(`** exception error: no match of right hand side value ${printTerm(term)}`);
   }
 
   async #value(expression: ShellExpression): Promise<{ readonly term: ShellTerm; readonly notes: string }> {
@@ -168,7 +168,7 @@ export class ShellSession {
         return expression.term;
       case "variable": {
         const term = this.#variables.get(expression.name);
-        if (term === undefined) throw new Failure(`* variable '${expression.name}' is unbound`);
+        if (term === undefined) throw new ShellError(`* variable '${expression.name}' is unbound`);
         return term;
       }
       case "tuple":
@@ -180,7 +180,7 @@ export class ShellSession {
           entries: expression.entries.map(([key, value]) => [this.#term(key), this.#term(value)]),
         };
       case "call":
-        throw new Failure("* a call stands alone, or after a variable and =");
+        throw new ShellError("* a call stands alone, or after a variable and =");
     }
   }
 
@@ -196,7 +196,7 @@ export class ShellSession {
       const bound = [...this.#variables].map(([variable, term]) => tupleTerm(atomTerm(variable), term));
       return listTerm(bound);
     }
-    throw new Failure(`** exception error: undefined shell command ${name}/${args.length}`);
+    throw new ShellError(`** exception error: undefined shell command ${name}/${args.length}`);
   }
 
   async #ring(
@@ -207,7 +207,7 @@ export class ShellSession {
     const takesValue = name === "put";
     const least = takesValue ? 2 : 1;
     if (!modules.includes(module) || !functions.includes(name) || args.length < least || args.length > least + 1)
-      throw new Failure(`** exception error: undefined function ${module}:${name}/${args.length}`);
+      throw new ShellError(`** exception error: undefined function ${module}:${name}/${args.length}`);
     const [bucket, key] = ringKeyOf(args[0] as ShellTerm);
     const { client, timeoutMs, counts } = this.#options;
     const options: RingCallOptions = { timeoutMs, ...counts, ...countsOf(args[least]) };
@@ -237,7 +237,7 @@ function ringKeyOf(term: ShellTerm): [RingTerm, RingTerm] {
   const items = term.kind === "tuple" && term.items.length === 2 ? term.items.map(ringTermOf) : [];
   const [bucket, key] = items;
   if (bucket === undefined || key === undefined)
-    throw new Failure(
+    throw new ShellError(
       `** exception error: bad argument: a key is {Bucket, Key}, atoms or binaries, not ${printTerm(term)}`,
     );
   return [bucket, key];
@@ -251,7 +251,7 @@ function ringTermOf(term: ShellTerm): RingTerm | undefined {
 function countsOf(term: ShellTerm | undefined): RingCallOptions {
   if (term === undefined) return {};
   const value = toValue(term);
-  if (term.kind !== "map") throw new Failure(`** exception error: bad argument: options are a map like #{r => 2}`);
+  if (term.kind !== "map") throw new ShellError(`** exception error: bad argument: options are a map like #{r => 2}`);
   return value as RingCallOptions;
 }
 

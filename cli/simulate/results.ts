@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { UsageError } from "../output.ts";
 import type { SeedFlags, SeedRun } from "./seed.ts";
 
-interface Line {
+interface ResultLine {
   readonly build: string;
   readonly flags: string;
   readonly run: SeedRun;
@@ -70,16 +70,16 @@ export class Results {
   }
 
   add(run: SeedRun): void {
-    const line: Line = { build: this.#build, flags: this.#flags, run };
+    const line: ResultLine = { build: this.#build, flags: this.#flags, run };
     appendFileSync(this.#path, `${JSON.stringify(line)}\n`);
   }
 }
 
-function parse(text: string): Line | undefined {
+function parse(text: string): ResultLine | undefined {
   try {
-    const line = JSON.parse(text) as Partial<Line> | null;
+    const line = JSON.parse(text) as Partial<ResultLine> | null;
     const isLine = typeof line?.build === "string" && typeof line.flags === "string" && line.run?.stats !== undefined;
-    return isLine ? (line as Line) : undefined;
+    return isLine ? (line as ResultLine) : undefined;
   } catch {
     return undefined;
   }

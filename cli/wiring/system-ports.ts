@@ -8,17 +8,17 @@ import type { Clock, Random } from "#machines/protocol/ports";
 /** The longest delay that a timer of Node.js takes; a longer one would fire at once. */
 const longestTimerMs = 2 ** 31 - 1;
 
-interface Timer {
+interface SystemTimer {
   readonly callback: () => void;
   readonly dueMs: number;
   timeout: NodeJS.Timeout | null;
 }
 
-function arm(timer: Timer, delayMs: number): void {
+function arm(timer: SystemTimer, delayMs: number): void {
   timer.timeout = setTimeout(fire, Math.min(Math.max(delayMs, 0), longestTimerMs), timer);
 }
 
-function fire(timer: Timer): void {
+function fire(timer: SystemTimer): void {
   const leftMs = timer.dueMs - performance.now();
   // Node.js counts whole milliseconds, and may be one early.
   if (leftMs >= 1) return arm(timer, leftMs);
@@ -30,12 +30,12 @@ export const systemClock: Clock = {
   now: () => performance.now(),
   wall: () => Date.now(),
   setTimer: (callback, delayMs) => {
-    const timer: Timer = { callback, dueMs: performance.now() + delayMs, timeout: null };
+    const timer: SystemTimer = { callback, dueMs: performance.now() + delayMs, timeout: null };
     arm(timer, delayMs);
     return timer;
   },
   clearTimer: (handle) => {
-    const timer = handle as Timer;
+    const timer = handle as SystemTimer;
     if (timer.timeout !== null) clearTimeout(timer.timeout);
     timer.timeout = null;
   },

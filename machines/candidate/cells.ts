@@ -3,16 +3,16 @@ import type { CandidateEvent } from "./machine.ts";
 import type { EmptyCells } from "../empty-cells.ts";
 
 export const candidateConfigurations = ["campaigning", "pausing", "leading", "resigning", "stopped"] as const;
-type Configuration = (typeof candidateConfigurations)[number];
-type Cells = readonly EmptyCells<Configuration>[];
+type CandidateConfiguration = (typeof candidateConfigurations)[number];
+type CandidateCells = readonly EmptyCells<CandidateConfiguration>[];
 
-function ignored(name: string, why: string, ...where: readonly Configuration[]): Cells {
+function ignored(name: string, why: string, ...where: readonly CandidateConfiguration[]): CandidateCells {
   return [{ kind: "ignored", name, why, where }];
 }
 
 const noCampaign = ignored("ignoreLateResult", "no campaign is under way", ...candidateConfigurations.slice(1));
 
-export const candidateEmptyCells: { readonly [T in CandidateEvent["type"]]: Cells } = {
+export const candidateEmptyCells: { readonly [T in CandidateEvent["type"]]: CandidateCells } = {
   elected: noCampaign,
   failed: noCampaign,
   termEnded: ignored("ignoreWithoutTerm", "it has no term that could end", "campaigning", "pausing", "stopped"),

@@ -17,7 +17,7 @@ export const exchangeConfigurations = [
 ] as const;
 export type ExchangeConfiguration = (typeof exchangeConfigurations)[number];
 
-type Cells = EmptyCells<ExchangeConfiguration>;
+type ExchangeCells = EmptyCells<ExchangeConfiguration>;
 
 const ended = ["complete", "failed", "corrupted"] as const;
 
@@ -25,26 +25,26 @@ function except(...handled: readonly ExchangeConfiguration[]): readonly Exchange
   return exchangeConfigurations.filter((configuration) => !handled.includes(configuration));
 }
 
-function ignored(name: string, why: string, where: readonly ExchangeConfiguration[]): Cells {
+function ignored(name: string, why: string, where: readonly ExchangeConfiguration[]): ExchangeCells {
   return { kind: "ignored", name, why, where };
 }
 
 /** The host does one thing at a time, and answers only what the state it is in has asked for. */
-function unasked(where: ExchangeConfiguration): readonly Cells[] {
+function unasked(where: ExchangeConfiguration): readonly ExchangeCells[] {
   return [
     ignored("ignoreUnasked", "the disk's answer to a state that was left; the next one asks anew", except(where)),
   ];
 }
 
-const roundEnded: readonly Cells[] = [
+const roundEnded: readonly ExchangeCells[] = [
   ignored("ignoreEndedRound", "raised by the machine itself, and only while peers are asked", except("asking")),
 ];
-const afterEnd: readonly Cells[] = [
+const afterEnd: readonly ExchangeCells[] = [
   ignored("ignoreAfterEnd", "how the exchange went is told already; the peer begins another one", ended),
 ];
 
 export const exchangeEmptyCells: {
-  readonly [T in ExchangeEvent["type"] | "quorumMet" | "timeout"]: readonly Cells[];
+  readonly [T in ExchangeEvent["type"] | "quorumMet" | "timeout"]: readonly ExchangeCells[];
 } = {
   reply: [
     ignored(

@@ -14,7 +14,7 @@ import { sameBallot } from "#machines/protocol/ballot";
 import { hashBytes, type LeafEntry } from "#machines/protocol/object";
 import { type InnerPage, maskOf, type SegmentPage, treeHeight, treeWidth } from "#machines/protocol/tree";
 
-interface Group {
+interface PageGroup {
   readonly level: number;
   readonly indices: readonly number[];
 }
@@ -23,14 +23,14 @@ export interface Comparison {
   /** Whatever only this side has is of no interest: paths that are empty there are not followed. */
   readonly pullsOnly: boolean;
   /** Still to be asked for; the last group is next. */
-  readonly open: readonly Group[];
+  readonly open: readonly PageGroup[];
   /** Answers so far, and how many bytes of pages were in them. */
   readonly answers: number;
   readonly bytes: number;
 }
 
 /** Inner pages for a level below `treeHeight`, segments for that level itself. */
-export type Question = Group;
+export type Question = PageGroup;
 
 export type TreeAnswer =
   | { readonly kind: "inner"; readonly pages: readonly InnerPage[] }

@@ -25,22 +25,22 @@ import type {
   ExchangeEvent,
   ExchangeInput,
   ReadParams,
-  ReplyEvent,
+  ExchangeReplyEvent,
   StoreParams,
 } from "./types.ts";
 
-interface Args {
+interface ExchangeArgs {
   readonly context: ExchangeContext;
   readonly event: ExchangeEvent | QuorumEnd<ReplyBody>;
 }
 
-interface Enqueue {
+interface ExchangeEnqueue {
   (action: { readonly type: "ask"; readonly params: ExchangeAsk }): void;
   assign(change: Partial<ExchangeContext>): void;
   raise(event: QuorumEnd<ReplyBody>): void;
 }
 
-function askPeers({ input, req }: ExchangeContext, enqueue: Enqueue): void {
+function askPeers({ input, req }: ExchangeContext, enqueue: ExchangeEnqueue): void {
   const { self, views, epoch, sync, joined } = input;
   const question = { type: "exchange", epoch, sync, joined } as const;
   const sent = sendAll<typeof question, ReplyBody>(question, { self, views, req: req + 1 });
@@ -49,7 +49,7 @@ function askPeers({ input, req }: ExchangeContext, enqueue: Enqueue): void {
   if (sent.end !== null) enqueue.raise(sent.end);
 }
 
-function collectReply(context: ExchangeContext, event: ReplyEvent, enqueue: Enqueue): void {
+function collectReply(context: ExchangeContext, event: ExchangeReplyEvent, enqueue: ExchangeEnqueue): void {
   if (context.round === null) return;
   const { round, end } = handleReply(context.round, event.req, event, steps.isRefusal(context, event));
   enqueue.assign({ round });
@@ -59,10 +59,10 @@ function collectReply(context: ExchangeContext, event: ReplyEvent, enqueue: Enqu
 /** A change by an event of the host or of a peer; the ends of rounds change nothing by themselves. */
 const by =
   (change: (context: ExchangeContext, event: ExchangeEvent) => Partial<ExchangeContext>) =>
-  ({ context, event }: Args): Partial<ExchangeContext> =>
+  ({ context, event }: ExchangeArgs): Partial<ExchangeContext> =>
     event.type === "quorumMet" || event.type === "timeout" ? {} : change(context, event);
 
-const reply = (event: Args["event"]): ReplyEvent | null => (event.type === "reply" ? event : null);
+const reply = (event: ExchangeArgs["event"]): ExchangeReplyEvent | null => (event.type === "reply" ? event : null);
 
 const base = setup({
   types: {
@@ -72,23 +72,23 @@ const base = setup({
   },
   delays: { exchangeTimeout: ({ context }: { context: ExchangeContext }) => context.input.timeoutMs },
   guards: {
-    isAwaited: ({ context, event }: Args) => context.round !== null && reply(event)?.req === context.round.req,
-    isPages: ({ context, event }: Args) => {
+    isAwaited: ({ context, event }: ExchangeArgs) => context.round !== null && reply(event)?.req === context.round.req,
+    isPages: ({ context, event }: ExchangeArgs) => {
       const from = reply(event);
       if (from === null || !steps.isFromPartner(context, from)) return false;
       return steps.pagesIn(context, from.body) !== null;
     },
-    isObjects: ({ context, event }: Args) => {
+    isObjects: ({ context, event }: ExchangeArgs) => {
       const from = reply(event);
       return from !== null && steps.isFromPartner(context, from) && steps.isObjects(from.body);
     },
-    isWithoutSome: ({ context, event }: Args) => {
+    isWithoutSome: ({ context, event }: ExchangeArgs) => {
       const from = reply(event);
       if (from === null || !steps.isFromPartner(context, from) || !steps.isObjects(from.body)) return false;
       const { objects, missing } = from.body;
       return objects.length === 0 || missing.some((key) => context.wanted.includes(key));
     },
-    isRefused: ({ context, event }: Args) => {
+    isRefused: ({ context, event }: ExchangeArgs) => {
       const from = reply(event);
       return from !== null && steps.isFromPartner(context, from);
     },
@@ -172,12 +172,12 @@ const mostFetched = 512;
 
 const readOwnPages = {
   type: "readPages",
-  params: ({ context }: Args): ReadParams => ({ question: context.question ?? { level: 0, indices: [] } }),
+  params: ({ context }: ExchangeArgs): ReadParams => ({ question: context.question ?? { level: 0, indices: [] } }),
 } as const;
 
 const storeObjects = {
   type: "store",
-  params: ({ event }: Args): StoreParams => ({
+  params: ({ event }: ExchangeArgs): StoreParams => ({
     objects: event.type === "reply" && event.body.kind === "objects" ? event.body.objects : [],
   }),
 } as const;

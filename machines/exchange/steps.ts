@@ -5,9 +5,9 @@ import type { ReplyBody } from "#machines/protocol/messages";
 import type { QuorumReply } from "#machines/protocol/quorum";
 import { treeHeight } from "#machines/protocol/tree";
 import { answered, beginComparison, nextQuestion, type TreeAnswer, type Difference } from "./comparison.ts";
-import type { ExchangeEntry, ExchangeContext, ExchangeEvent, ExchangeInput, ReplyEvent } from "./types.ts";
+import type { ExchangeEntry, ExchangeContext, ExchangeEvent, ExchangeInput, ExchangeReplyEvent } from "./types.ts";
 
-type Change = Partial<ExchangeContext>;
+type ExchangeUpdate = Partial<ExchangeContext>;
 
 export function initialContext(input: ExchangeInput): ExchangeContext {
   return {
@@ -34,11 +34,11 @@ export function isRefusal({ input }: ExchangeContext, reply: QuorumReply<ReplyBo
 }
 
 /** What the peer that is being compared answers to the present question. */
-export function isFromPartner(context: ExchangeContext, event: ReplyEvent): boolean {
+export function isFromPartner(context: ExchangeContext, event: ExchangeReplyEvent): boolean {
   return event.req === context.req && event.from === context.peers[0];
 }
 
-export function choosePeers({ round }: ExchangeContext): Change {
+export function choosePeers({ round }: ExchangeContext): ExchangeUpdate {
   return { peers: round === null ? [] : round.replies.map(({ from }) => from), round: null };
 }
 
@@ -59,17 +59,17 @@ export function pagesIn({ question }: ExchangeContext, body: ReplyBody): TreeAns
 }
 
 /** A trusted peer looks only for what is newer there. */
-export function beginPeer({ input }: ExchangeContext): Change {
+export function beginPeer({ input }: ExchangeContext): ExchangeUpdate {
   const { trusted, damaged } = input;
   return { comparison: beginComparison({ pullsOnly: trusted, segments: damaged }), question: null, remote: null };
 }
 
-export function takeQuestion(context: ExchangeContext): Change {
+export function takeQuestion(context: ExchangeContext): ExchangeUpdate {
   return { question: nextQuestion(context.comparison, context.input.pages), req: context.req + 1 };
 }
 
 /** Compares the pages of both. */
-export function compare(context: ExchangeContext, event: ExchangeEvent): Change {
+export function compare(context: ExchangeContext, event: ExchangeEvent): ExchangeUpdate {
   if (event.type !== "pagesRead" || context.remote === null) return {};
   const { state, differences } = answered(context.comparison, event.answer, context.remote);
   for (const { key, local, remote } of differences)
@@ -113,7 +113,7 @@ function surplusIn({ trusted, epoch }: ExchangeInput, differences: readonly Diff
   return found;
 }
 
-export function noteStored(context: ExchangeContext, event: ExchangeEvent): Change {
+export function noteStored(context: ExchangeContext, event: ExchangeEvent): ExchangeUpdate {
   if (event.type !== "stored") return {};
   const stored = new Set(event.keys);
   return {

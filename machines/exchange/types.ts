@@ -75,7 +75,7 @@ export type ExchangeEvent =
   | { readonly type: "surplusDeleted" }
   | { readonly type: "failed"; readonly reason: string };
 
-export type ReplyEvent = Extract<ExchangeEvent, { type: "reply" }>;
+export type ExchangeReplyEvent = Extract<ExchangeEvent, { type: "reply" }>;
 
 export interface ExchangeAsk {
   readonly req: number;

@@ -14,11 +14,11 @@ export const lockConfigurations = [
   "lost",
 ] as const;
 export type LockConfiguration = (typeof lockConfigurations)[number];
-type Cells = EmptyCells<LockConfiguration>;
+type LockCells = EmptyCells<LockConfiguration>;
 
 const afterwards = ["released", "refused", "lost"] as const;
 
-function ignored(name: string, why: string, where: readonly LockConfiguration[]): Cells {
+function ignored(name: string, why: string, where: readonly LockConfiguration[]): LockCells {
   return { kind: "ignored", name, why, where };
 }
 
@@ -28,7 +28,7 @@ function except(...handled: readonly LockConfiguration[]): readonly LockConfigur
 
 const isOver = ignored("ignoreAfterEnd", "the claim has ended, whatever comes", afterwards);
 
-export const lockEmptyCells: { readonly [T in LockEvent["type"]]: readonly Cells[] } = {
+export const lockEmptyCells: { readonly [T in LockEvent["type"]]: readonly LockCells[] } = {
   granted: [
     ignored("ignoreSecondGrant", "the leader has said so before, or the claim is given up and the leader hears of it", [
       "held",

@@ -2,8 +2,7 @@
  * The cells that the manager's chart leaves empty; see machines/peer/cells. Together with the chart they cover every
  * state x event cell exactly once: a test holds this table to the machine.
  */
-import type { StateValueFrom } from "xstate";
-import type { EmptyCells } from "../empty-cells.ts";
+import type { EmptyCells, ListsEveryState } from "../empty-cells.ts";
 import type { ManagerMachine } from "./machine.ts";
 import type { ManagerEvent } from "./types.ts";
 
@@ -23,10 +22,8 @@ export const managerConfigurations = [
 ] as const;
 export type ManagerConfiguration = (typeof managerConfigurations)[number];
 
-type TopOf<Value> = Value extends string ? Value : keyof Value;
-type FirstOf<Name> = Name extends `${infer First}.${string}` ? First : Name;
-type MissingState = Exclude<TopOf<StateValueFrom<ManagerMachine>>, FirstOf<ManagerConfiguration>>;
-export const everyManagerStateIsHere: [MissingState] extends [never] ? true : MissingState = true;
+/** A type error, if a state of the chart is missing above. */
+export const everyManagerStateIsHere: ListsEveryState<ManagerMachine, ManagerConfiguration> = true;
 
 export type EmptyManagerCells = EmptyCells<ManagerConfiguration>;
 

@@ -25,14 +25,14 @@ import type {
   WaitParams,
 } from "./types.ts";
 
-interface Args {
+interface ManagerArgs {
   readonly context: ManagerContext;
   readonly event: ManagerEvent;
 }
 
 /** Narrows the event; the chart names these only where that event occurs. */
 function on<T extends ManagerEvent["type"], R>(run: (context: ManagerContext, event: ManagerEventOf<T>) => R) {
-  return ({ context, event }: Args): R => run(context, event as ManagerEventOf<T>);
+  return ({ context, event }: ManagerArgs): R => run(context, event as ManagerEventOf<T>);
 }
 
 /** For the events that bring a cluster state. */
@@ -144,12 +144,12 @@ const managerSetup = setup({
 
 // Shared pieces -------------------------------------------------------------------------------------------------------
 
-const answerOk = { type: "answer", params: ({ context }: Args) => c.answerOk(context) } as const;
+const answerOk = { type: "answer", params: ({ context }: ManagerArgs) => c.answerOk(context) } as const;
 
 function refuse(code: ErrorCode, message: (context: ManagerContext) => string) {
   return {
     type: "answer",
-    params: ({ context }: Args): CallAnswerParams => c.refuse(context, code, message(context)),
+    params: ({ context }: ManagerArgs): CallAnswerParams => c.refuse(context, code, message(context)),
   } as const;
 }
 
@@ -191,7 +191,9 @@ const proposeOrAsk = [
   {
     target: "#manager.forming",
     reenter: true,
-    actions: [{ type: "reportWait", params: ({ context }: Args): WaitParams => ({ reason: whatIsMissing(context) }) }],
+    actions: [
+      { type: "reportWait", params: ({ context }: ManagerArgs): WaitParams => ({ reason: whatIsMissing(context) }) },
+    ],
   },
 ] as const;
 /** The first members go on trying. */
@@ -201,7 +203,7 @@ const reportRefusal = {
 } as const;
 const askTarget = {
   type: "askCluster",
-  params: ({ context }: Args): AskClusterParams => ({ node: context.change?.target ?? "" }),
+  params: ({ context }: ManagerArgs): AskClusterParams => ({ node: context.change?.target ?? "" }),
 } as const;
 
 export const managerMachine = managerSetup.createMachine({
@@ -351,7 +353,7 @@ export const managerMachine = managerSetup.createMachine({
         },
         /** The root ensemble decides. */
         requesting: {
-          entry: [{ type: "askRoot", params: ({ context }: Args): JoinParams => c.joinParams(context) }],
+          entry: [{ type: "askRoot", params: ({ context }: ManagerArgs): JoinParams => c.joinParams(context) }],
           on: {
             joinAnswered: [
               { guard: "isTakenIn", target: "#manager.enabled", actions: ["adoptAnswer", "save", "apply", answerOk] },

@@ -5,9 +5,8 @@
  *
  * A row an event: a new event breaks the compilation, a new state breaks `everyStateIsHere` or the test.
  */
-import type { StateValueFrom } from "xstate";
 import type { ViewStage } from "#machines/protocol/views";
-import type { EmptyCells } from "../empty-cells.ts";
+import type { EmptyCells, ListsEveryState } from "../empty-cells.ts";
 import type { PeerMachine } from "./machine.ts";
 import type { PeerEvent } from "./types.ts";
 
@@ -56,11 +55,8 @@ export const peerConfigurations = [
 ] as const;
 export type PeerConfiguration = (typeof peerConfigurations)[number];
 
-type TopOf<Value> = Value extends string ? Value : keyof Value;
-type FirstOf<Name> = Name extends `${infer First}.${string}` ? First : Name;
-/** `never`, unless a state of the chart is missing above. */
-type MissingState = Exclude<TopOf<StateValueFrom<PeerMachine>>, FirstOf<PeerConfiguration>>;
-export const everyStateIsHere: [MissingState] extends [never] ? true : MissingState = true;
+/** A type error, if a state of the chart is missing above. */
+export const everyStateIsHere: ListsEveryState<PeerMachine, PeerConfiguration> = true;
 
 /** What is done instead of a transition. Nothing is forwarded by the chart: the data plane answers clients with a redirect. */
 export type EmptyPeerCells = EmptyCells<PeerConfiguration>;

@@ -6,9 +6,7 @@ import type { Round } from "#machines/protocol/quorum";
 import { restartWaitMs } from "#machines/protocol/settings";
 import { factsIn, isTrustedBy, knownFact, leaderIn } from "./guards.ts";
 import { nothingHeard } from "./members.ts";
-import type { PeerContext, PeerEventOf, PeerInput, PeerReply } from "./types.ts";
-
-type Change = Partial<PeerContext>;
+import type { PeerContext, PeerEventOf, PeerInput, PeerReply, PeerUpdate } from "./types.ts";
 
 const nothingCopied = { runningSeq: 0, completeSeq: 0 };
 
@@ -36,7 +34,7 @@ export function initialContext(input: PeerInput): PeerContext {
 }
 
 /** What the disk held. A restarted peer may have granted a lease that it no longer remembers (PROTOCOL R11, HAZARDS P5). */
-export function load(context: PeerContext, event: PeerEventOf<"ready">): Change {
+export function load(context: PeerContext, event: PeerEventOf<"ready">): PeerUpdate {
   const { promised, fact, trusted, restartWaitMs: waitMs } = event.record;
   return {
     promised,
@@ -53,13 +51,13 @@ export function load(context: PeerContext, event: PeerEventOf<"ready">): Change 
  * A new member may promise before it has accepted the proposal that added it. Its data begin with the epoch of its first promise, so it
  * stores that epoch in place of the proposal: see `isTrustedBy`. It is no candidate before it has accepted a fact.
  */
-function noteFirstEpoch({ self, promised, fact }: PeerContext, epoch: number): Change {
+function noteFirstEpoch({ self, promised, fact }: PeerContext, epoch: number): PeerUpdate {
   if (promised.epoch > 0 || isMember(self, fact.views)) return {};
   return { fact: { ...fact, joined: [{ peer: self, vsn: { epoch, seq: 0 } }] } };
 }
 
 /** The promise is the epoch from now on (PROTOCOL R3): whatever was awaited or followed belongs to the past. */
-export function promise(context: PeerContext, event: PeerEventOf<"prepare">): Change {
+export function promise(context: PeerContext, event: PeerEventOf<"prepare">): PeerUpdate {
   invariant(event.epoch > context.promised.epoch, "a promise only rises");
   return {
     ...noteFirstEpoch(context, event.epoch),
@@ -71,34 +69,34 @@ export function promise(context: PeerContext, event: PeerEventOf<"prepare">): Ch
 }
 
 /** A candidate's own promise, above everything it has met (PROTOCOL R5, R15). A rival may win this epoch: it has not copied that one. */
-export function candidacy(context: PeerContext): Change {
+export function candidacy(context: PeerContext): PeerUpdate {
   const epoch = Math.max(context.promised.epoch, context.fact.epoch, context.epochSeen) + 1;
   return { promised: { epoch, candidate: context.self }, epochSeen: epoch, leader: "", ...forgetCopy(context) };
 }
 
 /** PROTOCOL R4: the candidate goes on from the newest fact among its own and those promised with. */
-export function adoptNewestFact(context: PeerContext, replies: readonly PeerReply[]): Change {
+export function adoptNewestFact(context: PeerContext, replies: readonly PeerReply[]): PeerUpdate {
   const fact = newestFact(context.fact, factsIn(replies));
   return { trusted: isTrustedBy(context, fact), fact, heard: null };
 }
 
 /** Facts heard in probes say whom to ask next; they are not stored. */
-export function noteHeardFacts(context: PeerContext, replies: readonly PeerReply[]): Change {
+export function noteHeardFacts(context: PeerContext, replies: readonly PeerReply[]): PeerUpdate {
   const epochSeen = replies.reduce((highest, reply) => Math.max(highest, reply.epoch), context.epochSeen);
   return { heard: knownFact(context, replies), epochSeen };
 }
 
 /** Waiting for the commit of the leader that the probe found. */
-export function followHeardLeader(context: PeerContext, replies: readonly PeerReply[]): Change {
+export function followHeardLeader(context: PeerContext, replies: readonly PeerReply[]): PeerUpdate {
   return { leader: leaderIn(context, replies) };
 }
 
-export function acceptNewEpoch(_context: PeerContext, event: PeerEventOf<"newEpoch">): Change {
+export function acceptNewEpoch(_context: PeerContext, event: PeerEventOf<"newEpoch">): PeerUpdate {
   return { leader: event.from, leaderHeardAt: event.at };
 }
 
 /** HAZARDS P3: only ever a newer fact, or the same one again as a heartbeat. */
-export function acceptCommit(context: PeerContext, event: PeerEventOf<"commit">): Change {
+export function acceptCommit(context: PeerContext, event: PeerEventOf<"commit">): PeerUpdate {
   const { fact, from } = event;
   const order = compareFacts(fact, context.fact);
   invariant(order >= 0 && fact.epoch >= context.promised.epoch, "facts only rise");
@@ -120,7 +118,7 @@ export function acceptCommit(context: PeerContext, event: PeerEventOf<"commit">)
 }
 
 /** The first fact of this leader's epoch. Heartbeats repeat it; only a change gives it a new seq. */
-export function beginEpoch(context: PeerContext): Change {
+export function beginEpoch(context: PeerContext): PeerUpdate {
   const { self, promised } = context;
   invariant(promised.candidate === self, "only the promised candidate leads");
   invariant(promised.epoch > context.fact.epoch, "a new leader's epoch is above every fact it adopted");
@@ -129,31 +127,31 @@ export function beginEpoch(context: PeerContext): Change {
 }
 
 /** A copy that begins before the first commit of this epoch has no fact to name. */
-export function beginCopy({ fact, promised }: PeerContext): Change {
+export function beginCopy({ fact, promised }: PeerContext): PeerUpdate {
   return { copy: { runningSeq: fact.epoch === promised.epoch ? fact.seq : 0, completeSeq: 0 } };
 }
 
-export function forgetCopy({ copy }: PeerContext): Change {
+export function forgetCopy({ copy }: PeerContext): PeerUpdate {
   return { copy: { ...copy, completeSeq: 0 } };
 }
 
 /** Rule 2 of docs/decisions/0015. */
-export function endCopy({ copy }: PeerContext): Change {
+export function endCopy({ copy }: PeerContext): PeerUpdate {
   return { trusted: true, copy: { ...copy, completeSeq: copy.runningSeq } };
 }
 
-export function noteHigherEpoch(context: PeerContext, event: PeerEventOf<"higherEpochSeen">): Change {
+export function noteHigherEpoch(context: PeerContext, event: PeerEventOf<"higherEpochSeen">): PeerUpdate {
   return { epochSeen: Math.max(context.epochSeen, event.epoch) };
 }
 
 /** A deadline clears only the promise that it was set for. */
-export function clearLeasePromise(context: PeerContext, event: PeerEventOf<"leasePromiseEnded">): Change {
+export function clearLeasePromise(context: PeerContext, event: PeerEventOf<"leasePromiseEnded">): PeerUpdate {
   return context.leasePromise !== null && context.leasePromise.id === event.id
     ? { leasePromise: null, restartWaitMs: 0 }
     : {};
 }
 
-export function nextJob(context: PeerContext): Change {
+export function nextJob(context: PeerContext): PeerUpdate {
   return { job: context.nextReq, nextReq: context.nextReq + 1 };
 }
 
@@ -161,12 +159,12 @@ export function roundOpened(
   context: PeerContext,
   round: Round<ReplyBody>,
   expectedReplyKind: ReplyBody["kind"],
-): Change {
+): PeerUpdate {
   return { round, expectedReplyKind, nextReq: context.nextReq + 1 };
 }
 
 /** One step of a 32-bit linear congruential generator: the jitter is the machine's own data, so a replay repeats it. */
-export function nextSeed(context: PeerContext): Change {
+export function nextSeed(context: PeerContext): PeerUpdate {
   return { seed: (Math.imul(context.seed, 1_664_525) + 1_013_904_223) >>> 0 };
 }
 

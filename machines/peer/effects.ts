@@ -4,17 +4,17 @@ import { exchangeViews } from "#machines/protocol/views";
 import { exchangeRefusal, isBoundByLease } from "./guards.ts";
 import type { AnswerParams, ExchangeParams, PeerContext, PeerEventOf, PeerReply } from "./types.ts";
 
-interface Asked {
+interface ReplyAddress {
   readonly from: string;
   readonly req: number;
 }
 
 /** Every answer carries the replier's promised epoch: a nack teaches it to whoever asked (PROTOCOL R3). */
-function answer(context: PeerContext, event: Asked, body: ReplyBody): AnswerParams {
+function answer(context: PeerContext, event: ReplyAddress, body: ReplyBody): AnswerParams {
   return { to: event.from, req: event.req, epoch: context.promised.epoch, body };
 }
 
-export function nack(context: PeerContext, event: Asked, reason: NackReason): AnswerParams {
+export function nack(context: PeerContext, event: ReplyAddress, reason: NackReason): AnswerParams {
   return answer(context, event, { kind: "nack", reason });
 }
 

@@ -9,9 +9,7 @@ import { isMember, membersOf, type View } from "#machines/protocol/fact";
 import { nodeOf, notedOf, type PeerId } from "#machines/protocol/identifiers";
 import type { MembersCode } from "#machines/protocol/messages";
 import * as views from "#machines/protocol/views";
-import type { ChangeAnswer, Leadership, PeerContext, PeerEventOf } from "./types.ts";
-
-type Change = Partial<PeerContext>;
+import type { ChangeAnswer, Leadership, PeerContext, PeerEventOf, PeerUpdate } from "./types.ts";
 
 /** How many commits are sent to a peer that was removed before it has to find out by asking. */
 const tellRounds = 10;
@@ -34,7 +32,7 @@ export const nothingHeard = {
 } as const satisfies Leadership;
 
 /** The context with something new in it of what a leader knows. */
-function withNews({ leadership }: PeerContext, news: Partial<Leadership>): Change {
+function withNews({ leadership }: PeerContext, news: Partial<Leadership>): PeerUpdate {
   return { leadership: { ...leadership, ...news } };
 }
 
@@ -137,7 +135,7 @@ export function isStable({ fact, leadership }: PeerContext): boolean {
 // ------------------------------------------------------------------------------------------------------------- changes
 
 /** What one follower says with its ack. The latest word counts: a peer that lost its data says so. */
-export function noteGrant(context: PeerContext, { from, req, body }: PeerEventOf<"reply">): Change {
+export function noteGrant(context: PeerContext, { from, req, body }: PeerEventOf<"reply">): PeerUpdate {
   if (body.kind !== "granted") return {};
   const { fact } = context;
   const { ackedSeqByPeer, copied, removedPeers, granted } = context.leadership;
@@ -161,12 +159,12 @@ function withEntry(record: Readonly<Record<PeerId, number>>, peer: PeerId, value
 }
 
 /** A commit of the present fact is asked for. */
-export function askFor(context: PeerContext): Change {
+export function askFor(context: PeerContext): PeerUpdate {
   return withNews(context, { askedReq: context.nextReq, askedSeq: context.fact.seq });
 }
 
 /** The round that has met its quorum was for the fact that it asked for, which need not be the present one. */
-export function noteCommitted(context: PeerContext): Change {
+export function noteCommitted(context: PeerContext): PeerUpdate {
   const { askedSeq, removedPeers, removalNoticesLeft } = context.leadership;
   const isTold = removedPeers.length > 0 && removalNoticesLeft <= 1;
   return withNews(context, {
@@ -177,16 +175,16 @@ export function noteCommitted(context: PeerContext): Change {
 }
 
 /** It has read a quorum, and serves. */
-export function noteSync(context: PeerContext): Change {
+export function noteSync(context: PeerContext): PeerUpdate {
   return withNews(context, { synced: true });
 }
 
 /** Nodes that do not answer beats. */
-export function noteSilentNodes(context: PeerContext, { silentNodes }: PeerEventOf<"commitDue">): Change {
+export function noteSilentNodes(context: PeerContext, { silentNodes }: PeerEventOf<"commitDue">): PeerUpdate {
   return withNews(context, { silentNodes });
 }
 
-export function propose(context: PeerContext, event: PeerEventOf<"updateMembers">): Change {
+export function propose(context: PeerContext, event: PeerEventOf<"updateMembers">): PeerUpdate {
   const { fact } = context;
   const changed = views.changeView(views.newestView(fact), event.changes);
   if (!changed.ok) return {};
@@ -194,16 +192,16 @@ export function propose(context: PeerContext, event: PeerEventOf<"updateMembers"
   return { fact: views.proposeViews(fact, changed.view), ...withNews(context, news) };
 }
 
-export function takeJointViews({ fact }: PeerContext): Change {
+export function takeJointViews({ fact }: PeerContext): PeerUpdate {
   return { fact: views.joinViews(fact) };
 }
 
-export function takeNewView({ fact }: PeerContext): Change {
+export function takeNewView({ fact }: PeerContext): PeerUpdate {
   return { fact: views.settleViews(fact) };
 }
 
 /** Whoever was concerned and is a member no more is told for a while. */
-export function endChange(context: PeerContext): Change {
+export function endChange(context: PeerContext): PeerUpdate {
   const { fact } = context;
   const removedPeers = membersOf(fact.pending.views).filter((peer) => !isMember(peer, fact.views));
   const news = { change: 0, removedPeers, removalNoticesLeft: quietRounds + tellRounds };

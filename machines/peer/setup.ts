@@ -21,6 +21,7 @@ import type {
   PeerEvent,
   PeerEventOf,
   PeerInput,
+  PeerUpdate,
 } from "./types.ts";
 import { isNack } from "./votes.ts";
 
@@ -35,9 +36,9 @@ export function on<T extends PeerEvent["type"], R>(run: (context: PeerContext, e
 }
 
 /** What `enqueueActions` hands out, as far as rounds need it. */
-interface Enqueue {
+interface RoundEnqueue {
   (action: { readonly type: "ask"; readonly params: AskParams }): void;
-  assign(change: Partial<PeerContext>): void;
+  assign(change: PeerUpdate): void;
   raise(event: PeerEvent): void;
 }
 
@@ -47,7 +48,7 @@ interface Enqueue {
  */
 function ask(
   context: PeerContext,
-  enqueue: Enqueue,
+  enqueue: RoundEnqueue,
   question: AskParams["ask"],
   expectedReplyKind: ReplyBody["kind"],
 ): void {
@@ -65,7 +66,7 @@ function ask(
 }
 
 /** The end of an awaited round is an event of the chart's own. */
-function endRound(enqueue: Pick<Enqueue, "assign" | "raise">, end: QuorumEnd<ReplyBody> | null): void {
+function endRound(enqueue: Pick<RoundEnqueue, "assign" | "raise">, end: QuorumEnd<ReplyBody> | null): void {
   if (end === null) return;
   enqueue.assign({ round: null });
   enqueue.raise(end);
@@ -177,33 +178,33 @@ const base = setup({
     tellRemoved: () => {},
 
     // changes
-    load: assign(on<"ready", Partial<PeerContext>>(change.load)),
+    load: assign(on<"ready", PeerUpdate>(change.load)),
     takeSettings: assign({
       settings: ({ context, event }) => (event.type === "settingsChanged" ? event.settings : context.settings),
     }),
     forgetLeader: assign({ leader: "" }),
     closeRound: assign({ round: null }),
-    makePromise: assign(on<"prepare", Partial<PeerContext>>(change.promise)),
+    makePromise: assign(on<"prepare", PeerUpdate>(change.promise)),
     becomeCandidate: assign(({ context }) => change.candidacy(context)),
     adoptNewestFact: assign(
-      on<"quorumMet", Partial<PeerContext>>((context, event) => change.adoptNewestFact(context, event.replies)),
+      on<"quorumMet", PeerUpdate>((context, event) => change.adoptNewestFact(context, event.replies)),
     ),
     noteHeardFacts: assign(
-      on<"quorumMet", Partial<PeerContext>>((context, event) => change.noteHeardFacts(context, event.replies)),
+      on<"quorumMet", PeerUpdate>((context, event) => change.noteHeardFacts(context, event.replies)),
     ),
     followHeardLeader: assign(
-      on<"quorumMet", Partial<PeerContext>>((context, event) => change.followHeardLeader(context, event.replies)),
+      on<"quorumMet", PeerUpdate>((context, event) => change.followHeardLeader(context, event.replies)),
     ),
-    acceptNewEpoch: assign(on<"newEpoch", Partial<PeerContext>>(change.acceptNewEpoch)),
-    acceptCommit: assign(on<"commit", Partial<PeerContext>>(change.acceptCommit)),
+    acceptNewEpoch: assign(on<"newEpoch", PeerUpdate>(change.acceptNewEpoch)),
+    acceptCommit: assign(on<"commit", PeerUpdate>(change.acceptCommit)),
     beginEpoch: assign(({ context }) => change.beginEpoch(context)),
-    noteHigherEpoch: assign(on<"higherEpochSeen", Partial<PeerContext>>(change.noteHigherEpoch)),
+    noteHigherEpoch: assign(on<"higherEpochSeen", PeerUpdate>(change.noteHigherEpoch)),
     noteCommitEpoch: assign(
-      on<"commit", Partial<PeerContext>>((context, event) => ({
+      on<"commit", PeerUpdate>((context, event) => ({
         epochSeen: Math.max(context.epochSeen, event.fact.epoch),
       })),
     ),
-    clearLeasePromise: assign(on<"leasePromiseEnded", Partial<PeerContext>>(change.clearLeasePromise)),
+    clearLeasePromise: assign(on<"leasePromiseEnded", PeerUpdate>(change.clearLeasePromise)),
     dropLeasePromise: assign({ leasePromise: null }),
     distrust: assign({ trusted: false }),
     noteSync: assign(({ context }) => members.noteSync(context)),
@@ -211,10 +212,10 @@ const base = setup({
     forgetCopy: assign(({ context }) => change.forgetCopy(context)),
     endCopy: assign(({ context }) => change.endCopy(context)),
     forgetHeard: assign({ heard: null }),
-    noteGrant: assign(on<"reply", Partial<PeerContext>>(members.noteGrant)),
-    noteSilentNodes: assign(on<"commitDue", Partial<PeerContext>>(members.noteSilentNodes)),
+    noteGrant: assign(on<"reply", PeerUpdate>(members.noteGrant)),
+    noteSilentNodes: assign(on<"commitDue", PeerUpdate>(members.noteSilentNodes)),
     noteCommitted: assign(({ context }) => members.noteCommitted(context)),
-    propose: assign(on<"updateMembers", Partial<PeerContext>>(members.propose)),
+    propose: assign(on<"updateMembers", PeerUpdate>(members.propose)),
     takeJointViews: assign(({ context }) => members.takeJointViews(context)),
     takeNewView: assign(({ context }) => members.takeNewView(context)),
     endChange: assign(({ context }) => members.endChange(context)),

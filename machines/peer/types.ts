@@ -174,3 +174,6 @@ export interface ChangeAnswer {
 }
 
 export type { NackReason };
+
+/** What an `assign` action changes in the context. */
+export type PeerUpdate = Partial<PeerContext>;

@@ -115,7 +115,7 @@ export interface LockHolders {
 }
 
 /** What a client says of its session with each renewal; 0 ends it. */
-export interface Renewal {
+export interface SessionRenewal {
   readonly ttlMs: number;
   /** Grants that it has heard of. */
   readonly heard: readonly string[];
@@ -174,7 +174,7 @@ export function readLockCommand(bytes: Uint8Array | null): LockCommand | null {
   }
 }
 
-export function readRenewal(bytes: Uint8Array | null): Renewal | null {
+export function readRenewal(bytes: Uint8Array | null): SessionRenewal | null {
   const { ttlMs, heard } = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
   const isSound = ttlMs === 0 || isCount(ttlMs, minSessionMs, maxSessionMs);
   return isSound && Array.isArray(heard) && heard.every(isName) ? { ttlMs: ttlMs as number, heard } : null;

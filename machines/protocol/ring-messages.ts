@@ -7,7 +7,7 @@ export const ringOps = ["get", "put", "delete", "ping"] as const;
 export type RingOp = (typeof ringOps)[number];
 
 /** What a ring is asked, whoever asks. `stamp` is null but for writes, `value` but for puts. */
-interface RingQuestion {
+interface RingRequestFields {
   readonly op: RingOp;
   readonly bucket: RingTerm;
   readonly key: RingTerm;
@@ -16,7 +16,7 @@ interface RingQuestion {
 }
 
 /** From one node's request to a vnode of another. Source: riak_core "Quorum Requests", `handle_command`. */
-export interface VnodeCommand extends RingQuestion {
+export interface VnodeCommand extends RingRequestFields {
   readonly type: "vnodeCommand";
   readonly req: number;
   readonly partition: number;
@@ -57,7 +57,7 @@ export interface VnodeReply {
 }
 
 /** From a client to any node of the cluster, which runs the request. A repeated frame does no harm: writes are stamped. */
-export interface RingRequest extends RingQuestion {
+export interface RingRequest extends RingRequestFields {
   readonly type: "ringRequest";
   readonly id: number;
   /** How many vnodes are asked. */

@@ -3,7 +3,7 @@ import type { RingReply } from "../protocol/ring-messages.ts";
 import { fallbackFor, type Placement, preferenceList } from "../protocol/ring.ts";
 import type { RequestContext, RequestEvent } from "./types.ts";
 
-type ReplyEvent = Extract<RequestEvent, { type: "reply" }>;
+type VnodeReplyEvent = Extract<RequestEvent, { type: "reply" }>;
 type GoneEvent = Extract<RequestEvent, { type: "nodeGone" }>;
 
 const isValid = ({ body }: RingReply): boolean => body.kind !== "error";
@@ -51,12 +51,12 @@ export function isOutOfReach(context: RequestContext): boolean {
 }
 
 /** To this request, from whom was asked, and the first for its partition. */
-export function awaitedPlacement(context: RequestContext, event: ReplyEvent): Placement | undefined {
+export function awaitedPlacement(context: RequestContext, event: VnodeReplyEvent): Placement | undefined {
   if (event.req !== context.req) return undefined;
   return openPlacements(context).find(({ partition, node }) => partition === event.partition && node === event.from);
 }
 
-export function withReply(context: RequestContext, event: ReplyEvent): readonly RingReply[] {
+export function withReply(context: RequestContext, event: VnodeReplyEvent): readonly RingReply[] {
   const placement = awaitedPlacement(context, event);
   return placement === undefined ? context.replies : [...context.replies, { ...placement, body: event.body }];
 }

@@ -13,13 +13,13 @@ export const supervisorConfigurations = [
 ] as const;
 export type SupervisorConfiguration = (typeof supervisorConfigurations)[number];
 
-type Cells = EmptyCells<SupervisorConfiguration>;
+type SupervisorCells = EmptyCells<SupervisorConfiguration>;
 
-function ignored(name: string, why: string, where: readonly SupervisorConfiguration[]): Cells {
+function ignored(name: string, why: string, where: readonly SupervisorConfiguration[]): SupervisorCells {
   return { kind: "ignored", name, why, where };
 }
 
-export const supervisorEmptyCells: { readonly [T in SupervisorEvent["type"]]: readonly Cells[] } = {
+export const supervisorEmptyCells: { readonly [T in SupervisorEvent["type"]]: readonly SupervisorCells[] } = {
   childStarted: [
     ignored(
       "ignoreOldStart",

@@ -30,7 +30,7 @@ export interface AdminPorts {
   readonly timeoutMs: number;
 }
 
-interface Open {
+interface PendingAdminCall {
   readonly node: NodeName;
   readonly frame: number;
   readonly end: (error: QuorateError | null, result?: string) => void;
@@ -38,7 +38,7 @@ interface Open {
 
 export class Admin {
   readonly #ports: AdminPorts;
-  readonly #open = new Map<number, Open>();
+  readonly #open = new Map<number, PendingAdminCall>();
   #nextId = 1;
   #closed = false;
 

@@ -1,7 +1,7 @@
 /** How calls end when no answer settles them: the errors, in words that say what to do. */
 import { answerError, QuorateError } from "#machines/protocol/errors";
 import { type Command, nameOf } from "./command.ts";
-import type { Operation } from "./operation.ts";
+import type { ClientOperation } from "./operation.ts";
 
 const passing: ReadonlySet<string> = new Set(["LOCK_LOST", "UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
 
@@ -39,7 +39,7 @@ export function tooLarge(command: Command, maxMessageBytes: number): string {
 }
 
 /** The end at the deadline. `why` says what is known of the leader. */
-export function expired(operation: Operation, why: string): QuorateError {
+export function expired(operation: ClientOperation, why: string): QuorateError {
   const { command } = operation;
   if (operation.open.length > 0) {
     const [attempt] = operation.open;

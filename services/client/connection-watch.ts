@@ -4,12 +4,12 @@ import { checkListener } from "./arguments.ts";
 import { closed } from "./call-errors.ts";
 import type { ConnectionEvent } from "./public-types.ts";
 
-type Listener = (event: ConnectionEvent) => void;
+type ConnectionListener = (event: ConnectionEvent) => void;
 
 export class ConnectionWatch {
   readonly #clock: Clock;
   readonly #log: Log | undefined;
-  readonly #listeners = new Set<{ readonly tell: Listener; told: boolean | undefined }>();
+  readonly #listeners = new Set<{ readonly tell: ConnectionListener; told: boolean | undefined }>();
   isConnected = true;
   losses = 0;
   #isClosed = false;
@@ -20,7 +20,7 @@ export class ConnectionWatch {
   }
 
   /** @returns a function that ends it. @throws QuorateError INVALID_ARGUMENT, CLOSED */
-  add(tell: Listener): () => void {
+  add(tell: ConnectionListener): () => void {
     checkListener("watchConnection", tell);
     if (this.#isClosed) throw closed();
     const listener = { tell, told: undefined };

@@ -17,14 +17,14 @@ export const maxWatchPauseMs = 1000;
 /** The bus may lose an answer, so nobody's silence counts before it is repeated. */
 const silentSurveysToLose = 2;
 
-interface Listener {
+interface LeaderListener {
   readonly tell: (event: LeaderEvent) => void;
   told: LeaderEvent | undefined;
 }
 
-interface Watched {
+interface WatchedEnsemble {
   readonly ensemble: EnsembleName;
-  readonly listeners: Set<Listener>;
+  readonly listeners: Set<LeaderListener>;
   state: LeaderEvent | undefined;
   pauseMs: number;
   silentSurveys: number;
@@ -40,7 +40,7 @@ export interface LeaderWatchPorts {
 
 export class LeaderWatch {
   readonly #ports: LeaderWatchPorts;
-  readonly #watched = new Map<EnsembleName, Watched>();
+  readonly #watched = new Map<EnsembleName, WatchedEnsemble>();
   #isClosed = false;
 
   constructor(ports: LeaderWatchPorts) {
@@ -65,7 +65,7 @@ export class LeaderWatch {
       this.#watched.set(ensemble, watched);
     }
     const at = watched;
-    const listener: Listener = { tell, told: undefined };
+    const listener: LeaderListener = { tell, told: undefined };
     at.listeners.add(listener);
     if (isNew) void this.#ask(at);
     // Not within the caller's turn: it has no way to stop the watch yet.
@@ -81,13 +81,13 @@ export class LeaderWatch {
     for (const watched of [...this.#watched.values()]) this.#drop(watched);
   }
 
-  #drop(watched: Watched): void {
+  #drop(watched: WatchedEnsemble): void {
     this.#watched.delete(watched.ensemble);
     watched.listeners.clear();
     this.#ports.deadlines.cancel(watched.timer);
   }
 
-  async #ask(watched: Watched): Promise<void> {
+  async #ask(watched: WatchedEnsemble): Promise<void> {
     const { clock, deadlines, surveys } = this.#ports;
     const answers = await surveys.once(watched.ensemble, surveyMs);
     if (this.#watched.get(watched.ensemble) !== watched) return;
@@ -97,7 +97,7 @@ export class LeaderWatch {
     watched.pauseMs = Math.min(maxWatchPauseMs, watched.pauseMs * 1.5);
   }
 
-  #heard(watched: Watched, answers: Answers): void {
+  #heard(watched: WatchedEnsemble, answers: Answers): void {
     const { ensemble, state } = watched;
     const known = state?.leader ?? null;
     const serving = servingPeer(answers, ensemble);
@@ -121,7 +121,7 @@ export class LeaderWatch {
     }
   }
 
-  #changed(watched: Watched, event: LeaderEvent): void {
+  #changed(watched: WatchedEnsemble, event: LeaderEvent): void {
     const { state } = watched;
     if (state !== undefined && state.leader === event.leader && state.epoch === event.epoch) return;
     watched.state = event;
@@ -130,7 +130,7 @@ export class LeaderWatch {
   }
 
   /** Each listener hears each state once. */
-  #tell(watched: Watched): void {
+  #tell(watched: WatchedEnsemble): void {
     const { state } = watched;
     if (state === undefined) return;
     for (const listener of [...watched.listeners]) {

@@ -38,7 +38,7 @@ const crowdedPauseMs = 600;
 const unknownAfterMs = 250;
 const unknownAfterRounds = 2;
 
-export interface Leader {
+export interface KnownLeader {
   readonly node: NodeName;
   readonly boot: string;
   readonly epoch: number;
@@ -53,20 +53,20 @@ export interface NodeTime {
 
 /** Somebody who waits for a leader: told once, and no longer a waiter then. */
 export interface LeaderWaiter {
-  found(leader: Leader): void;
+  found(leader: KnownLeader): void;
   noSuchEnsemble(error: QuorateError): void;
 }
 
 interface EnsembleEntry {
   readonly ensemble: EnsembleName;
-  leader: Leader | undefined;
+  leader: KnownLeader | undefined;
   /** Some node has named this ensemble since the client began: it exists, whatever a node that just started says. */
   named: boolean;
   readonly waiters: Set<LeaderWaiter>;
-  search: Search | undefined;
+  search: LeaderSearch | undefined;
 }
 
-interface Search {
+interface LeaderSearch {
   /** Ids of its questions. */
   readonly asked: Set<number>;
   readonly firstId: number;
@@ -99,7 +99,7 @@ export class Locator {
     this.#ports = ports;
   }
 
-  leaderOf(ensemble: EnsembleName): Leader | undefined {
+  leaderOf(ensemble: EnsembleName): KnownLeader | undefined {
     return this.#entries.get(ensemble)?.leader;
   }
 
@@ -121,7 +121,7 @@ export class Locator {
   }
 
   /** `leader` refused, did not answer or is not there: the next request looks again. Does nothing when another is known by now. */
-  invalidateLeader(ensemble: EnsembleName, leader: Leader): void {
+  invalidateLeader(ensemble: EnsembleName, leader: KnownLeader): void {
     const entry = this.#entries.get(ensemble);
     const known = entry?.leader;
     if (known === undefined || known.node !== leader.node || known.boot !== leader.boot || known.epoch !== leader.epoch)
@@ -196,7 +196,7 @@ export class Locator {
   #begin(entry: EnsembleEntry): void {
     this.#end(entry);
     const firstId = this.#ports.nextId();
-    const search: Search = {
+    const search: LeaderSearch = {
       asked: new Set(),
       firstId,
       pauseMs: minPauseMs,
@@ -216,7 +216,7 @@ export class Locator {
     this.#searching.delete(entry);
   }
 
-  #ask(entry: EnsembleEntry, search: Search, id: number): void {
+  #ask(entry: EnsembleEntry, search: LeaderSearch, id: number): void {
     const { bus, clock, random, deadlines } = this.#ports;
     search.asked.add(id);
     if (this.#connected) bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble: entry.ensemble }]);
@@ -227,7 +227,7 @@ export class Locator {
     search.timer = deadlines.set(clock.now() + pauseMs, () => this.#again(entry, search));
   }
 
-  #again(entry: EnsembleEntry, search: Search): void {
+  #again(entry: EnsembleEntry, search: LeaderSearch): void {
     const waitedMs = this.#ports.clock.now() - search.answeredSinceMs;
     if (!entry.named && search.rounds.size >= unknownAfterRounds && waitedMs >= unknownAfterMs) {
       const nodes = [...search.answers.keys()].join(", ");
@@ -240,7 +240,7 @@ export class Locator {
     this.#ask(entry, search, this.#ports.nextId());
   }
 
-  #found(entry: EnsembleEntry, leader: Leader): void {
+  #found(entry: EnsembleEntry, leader: KnownLeader): void {
     entry.leader = leader;
     for (const waiter of this.#takeWaiters(entry)) waiter.found(leader);
   }

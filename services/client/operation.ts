@@ -4,26 +4,26 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { ClientResponse } from "#machines/protocol/messages";
 import type { Command } from "./command.ts";
 import type { Deadline } from "./deadlines.ts";
-import type { Leader, LeaderWaiter } from "./locator.ts";
+import type { KnownLeader, LeaderWaiter } from "./locator.ts";
 import type { RequestObserver } from "./observers.ts";
 import { isWriteOp } from "./write-ops.ts";
 
 /** One request of an operation that went to a node. */
-export interface Attempt {
+export interface RequestAttempt {
   readonly id: number;
-  readonly operation: Operation;
-  readonly leader: Leader;
-  readonly frames: SentFrames;
+  readonly operation: ClientOperation;
+  readonly leader: KnownLeader;
+  readonly frames: PublishedRequests;
   /** It has its answer, or nobody waits for it any more. */
   ended: boolean;
 }
 
 /** What one publish carried, to know which requests an undelivered frame took with it. */
-export interface SentFrames {
+export interface PublishedRequests {
   readonly node: NodeName;
   readonly first: number;
   readonly count: number;
-  readonly attempts: Attempt[];
+  readonly attempts: RequestAttempt[];
   /** Of them, without an answer. */
   left: number;
   /** Frames of it that are known to have reached nobody. */
@@ -32,16 +32,16 @@ export interface SentFrames {
 
 /** Who sees an operation through. */
 export interface Overseer {
-  found(operation: Operation, leader: Leader): void;
-  noSuchEnsemble(operation: Operation, error: QuorateError): void;
+  found(operation: ClientOperation, leader: KnownLeader): void;
+  noSuchEnsemble(operation: ClientOperation, error: QuorateError): void;
 }
 
-export class Operation implements LeaderWaiter {
+export class ClientOperation implements LeaderWaiter {
   readonly command: Command;
   readonly isWrite: boolean;
   readonly deadlineMs: number;
   /** Settles the call: called once. */
-  readonly answered: (response: ClientResponse, leader: Leader) => void;
+  readonly answered: (response: ClientResponse, leader: KnownLeader) => void;
   readonly failed: (error: QuorateError) => void;
   readonly #overseer: Overseer;
   deadline: Deadline | undefined = undefined;
@@ -50,7 +50,7 @@ export class Operation implements LeaderWaiter {
   /** Undefined while nobody watches. */
   observer: RequestObserver | undefined = undefined;
   /** Requests without an answer. A write has one at most; a read that was repeated may have several. */
-  readonly open: Attempt[] = [];
+  readonly open: RequestAttempt[] = [];
   /** It is in the list of operations to send. */
   queued = false;
   /** Times that it was refused, for the pauses in between. */
@@ -65,8 +65,8 @@ export class Operation implements LeaderWaiter {
     overseer: Overseer,
     command: Command,
     deadlineMs: number,
-    answered: Operation["answered"],
-    failed: Operation["failed"],
+    answered: ClientOperation["answered"],
+    failed: ClientOperation["failed"],
   ) {
     this.#overseer = overseer;
     this.command = command;
@@ -76,7 +76,7 @@ export class Operation implements LeaderWaiter {
     this.failed = failed;
   }
 
-  found(leader: Leader): void {
+  found(leader: KnownLeader): void {
     this.#overseer.found(this, leader);
   }
 

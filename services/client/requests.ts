@@ -20,10 +20,10 @@ import { checkOptions, invalid } from "./arguments.ts";
 import { elapsedBetween, type Instant, readInstant } from "../lease/lease.ts";
 import type { CallOptions } from "./public-types.ts";
 import type { Deadlines } from "./deadlines.ts";
-import { type Leader, type Locator, maxPauseMs, minPauseMs } from "./locator.ts";
+import { type KnownLeader, type Locator, maxPauseMs, minPauseMs } from "./locator.ts";
 import type { Command } from "./command.ts";
 import type { Observers } from "./observers.ts";
-import { type Attempt, Operation, type Overseer, type SentFrames } from "./operation.ts";
+import { type RequestAttempt, ClientOperation, type Overseer, type PublishedRequests } from "./operation.ts";
 import * as ends from "./call-errors.ts";
 import { writeOptions } from "./expiry.ts";
 import { InFlight } from "../runtime/in-flight.ts";
@@ -60,21 +60,21 @@ export interface RequestPorts {
 
 interface RequestBatch {
   readonly requests: ClientRequest[];
-  readonly operations: Operation[];
-  readonly leaders: Leader[];
+  readonly operations: ClientOperation[];
+  readonly leaders: KnownLeader[];
   bytes: number;
 }
 
 export class Requests {
   readonly #ports: RequestPorts;
   /** By request id. */
-  readonly #open = new InFlight<number, Attempt>();
+  readonly #open = new InFlight<number, RequestAttempt>();
   /** By frame number. */
-  readonly #frames = new InFlight<number, SentFrames>();
+  readonly #frames = new InFlight<number, PublishedRequests>();
   /** Operations to send, in order, from `#readyFrom`. */
-  #ready: Operation[] = [];
+  #ready: ClientOperation[] = [];
   #readyFrom = 0;
-  readonly #all = new InFlight<Operation, true>();
+  readonly #all = new InFlight<ClientOperation, true>();
   #flushScheduled = false;
   /** The last request left alone, with none before it without an answer: there is one caller, which waits for each answer. */
   #isAlone = false;
@@ -103,7 +103,7 @@ export class Requests {
   call<T>(
     command: Command,
     options: CallOptions | undefined,
-    result: (response: ClientResponse, leader: Leader) => T,
+    result: (response: ClientResponse, leader: KnownLeader) => T,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const timeoutMs = checkOptions(options, this.#ports.timeoutMs, optionsOf[command.op]);
@@ -119,7 +119,7 @@ export class Requests {
         reject(error);
         observer?.ended(error);
       };
-      const answered = (response: ClientResponse, leader: Leader): void => {
+      const answered = (response: ClientResponse, leader: KnownLeader): void => {
         try {
           resolve(result(response, leader));
         } catch (error) {
@@ -134,27 +134,32 @@ export class Requests {
     });
   }
 
-  #make(command: Command, deadlineMs: number, answered: Operation["answered"], failed: Operation["failed"]): Operation {
-    const operation = new Operation(this.#overseer, command, deadlineMs, answered, failed);
+  #make(
+    command: Command,
+    deadlineMs: number,
+    answered: ClientOperation["answered"],
+    failed: ClientOperation["failed"],
+  ): ClientOperation {
+    const operation = new ClientOperation(this.#overseer, command, deadlineMs, answered, failed);
     operation.deadline = this.#ports.deadlines.set(deadlineMs, () => this.#expire(operation));
     this.#all.set(operation, true);
     return operation;
   }
 
-  #abort(operation: Operation): void {
+  #abort(operation: ClientOperation): void {
     const sent = operation.open.length > 0 ? "sent" : "not-sent";
     this.#fail(operation, ends.cancelled(operation.command, sent));
   }
 
   // ---------------------------------------------------------------------------------------------------------- sending
 
-  #submit(operation: Operation): void {
+  #submit(operation: ClientOperation): void {
     if (this.#connected && this.#ports.locator.leaderOf(operation.command.ensemble) !== undefined)
       this.#enqueue(operation);
     else this.#ports.locator.waitForLeader(operation.command.ensemble, operation);
   }
 
-  #enqueue(operation: Operation): void {
+  #enqueue(operation: ClientOperation): void {
     if (operation.queued) return;
     operation.queued = true;
     this.#ready.push(operation);
@@ -180,7 +185,7 @@ export class Requests {
     const firstId = this.#nextId;
     const now = readInstant(this.#ports.clock);
     while (this.#readyFrom < this.#ready.length && this.#open.size < maxInFlight) {
-      const operation = this.#ready[this.#readyFrom] as Operation;
+      const operation = this.#ready[this.#readyFrom] as ClientOperation;
       this.#readyFrom += 1;
       operation.queued = false;
       if (operation.done) continue;
@@ -203,14 +208,19 @@ export class Requests {
   }
 
   /** Undefined too when the leader's time was told long ago: the client asks for it again. */
-  #leaderOf(ensemble: EnsembleName, now: Instant): Leader | undefined {
+  #leaderOf(ensemble: EnsembleName, now: Instant): KnownLeader | undefined {
     const leader = this.#ports.locator.leaderOf(ensemble);
     if (leader === undefined || elapsedBetween(leader.time.heardAt, now) <= nodeTimeMs) return leader;
     this.#ports.locator.invalidateLeader(ensemble, leader);
     return undefined;
   }
 
-  #addToBatch(batches: Map<NodeName, RequestBatch>, operation: Operation, leader: Leader, nowMs: number): void {
+  #addToBatch(
+    batches: Map<NodeName, RequestBatch>,
+    operation: ClientOperation,
+    leader: KnownLeader,
+    nowMs: number,
+  ): void {
     const bytes = sizeOf(operation.command) + leader.boot.length;
     let load = batches.get(leader.node);
     // One frame a publish: then an undelivered frame names exactly the requests that were in it.
@@ -260,13 +270,19 @@ export class Requests {
       return;
     }
     const { frame: first, frames: count } = sent;
-    const frames: SentFrames = { node, first, count, attempts: [], left: load.requests.length, lost: new Set() };
+    const frames: PublishedRequests = { node, first, count, attempts: [], left: load.requests.length, lost: new Set() };
     for (let frame = sent.frame; frame < sent.frame + sent.frames; frame += 1) this.#frames.set(frame, frames);
     const nowMs = this.#ports.clock.now();
     for (let index = 0; index < load.requests.length; index += 1) {
       const { id } = load.requests[index] as ClientRequest;
-      const operation = load.operations[index] as Operation;
-      const attempt: Attempt = { id, operation, leader: load.leaders[index] as Leader, frames, ended: false };
+      const operation = load.operations[index] as ClientOperation;
+      const attempt: RequestAttempt = {
+        id,
+        operation,
+        leader: load.leaders[index] as KnownLeader,
+        frames,
+        ended: false,
+      };
       frames.attempts.push(attempt);
       operation.open.push(attempt);
       this.#open.set(id, attempt);
@@ -278,7 +294,7 @@ export class Requests {
   /** A bus that throws has published nothing of a single request; of several it may have. */
   #notPublished(load: RequestBatch, error: unknown): void {
     for (const [index, request] of load.requests.entries()) {
-      const operation = load.operations[index] as Operation;
+      const operation = load.operations[index] as ClientOperation;
       this.#open.delete(request.id);
       if (operation.isWrite && load.requests.length > 1)
         this.#fail(operation, ends.unknown(operation.command, "sending it failed", error));
@@ -295,7 +311,7 @@ export class Requests {
   // ---------------------------------------------------------------------------------------------------------- silence
 
   /** Wakes the operation when its request stays without an answer for too long. */
-  #armSilenceTimer(operation: Operation, nowMs = this.#ports.clock.now()): void {
+  #armSilenceTimer(operation: ClientOperation, nowMs = this.#ports.clock.now()): void {
     const { deadlines } = this.#ports;
     const leftMs = operation.deadlineMs - nowMs;
     const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3);
@@ -305,7 +321,7 @@ export class Requests {
     if (silenceMs < leftMs) operation.wake = deadlines.set(nowMs + silenceMs, () => this.#silent(operation));
   }
 
-  #silent(operation: Operation): void {
+  #silent(operation: ClientOperation): void {
     const { locator } = this.#ports;
     const { ensemble } = operation.command;
     operation.wake = undefined;
@@ -313,7 +329,7 @@ export class Requests {
     locator.waitForLeader(ensemble, operation);
   }
 
-  #found(operation: Operation, leader: Leader): void {
+  #found(operation: ClientOperation, leader: KnownLeader): void {
     if (operation.done) return;
     if (!operation.isWrite || operation.open.length === 0) {
       this.#enqueue(operation);
@@ -331,13 +347,13 @@ export class Requests {
     this.#armSilenceTimer(operation);
   }
 
-  #noSuchEnsemble(operation: Operation, error: QuorateError): void {
+  #noSuchEnsemble(operation: ClientOperation, error: QuorateError): void {
     // A write that is under way may still be answered.
     if (operation.open.length === 0) this.#fail(operation, error);
     else this.#armSilenceTimer(operation);
   }
 
-  #expire(operation: Operation): void {
+  #expire(operation: ClientOperation): void {
     this.#fail(operation, ends.expired(operation, this.#ports.locator.explain(operation.command.ensemble)));
   }
 
@@ -391,7 +407,7 @@ export class Requests {
   }
 
   /** The operation was definitely not executed by that request. */
-  #refused(operation: Operation, leader: Leader, why: string): void {
+  #refused(operation: ClientOperation, leader: KnownLeader, why: string): void {
     const { clock, deadlines, locator, random } = this.#ports;
     locator.invalidateLeader(operation.command.ensemble, leader);
     operation.lastRefusal = why;
@@ -414,30 +430,30 @@ export class Requests {
 
   // ------------------------------------------------------------------------------------------------------------- ends
 
-  #finish(operation: Operation, response: ClientResponse, leader: Leader): void {
+  #finish(operation: ClientOperation, response: ClientResponse, leader: KnownLeader): void {
     if (operation.done) return;
     this.#release(operation);
     operation.answered(response, leader);
   }
 
-  #fail(operation: Operation, error: QuorateError): void {
+  #fail(operation: ClientOperation, error: QuorateError): void {
     if (operation.done) return;
     this.#release(operation);
     operation.failed(error);
   }
 
-  #release(operation: Operation): void {
+  #release(operation: ClientOperation): void {
     const { deadlines, locator } = this.#ports;
     operation.done = true;
     this.#all.delete(operation);
     deadlines.cancel(operation.deadline);
     deadlines.cancel(operation.wake);
     locator.stopWaiting(operation.command.ensemble, operation);
-    while (operation.open.length > 0) this.#forget(operation.open[0] as Attempt);
+    while (operation.open.length > 0) this.#forget(operation.open[0] as RequestAttempt);
     operation.forgetSignal?.();
   }
 
-  #forget(attempt: Attempt): void {
+  #forget(attempt: RequestAttempt): void {
     const { frames } = attempt;
     this.#open.delete(attempt.id);
     if (this.#readyFrom < this.#ready.length) this.#schedule();
@@ -484,7 +500,7 @@ const optionsOf: Readonly<Partial<Record<ClientOp, readonly string[]>>> = {
 const repeated: ReadonlySet<ClientOp> = new Set(["get", "holders", "renew", "list", "watch"]);
 
 /** Stands for a request between its id and its frame. */
-const unsent = {} as Attempt;
+const unsent = {} as RequestAttempt;
 
 function sizeOf(command: Command): number {
   return (

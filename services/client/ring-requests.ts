@@ -40,14 +40,14 @@ export interface RingRequestPorts {
   refusal(): QuorateError | null;
 }
 
-interface Sent {
+interface SentRingRequest {
   readonly node: NodeName;
   readonly frame: number;
   readonly frames: number;
   readonly atMs: number;
 }
 
-interface Open {
+interface PendingRingCall {
   readonly question: RingQuestion;
   readonly deadlineMs: number;
   readonly settle: (result: RingResult) => void;
@@ -57,14 +57,14 @@ interface Open {
   wake: Deadline | undefined;
   /** Whom it was sent to: the last in which frames, and when. */
   readonly asked: Set<NodeName>;
-  sent: Sent | undefined;
+  sent: SentRingRequest | undefined;
   /** Parts that have come, by number. */
   parts: { readonly from: NodeName; readonly byNumber: Map<number, RingResponse> } | undefined;
 }
 
 export class RingRequests {
   readonly #ports: RingRequestPorts;
-  readonly #open = new Map<number, Open>();
+  readonly #open = new Map<number, PendingRingCall>();
   /** Nodes that were heard of and not found silent, and when they were heard of last. */
   readonly #nodes = new Map<NodeName, number>();
   #ready: number[] = [];
@@ -100,7 +100,7 @@ export class RingRequests {
         forgetSignal();
         resolve(result);
       };
-      const open: Open = {
+      const open: PendingRingCall = {
         ...{ question, deadlineMs, settle, fail: reject, deadline, asked: new Set() },
         ...{ wake: undefined, sent: undefined, parts: undefined },
       };
@@ -153,7 +153,7 @@ export class RingRequests {
   }
 
   /** Whether its node has said anything since; if not, it is asked once, and then another runs the request. */
-  #armSilenceTimer(id: number, open: Open, sent: Sent, wasAsked: boolean): void {
+  #armSilenceTimer(id: number, open: PendingRingCall, sent: SentRingRequest, wasAsked: boolean): void {
     const { clock, deadlines } = this.#ports;
     const pauseMs = wasAsked ? signOfLifeMs : Math.max(signOfLifeMs, (open.deadlineMs - sent.atMs) * silentShare);
     if (clock.now() + pauseMs >= open.deadlineMs) return;
@@ -191,7 +191,7 @@ export class RingRequests {
     open?.settle(null);
   }
 
-  #forget(id: number): Open | undefined {
+  #forget(id: number): PendingRingCall | undefined {
     const open = this.#open.get(id);
     if (open === undefined) return undefined;
     this.#open.delete(id);
@@ -250,7 +250,7 @@ export class RingRequests {
   }
 
   #request(id: number): RingRequest {
-    const { question, deadlineMs } = this.#open.get(id) as Open;
+    const { question, deadlineMs } = this.#open.get(id) as PendingRingCall;
     const leftMs = deadlineMs - this.#ports.clock.now();
     const timeoutMs = Math.max(1, leftMs - Math.min(answerMarginMs, leftMs / 5));
     return { type: "ringRequest", id, ...question, timeoutMs };
@@ -262,7 +262,7 @@ export class RingRequests {
       for (const { id } of load) {
         const open = this.#open.get(id);
         if (open === undefined) continue;
-        const sent: Sent = { node, frame, frames, atMs: this.#ports.clock.now() };
+        const sent: SentRingRequest = { node, frame, frames, atMs: this.#ports.clock.now() };
         open.sent = sent;
         open.asked.add(node);
         this.#ports.deadlines.cancel(open.wake);

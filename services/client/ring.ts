@@ -24,7 +24,7 @@ export const defaultReplicas = 3;
 /** A write that finds newer stamps than its own is stamped anew; more often than this only when others keep writing. */
 const maxAttempts = 8;
 
-interface Counts {
+interface QuorumCounts {
   readonly n: number;
   readonly required: number;
   readonly primaries: number;
@@ -97,11 +97,11 @@ function given(call: RingCallOptions | undefined): RingOptions {
   return Object.fromEntries(Object.entries({ n, r, w, pr, pw }).filter(([, count]) => count !== undefined));
 }
 
-function readCounts({ n, r, pr }: RingOptions): Counts {
+function readCounts({ n, r, pr }: RingOptions): QuorumCounts {
   return countsOf(n ?? defaultReplicas, "r", r, "pr", pr);
 }
 
-function writeCounts({ n, w, pw }: RingOptions): Counts {
+function writeCounts({ n, w, pw }: RingOptions): QuorumCounts {
   return countsOf(n ?? defaultReplicas, "w", w, "pw", pw);
 }
 
@@ -109,7 +109,13 @@ function writeCounts({ n, w, pw }: RingOptions): Counts {
  * A majority unless said otherwise; and of them from primaries all, or all but one where all N are asked for: so much can a
  * node that is down not spoil.
  */
-function countsOf(n: number, name: string, replies: number | undefined, primaryName: string, primary?: number): Counts {
+function countsOf(
+  n: number,
+  name: string,
+  replies: number | undefined,
+  primaryName: string,
+  primary?: number,
+): QuorumCounts {
   checkCount("n", n, 1);
   const required = replies ?? Math.floor(n / 2) + 1;
   checkCount(name, required, 1);
@@ -132,12 +138,12 @@ function checkCount(name: string, count: unknown, least: number): void {
 
 // --------------------------------------------------------------------------------------------------------------- asking
 
-type Asked = Pick<RingQuestion, "op" | "bucket" | "key" | "value">;
+type RingCall = Pick<RingQuestion, "op" | "bucket" | "key" | "value">;
 
 async function ask<T>(
   ports: RingPorts,
-  asked: Asked,
-  counts: Counts,
+  asked: RingCall,
+  counts: QuorumCounts,
   call: RingCallOptions | undefined,
 ): Promise<VnodeAnswer<T>[]> {
   const { requests, stamps, clock } = ports;
@@ -155,7 +161,7 @@ async function ask<T>(
   }
 }
 
-function answersOf<T>({ key }: Asked, { partitions, replies }: NonNullable<RingResult>): VnodeAnswer<T>[] {
+function answersOf<T>({ key }: RingCall, { partitions, replies }: NonNullable<RingResult>): VnodeAnswer<T>[] {
   return replies.map((reply) => answerOf<T>(key, partitions, reply));
 }
 
@@ -183,7 +189,7 @@ function answerOf<T>(
 
 // --------------------------------------------------------------------------------------------------------------- errors
 
-function failureOf<T>(asked: Asked, counts: Counts, result: RingResult, timeoutMs: number): RingError<T> {
+function failureOf<T>(asked: RingCall, counts: QuorumCounts, result: RingResult, timeoutMs: number): RingError<T> {
   const what = `${asked.op} of ${textOf(asked.key)} in bucket ${textOf(asked.bucket)}`;
   const isWrite = asked.op === "put" || asked.op === "delete";
   if (result === null) {

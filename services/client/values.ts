@@ -43,7 +43,7 @@ const packr = new Packr({
  */
 export function encodeValue(value: unknown, maxBytes: number): Uint8Array {
   if (value === undefined) throw invalid("the value is undefined: use null for an empty value, or delete the key");
-  const walk: Walk = { left: maxBytes, maxBytes, hasMap: false };
+  const walk: ValueWalk = { left: maxBytes, maxBytes, hasMap: false };
   check(value, "value", 0, walk);
   const bytes = packr.pack(walk.hasMap ? withCarriedMaps(value) : value);
   if (bytes.length > maxBytes) throw tooLarge(maxBytes, bytes.length);
@@ -93,14 +93,14 @@ function tooLarge(maxBytes: number, bytes?: number): QuorateError {
   return invalid(`the value takes ${size} bytes, and at most ${maxBytes} are allowed: split it, or store a reference`);
 }
 
-interface Walk {
+interface ValueWalk {
   /** Every part takes a byte at least, so this also bounds values that share parts many times over. */
   left: number;
   readonly maxBytes: number;
   hasMap: boolean;
 }
 
-function check(value: unknown, path: string, depth: number, walk: Walk): void {
+function check(value: unknown, path: string, depth: number, walk: ValueWalk): void {
   walk.left -= 1;
   if (walk.left < 0) throw tooLarge(walk.maxBytes);
   switch (typeof value) {
@@ -125,7 +125,7 @@ function check(value: unknown, path: string, depth: number, walk: Walk): void {
   }
 }
 
-function checkObject(value: object, path: string, depth: number, walk: Walk): void {
+function checkObject(value: object, path: string, depth: number, walk: ValueWalk): void {
   if (depth >= maxDepth)
     throw invalid(`${path.slice(0, 120)} is nested deeper than ${maxDepth} levels, or contains itself`);
   if (Array.isArray(value)) {
@@ -156,7 +156,7 @@ const unusable: readonly (readonly [new (...args: never[]) => object, string])[]
   [SharedArrayBuffer, "a SharedArrayBuffer: copy it first"],
 ];
 
-function checkFields(value: object, path: string, depth: number, walk: Walk): void {
+function checkFields(value: object, path: string, depth: number, walk: ValueWalk): void {
   for (const [kind, what] of unusable)
     if (value instanceof kind) throw invalid(`${path} cannot be stored; it is ${what}`);
   for (const name of Object.keys(value)) {

@@ -17,11 +17,11 @@ export interface EpochCheckPorts {
   failed(): void;
 }
 
-type Waiter = (end: RoundEnd) => void;
+type EpochCheckCallback = (end: RoundEnd) => void;
 
 export class EpochChecks {
   readonly #ports: EpochCheckPorts;
-  #waiting: Waiter[] = [];
+  #waiting: EpochCheckCallback[] = [];
   #isRunning = false;
   #isDeferred = false;
   #stopped = false;
@@ -30,7 +30,7 @@ export class EpochChecks {
     this.#ports = ports;
   }
 
-  ask(waiter: Waiter): void {
+  ask(waiter: EpochCheckCallback): void {
     if (this.#stopped) return waiter("stopped");
     this.#waiting.push(waiter);
     // Begun at the end of the turn, so that all reads of one turn share a check.
@@ -69,7 +69,7 @@ export class EpochChecks {
     });
   }
 
-  #finish(waiters: readonly Waiter[], end: RoundEnd): void {
+  #finish(waiters: readonly EpochCheckCallback[], end: RoundEnd): void {
     for (const waiter of waiters) waiter(end);
   }
 }

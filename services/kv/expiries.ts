@@ -36,7 +36,7 @@ const readAtOnce = 100;
 const readPauseMs = 10;
 
 /** When an entry ends. */
-interface Due {
+interface ExpiryTime {
   /** Null: with its session only. */
   readonly atMs: number | null;
   readonly session: string;
@@ -46,7 +46,7 @@ interface Due {
 export class Expiries {
   readonly #ports: ExpiryPorts;
   readonly #sinceMs: number;
-  readonly #entries = new Map<string, Due>();
+  readonly #entries = new Map<string, ExpiryTime>();
   /** Keys by the step in which they end, and by their session. */
   readonly #bySteps = new Map<number, Set<string>>();
   readonly #bySession = new Map<string, Set<string>>();
@@ -89,7 +89,7 @@ export class Expiries {
     return this.#hasEnded(due);
   }
 
-  #hasEnded(due: Due | null): boolean {
+  #hasEnded(due: ExpiryTime | null): boolean {
     if (due === null) return false;
     return (due.atMs !== null && this.#ports.clock.now() >= due.atMs) || !this.#isSessionAlive(due);
   }
@@ -124,11 +124,11 @@ export class Expiries {
     return withExpiry({ ttlMs, session: session && "hidden", sessionTtlMs: 0 }, valueIn(value));
   }
 
-  #isSessionAlive({ session, sessionTtlMs }: Due): boolean {
+  #isSessionAlive({ session, sessionTtlMs }: ExpiryTime): boolean {
     return session === "" || this.#ports.isSessionAlive(session, sessionTtlMs);
   }
 
-  #dueOf(value: Uint8Array | null, fromMs: number): Due | null {
+  #dueOf(value: Uint8Array | null, fromMs: number): ExpiryTime | null {
     const expiry = expiryIn(value);
     if (expiry === null) return null;
     const { ttlMs, session, sessionTtlMs } = expiry;
@@ -137,7 +137,7 @@ export class Expiries {
     return { atMs, session, sessionTtlMs };
   }
 
-  #set(key: string, due: Due | null): void {
+  #set(key: string, due: ExpiryTime | null): void {
     const before = this.#entries.get(key);
     if (before !== undefined) {
       this.#entries.delete(key);

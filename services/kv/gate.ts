@@ -35,14 +35,14 @@ export const closedGate: Gate = {
 };
 
 /** What a peer's snapshot has of it. */
-interface Shown {
+interface GateSnapshot {
   readonly value: string | object;
   readonly context: Pick<PeerContext, "promised" | "leader" | "trusted">;
   hasTag(tag: "serving" | "replicating" | "exchanging"): boolean;
 }
 
 /** @returns `before` as long as it is equal. */
-export function gateOf(before: Gate, snapshot: Shown): Gate {
+export function gateOf(before: Gate, snapshot: GateSnapshot): Gate {
   const { value: at, context } = snapshot;
   const { promised, leader, trusted } = context;
   const { epoch } = promised;

@@ -6,7 +6,7 @@
  */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Token } from "#machines/protocol/fencing-token";
-import { maxSessionMs, type LockGranted, type Renewal, type Renewed } from "#machines/protocol/lock";
+import { maxSessionMs, type LockGranted, type SessionRenewal, type Renewed } from "#machines/protocol/lock";
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { Shares } from "./shares.ts";
 
@@ -113,7 +113,7 @@ export class LockSessions {
   }
 
   /** @returns null when this user has too many. */
-  renew(name: string, { ttlMs, heard }: Renewal, tell: LockSession["tell"], user: string): Renewed | null {
+  renew(name: string, { ttlMs, heard }: SessionRenewal, tell: LockSession["tell"], user: string): Renewed | null {
     if (ttlMs === 0) this.#end(name);
     // A renewal that comes late does not bring it back.
     if (this.#ended.has(name)) return { granted: [] };

@@ -17,7 +17,7 @@ import {
   type LockCommand,
   type LockHolders,
   type LockOutcome,
-  type Renewal,
+  type SessionRenewal,
   type Renewed,
   type ShownHolder,
 } from "#machines/protocol/lock";
@@ -113,7 +113,7 @@ export class Locks {
     this.#sessions.close();
   }
 
-  renew(session: string, renewal: Renewal, tell: LockSession["tell"], user: string): Renewed | null {
+  renew(session: string, renewal: SessionRenewal, tell: LockSession["tell"], user: string): Renewed | null {
     const renewed = this.#sessions.renew(session, renewal, tell, user);
     if (renewal.ttlMs === 0) this.#sweepQueues();
     return renewed;

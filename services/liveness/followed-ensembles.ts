@@ -12,7 +12,7 @@ export interface Follower {
   leaderSilent(): void;
 }
 
-interface Entry {
+interface FollowedEnsemble {
   readonly follower: Follower;
   readonly leader: PeerId;
   readonly bucket: number;
@@ -37,14 +37,14 @@ const joiningBeats = 4;
 
 export class FollowedEnsembles {
   readonly #buckets = new Buckets();
-  readonly #entries = new Map<EnsembleName, Entry>();
+  readonly #entries = new Map<EnsembleName, FollowedEnsemble>();
   readonly #contacts: Contact[] = Array.from({ length: beatBuckets }, () => never);
   /** How many entries each leader has. */
   readonly #leaders = new Map<PeerId, number>();
   /** The other node is gone: no leader is there any more. */
-  readonly #lost = new Set<Entry>();
+  readonly #lost = new Set<FollowedEnsemble>();
   /** The newest entries, whose leaders may not have heard of them yet, and for how many more beats that is believed. */
-  readonly #joining = new Map<Entry, number>();
+  readonly #joining = new Map<FollowedEnsemble, number>();
   #beatAt = -Infinity;
 
   /** Whether peers here rely on beats, and none has come since then. */
@@ -105,7 +105,7 @@ export class FollowedEnsembles {
    */
   #equalTo(sums: Uint8Array): Uint8Array {
     const equal = this.#buckets.equalTo(sums);
-    const leftOut: Entry[] = [];
+    const leftOut: FollowedEnsemble[] = [];
     for (const [entry, beats] of [...this.#joining].toReversed()) {
       if (beats === 0 || isEqualIn(equal, entry.bucket)) {
         this.#joining.delete(entry);
@@ -131,7 +131,7 @@ export class FollowedEnsembles {
     const isLate = (at: number): boolean => now - at >= timeoutMs;
     const late = this.#contacts.map(({ at }) => isLate(at));
     if (this.#lost.size === 0 && !late.includes(true)) return;
-    const silent: Entry[] = [];
+    const silent: FollowedEnsemble[] = [];
     for (const entry of this.#entries.values())
       if (this.#lost.has(entry) || (late[entry.bucket] === true && isLate(entry.follower.commitAt())))
         silent.push(entry);

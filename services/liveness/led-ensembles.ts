@@ -14,7 +14,7 @@ export interface CarriedLeader {
   commitDue(when?: "if silence is news"): void;
 }
 
-interface Entry {
+interface LedEnsemble {
   readonly leader: CarriedLeader;
   readonly bucket: number;
   /** Null while the member has not acknowledged the present fact. */
@@ -33,7 +33,7 @@ export const mostDue = 16;
 export class LedEnsembles {
   readonly #clock: Clock;
   readonly #buckets = new Buckets();
-  readonly #entries = new Map<EnsembleName, Entry>();
+  readonly #entries = new Map<EnsembleName, LedEnsemble>();
   readonly #sent = new Map<number, Instant>();
   /** By bucket: what the other node has granted with its last answer that found the bucket equal, and the beat that it answered. */
   readonly #granted = new Map<number, { readonly number: number; readonly grant: Grant }>();

@@ -22,7 +22,7 @@ export interface MembersPorts {
   local(ensemble: EnsembleName, changes: readonly MemberChange[], answer: (outcome: MembersOutcome) => void): void;
 }
 
-type Outcome = Omit<MembersOutcome, "leader"> & { readonly leader: NodeName | "" };
+type MembersResult = Omit<MembersOutcome, "leader"> & { readonly leader: NodeName | "" };
 
 /** Pause before a request that nobody answered is sent again, and before another node is asked. */
 const againMs = 250;
@@ -79,7 +79,12 @@ export class MembersClient implements PeerMembership {
     return all[turn % all.length] ?? "";
   }
 
-  #ask(node: NodeName, ensemble: EnsembleName, changes: readonly MemberChange[], deadline: number): Promise<Outcome> {
+  #ask(
+    node: NodeName,
+    ensemble: EnsembleName,
+    changes: readonly MemberChange[],
+    deadline: number,
+  ): Promise<MembersResult> {
     const { self, local } = this.#ports;
     return new Promise((resolve) => {
       const told = ({ code, message, leader }: Omit<MembersOutcome, "leader"> & { leader: string }): void =>
@@ -94,13 +99,13 @@ export class MembersClient implements PeerMembership {
     ensemble: EnsembleName,
     changes: readonly MemberChange[],
     deadline: number,
-    told: (outcome: Outcome) => void,
+    told: (outcome: MembersResult) => void,
   ): void {
     const { bus, clock } = this.#ports;
     this.#lastId += 1;
     const id = this.#lastId;
     let isSent = false;
-    const end = (outcome: Outcome): void => {
+    const end = (outcome: MembersResult): void => {
       if (this.#waiting.delete(id)) told(outcome);
     };
     const send = (): void => {

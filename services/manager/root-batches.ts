@@ -5,7 +5,7 @@ import type { RootCommand } from "#machines/protocol/root-operations";
 
 type Send = (command: RootCommand, timeoutMs: number) => Promise<void>;
 
-interface Waiting {
+interface QueuedCommand {
   readonly command: RootCommand;
   readonly deadline: number;
   readonly timer: TimerHandle;
@@ -19,7 +19,7 @@ const mostCommands = 32;
 export class RootBatches {
   readonly #clock: Clock;
   readonly #send: Send;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new Set<QueuedCommand>();
   #isSending = false;
 
   constructor(clock: Clock, send: Send) {
@@ -58,7 +58,7 @@ export class RootBatches {
     this.#isSending = false;
   }
 
-  async #end(one: Waiting, together: Promise<boolean> | null): Promise<void> {
+  async #end(one: QueuedCommand, together: Promise<boolean> | null): Promise<void> {
     try {
       if (together !== null && (await together)) return;
     } finally {
@@ -68,7 +68,7 @@ export class RootBatches {
   }
 
   /** @returns false if none was applied: one of them is refused, or the leader is too old for batches. */
-  async #sendTogether(batch: readonly Waiting[]): Promise<boolean> {
+  async #sendTogether(batch: readonly QueuedCommand[]): Promise<boolean> {
     try {
       await this.#send({ type: "batch", commands: batch.map(({ command }) => command) }, this.#leftMs(batch));
       return true;
@@ -78,7 +78,7 @@ export class RootBatches {
     }
   }
 
-  #leftMs(batch: readonly Waiting[]): number {
+  #leftMs(batch: readonly QueuedCommand[]): number {
     return Math.max(1, Math.ceil(Math.max(...batch.map(({ deadline }) => deadline)) - this.#clock.now()));
   }
 }

@@ -43,7 +43,7 @@ export interface PeerSetOptions {
   changed(): void;
 }
 
-interface Running {
+interface SupervisedPeer {
   readonly peer: PeerId;
   readonly supervisor: Supervisor;
 }
@@ -54,7 +54,7 @@ const reqsPerPeer = 2 ** 44;
 
 export class PeerSet {
   readonly #options: PeerSetOptions;
-  readonly #running = new Map<EnsembleName, Running>();
+  readonly #running = new Map<EnsembleName, SupervisedPeer>();
   readonly #hosts = new Map<EnsembleName, PeerHost>();
   readonly #pages = new PageCache();
   readonly #elections: ElectionQueue;

@@ -51,7 +51,7 @@ export function nodeTimeOf(clock: Clock): number {
   return Math.floor(clock.now() / 1000);
 }
 
-type Limits = () => { readonly maxClients: number; readonly clientMemoryMs: number };
+type MemoryLimits = () => { readonly maxClients: number; readonly clientMemoryMs: number };
 
 export class RequestMemories {
   readonly #users = new Map<string, RequestMemory>();
@@ -86,9 +86,9 @@ export class RequestMemory {
   #open = 0;
   readonly #clients = new Map<string, ClientMemory>();
   readonly #clock: Clock;
-  readonly #limits: Limits;
+  readonly #limits: MemoryLimits;
 
-  constructor(clock: Clock, limits: Limits) {
+  constructor(clock: Clock, limits: MemoryLimits) {
     this.#clock = clock;
     this.#limits = limits;
     this.#sweepAt = Math.min(firstSweep, limits().maxClients);

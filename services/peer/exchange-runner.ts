@@ -53,7 +53,7 @@ export function firstReqOf(firstReq: number, count: number): number {
   return firstReq + (count % exchangesPerBoot) * reqsPerExchange;
 }
 
-interface Running {
+interface ExchangeJob {
   readonly job: number;
   readonly actor: Actor<typeof exchangeMachine>;
   readonly unfollow: () => void;
@@ -66,7 +66,7 @@ export class ExchangeRunner {
   readonly #firstReq: number;
   #count = 0;
   #again: TimerHandle | null = null;
-  #running: Running | null = null;
+  #running: ExchangeJob | null = null;
 
   constructor(ports: ExchangeRunnerPorts, firstReq: number) {
     this.#ports = ports;
@@ -79,7 +79,7 @@ export class ExchangeRunner {
     this.#count += 1;
     // A new leader fetches its damaged objects by another rule (services/kv/leader): one member may have an older one.
     const damagedKeys = new Set(params.sync ? [] : ports.damagedKeys);
-    let running: Running | null = null;
+    let running: ExchangeJob | null = null;
     const isRunning = () => running !== null && this.#running === running;
     const machine = hosted(exchangeMachine, {
       actions: {

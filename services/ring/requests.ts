@@ -31,7 +31,7 @@ export interface RingRequestsOptions {
   send(node: NodeName, command: VnodeCommand): void;
 }
 
-interface Open {
+interface RunningRingRequest {
   readonly actor: Actor<RequestMachine>;
   readonly question: RingRequest;
   readonly cause: string;
@@ -41,7 +41,7 @@ interface Open {
 
 export class RequestSupervisor {
   readonly #options: RingRequestsOptions;
-  readonly #open = new Map<number, Open>();
+  readonly #open = new Map<number, RunningRingRequest>();
   readonly #machine: RequestMachine;
   #req: number;
   /** Requests of this boot: names their actors. */
@@ -94,7 +94,7 @@ export class RequestSupervisor {
         this.#finish(req, { end: "failed", replies: [], missing: [], message: String(error) });
       },
     });
-    const open: Open = { actor, question, cause, ended, unfollow: () => {} };
+    const open: RunningRingRequest = { actor, question, cause, ended, unfollow: () => {} };
     this.#open.set(req, open);
     open.unfollow = tracer.followPassing(id, "request", actor, (snapshot) =>
       shown((snapshot as { readonly context: RequestContext }).context),

@@ -21,16 +21,16 @@ export interface VnodesOptions {
   failed(error: unknown): void;
 }
 
-type Answer = (body: VnodeBody) => void;
+type VnodeResponder = (body: VnodeBody) => void;
 
-interface Turn {
+interface VnodeTurn {
   /** The last write of each key. */
   readonly writes: Map<string, VnodeWrite>;
   /** What is told when they are durable, or that they are not. */
   readonly answers: ((isDurable: boolean) => void)[];
 }
 
-const emptyTurn = (): Turn => ({ writes: new Map(), answers: [] });
+const emptyTurn = (): VnodeTurn => ({ writes: new Map(), answers: [] });
 const refusal = (reason: Extract<VnodeBody, { kind: "error" }>["reason"]): VnodeBody => ({
   kind: "error",
   reason,
@@ -47,7 +47,7 @@ export class Vnodes {
   readonly #options: VnodesOptions;
   #turn = emptyTurn();
   /** The turn that is being written. */
-  #writing: Turn | null = null;
+  #writing: VnodeTurn | null = null;
   #scheduled = false;
   #open = false;
   /** Commands that came before the store was open; null once it was, or has failed. */
@@ -82,7 +82,7 @@ export class Vnodes {
   }
 
   /** Calls `answer` once; never before what it says is durable. */
-  execute(command: VnodeCommand, answer: Answer): void {
+  execute(command: VnodeCommand, answer: VnodeResponder): void {
     if (!this.#open) {
       if (this.#early === null || this.#early.length >= maxWaiting) return answer(refusal("storage"));
       return void this.#early.push(() => this.execute(command, answer));
@@ -101,13 +101,13 @@ export class Vnodes {
     return undefined;
   }
 
-  #get(partition: number, key: string, name: string, answer: Answer): void {
+  #get(partition: number, key: string, name: string, answer: VnodeResponder): void {
     const body = bodyOf(this.#read(partition, key, name));
     if (this.#isUnderWay(name)) this.#answerLater(body, answer);
     else answer(body);
   }
 
-  #write(command: VnodeCommand, key: string, name: string, answer: Answer): void {
+  #write(command: VnodeCommand, key: string, name: string, answer: VnodeResponder): void {
     const { op, partition, value, stamp } = command;
     const { clock, settings } = this.#options;
     if (stamp === null || (op === "put" && value === null)) return answer(refusal("malformed"));
@@ -136,7 +136,7 @@ export class Vnodes {
     return this.#turn.writes.has(name) || this.#writing?.writes.has(name) === true;
   }
 
-  #answerLater(body: VnodeBody, answer: Answer): void {
+  #answerLater(body: VnodeBody, answer: VnodeResponder): void {
     this.#turn.answers.push((isDurable) => answer(isDurable ? body : refusal("storage")));
     if (this.#scheduled) return;
     this.#scheduled = true;
@@ -167,7 +167,7 @@ export class Vnodes {
   }
 
   /** A store that throws at the call has failed like one that rejects. */
-  async #commit(turn: Turn): Promise<void> {
+  async #commit(turn: VnodeTurn): Promise<void> {
     if (turn.writes.size > 0) await this.#options.store.commit([...turn.writes.values()]);
   }
 
@@ -179,7 +179,7 @@ export class Vnodes {
     this.#options.failed(error);
   }
 
-  #refuse(turn: Turn): void {
+  #refuse(turn: VnodeTurn): void {
     for (const answer of turn.answers.splice(0)) answer(false);
   }
 

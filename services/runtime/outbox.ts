@@ -22,12 +22,12 @@ const mostEarlyBytes = 40_000;
 const messageOverhead = 40;
 
 /** The last write of each key: an object, or null for its removal. */
-type Objects = Map<EnsembleName, Map<string, StoredObject | null>>;
+type ObjectWrites = Map<EnsembleName, Map<string, StoredObject | null>>;
 
 /** What one turn has collected. */
-interface Turn {
+interface OutboxTurn {
   readonly records: Map<string, PeerRecord>;
-  readonly objects: Objects;
+  readonly objects: ObjectWrites;
   /** Segments of trees that are emptied, before any key is written. */
   readonly dropped: Map<EnsembleName, Set<number>>;
   manager: Uint8Array | undefined;
@@ -37,7 +37,7 @@ interface Turn {
   readonly durable: (() => void)[];
 }
 
-function emptyTurn(): Turn {
+function emptyTurn(): OutboxTurn {
   return {
     records: new Map(),
     objects: new Map(),
@@ -50,7 +50,7 @@ function emptyTurn(): Turn {
   };
 }
 
-function isEmpty(turn: Turn): boolean {
+function isEmpty(turn: OutboxTurn): boolean {
   return (
     !hasWrites(turn) &&
     turn.peers.size === 0 &&
@@ -60,12 +60,12 @@ function isEmpty(turn: Turn): boolean {
   );
 }
 
-function hasWrites(turn: Turn): boolean {
+function hasWrites(turn: OutboxTurn): boolean {
   return turn.records.size > 0 || turn.objects.size > 0 || turn.dropped.size > 0 || turn.manager !== undefined;
 }
 
 /** Only the last write of a key counts: those before it were never shown to anybody. */
-function toBatch(turn: Turn, mayUseValueLog: boolean): WriteBatch {
+function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
   const objects: { readonly ensemble: EnsembleName; readonly object: StoredObject }[] = [];
   const removed: { readonly ensemble: EnsembleName; readonly key: string }[] = [];
   for (const [ensemble, keys] of turn.objects) {
@@ -116,7 +116,7 @@ export interface OutboxOptions {
 
 export class Outbox {
   readonly #options: OutboxOptions;
-  #turn: Turn = emptyTurn();
+  #turn: OutboxTurn = emptyTurn();
   #early = new Map<NodeName, PeerMessage[]>();
   #earlyReplies = new Map<string, Message[]>();
   #earlyBytes = 0;
@@ -317,14 +317,14 @@ export class Outbox {
   }
 
   /** A store that throws at the call has failed like one that rejects. */
-  async #commit(turn: Turn): Promise<void> {
+  async #commit(turn: OutboxTurn): Promise<void> {
     const { storage, metrics } = this.#options;
     const stored = metrics?.storing();
     await storage.commit(toBatch(turn, this.#options.mayUseValueLog?.() === true));
     stored?.();
   }
 
-  #release(turn: Turn): void {
+  #release(turn: OutboxTurn): void {
     this.#publishPeers(turn.peers);
     this.#publishReplies(turn.replies);
     for (const { channel, message } of turn.others) this.#publish(channel, [message]);

@@ -2,7 +2,7 @@
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { PeerMessage } from "#machines/protocol/messages";
 
-interface Sent<M> {
+interface FrameRecord<M> {
   readonly frame: number;
   readonly frames: number;
   readonly messages: readonly M[];
@@ -17,7 +17,7 @@ export function isRemembered(message: PeerMessage): boolean {
 }
 
 export class SentFrames<M = PeerMessage> {
-  readonly #rings = new Map<NodeName, { readonly sent: (Sent<M> | undefined)[]; next: number }>();
+  readonly #rings = new Map<NodeName, { readonly sent: (FrameRecord<M> | undefined)[]; next: number }>();
 
   note(node: NodeName, frame: number, frames: number, messages: readonly M[]): void {
     let ring = this.#rings.get(node);

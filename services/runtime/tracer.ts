@@ -20,9 +20,9 @@ export interface TracerOptions {
 export type Describe = (snapshot: unknown) => { readonly [key: string]: Json };
 
 /** A message that a step hands to its host: to whom, under which request id, of which kind. */
-type Sent = readonly [to: string, req: number, kind: string];
+type TracedMessage = readonly [to: string, req: number, kind: string];
 
-interface Watched {
+interface TracedActor {
   readonly actor: AnyActorRef;
   /** It lives as long as one call: there may be thousands a second. */
   readonly isPassing: boolean;
@@ -30,11 +30,11 @@ interface Watched {
   readonly describe: Describe;
   before: readonly string[];
   effects: string[];
-  sent: Sent[];
+  sent: TracedMessage[];
   subscription: { unsubscribe(): void } | null;
 }
 
-interface Report {
+interface StatusSource {
   readonly machine: string;
   readonly read: () => TraceRecord["context"] | undefined;
   wasTold: boolean;
@@ -59,8 +59,8 @@ const dataPlaneReplies: ReadonlySet<string> = new Set(["stored", "objects"]);
 
 export class Tracer {
   readonly #options: TracerOptions;
-  readonly #watched = new Map<string, Watched>();
-  readonly #reports = new Map<string, Report>();
+  readonly #watched = new Map<string, TracedActor>();
+  readonly #reports = new Map<string, StatusSource>();
   #buffer: TraceRecord[] = [];
   #gap = 0;
   #n = 0;
@@ -90,7 +90,7 @@ export class Tracer {
   }
 
   /** What has no chart on this node: `read` is called each time that an inspector asks, and never otherwise. @returns ends it. */
-  report(id: string, machine: string, read: Report["read"]): () => void {
+  report(id: string, machine: string, read: StatusSource["read"]): () => void {
     const report = { machine, read, wasTold: false };
     this.#reports.set(id, report);
     return () => {
@@ -98,7 +98,7 @@ export class Tracer {
     };
   }
 
-  #follow(id: string, watched: Watched): () => void {
+  #follow(id: string, watched: TracedActor): () => void {
     this.#watched.set(id, watched);
     if (this.#isOn() && this.#admits(watched)) this.#attach(id, watched);
     return () => {
@@ -110,7 +110,7 @@ export class Tracer {
     };
   }
 
-  #admits({ isPassing }: Watched): boolean {
+  #admits({ isPassing }: TracedActor): boolean {
     if (!isPassing || this.#options.sink !== undefined) return true;
     this.#turnSecond();
     if (this.#passingThisSecond >= maxPassingASecond) {
@@ -263,14 +263,14 @@ export class Tracer {
     return this.#causeId < 0 ? this.#causeFrom : `${this.#causeFrom}:${this.#causeId}`;
   }
 
-  #attach(id: string, watched: Watched): void {
+  #attach(id: string, watched: TracedActor): void {
     watched.effects = [];
     watched.sent = [];
     watched.before = statesOf(watched.actor.getSnapshot());
     watched.subscription = watched.actor.system.inspect((event) => this.#inspected(id, watched, event));
   }
 
-  #inspected(id: string, watched: Watched, event: InspectionEvent): void {
+  #inspected(id: string, watched: TracedActor, event: InspectionEvent): void {
     if (event.actorRef !== watched.actor) return;
     if (event.type === "@xstate.action") {
       const { type, params } = event.action;
@@ -301,7 +301,7 @@ export class Tracer {
 
   #record(
     id: string,
-    watched: Watched,
+    watched: TracedActor,
     kind: TraceRecord["kind"],
     event: string,
     data: { readonly [key: string]: Json },
@@ -372,7 +372,7 @@ export class Tracer {
 }
 
 /** A chart that nothing was seen of yet. */
-function untouched(): Pick<Watched, "before" | "effects" | "sent" | "subscription"> {
+function untouched(): Pick<TracedActor, "before" | "effects" | "sent" | "subscription"> {
   return { before: [], effects: [], sent: [], subscription: null };
 }
 
@@ -410,7 +410,7 @@ function factSummary(fact: { readonly epoch: number; readonly seq: number; reado
   return { epoch: fact.epoch, seq: fact.seq, leader: fact.leader };
 }
 
-function contextOf(watched: Watched, snapshot: unknown): { readonly [key: string]: Json } {
+function contextOf(watched: TracedActor, snapshot: unknown): { readonly [key: string]: Json } {
   const context = (snapshot as { readonly context?: unknown } | undefined)?.context;
   if (context === undefined) return {};
   return watched.machine === "peer"
@@ -419,7 +419,7 @@ function contextOf(watched: Watched, snapshot: unknown): { readonly [key: string
 }
 
 /** Actions that send carry whom they ask or answer, whatever the machine calls them. */
-function noteSent(sent: Sent[], action: string, params: unknown): void {
+function noteSent(sent: TracedMessage[], action: string, params: unknown): void {
   if (typeof params !== "object" || params === null || !("to" in params) || !("req" in params)) return;
   const { to, req } = params;
   if (typeof req !== "number") return;

@@ -49,7 +49,7 @@ import {
 } from "./data-state.ts";
 import type { SearchModel, Visitor } from "./search.ts";
 
-interface Move {
+interface DataMove {
   readonly text: string;
   readonly a: number;
   readonly b: number;
@@ -64,11 +64,11 @@ const phases = [
 ];
 const phaseOf = (stage: number): number => stage & 3;
 
-export class DataModel implements SearchModel<Move, DataFault> {
+export class DataModel implements SearchModel<DataMove, DataFault> {
   readonly words: number;
   readonly headWords: number;
   readonly counts = { transitions: 0 };
-  move: Move = { text: "", a: 0, b: 0 };
+  move: DataMove = { text: "", a: 0, b: 0 };
   readonly #options: DataOptions;
   readonly #without: ReadonlySet<RulePart>;
   /** Every set of members but the empty one. */
@@ -478,7 +478,7 @@ export class DataModel implements SearchModel<Move, DataFault> {
     ];
   }
 
-  describeMove({ text, a, b }: Move): string {
+  describeMove({ text, a, b }: DataMove): string {
     const set = Array.from({ length: this.#options.members }, (_, one) => one).filter((one) => has(b, one));
     return text.replace("{a}", nameOf(a)).replace("{b}", nameOf(b)).replace("{set}", set.map(nameOf).join(", "));
   }

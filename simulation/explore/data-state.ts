@@ -161,8 +161,8 @@ export function newestFact(members: readonly Member[]): Member {
   return members.reduce((newest, member) => (isNewer(member, newest) ? member : newest), newMember);
 }
 
-type Fact = Pick<Member, "factEpoch" | "stage">;
-export const isNewer = (one: Fact, other: Fact): boolean =>
+type ModelFact = Pick<Member, "factEpoch" | "stage">;
+export const isNewer = (one: ModelFact, other: ModelFact): boolean =>
   one.factEpoch > other.factEpoch || (one.factEpoch === other.factEpoch && one.stage > other.stage);
 
 // ------------------------------------------------------------------------------------------------------------------- sets

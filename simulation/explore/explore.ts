@@ -7,7 +7,7 @@ import { fixedFact, longestWaitMs } from "./peer-states.ts";
 import { allRules, type Rule } from "./rules.ts";
 import { maxEpochs } from "./packets.ts";
 import { search, type SearchOptions, type SearchResult } from "./search.ts";
-import { World, type WorldCounts, type WorldOptions } from "./world.ts";
+import { PeerModel, type WorldCounts, type WorldOptions } from "./world.ts";
 
 export interface ExploreOptions extends WorldOptions, SearchOptions {
   /** Begin when the lease promises of all starts have ended: that much nearer to what comes after. */
@@ -45,7 +45,7 @@ export function explore(partial: Partial<ExploreOptions> = {}): Exploration {
   invariant(options.epochs >= 1 && options.epochs <= maxEpochs, `epochs are between 1 and ${maxEpochs}`);
   const { save } = options;
   const peers = new Peers({ machine: options.machine ?? peerMachine, ...(save === undefined ? {} : { save }) });
-  const world = new World(peers, options, new Set(options.rules));
+  const world = new PeerModel(peers, options, new Set(options.rules));
   const first = peers.start({
     promised: noPromise,
     fact: fixedFact(0, 0, ""),

@@ -7,10 +7,10 @@ import type { RawStep } from "./peer-step.ts";
 import { stateName, type PeerSnapshot, type PeerState } from "./peer-states.ts";
 import { localIndex } from "./positions.ts";
 import type { Packet } from "./packets.ts";
-import type { Breach, Rule } from "./rules.ts";
+import type { PeerBreach, Rule } from "./rules.ts";
 
-export function judgeStep(before: PeerState, step: RawStep): Breach[] {
-  const breaches: Breach[] = [];
+export function judgeStep(before: PeerState, step: RawStep): PeerBreach[] {
+  const breaches: PeerBreach[] = [];
   const { promised, fact } = before.snapshot.context;
   const { context, host } = step;
   const breach = (rule: Rule, what: string) => breaches.push({ rule, what });
@@ -46,11 +46,11 @@ function isPromised({ promised }: PeerRecord, epoch: number, candidate: number):
 }
 
 /** An accepted commit: what it acknowledges must be on disk, and not below what was promised before. */
-export function judgeAcceptance(packet: Packet, before: PeerState, step: RawStep): Breach[] {
+export function judgeAcceptance(packet: Packet, before: PeerState, step: RawStep): PeerBreach[] {
   if (packet.kind !== "commit" || !step.sent.some(({ kind }) => kind === "granted")) return [];
   const { promised } = before.snapshot.context;
   const { durable } = step.host;
-  const breaches: Breach[] = [];
+  const breaches: PeerBreach[] = [];
   if (packet.factEpoch < promised.epoch)
     breaches.push({
       rule: "belowPromise",
@@ -74,7 +74,7 @@ export function configurationOf(snapshot: PeerSnapshot): string {
 }
 
 /** An event that meets no transition meets a named empty cell. */
-export function judgeCell(machine: PeerMachine, snapshot: PeerSnapshot, event: PeerEvent): Breach[] {
+export function judgeCell(machine: PeerMachine, snapshot: PeerSnapshot, event: PeerEvent): PeerBreach[] {
   if (event.type.startsWith("xstate.") || machine.getTransitionData(snapshot as never, event).length > 0) return [];
   const configuration = configurationOf(snapshot);
   const cells = [...(peerEmptyCells[event.type] ?? []), ...[peerFallThrough[event.type] ?? []].flat()];

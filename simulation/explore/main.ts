@@ -50,18 +50,18 @@ ${Object.entries(parts)
   .join("\n")}
 `;
 
-class UsageError extends Error {}
+class ArgumentError extends Error {}
 
 function numberOf(name: string, text: string | undefined, least: number, most: number): number {
   const value = Number(text);
   if (text === undefined || !Number.isInteger(value) || value < least || value > most)
-    throw new UsageError(`${name} takes a whole number from ${least} to ${most}`);
+    throw new ArgumentError(`${name} takes a whole number from ${least} to ${most}`);
   return value;
 }
 
 function rulesOf(text: string | undefined): Rule[] {
   const asked = (text ?? "").split(",");
-  for (const rule of asked) if (!Object.hasOwn(rules, rule)) throw new UsageError(`no rule ${JSON.stringify(rule)}`);
+  for (const rule of asked) if (!Object.hasOwn(rules, rule)) throw new ArgumentError(`no rule ${JSON.stringify(rule)}`);
   return asked as Rule[];
 }
 
@@ -93,7 +93,7 @@ function parseOptions(args: readonly string[]): ExploreOptions | "help" {
     else if (name === "--rules") {
       at += 1;
       take({ rules: rulesOf(value) });
-    } else throw new UsageError(`no option ${JSON.stringify(name)}; --help lists them`);
+    } else throw new ArgumentError(`no option ${JSON.stringify(name)}; --help lists them`);
   }
   return options;
 }
@@ -123,7 +123,7 @@ function parseData(args: readonly string[]): DataOptions & SearchOptions {
       options = { ...options, ...ensembles[value as keyof typeof ensembles] };
     else if (name === "--without" && value.split(",").every((part) => Object.hasOwn(parts, part)))
       options = { ...options, without: value.split(",") as RulePart[] };
-    else throw new UsageError(`no option ${name} ${value}; data --help lists them`);
+    else throw new ArgumentError(`no option ${name} ${value}; data --help lists them`);
   }
   return options;
 }
@@ -160,7 +160,7 @@ function run(args: readonly string[]): number {
 try {
   process.exitCode = run(process.argv.slice(2));
 } catch (error) {
-  if (!(error instanceof UsageError)) throw error;
+  if (!(error instanceof ArgumentError)) throw error;
   process.stderr.write(`${error.message}\n`);
   process.exitCode = 2;
 }

@@ -25,7 +25,7 @@ import {
 import { localIndex, localNames } from "./positions.ts";
 
 /** What the pure step hands out for each effect. */
-interface Effect {
+interface StepEffect {
   readonly type: string;
   readonly info: { readonly context: PeerContext };
   readonly params: unknown;
@@ -57,7 +57,7 @@ export const longAfter = settings.followerTimeoutMs * 1000;
 
 export class PeerStepper {
   readonly #options: StepOptions;
-  readonly #effects: Effect[] = [];
+  readonly #effects: StepEffect[] = [];
   readonly #scope: never;
   readonly #fresh: PeerSnapshot;
   /** Steps of the chart that were computed. */
@@ -77,7 +77,7 @@ export class PeerStepper {
       stopChild: () => {},
       system: self.system,
       emit: () => {},
-      actionExecutor: (effect: Effect) => this.#effects.push(effect),
+      actionExecutor: (effect: StepEffect) => this.#effects.push(effect),
     } as never;
     this.#fresh = self.getSnapshot();
   }
@@ -143,7 +143,7 @@ class HostStep {
     this.newestLeasePromise = before.hasLeasePromise ? names.leasePromise : null;
   }
 
-  carryOut({ type, params, info }: Effect): void {
+  carryOut({ type, params, info }: StepEffect): void {
     switch (type) {
       case "saveRecord": {
         const { promised, fact, trusted, restartWaitMs } = info.context;

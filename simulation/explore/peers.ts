@@ -7,16 +7,16 @@ import { Packets, nameOf, type Packet } from "./packets.ts";
 import { nobodyAt } from "./positions.ts";
 import { names, PeerStates, stateName, type PeerState } from "./peer-states.ts";
 import { eventOf, PeerStepper, type RawStep, type StepOptions } from "./peer-step.ts";
-import type { Breach } from "./rules.ts";
+import type { PeerBreach } from "./rules.ts";
 
 /** A step, in the peer's own names. */
-export interface Step {
+export interface PeerTransition {
   /** The peer's next state; -1 when the chart threw. */
   readonly next: number;
   readonly sent: readonly number[];
   readonly began: number;
   readonly keepsRound: boolean;
-  readonly breaches: readonly Breach[];
+  readonly breaches: readonly PeerBreach[];
 }
 
 export type LocalKind =
@@ -34,11 +34,11 @@ export type LocalKind =
 export interface LocalEvent {
   readonly kind: LocalKind;
   readonly name: string;
-  readonly step: Step;
+  readonly step: PeerTransition;
 }
 
 const late = 0x10000;
-const noBreach: readonly Breach[] = [];
+const noBreach: readonly PeerBreach[] = [];
 
 export class Peers {
   readonly packets = new Packets();
@@ -47,9 +47,9 @@ export class Peers {
   readonly #stepper: PeerStepper;
   readonly #events: LocalEvent[][] = [];
   readonly #settled: Map<number, number>[] = [];
-  readonly #deliveries: Map<number, Step>[] = [];
+  readonly #deliveries: Map<number, PeerTransition>[] = [];
   readonly #exchanges = new Map<string, boolean>();
-  readonly #stuck = new Map<number, readonly Breach[]>();
+  readonly #stuck = new Map<number, readonly PeerBreach[]>();
   hits = 0;
 
   constructor(options: StepOptions) {
@@ -62,12 +62,12 @@ export class Peers {
     return this.#stepper.computed;
   }
 
-  start(record: PeerState["durable"]): Step {
+  start(record: PeerState["durable"]): PeerTransition {
     return this.#finish(this.#stepper.start(record), []);
   }
 
   /** What `packet`, which is to the peer itself, does to it. */
-  deliver(id: number, packet: number, isLate: boolean): Step {
+  deliver(id: number, packet: number, isLate: boolean): PeerTransition {
     const steps = (this.#deliveries[id] ??= new Map());
     const key = isLate ? packet + late : packet;
     const known = steps.get(key);
@@ -143,7 +143,7 @@ export class Peers {
   }
 
   /** What is wrong with a state by itself, once its events were asked for. */
-  stuck(id: number): readonly Breach[] {
+  stuck(id: number): readonly PeerBreach[] {
     return this.#stuck.get(id) ?? noBreach;
   }
 
@@ -186,7 +186,7 @@ export class Peers {
     return events;
   }
 
-  #take(id: number, event: PeerEvent | { readonly type: string }, packet: Packet | null = null): Step {
+  #take(id: number, event: PeerEvent | { readonly type: string }, packet: Packet | null = null): PeerTransition {
     const before = this.states.of(id);
     try {
       const raw = this.#stepper.step(before, event);
@@ -199,7 +199,7 @@ export class Peers {
     }
   }
 
-  #finish(raw: RawStep, breaches: readonly Breach[], before?: PeerState): Step {
+  #finish(raw: RawStep, breaches: readonly PeerBreach[], before?: PeerState): PeerTransition {
     return {
       next: this.states.intern(raw.value, raw.context, raw.host),
       sent: raw.sent.map((packet) => this.packets.intern(packet)),

@@ -19,4 +19,4 @@ export const rules = {
 
 export type Rule = keyof typeof rules;
 export const allRules = Object.keys(rules) as readonly Rule[];
-export type Breach = search.Breach<Rule>;
+export type PeerBreach = search.Breach<Rule>;

@@ -13,10 +13,10 @@
 import { invariant } from "#machines/protocol/errors";
 import { Ghosts, type Budgets } from "./ghost.ts";
 import { describePacket } from "./packets.ts";
-import { type LocalEvent, type Peers, type Step } from "./peers.ts";
+import { type LocalEvent, type Peers, type PeerTransition } from "./peers.ts";
 import { describeState } from "./peer-states.ts";
 import { isMirror, localIndex, nobodyAt, peerCount, renamings, toPosition, viewFrom } from "./positions.ts";
-import type { Breach, Rule } from "./rules.ts";
+import type { PeerBreach, Rule } from "./rules.ts";
 import type { SearchModel, Visitor } from "./search.ts";
 
 export interface WorldOptions extends Budgets {
@@ -56,7 +56,7 @@ const mostRoom = 36;
 /** Words of a state before its messages. */
 const headWords = firstPacketWord;
 
-export class World implements SearchModel<WorldMove, Rule> {
+export class PeerModel implements SearchModel<WorldMove, Rule> {
   readonly words: number;
   readonly headWords = headWords;
   readonly #room: number;
@@ -180,11 +180,11 @@ export class World implements SearchModel<WorldMove, Rule> {
     return false;
   }
 
-  #breach(visitor: Visitor<Rule>, breach: Breach): void {
+  #breach(visitor: Visitor<Rule>, breach: PeerBreach): void {
     if (this.#rules.has(breach.rule)) visitor.breached(breach);
   }
 
-  #follow(position: number, step: Step, taken: number, ghostBefore: number, visitor: Visitor<Rule>): void {
+  #follow(position: number, step: PeerTransition, taken: number, ghostBefore: number, visitor: Visitor<Rule>): void {
     this.counts.transitions += 1;
     for (const breach of step.breaches) this.#breach(visitor, breach);
     if (step.next === -1) return;
@@ -212,7 +212,7 @@ export class World implements SearchModel<WorldMove, Rule> {
   }
 
   /** What is in flight after a step of the peer at `position`. */
-  #flyOn(position: number, step: Step, taken: number, isPaid: boolean): number[] {
+  #flyOn(position: number, step: PeerTransition, taken: number, isPaid: boolean): number[] {
     const { packets } = this.#peers;
     const flying: number[] = [];
     for (let index = 0; index < this.#packets.length; index += 1) {

@@ -10,10 +10,10 @@ export type OpKind = "get" | "put" | "create" | "update" | "delete" | "safeDelet
  * - `unknown`: UNKNOWN_OUTCOME, CANCELLED, or never answered. May have taken effect at any time since it was invoked, also
  *   after it returned, or never. A read that ends so says nothing.
  */
-export type Outcome = "ok" | "absent" | "failed" | "never" | "unknown";
+export type OperationOutcome = "ok" | "absent" | "failed" | "never" | "unknown";
 
 /** One operation on one key. Values are unique over the run, so that a value names its write. */
-export interface Operation {
+export interface RecordedOperation {
   readonly id: number;
   readonly client: string;
   readonly key: string;
@@ -25,14 +25,14 @@ export interface Operation {
   /** Virtual time or any counter: only the order counts. Invocations and returns at the same time overlap. */
   readonly invokedAt: number;
   readonly returnedAt: number;
-  readonly outcome: Outcome;
+  readonly outcome: OperationOutcome;
   /** Of an `ok`: what was read, or what a modification replaced; empty when there was nothing. */
   readonly found: string;
   /** Of an `ok`: the version read or given; empty when the answer held none (deletes). */
   readonly version: string;
 }
 
-export function describe(operation: Operation): string {
+export function describe(operation: RecordedOperation): string {
   const { client, kind, key, value, expected, outcome, found, version, invokedAt, returnedAt } = operation;
   const asked = [key, ...(expected === "" ? [] : [`if ${expected}`]), ...(value === "" ? [] : [value])].join(", ");
   const told =

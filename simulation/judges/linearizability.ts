@@ -13,13 +13,13 @@
  *
  * One long file: the search and the rules that make it short are argued together.
  */
-import { describe, type Operation } from "./history.ts";
+import { describe, type RecordedOperation } from "./history.ts";
 
 export interface LinearizabilityFault {
   readonly key: string;
   readonly what: string;
   /** Operations that contradict each other, in order of invocation. */
-  readonly operations: readonly Operation[];
+  readonly operations: readonly RecordedOperation[];
 }
 
 /** A state of the key: index of the write that made it, or one of these. */
@@ -28,8 +28,8 @@ const absent = -1;
 const unseen = -2;
 
 /** One operation that must take effect, with what it demands. */
-interface Step {
-  readonly operation: Operation;
+interface RequiredStep {
+  readonly operation: RecordedOperation;
   /** The state it leaves; null when it leaves what it finds. */
   readonly leaves: number | null;
   readonly demands: "nothing" | "absent" | "present" | "state" | "notState";
@@ -53,13 +53,13 @@ interface Spare {
 const isCounted = (spare: Spare): boolean => spare.needs !== "state";
 
 interface Prepared {
-  readonly steps: readonly Step[];
+  readonly steps: readonly RequiredStep[];
   readonly spares: readonly Spare[];
 }
 
 /** @returns what is wrong, with a small part of the history that shows it, or null. */
 export function judgeKey(
-  operations: readonly Operation[],
+  operations: readonly RecordedOperation[],
   undecided?: (key: string) => void,
 ): LinearizabilityFault | null {
   const telling = operations.filter(tellsSomething);
@@ -75,10 +75,10 @@ export function judgeKey(
 /** @returns faults of all keys. */
 /** @param undecided is told of keys whose search was given up: too many writes of unknown outcome side by side. */
 export function judgeHistory(
-  operations: readonly Operation[],
+  operations: readonly RecordedOperation[],
   undecided?: (key: string) => void,
 ): LinearizabilityFault[] {
-  const byKey = new Map<string, Operation[]>();
+  const byKey = new Map<string, RecordedOperation[]>();
   for (const operation of operations) {
     const list = byKey.get(operation.key);
     if (list === undefined) byKey.set(operation.key, [operation]);
@@ -87,7 +87,7 @@ export function judgeHistory(
   return [...byKey.values()].map((list) => judgeKey(list, undecided)).filter((fault) => fault !== null);
 }
 
-function tellsSomething({ kind, outcome }: Operation): boolean {
+function tellsSomething({ kind, outcome }: RecordedOperation): boolean {
   return outcome !== "never" && !(kind === "get" && (outcome === "unknown" || outcome === "failed"));
 }
 
@@ -95,13 +95,13 @@ function tellsSomething({ kind, outcome }: Operation): boolean {
 
 /** Values and versions belong together one to one, and a value that is read was written by somebody. */
 function judgeNames(
-  all: readonly Operation[],
-  telling: readonly Operation[],
-): { readonly what: string; readonly operations: readonly Operation[] } | null {
-  const writers = new Map<string, Operation>();
+  all: readonly RecordedOperation[],
+  telling: readonly RecordedOperation[],
+): { readonly what: string; readonly operations: readonly RecordedOperation[] } | null {
+  const writers = new Map<string, RecordedOperation>();
   for (const operation of all) if (operation.value !== "") writers.set(operation.value, operation);
-  const versionOf = new Map<string, Operation>();
-  const valueOf = new Map<string, Operation>();
+  const versionOf = new Map<string, RecordedOperation>();
+  const valueOf = new Map<string, RecordedOperation>();
   for (const operation of telling) {
     const { outcome, kind, found, value, version } = operation;
     if (outcome !== "ok" || version === "") continue;
@@ -131,7 +131,7 @@ function judgeNames(
 
 // ----------------------------------------------------------------------------------------------------------- preparing
 
-function prepare(operations: readonly Operation[]): Prepared {
+function prepare(operations: readonly RecordedOperation[]): Prepared {
   const states = new Map<string, number>();
   for (const [index, { value }] of operations.entries()) if (value !== "") states.set(value, index);
   const byVersion = new Map<string, number>();
@@ -148,7 +148,7 @@ function prepare(operations: readonly Operation[]): Prepared {
     const state = found !== "" ? states.get(found) : expected === "" ? undefined : stateOf(expected);
     if (state !== undefined) seenBy.set(state, Math.min(seenBy.get(state) ?? Number.POSITIVE_INFINITY, returnedAt));
   }
-  const steps: Step[] = [];
+  const steps: RequiredStep[] = [];
   const spares: Spare[] = [];
   for (const [index, operation] of operations.entries()) {
     const seenAt = seenBy.get(index);
@@ -162,16 +162,16 @@ function prepare(operations: readonly Operation[]): Prepared {
 }
 
 function toStep(
-  operation: Operation,
+  operation: RecordedOperation,
   index: number,
   position: number,
   stateOf: (version: string) => number,
   states: ReadonlyMap<string, number>,
   seenAt: number | undefined,
-): Step {
+): RequiredStep {
   const { kind, outcome, expected, found, returnedAt } = operation;
   const endsAt = outcome === "unknown" ? (seenAt ?? returnedAt) : returnedAt;
-  const step = (demands: Step["demands"], leaves: number | null, state: number = absent): Step => ({
+  const step = (demands: RequiredStep["demands"], leaves: number | null, state: number = absent): RequiredStep => ({
     operation,
     demands,
     leaves,
@@ -201,7 +201,7 @@ function toStep(
   }
 }
 
-function addSpare(spares: Spare[], operation: Operation, stateOf: (version: string) => number): void {
+function addSpare(spares: Spare[], operation: RecordedOperation, stateOf: (version: string) => number): void {
   const { kind, expected, invokedAt } = operation;
   const needs = kind === "create" ? "absent" : kind === "update" || kind === "safeDelete" ? "state" : "any";
   const state = needs === "state" ? stateOf(expected) : absent;
@@ -214,17 +214,17 @@ function addSpare(spares: Spare[], operation: Operation, stateOf: (version: stri
 // ------------------------------------------------------------------------------------------------------------ searching
 
 /** Invocations and returns in order of time, as a doubly linked list: taking an operation takes both out. */
-interface Entry {
-  readonly step: Step;
+interface HistoryEvent {
+  readonly step: RequiredStep;
   readonly isReturn: boolean;
   readonly at: number;
-  partner: Entry | null;
-  before: Entry | null;
-  after: Entry | null;
+  partner: HistoryEvent | null;
+  before: HistoryEvent | null;
+  after: HistoryEvent | null;
 }
 
 interface Choice {
-  readonly entry: Entry;
+  readonly entry: HistoryEvent;
   readonly state: number;
   /** The spare used just before, or -1. */
   readonly spare: number;
@@ -232,26 +232,26 @@ interface Choice {
   readonly option: number | null;
 }
 
-type Verdict = "possible" | "impossible" | "undecided";
+type SearchVerdict = "possible" | "impossible" | "undecided";
 
 /** Configurations after which a search is given up: some hundred megabytes of memory. */
 const mostConfigurations = 400_000;
 
-function search(operations: readonly Operation[]): Verdict {
+function search(operations: readonly RecordedOperation[]): SearchVerdict {
   const { steps, spares } = prepare(operations);
-  return new Search(steps, spares).run();
+  return new LinearizationSearch(steps, spares).run();
 }
 
 /** For explanations: what is undecided is not shown to be impossible. */
-function isPossible(operations: readonly Operation[]): boolean {
+function isPossible(operations: readonly RecordedOperation[]): boolean {
   return search(operations) !== "impossible";
 }
 
-class Search {
+class LinearizationSearch {
   readonly #spares: readonly Spare[];
   readonly #used: number[];
   readonly #firstCounted: number;
-  readonly #head: Entry;
+  readonly #head: HistoryEvent;
   /** By configuration: how many spares of each counted sort had been used. Fewer is better. */
   readonly #seen = new Map<number, number[][]>();
   readonly #stack: Choice[] = [];
@@ -261,7 +261,7 @@ class Search {
   #high = 0;
   #low = 0;
 
-  constructor(steps: readonly Step[], spares: readonly Spare[]) {
+  constructor(steps: readonly RequiredStep[], spares: readonly Spare[]) {
     this.#spares = spares;
     this.#used = spares.map(() => 0);
     this.#firstCounted = spares.filter((spare) => !isCounted(spare)).length;
@@ -269,7 +269,7 @@ class Search {
     this.#head = link(steps);
   }
 
-  run(): Verdict {
+  run(): SearchVerdict {
     this.#takeReads();
     let entry = this.#head.after;
     let option = 0;
@@ -291,7 +291,7 @@ class Search {
   }
 
   /** Option 0: as things are. Option n: after spare n - 1. */
-  #take(entry: Entry, firstOption: number): boolean {
+  #take(entry: HistoryEvent, firstOption: number): boolean {
     const { step } = entry;
     for (let option = firstOption; option <= this.#spares.length; option += 1) {
       const spare = option - 1;
@@ -318,7 +318,7 @@ class Search {
   }
 
   /** @returns where to go on. */
-  #takeRead(entry: Entry): Entry | null {
+  #takeRead(entry: HistoryEvent): HistoryEvent | null {
     const { step, after } = entry;
     if (step.leaves !== null || !accepts(step, this.#state)) return after;
     this.#place({ entry, state: this.#state, spare: -1, option: null }, this.#state);
@@ -378,13 +378,13 @@ class Search {
     return true;
   }
 
-  #mark(step: Step): void {
+  #mark(step: RequiredStep): void {
     this.#high ^= scramble(step.mark, 0x1b873593);
     this.#low ^= scramble(step.mark, 0x2545f491);
   }
 }
 
-function accepts(step: Step, state: number): boolean {
+function accepts(step: RequiredStep, state: number): boolean {
   switch (step.demands) {
     case "nothing":
       return true;
@@ -407,10 +407,10 @@ function scramble(mark: number, salt: number): number {
 }
 
 /** An invocation and a return at the same time overlap: invocations first. */
-function link(steps: readonly Step[]): Entry {
-  const entries: Entry[] = [];
+function link(steps: readonly RequiredStep[]): HistoryEvent {
+  const entries: HistoryEvent[] = [];
   for (const step of steps) {
-    const call: Entry = {
+    const call: HistoryEvent = {
       step,
       isReturn: false,
       at: step.operation.invokedAt,
@@ -418,12 +418,19 @@ function link(steps: readonly Step[]): Entry {
       before: null,
       after: null,
     };
-    const end: Entry = { step, isReturn: true, at: step.endsAt, partner: call, before: null, after: null };
+    const end: HistoryEvent = { step, isReturn: true, at: step.endsAt, partner: call, before: null, after: null };
     call.partner = end;
     entries.push(call, end);
   }
   entries.sort((a, b) => (a.at === b.at ? Number(a.isReturn) - Number(b.isReturn) : a.at < b.at ? -1 : 1));
-  const head: Entry = { step: undefined as never, isReturn: false, at: 0, partner: null, before: null, after: null };
+  const head: HistoryEvent = {
+    step: undefined as never,
+    isReturn: false,
+    at: 0,
+    partner: null,
+    before: null,
+    after: null,
+  };
   let last = head;
   for (const entry of entries) {
     last.after = entry;
@@ -433,15 +440,15 @@ function link(steps: readonly Step[]): Entry {
   return head;
 }
 
-function lift(entry: Entry): void {
-  for (const one of [entry, entry.partner as Entry]) {
+function lift(entry: HistoryEvent): void {
+  for (const one of [entry, entry.partner as HistoryEvent]) {
     if (one.before !== null) one.before.after = one.after;
     if (one.after !== null) one.after.before = one.before;
   }
 }
 
-function putBack(entry: Entry): void {
-  for (const one of [entry.partner as Entry, entry]) {
+function putBack(entry: HistoryEvent): void {
+  for (const one of [entry.partner as HistoryEvent, entry]) {
     if (one.before !== null) one.before.after = one;
     if (one.after !== null) one.after.before = one;
   }
@@ -454,7 +461,7 @@ function putBack(entry: Entry): void {
  * matter. Leaving out a read only takes a demand away, and so does saying of a write that its outcome is unknown; a write
  * of unknown outcome that nobody saw is not shown then, because it does not help either.
  */
-function explain(operations: readonly Operation[]): Operation[] {
+function explain(operations: readonly RecordedOperation[]): RecordedOperation[] {
   const ordered = [...operations].sort((a, b) => a.invokedAt - b.invokedAt);
   const ends = [...new Set(ordered.map((operation) => operation.returnedAt))].sort((a, b) => a - b);
   let [low, high] = [0, ends.length - 1];
@@ -480,10 +487,10 @@ function explain(operations: readonly Operation[]): Operation[] {
 
 /** Weakens as many as can be without the part becoming possible: in ever smaller runs of neighbours. */
 function weaken(
-  operations: readonly Operation[],
-  isCandidate: (operation: Operation) => boolean,
-  weaker: (operation: Operation) => Operation | null,
-): Operation[] {
+  operations: readonly RecordedOperation[],
+  isCandidate: (operation: RecordedOperation) => boolean,
+  weaker: (operation: RecordedOperation) => RecordedOperation | null,
+): RecordedOperation[] {
   let part = [...operations];
   for (let size = Math.max(1, part.length >> 1); ; size = size >> 1) {
     const candidates = part.filter(isCandidate);
@@ -498,11 +505,11 @@ function weaken(
   }
 }
 
-function isPureRead({ kind, outcome }: Operation): boolean {
+function isPureRead({ kind, outcome }: RecordedOperation): boolean {
   return kind === "get" || outcome === "failed";
 }
 
-function isSeen(operation: Operation, others: readonly Operation[]): boolean {
+function isSeen(operation: RecordedOperation, others: readonly RecordedOperation[]): boolean {
   return others.some(
     (other) =>
       (operation.value !== "" && other.found === operation.value) ||
@@ -510,7 +517,7 @@ function isSeen(operation: Operation, others: readonly Operation[]): boolean {
   );
 }
 
-function until(operations: readonly Operation[], end: number): Operation[] {
+function until(operations: readonly RecordedOperation[], end: number): RecordedOperation[] {
   return operations
     .filter((operation) => operation.invokedAt <= end)
     .map((operation) =>

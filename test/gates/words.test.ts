@@ -50,6 +50,22 @@ const replaced: Record<string, string> = {
   "a first whole": "version 0.1",
 };
 
+/** Two entry points of the package offer the first two. The others wait for a better name. */
+const exportedTwice = [
+  ...["ActorInspection", "InspectActorOptions"],
+  ...["Batch", "MemberChange", "Permissions", "Watch", "WatchPorts", "Watches"],
+];
+
+it("an exported type has a name of its own", () => {
+  const places = ["machines", "services", "transport", "visualizer", "coverage", "simulation", "cli"];
+  const declaration = String.raw`^export (?:interface|type|class) \K[A-Z]\w*`;
+  const { stdout } = spawnSync("git", ["grep", "-ohP", declaration, "--", ...places], { cwd: root, encoding: "utf8" });
+  const names = stdout.trim().split("\n");
+  expect(names.length).toBeGreaterThan(500);
+  const repeated = names.filter((name, index) => names.indexOf(name) !== index);
+  expect(repeated.filter((name) => !exportedTwice.includes(name))).toEqual([]);
+});
+
 it("replaced words do not occur", () => {
   const words = Object.keys(replaced).map((word) => `\\b${word}`);
   const places = [".", ":!test/gates/words.test.ts", ":!CHANGELOG.md", ":!package-lock.json"];

@@ -4,12 +4,18 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { type Operation, type OpKind, type Outcome } from "#simulation/judges/history";
+import { type RecordedOperation, type OpKind, type OperationOutcome } from "#simulation/judges/history";
 import { explainFault, judgeHistory, judgeKey } from "#simulation/judges/linearizability";
 
 let ids = 0;
 
-function op(kind: OpKind, from: number, to: number, outcome: Outcome, rest: Partial<Operation> = {}): Operation {
+function op(
+  kind: OpKind,
+  from: number,
+  to: number,
+  outcome: OperationOutcome,
+  rest: Partial<RecordedOperation> = {},
+): RecordedOperation {
   ids += 1;
   return {
     id: ids,
@@ -27,23 +33,23 @@ function op(kind: OpKind, from: number, to: number, outcome: Outcome, rest: Part
   };
 }
 
-const put = (value: string, from: number, to: number, outcome: Outcome = "ok") =>
+const put = (value: string, from: number, to: number, outcome: OperationOutcome = "ok") =>
   op("put", from, to, outcome, { value, version: outcome === "ok" ? `v${value}` : "" });
-const create = (value: string, from: number, to: number, outcome: Outcome = "ok") =>
+const create = (value: string, from: number, to: number, outcome: OperationOutcome = "ok") =>
   op("create", from, to, outcome, { value, version: outcome === "ok" ? `v${value}` : "" });
-const update = (value: string, expected: string, from: number, to: number, outcome: Outcome = "ok") =>
+const update = (value: string, expected: string, from: number, to: number, outcome: OperationOutcome = "ok") =>
   op("update", from, to, outcome, { value, expected: `v${expected}`, version: outcome === "ok" ? `v${value}` : "" });
-const remove = (from: number, to: number, outcome: Outcome = "ok") => op("delete", from, to, outcome);
-const safeDelete = (expected: string, from: number, to: number, outcome: Outcome = "ok") =>
+const remove = (from: number, to: number, outcome: OperationOutcome = "ok") => op("delete", from, to, outcome);
+const safeDelete = (expected: string, from: number, to: number, outcome: OperationOutcome = "ok") =>
   op("safeDelete", from, to, outcome, { expected: `v${expected}` });
 const get = (found: string, from: number, to: number) => op("get", from, to, "ok", { found, version: `v${found}` });
 const miss = (from: number, to: number) => op("get", from, to, "absent");
 /** Replaces `found`; nothing when that is empty. */
-const modify = (value: string, found: string, from: number, to: number, outcome: Outcome = "ok") =>
+const modify = (value: string, found: string, from: number, to: number, outcome: OperationOutcome = "ok") =>
   op("modify", from, to, outcome, outcome === "ok" ? { value, found, version: `v${value}` } : { value });
 const lostRead = (from: number, to: number) => op("get", from, to, "unknown");
 
-const good: readonly (readonly [string, readonly Operation[]])[] = [
+const good: readonly (readonly [string, readonly RecordedOperation[]])[] = [
   ["nothing at all", []],
   ["a key that was never written is absent", [miss(0, 1)]],
   ["a put is read", [put("a", 0, 1), get("a", 2, 3)]],
@@ -108,7 +114,7 @@ const good: readonly (readonly [string, readonly Operation[]])[] = [
   ],
 ];
 
-const bad: readonly (readonly [string, readonly Operation[]])[] = [
+const bad: readonly (readonly [string, readonly RecordedOperation[]])[] = [
   ["a value from nowhere", [get("x", 0, 1)]],
   ["two modifications of one value", [put("a", 0, 1), modify("b", "a", 2, 5), modify("c", "a", 2, 5)]],
   ["a modification of what was deleted", [put("a", 0, 1), remove(2, 3), modify("b", "a", 4, 5)]],
@@ -178,13 +184,13 @@ describe("histories that are not", () => {
 });
 
 test("keys are judged apart", () => {
-  const elsewhere = (operation: Operation): Operation => ({ ...operation, key: "other" });
+  const elsewhere = (operation: RecordedOperation): RecordedOperation => ({ ...operation, key: "other" });
   expect(judgeHistory([put("a", 0, 1), elsewhere(miss(2, 3))])).toEqual([]);
   expect(judgeHistory([put("a", 0, 1), elsewhere(get("x", 2, 3))]).map((fault) => fault.key)).toEqual(["other"]);
 });
 
 test("a fault among thousands of operations is explained by few", () => {
-  const history: Operation[] = [];
+  const history: RecordedOperation[] = [];
   for (let index = 0; index < 3000; index += 1) {
     history.push(put(`p${index}`, index * 10, index * 10 + 4));
     history.push(get(`p${index}`, index * 10 + 5, index * 10 + 6));
@@ -195,9 +201,9 @@ test("a fault among thousands of operations is explained by few", () => {
 });
 
 /** Runs operations on a real register at random points between invocation and return: always possible. */
-function makeHistory(seeds: readonly number[], unknownEvery: number): Operation[] {
+function makeHistory(seeds: readonly number[], unknownEvery: number): RecordedOperation[] {
   let state = null as { value: string; version: string; isTold: boolean } | null;
-  const history: Operation[] = [];
+  const history: RecordedOperation[] = [];
   for (const [index, seed] of seeds.entries()) {
     const at = index * 10;
     const from = at - (seed % 37);
@@ -216,7 +222,13 @@ function makeHistory(seeds: readonly number[], unknownEvery: number): Operation[
           : true;
     const expected = kind === "update" || kind === "safeDelete" ? wanted : "";
     const writes = kind === "put" || kind === "create" || kind === "update";
-    const outcome: Outcome = lost ? "unknown" : !fits ? "failed" : kind === "get" && state === null ? "absent" : "ok";
+    const outcome: OperationOutcome = lost
+      ? "unknown"
+      : !fits
+        ? "failed"
+        : kind === "get" && state === null
+          ? "absent"
+          : "ok";
     const found: string = kind === "get" && state !== null ? state.value : "";
     const version: string = outcome !== "ok" ? "" : kind === "get" ? (state?.version ?? "") : writes ? `v${value}` : "";
     history.push(op(kind, from, to, outcome, { value: writes ? value : "", expected, found, version }));

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { Cluster, ensembleName } from "#simulation/cluster";
 import { Losses } from "#simulation/losses";
-import { Operator } from "#simulation/operator";
+import { SimulatedOperator } from "#simulation/operator";
 
 /**
  * Only the leader told the managers where its peers have to run. Found by seed 30193 of the theme `losses`: the new member's node never started
@@ -10,7 +10,7 @@ import { Operator } from "#simulation/operator";
  */
 it("a new member votes although the leader was lost before it told anybody of the change", async () => {
   const cluster = new Cluster({ seed: "untold", nodes: 4, ensembles: {}, members: ["n1", "n2", "n3", "n4"] });
-  const operator = new Operator(cluster, new Losses(cluster));
+  const operator = new SimulatedOperator(cluster, new Losses(cluster));
   const soon = async (isTrue: () => boolean): Promise<boolean> => {
     await cluster.runUntil(cluster.nowMs + 10_000, isTrue);
     return isTrue();
@@ -47,7 +47,7 @@ it("an empty directory does not take the place of the only one that an ensemble 
     // Until then leaders tell other managers, but nobody tells the root ensemble.
     settings: { gossipMs: 10_000 },
   });
-  const operator = new Operator(cluster, new Losses(cluster));
+  const operator = new SimulatedOperator(cluster, new Losses(cluster));
   const soon = async (isTrue: () => boolean): Promise<boolean> => {
     await cluster.runUntil(cluster.nowMs + 8000, isTrue);
     return isTrue();
@@ -84,7 +84,7 @@ it("a node is not removed while its data could move to a disk that loses them", 
   const members = ["n1", "n2", "n3", "n4", "n5"];
   const cluster = new Cluster({ seed: "nowhere to go", nodes: 5, ensembles: {}, members });
   const losses = new Losses(cluster);
-  const operator = new Operator(cluster, losses);
+  const operator = new SimulatedOperator(cluster, losses);
   expect(await operator.form({ [ensembleName]: ["n2"] })).toBe(true);
   expect(losses.begin("n3")).toBe(true);
   operator.remove("n2");

@@ -1,6 +1,6 @@
 /** Hands a recorded history to the simulator's judge of linearizability. */
 import { expect } from "vitest";
-import type { Operation, Outcome } from "#simulation/judges/history";
+import type { RecordedOperation, OperationOutcome } from "#simulation/judges/history";
 import { explainFault, judgeHistory } from "#simulation/judges/linearizability";
 import type { History, HistoryRecord } from "./histories.ts";
 
@@ -9,7 +9,7 @@ export function expectLinearizable(history: History): void {
   expect(judgeHistory(history.records.map(toOperation)).map(explainFault).join("\n")).toBe("");
 }
 
-export function toOperation(record: HistoryRecord, id: number): Operation {
+export function toOperation(record: HistoryRecord, id: number): RecordedOperation {
   return {
     id,
     client: `p${record.process}`,
@@ -26,6 +26,6 @@ export function toOperation(record: HistoryRecord, id: number): Operation {
 }
 
 /** Only a failed precondition says something of the key. */
-function outcomeOf({ outcome, code }: HistoryRecord): Outcome {
+function outcomeOf({ outcome, code }: HistoryRecord): OperationOutcome {
   return outcome === "failed" && code !== "PRECONDITION_FAILED" ? "never" : outcome;
 }

@@ -4,7 +4,7 @@ import { WebSocket } from "ws";
 import { QuorateError } from "#machines/protocol/errors";
 import { type CommandPort, readPageFrame } from "#visualizer/commands";
 import { type Inspector, startInspector } from "#visualizer/server";
-import type { Delta, Done, Hello, ServerFrame, Window } from "#visualizer/stream";
+import type { Delta, DoneFrame, HelloFrame, ServerFrame, Window } from "#visualizer/stream";
 import { doorMachine } from "./fixture-machine.ts";
 import { clock, random, ScriptedBus, ToldNode } from "./support.ts";
 
@@ -69,8 +69,8 @@ async function open(options: { readonly controls?: boolean; readonly showValues?
       return answer as T;
     }, patience);
   };
-  const run = (name: string, args: object) => ask<Done>({ type: "command", name, args });
-  return { frames, ask, run, closed, hello: frames[0] as Hello, opened };
+  const run = (name: string, args: object) => ask<DoneFrame>({ type: "command", name, args });
+  return { frames, ask, run, closed, hello: frames[0] as HelloFrame, opened };
 }
 
 describe("commands", () => {

@@ -1,9 +1,9 @@
 /** Entries as tests write them. */
 import type { TraceRecord } from "#machines/protocol/trace";
-import type { Entry, LogEntry } from "#visualizer/stream";
+import type { StreamEntry, LogEntry } from "#visualizer/stream";
 
 export class Script {
-  readonly entries: Entry[] = [];
+  readonly entries: StreamEntry[] = [];
   readonly #n = new Map<string, number>();
 
   record(node: string, part: Partial<TraceRecord> = {}): LogEntry {
@@ -50,11 +50,11 @@ export class Script {
     });
   }
 
-  gone(node: string): Entry {
+  gone(node: string): StreamEntry {
     return this.#other({ what: "node", node: { node, boot: `${node}-1`, state: "gone" } });
   }
 
-  note(text: string): Entry {
+  note(text: string): StreamEntry {
     return this.#other({ what: "note", kind: "command", text });
   }
 
@@ -62,9 +62,9 @@ export class Script {
     part:
       | { readonly what: "node"; readonly node: { node: string; boot: string; state: "gone" } }
       | { readonly what: "note"; readonly kind: "command"; readonly text: string },
-  ): Entry {
+  ): StreamEntry {
     const serial = this.entries.length + 1;
-    const entry: Entry = { serial, time: 1000 + serial, ...part };
+    const entry: StreamEntry = { serial, time: 1000 + serial, ...part };
     this.entries.push(entry);
     return entry;
   }

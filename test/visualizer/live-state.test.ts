@@ -1,11 +1,11 @@
 /** What the inspector knows of a cluster. */
 import { beforeEach, describe, expect, it } from "vitest";
 import type { TraceRecord } from "#machines/protocol/trace";
-import { History } from "#visualizer/history";
+import { StreamHistory } from "#visualizer/history";
 import { thin } from "#visualizer/hub";
 import { LiveState, silenceMs } from "#visualizer/live-state";
 import { isMove, placeOf } from "#visualizer/place";
-import type { Entry } from "#visualizer/stream";
+import type { StreamEntry } from "#visualizer/stream";
 
 let n = 0;
 function record(part: Partial<TraceRecord>): TraceRecord {
@@ -40,8 +40,9 @@ beforeEach(() => {
 });
 
 const actors = () => live.retention.world.data().actors;
-const records = (entries: readonly Entry[]) => entries.filter((entry) => entry.what === "record");
-const nodes = (entries: readonly Entry[]) => entries.flatMap((entry) => (entry.what === "node" ? [entry.node] : []));
+const records = (entries: readonly StreamEntry[]) => entries.filter((entry) => entry.what === "record");
+const nodes = (entries: readonly StreamEntry[]) =>
+  entries.flatMap((entry) => (entry.what === "node" ? [entry.node] : []));
 
 describe("LiveState", () => {
   it("lets a killed node go at once, and only its next start brings it back", () => {
@@ -142,7 +143,7 @@ describe("the past", () => {
     fill();
     for (const serial of [2, 511, 512, 513, 1500, 3001]) {
       const { base, entries } = live.retention.around(serial)!;
-      const world = new History(base, entries).worldAt(serial);
+      const world = new StreamHistory(base, entries).worldAt(serial);
       expect(world.data().actors).toMatchObject([
         { at: [`s${Math.floor((serial - 1) / 10)}`], context: { i: serial - 1 } },
       ]);
@@ -166,7 +167,7 @@ describe("the past", () => {
 
   it("stays right in a history that forgets its beginning", () => {
     fill();
-    const history = new History({ nodes: [], actors: [] }, []);
+    const history = new StreamHistory({ nodes: [], actors: [] }, []);
     for (const { entries } of live.retention.all()) for (const entry of entries) history.push(entry);
     const before = history.worldAt(2900).data();
     history.trim(500);
@@ -203,7 +204,7 @@ describe("placeOf", () => {
 
 describe("thin", () => {
   it("keeps moves and each actor's last record, and says how many it left out", () => {
-    const entry = (serial: number, part: Partial<TraceRecord> = {}): Entry => ({
+    const entry = (serial: number, part: Partial<TraceRecord> = {}): StreamEntry => ({
       serial,
       time: 0,
       what: "record",

@@ -9,11 +9,11 @@ import { simulate } from "#simulation/run";
 import { chartDefinition, type ChartDefinition } from "#visualizer/chart/definition";
 import { gridLayout } from "#visualizer/chart/grid-layout";
 import { wholeView } from "#visualizer/chart/parts";
-import { History } from "#visualizer/history";
+import { StreamHistory } from "#visualizer/history";
 import { LiveState } from "#visualizer/live-state";
 import { withOpening } from "#visualizer/opening";
 import { readRecording, recordingLines } from "#visualizer/recording";
-import { type Entry, type Hello, streamVersion } from "#visualizer/stream";
+import { type StreamEntry, type HelloFrame, streamVersion } from "#visualizer/stream";
 import { Script } from "./entries.ts";
 
 let directory: string;
@@ -28,11 +28,11 @@ function file(name: string, lines: readonly unknown[]): string {
   return path;
 }
 
-function entriesOf(live: LiveState): Entry[] {
+function entriesOf(live: LiveState): StreamEntry[] {
   return [...live.retention.all()].flatMap(({ entries }) => entries);
 }
 
-const hello: Hello = {
+const hello: HelloFrame = {
   type: "hello",
   version: streamVersion,
   cluster: "demo",
@@ -61,7 +61,7 @@ describe("a recording that the page saved", () => {
     for (const serial of [5, 700, 1303]) {
       const at = ({ retention }: LiveState) => {
         const { base, entries } = retention.around(serial)!;
-        return new History(base, entries).worldAt(serial).data();
+        return new StreamHistory(base, entries).worldAt(serial).data();
       };
       expect(at(played.live)).toEqual(at(live));
     }
@@ -103,7 +103,7 @@ describe("a recording of the simulator", () => {
     const at = entries.findIndex((entry) => entry.what === "note");
     expect(entries[at]).toMatchObject({ kind: "violation", text: "linearizability: a stale read" });
     expect(live.marks.filter(({ kind }) => kind === "violation")).toHaveLength(1);
-    const indexOf = (entry: Entry | undefined): number =>
+    const indexOf = (entry: StreamEntry | undefined): number =>
       entry?.what === "record" ? recording.findIndex((one) => isSame(one, entry.record)) : -1;
     const before = indexOf(entries.slice(0, at).findLast(({ what }) => what === "record"));
     const after = indexOf(entries.slice(at).find(({ what }) => what === "record"));

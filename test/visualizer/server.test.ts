@@ -5,7 +5,7 @@ import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type ClientOptions, WebSocket } from "ws";
-import { History } from "#visualizer/history";
+import { StreamHistory } from "#visualizer/history";
 import type { ServerFrame } from "#visualizer/stream";
 import { type Inspector, startInspector } from "#visualizer/server";
 import { doorMachine } from "./fixture-machine.ts";
@@ -242,7 +242,7 @@ describe("stream", () => {
     const late = await openTrustedPage();
     const snapshot = framesOf(late, "snapshot")[0]!;
     expect(snapshot.entries).toMatchObject([{ what: "node" }, { record: { transitions: ["closed|open|0"] } }]);
-    expect(new History(snapshot.base, snapshot.entries).worldAt(snapshot.serial).data().actors).toMatchObject([
+    expect(new StreamHistory(snapshot.base, snapshot.entries).worldAt(snapshot.serial).data().actors).toMatchObject([
       { actor: "peer:demo/n1", at: ["open.light.on", "open.bell.silent"] },
     ]);
   });

@@ -4,12 +4,12 @@ import type { WebSocket } from "ws";
 import { createActor } from "xstate";
 import { Tracer } from "#services/runtime/tracer";
 import { MemoryNetwork } from "#transport/memory-bus";
-import { History } from "#visualizer/history";
+import { StreamHistory } from "#visualizer/history";
 import { maxUnsentBytes, PageLink } from "#visualizer/page-link";
 import type { ServerFrame } from "#visualizer/stream";
 import { Hub } from "#visualizer/hub";
 import { LiveState } from "#visualizer/live-state";
-import { Watcher, watchLeaseMs } from "#visualizer/watcher";
+import { ClusterWatcher, watchLeaseMs } from "#visualizer/watcher";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { doorMachine } from "./fixture-machine.ts";
 import { ScriptedBus, ToldNode } from "./support.ts";
@@ -36,7 +36,7 @@ class FakeSocket {
 
 let bus: ScriptedBus;
 let clock: VirtualClock;
-let watcher: Watcher;
+let watcher: ClusterWatcher;
 let hub: Hub;
 
 function makeHub(): Hub {
@@ -48,7 +48,7 @@ beforeEach(() => {
   clock = new VirtualClock();
   let next = 0;
   hub = makeHub();
-  watcher = new Watcher({ bus, clock, random: { below: (bound) => (next += 1) % bound } }, hub);
+  watcher = new ClusterWatcher({ bus, clock, random: { below: (bound) => (next += 1) % bound } }, hub);
 });
 
 function openPage() {
@@ -143,7 +143,7 @@ describe("Watcher", () => {
     });
     const caughtUp = socket.frames.at(-1) as Extract<ServerFrame, { type: "snapshot" }>;
     expect(caughtUp.entries.at(-1)).toMatchObject({ what: "gap", gap: { node: "n1", missed: 30, by: "page" } });
-    expect(new History(caughtUp.base, caughtUp.entries).worldAt(caughtUp.serial).data().actors).toHaveLength(1);
+    expect(new StreamHistory(caughtUp.base, caughtUp.entries).worldAt(caughtUp.serial).data().actors).toHaveLength(1);
     node.snapshot();
     await clock.advance(30);
     expect(socket.frames.at(-1)).toMatchObject({ type: "delta", entries: [{ record: { actor: "peer:demo/n1" } }] });
@@ -171,7 +171,7 @@ describe("over a bus, from a chart that runs", () => {
     let next = 0;
     const random = { below: (bound: number) => (next += 1) % bound };
     hub = makeHub();
-    watcher = new Watcher({ bus: network.bus("inspector", "boot2"), clock, random }, hub);
+    watcher = new ClusterWatcher({ bus: network.bus("inspector", "boot2"), clock, random }, hub);
 
     const { socket } = openPage();
     await clock.advance(200);

@@ -5,7 +5,7 @@
 import { measureLabel, titleRow } from "./boxes.ts";
 import type { ChartDefinition } from "./definition.ts";
 import type { ChartView, Drawing, Edge, Point, Rectangle } from "./drawing.ts";
-import { assemble, type Block, headOf, inset, type Part, partsOf, scaleOf } from "./parts.ts";
+import { assemble, type PartContent, headOf, inset, type ChartPart, partsOf, scaleOf } from "./parts.ts";
 
 /** Half the distance between the arrows of two directions. */
 const apart = 6;
@@ -13,22 +13,22 @@ const apart = 6;
 /** `isFinal`: layout.ts would draw the same. */
 export function gridLayout(definition: ChartDefinition, view: ChartView): { drawing: Drawing; isFinal: boolean } {
   const root = partsOf(definition, view);
-  const isFinal = (part: Part): boolean => suitsGrid(part) && part.children.every(isFinal);
+  const isFinal = (part: ChartPart): boolean => suitsGrid(part) && part.children.every(isFinal);
   return { drawing: { machine: definition.id, ...allInGrids(root) }, isFinal: isFinal(root) };
 }
 
-export function allInGrids(part: Part): Block {
+export function allInGrids(part: ChartPart): PartContent {
   return inGrid(part, part.children.map(allInGrids));
 }
 
 /** Whether arrows join neighbours only. */
-export function suitsGrid({ children, edges }: Part): boolean {
+export function suitsGrid({ children, edges }: ChartPart): boolean {
   const places = new Map(children.map(({ id }, at) => [id, at]));
   return edges.every(({ source, target }) => Math.abs((places.get(source) ?? NaN) - (places.get(target) ?? NaN)) === 1);
 }
 
 /** @param blocks of the part's children. */
-export function inGrid(part: Part, blocks: readonly Block[]): Block {
+export function inGrid(part: ChartPart, blocks: readonly PartContent[]): PartContent {
   if (blocks.length === 0) return assemble(headOf(part), []);
   let best = arrange(part, blocks, 1);
   for (let columns = 2; columns <= blocks.length; columns += 1) {
@@ -51,7 +51,7 @@ export function inGrid(part: Part, blocks: readonly Block[]): Block {
   return { ...block, edges: [...block.edges, ...bare] };
 }
 
-function arrange(part: Part, blocks: readonly Block[], columns: number) {
+function arrange(part: ChartPart, blocks: readonly PartContent[], columns: number) {
   const isChain = part.edges.length > 0;
   const labelWidth = part.edges.reduce((most, { label }) => Math.max(most, label.width), 0);
   const labelHeight = part.edges.reduce((most, { label }) => Math.max(most, label.height), 0);

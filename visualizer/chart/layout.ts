@@ -9,7 +9,7 @@ import type { ChartDefinition } from "./definition.ts";
 import type { ChartView, Drawing, Edge } from "./drawing.ts";
 import { cleanRoute, countCrossings, distance, findFaults, passesThrough, round, segmentsOf } from "./geometry.ts";
 import { allInGrids, inGrid, suitsGrid } from "./grid-layout.ts";
-import { assemble, type Block, headOf, inset, type Part, partsOf, scaleOf, wholeView } from "./parts.ts";
+import { assemble, type PartContent, headOf, inset, type ChartPart, partsOf, scaleOf, wholeView } from "./parts.ts";
 
 // elkjs is CommonJS: Node hands over its `module.exports`, its typings describe a default export inside that.
 const elk = new (ElkModule as unknown as new () => ELK)();
@@ -38,7 +38,7 @@ const variants: readonly LayoutOptions[] = ["1", "2"].flatMap((seed) =>
 );
 
 /** Parts that were laid out before: when one state is collapsed, the others stay as they are. */
-const known = new Map<string, Block>();
+const known = new Map<string, PartContent>();
 const maxKnown = 500;
 
 /** Always a picture. @param isLate once it says so, no further variants are tried. */
@@ -50,9 +50,10 @@ export async function layoutChart(
   return { machine: definition.id, ...(await layoutPart(partsOf(definition, view), isLate)) };
 }
 
-async function layoutPart(part: Part, isLate: () => boolean): Promise<Block> {
-  const alone = new Map<Part, Block>();
-  const within = ({ children }: Part): Part[] => children.flatMap((child) => (child.isCrossed ? within(child) : child));
+async function layoutPart(part: ChartPart, isLate: () => boolean): Promise<PartContent> {
+  const alone = new Map<ChartPart, PartContent>();
+  const within = ({ children }: ChartPart): ChartPart[] =>
+    children.flatMap((child) => (child.isCrossed ? within(child) : child));
   for (const child of within(part)) alone.set(child, await layoutPart(child, isLate));
   if (suitsGrid(part)) return inGrid(part, [...alone.values()]);
   const key = JSON.stringify(part, (name, value: unknown) => (name === "parent" ? undefined : value));
@@ -62,8 +63,12 @@ async function layoutPart(part: Part, isLate: () => boolean): Promise<Block> {
   return block;
 }
 
-async function bestInLayers(part: Part, alone: ReadonlyMap<Part, Block>, isLate: () => boolean): Promise<Block> {
-  let best: { block: Block; score: number } | undefined;
+async function bestInLayers(
+  part: ChartPart,
+  alone: ReadonlyMap<ChartPart, PartContent>,
+  isLate: () => boolean,
+): Promise<PartContent> {
+  let best: { block: PartContent; score: number } | undefined;
   // The first placement takes very long for many arrows.
   for (const variant of part.edges.length > 100 ? variants.slice(1, 2) : variants) {
     // elkjs throws for some graphs with some options.
@@ -79,7 +84,7 @@ async function bestInLayers(part: Part, alone: ReadonlyMap<Part, Block>, isLate:
 const crossing = 10;
 
 /** Lower is better: faults outweigh all, then how small the picture must be drawn, crossings, bends and long ways. */
-function scoreOf(block: Block): number {
+function scoreOf(block: PartContent): number {
   const segments = block.edges.flatMap(({ points }) => segmentsOf(points));
   const ways = segments.reduce((sum, [from, to]) => sum + 100 + distance(from, to), 0);
   const shrinking = Math.max(0, 1 - scaleOf(block));
@@ -87,7 +92,11 @@ function scoreOf(block: Block): number {
 }
 
 /** elkjs knows nothing of the text in an open state. Where arrows cross it or it does not fit, the state gets more room at its left. */
-async function inLayers(part: Part, alone: ReadonlyMap<Part, Block>, variant: LayoutOptions): Promise<Block> {
+async function inLayers(
+  part: ChartPart,
+  alone: ReadonlyMap<ChartPart, PartContent>,
+  variant: LayoutOptions,
+): Promise<PartContent> {
   const indents = new Map<string, number>();
   for (let pass = 1; ; pass += 1) {
     const graph = elkNode(part, alone, indents, { ...baseOptions, ...variant });
@@ -107,8 +116,8 @@ async function inLayers(part: Part, alone: ReadonlyMap<Part, Block>, variant: La
 }
 
 function elkNode(
-  part: Part,
-  alone: ReadonlyMap<Part, Block>,
+  part: ChartPart,
+  alone: ReadonlyMap<ChartPart, PartContent>,
   indents: ReadonlyMap<string, number>,
   options: LayoutOptions,
 ): ElkNode {
@@ -138,15 +147,15 @@ function elkNode(
  * The edges of cycles that lead nearer to the initial state. elkjs gets them reversed: so a chart reads from top to bottom,
  * and an arrow that leads up leaves a state at its top.
  */
-function upwardEdges({ children, edges }: Part): Set<Edge> {
-  const childOf = new Map<string, Part>();
-  const note = (part: Part, child: Part): void => {
+function upwardEdges({ children, edges }: ChartPart): Set<Edge> {
+  const childOf = new Map<string, ChartPart>();
+  const note = (part: ChartPart, child: ChartPart): void => {
     childOf.set(part.id, child);
     for (const inner of part.children) note(inner, child);
   };
   for (const child of children) note(child, child);
   const leaving = grouped(edges, ({ source }) => childOf.get(source)?.id ?? "");
-  const reachedFrom = (start: Part): Set<Part> => {
+  const reachedFrom = (start: ChartPart): Set<ChartPart> => {
     const reached = new Set([start]);
     for (const { id } of reached) {
       const next = leaving.get(id)?.map(({ target }) => childOf.get(target)!) ?? [];
@@ -165,7 +174,7 @@ function upwardEdges({ children, edges }: Part): Set<Edge> {
   );
 }
 
-function blockOf(part: Part, node: ElkNode, alone: ReadonlyMap<Part, Block>): Block {
+function blockOf(part: ChartPart, node: ElkNode, alone: ReadonlyMap<ChartPart, PartContent>): PartContent {
   const frameOf = ({ x = 0, y = 0, width = 0, height = 0 }: Omit<ElkNode, "id">) => ({
     ...{ x: round(x), y: round(y) },
     ...{ width: round(width), height: round(height) },

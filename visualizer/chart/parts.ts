@@ -4,13 +4,13 @@ import type { ChartDefinition, ChartTransition } from "./definition.ts";
 import type { Box, ChartView, Chip, Drawing, Edge, Rectangle, Size } from "./drawing.ts";
 import { moved } from "./geometry.ts";
 
-export interface Part {
+export interface ChartPart {
   /** The path of a state, or the id of a chip; empty for the root. */
   readonly id: string;
   /** Null for the root. */
   readonly shape: Box | Chip | null;
-  readonly parent: Part | null;
-  readonly children: Part[];
+  readonly parent: ChartPart | null;
+  readonly children: ChartPart[];
   /** Those whose ends lie in two different children. */
   readonly edges: Edge[];
   /** Whether an arrow crosses its border. Otherwise it can be laid out alone. */
@@ -18,7 +18,7 @@ export interface Part {
 }
 
 /** What lies within a part, placed relative to it, and the size that this gives the part. */
-export type Block = Omit<Drawing, "machine">;
+export type PartContent = Omit<Drawing, "machine">;
 
 /** Between a border and the states within it. */
 export const inset = 22;
@@ -36,7 +36,7 @@ export function isWithin(path: string, state: string): boolean {
   return state === "" || path === state || path.startsWith(`${state}.`);
 }
 
-export function partsOf(definition: ChartDefinition, view: ChartView): Part {
+export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart {
   const collapsed = new Set(view.collapsed.map((at) => definition.states[at]?.path));
   const boxOf = new Map([["", ""]]);
   for (const { path, parent } of definition.states) {
@@ -89,34 +89,34 @@ function waysOf(transition: ChartTransition, boxOf: ReadonlyMap<string, string>)
   return ignored ? [] : [...ends].map((to) => ({ from: boxOf.get(source) ?? "", to, transition }));
 }
 
-function addPart(id: string, shape: Part["shape"], parent: Part | null, at = Infinity): Part {
+function addPart(id: string, shape: ChartPart["shape"], parent: ChartPart | null, at = Infinity): ChartPart {
   const part = { id, shape, parent, children: [], edges: [], isCrossed: false };
   parent?.children.splice(at, 0, part);
   return part;
 }
 
 /** Right before the child that holds its target. */
-function addChip(id: string, parent: Part, target: Part): Part {
+function addChip(id: string, parent: ChartPart, target: ChartPart): ChartPart {
   const at = parent.children.findIndex((child) => isWithin(target.id, child.id));
   return addPart(id, measureChip(id, []), parent, at);
 }
 
-function connect(source: Part, target: Part, edge: Edge): void {
-  const around = ({ parent }: Part): Part[] => (parent === null ? [] : [parent, ...around(parent)]);
+function connect(source: ChartPart, target: ChartPart, edge: Edge): void {
+  const around = ({ parent }: ChartPart): ChartPart[] => (parent === null ? [] : [parent, ...around(parent)]);
   const [left, entered] = [around(source), around(target)];
   left.find((part) => entered.includes(part))?.edges.push(edge);
   for (const part of [...left, ...entered]) if (left.includes(part) !== entered.includes(part)) part.isCrossed = true;
 }
 
-export function headOf({ shape }: Part): Size {
+export function headOf({ shape }: ChartPart): Size {
   return { width: shape?.width ?? 0, height: shape?.height ?? 0 };
 }
 
 /** Puts parts, each with what is within it, at their places. */
 export function assemble(
   size: Size,
-  children: readonly { readonly part: Part; readonly block: Block; readonly at: Rectangle }[],
-): Block {
+  children: readonly { readonly part: ChartPart; readonly block: PartContent; readonly at: Rectangle }[],
+): PartContent {
   const boxes: Box[] = [];
   const chips: Chip[] = [];
   const edges: Edge[] = [];

@@ -33,7 +33,8 @@ export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
   const part = drawing.boxes.length + drawing.edges.length > maxShapes ? sight.value : null;
   const { states, arrows, labels } = useMemo(() => shapesOf(drawing, part), [drawing]);
   const isInSight = (area: Rectangle): boolean => part === null || overlap(area, part);
-  const visible = (shapes: readonly Shape[]) => shapes.filter(({ area }) => isInSight(area)).map(({ node }) => node);
+  const visible = (shapes: readonly DrawnShape[]) =>
+    shapes.filter(({ area }) => isInSight(area)).map(({ node }) => node);
   return (
     <svg
       class={isFar.value ? "chart far" : "chart"}
@@ -52,14 +53,14 @@ export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
   );
 });
 
-interface Shape {
+interface DrawnShape {
   readonly area: Rectangle;
   readonly node: VNode;
 }
 
 /** What is in sight at first is drawn at once. Other shapes are drawn a few in each frame, when they come near. */
 function shapesOf({ boxes, edges }: Drawing, first: Rectangle | null) {
-  const shape = (key: string, area: Rectangle, content: VNode): Shape => ({
+  const shape = (key: string, area: Rectangle, content: VNode): DrawnShape => ({
     area,
     node:
       first === null ? (

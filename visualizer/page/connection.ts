@@ -1,11 +1,11 @@
 /** The page's WebSocket: reconnects by itself, asks the server's questions, and always knows what to tell a person. */
 import type { Json } from "#machines/protocol/trace";
 import type { ChartView, Drawing } from "../chart/drawing.ts";
-import { History } from "../history.ts";
+import { StreamHistory } from "../history.ts";
 import {
   closeCodes,
-  type Counts,
-  type Done,
+  type CountsFrame,
+  type DoneFrame,
   type Layout,
   maxPageFrameBytes,
   type PageFrame,
@@ -79,25 +79,25 @@ async function retry(code: number): Promise<void> {
 
 // ----------------------------------------------------------------------------------------------------------- questions
 
-type Answer = Window | Counts | Done | Layout;
+type ServerAnswer = Window | CountsFrame | DoneFrame | Layout;
 
-interface Waiting {
-  done(answer: Answer): void;
+interface PendingQuestion {
+  done(answer: ServerAnswer): void;
   fail(error: Error): void;
 }
 
-const waiting = new Map<number, Waiting>();
+const waiting = new Map<number, PendingQuestion>();
 let lastId = 0;
 
-function settle(answer: Answer): void {
+function settle(answer: ServerAnswer): void {
   const asked = waiting.get(answer.id);
   waiting.delete(answer.id);
   asked?.done(answer);
 }
 
-type Question = PageFrame extends infer Frame ? (Frame extends PageFrame ? Omit<Frame, "id"> : never) : never;
+type PageQuestion = PageFrame extends infer Frame ? (Frame extends PageFrame ? Omit<Frame, "id"> : never) : never;
 
-function ask(question: Question, withinMs = answerWithinMs): Promise<Answer> {
+function ask(question: PageQuestion, withinMs = answerWithinMs): Promise<ServerAnswer> {
   lastId += 1;
   const id = lastId;
   return new Promise((resolve, reject) => {
@@ -131,10 +131,10 @@ function ask(question: Question, withinMs = answerWithinMs): Promise<Answer> {
 useServer(async (what) => {
   const answer = await ask({ type: "window", ...what });
   if (answer.type !== "window" || answer.serial === 0) return null;
-  return { serial: answer.serial, history: new History(answer.base, answer.entries) };
+  return { serial: answer.serial, history: new StreamHistory(answer.base, answer.entries) };
 });
 
-export async function askCounts(of: "here" | "file"): Promise<Counts> {
+export async function askCounts(of: "here" | "file"): Promise<CountsFrame> {
   const answer = await ask({ type: "counts", of });
   if (answer.type !== "counts") throw new Error("The inspector answered something else.");
   return answer;

@@ -1,7 +1,7 @@
 /** One entry in full: what changed in the context, timers that run now, effects, messages, what caused it and what it caused. */
 import { Causes, sentBy } from "../causes.ts";
 import { differences } from "../difference.ts";
-import type { Entry, LogEntry } from "../stream.ts";
+import type { StreamEntry, LogEntry } from "../stream.ts";
 import { charts, look, pastProblem, selected, stretch } from "./model.ts";
 import { findTransition, isProgram } from "./selection.ts";
 import { Author, TableHead } from "./widgets.tsx";
@@ -112,7 +112,7 @@ function Pairs({ title, data }: { readonly title: string; readonly data: readonl
   );
 }
 
-function Jump({ to, label }: { readonly to: Entry; readonly label: string }) {
+function Jump({ to, label }: { readonly to: StreamEntry; readonly label: string }) {
   return (
     <li>
       <button type="button" data-jump={to.serial} onClick={() => look(to)}>

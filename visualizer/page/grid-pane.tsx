@@ -149,7 +149,7 @@ function Cell({
 const buckets = 60;
 const bucketMs = 1000;
 
-type Settled = "leading" | "steady" | "moving";
+type Stability = "leading" | "steady" | "moving";
 
 /** Where an actor of any machine may stay for good. */
 const restful = new Set(["following", "running", "held", "enabled", "disabled", "answering", "unused"]);
@@ -158,7 +158,7 @@ function isAtRest({ at }: ActorNow): boolean {
   return settled(placeOf(at)) !== "moving";
 }
 
-function settled(place: string): Settled {
+function settled(place: string): Stability {
   if (place === "leading") return "leading";
   return restful.has(place) ? "steady" : "moving";
 }

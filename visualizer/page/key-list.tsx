@@ -7,7 +7,7 @@ import { command } from "./connection.ts";
 import { Checkbox, TableHead } from "./widgets.tsx";
 
 /** As cli/inspect/inspector-commands.ts answers `kv.list`. */
-type Listing = {
+type KeyListing = {
   readonly entries: readonly {
     readonly key: string;
     readonly version: string;
@@ -25,7 +25,7 @@ const retryMs = 2000;
 export function KeyList({ ensemble, choose }: { readonly ensemble: string; readonly choose: (key: string) => void }) {
   const prefix = useSignal("");
   const isWatching = useSignal(true);
-  const listing = useSignal<Listing | null>(null);
+  const listing = useSignal<KeyListing | null>(null);
   const problem = useSignal("");
   useEffect(() => {
     let isWanted = ensemble !== "";
@@ -34,7 +34,7 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
       const { ok, result, message } = await command("kv.list", { ensemble, prefix: prefix.value, ...known });
       if (!isWanted) return;
       problem.value = message;
-      listing.value = result as Listing | null;
+      listing.value = result as KeyListing | null;
       const next = listing.value === null ? {} : { seen: listing.value.seen };
       if (isWatching.value || !ok) setTimeout(() => void ask(next), ok ? pauseMs : retryMs);
     };
@@ -71,7 +71,7 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
   );
 }
 
-function KeyTable({ entries, choose }: Pick<Listing, "entries"> & { readonly choose: (key: string) => void }) {
+function KeyTable({ entries, choose }: Pick<KeyListing, "entries"> & { readonly choose: (key: string) => void }) {
   return (
     <table class="key-list">
       <TableHead columns={["key", "value", "version"]} />

@@ -9,9 +9,9 @@ import { go, route } from "./route.ts";
 import { Choice, TableHead } from "./widgets.tsx";
 
 const operations = ["get", "put", "create", "update", "delete"] as const;
-type Operation = (typeof operations)[number];
+type KeyOperation = (typeof operations)[number];
 
-interface Line {
+interface OperationLine {
   readonly id: number;
   readonly what: string;
   readonly key: string;
@@ -24,7 +24,7 @@ interface Line {
 const key = signal("");
 const value = signal("");
 const versionText = signal("");
-const lines = signal<readonly Line[]>([]);
+const lines = signal<readonly OperationLine[]>([]);
 let lastId = 0;
 
 const maxLines = 50;
@@ -34,13 +34,13 @@ function field(result: Json, name: string): Json | undefined {
   return (result as { readonly [key: string]: Json })[name];
 }
 
-async function run(operation: Operation, ensemble: string): Promise<void> {
+async function run(operation: KeyOperation, ensemble: string): Promise<void> {
   lastId += 1;
   const id = lastId;
   const args: Record<string, Json> = { ensemble, key: key.peek() };
   if (operation === "put" || operation === "create" || operation === "update") args["value"] = parsed(value.peek());
   if (operation === "update") args["version"] = versionText.peek();
-  const line: Line = { id, what: operation, key: key.peek(), ensemble, outcome: null, tookMs: 0 };
+  const line: OperationLine = { id, what: operation, key: key.peek(), ensemble, outcome: null, tookMs: 0 };
   lines.value = [line, ...lines.peek()].slice(0, maxLines);
   const began = performance.now();
   const outcome = await command(`kv.${operation}`, args);
@@ -164,7 +164,7 @@ function Form({ owner, commands }: { readonly owner: string; readonly commands: 
   );
 }
 
-function Result({ line }: { readonly line: Line }) {
+function Result({ line }: { readonly line: OperationLine }) {
   const { outcome } = line;
   const version = outcome === null ? undefined : field(outcome.result, "version");
   return (

@@ -3,7 +3,7 @@ import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
 import { filterFields, parseFilter } from "../filter.ts";
 import { groupOfRecord, isMove, nameOf } from "../place.ts";
-import type { Entry, LogEntry } from "../stream.ts";
+import type { StreamEntry, LogEntry } from "../stream.ts";
 import { cursor, isLive, look, missed, moves, news, slowStretch } from "./model.ts";
 import { chart, group, isProgram } from "./selection.ts";
 import { memo } from "./memo.ts";
@@ -19,10 +19,10 @@ export const isEveryStepShown = signal(false);
 const filter = computed(() => parseFilter(route.value.filter));
 
 /** Lines of the log beside a chart are that chart's; in its own view it shows everything. */
-const matching = computed<readonly Entry[]>(() => {
+const matching = computed<readonly StreamEntry[]>(() => {
   const isWhole = route.value.view === "log";
   const name = chart.value?.name;
-  const isWanted = (entry: Entry): boolean => {
+  const isWanted = (entry: StreamEntry): boolean => {
     if (!filter.value(entry)) return false;
     if (entry.what !== "record") return entry.what === "note" || isWhole;
     const { record } = entry;
@@ -36,16 +36,16 @@ const matching = computed<readonly Entry[]>(() => {
   const from = here[0]?.serial ?? 0;
   const older = isEveryStepShown.value ? [] : moves.value.filter(({ serial }) => serial < from);
   const newer = isLive.value ? [] : moves.value.filter(({ serial }) => serial > (here.at(-1)?.serial ?? 0));
-  return [older, here, newer].flatMap((part: readonly Entry[]) => part.filter(isWanted));
+  return [older, here, newer].flatMap((part: readonly StreamEntry[]) => part.filter(isWanted));
 });
 
 /** For stepping: the lines as they are listed, oldest first. */
-export function listed(): readonly Entry[] {
+export function listed(): readonly StreamEntry[] {
   return matching.peek();
 }
 
 /** The same array for as long as the lines are the same. */
-let lastLines: readonly Entry[] = [];
+let lastLines: readonly StreamEntry[] = [];
 const lines = computed(() => {
   const next = matching.value;
   if (next.length !== lastLines.length || next.some((entry, at) => entry !== lastLines[at])) lastLines = next;
@@ -101,7 +101,15 @@ export function FilterBox() {
   );
 }
 
-function Row({ entry, top, isChosen }: { readonly entry: Entry; readonly top: number; readonly isChosen: boolean }) {
+function Row({
+  entry,
+  top,
+  isChosen,
+}: {
+  readonly entry: StreamEntry;
+  readonly top: number;
+  readonly isChosen: boolean;
+}) {
   const style = { top: `${top}px` };
   const chosen = isChosen ? " chosen" : entry.serial > (cursor.value ?? Infinity) ? " later" : "";
   if (entry.what !== "record") {

@@ -2,10 +2,19 @@
 import { reads } from "./reads.ts";
 import { batch, computed, signal } from "@preact/signals";
 import { isMessageRecord } from "../causes.ts";
-import { History } from "../history.ts";
+import { StreamHistory } from "../history.ts";
 import { isMove } from "../place.ts";
-import type { ActorNow, Entry, LogEntry, Mark, NodeNow, Opening, ServerFrame, Snapshot } from "../stream.ts";
-import { entryOf, markOf, World } from "../world.ts";
+import type {
+  ActorNow,
+  StreamEntry,
+  LogEntry,
+  TimelineMark,
+  NodeNow,
+  Opening,
+  ServerFrame,
+  SnapshotFrame,
+} from "../stream.ts";
+import { entryOf, markOf, InspectedState } from "../world.ts";
 import { steady } from "./memo.ts";
 import { afterPaint } from "./pace.ts";
 import { go, route } from "./route.ts";
@@ -32,10 +41,10 @@ const maxMoves = 4000;
 const maxMarks = 2000;
 
 /** Changed in place, for speed; `version` counts the changes. */
-let tail = new History({ nodes: [], actors: [] }, []);
-let live = new World(opening.world);
+let tail = new StreamHistory({ nodes: [], actors: [] }, []);
+let live = new InspectedState(opening.world);
 let movesList: LogEntry[] = [];
-let marksList: Mark[] = [];
+let marksList: TimelineMark[] = [];
 let newsCount = 0;
 export const version = signal(0);
 /** Counts the changes of `live`. Messages, which are most entries under load, are none. */
@@ -74,7 +83,7 @@ setInterval(() => {
 export const first = signal({ serial: 0, time: 0 });
 
 /** A piece of the past that the server was asked for. */
-const past = signal<History | null>(null);
+const past = signal<StreamHistory | null>(null);
 
 // ------------------------------------------------------------------------------------------------------------- moments
 
@@ -83,7 +92,7 @@ export const cursor = signal<number | null>(null);
 
 export const isLive = computed(() => cursor.value === null);
 
-export function tailEntries(): readonly Entry[] {
+export function tailEntries(): readonly StreamEntry[] {
   return tail.entries;
 }
 
@@ -92,7 +101,7 @@ export const lastSerial = computed(() => {
   return tail.last;
 });
 
-function historyOf(serial: number): History | null {
+function historyOf(serial: number): StreamHistory | null {
   if (tail.has(serial)) return tail;
   const piece = past.value;
   return piece?.has(serial) === true ? piece : null;
@@ -105,21 +114,21 @@ export const isHere = computed(() => {
 });
 
 /** Entries around the moment that is looked at, without holes as far as the server told. */
-export const stretch = computed<readonly Entry[]>(() => {
+export const stretch = computed<readonly StreamEntry[]>(() => {
   reads(version.value);
   const at = cursor.value;
   return (at === null ? tail : (historyOf(at) ?? tail)).entries;
 });
 
 /** The same, renewed ten times a second; a new array each time. */
-export const slowStretch = computed<readonly Entry[]>(() => {
+export const slowStretch = computed<readonly StreamEntry[]>(() => {
   reads(slow.value);
   const at = cursor.value;
   reads(past.value);
   return [...(at === null ? tail : (historyOf(at) ?? tail)).entries];
 });
 
-export const selected = computed<Entry | null>(() => {
+export const selected = computed<StreamEntry | null>(() => {
   reads(version.value);
   const at = cursor.value;
   if (at === null) return null;
@@ -127,13 +136,13 @@ export const selected = computed<Entry | null>(() => {
   return history?.entries[history.indexOf(at)] ?? movesList.find(({ serial }) => serial === at) ?? null;
 });
 
-interface Shown {
+interface ShownState {
   readonly nodes: ReadonlyMap<string, NodeNow>;
   readonly actors: ReadonlyMap<string, ActorNow>;
 }
 
 /** The world as it is shown: now, or right after the entry that is looked at. */
-export const world = computed<Shown>(() => {
+export const world = computed<ShownState>(() => {
   const at = cursor.value;
   reads(at === null ? liveVersion.value : version.value);
   const shownWorld = at === null ? live : (historyOf(at)?.worldAt(at) ?? tail.worldAt(at));
@@ -150,11 +159,11 @@ export const moves = computed<readonly LogEntry[]>(() => {
 });
 
 /** The stretch that is here, with moves and marks before it and moves after it. */
-export const slowMaterial = computed<readonly Entry[]>(() => {
+export const slowMaterial = computed<readonly StreamEntry[]>(() => {
   const here = slowStretch.value;
   const from = here[0]?.serial ?? 0;
   const to = here.at(-1)?.serial ?? 0;
-  const older: Entry[] = [...moves.value, ...marksList.flatMap(entryOf)].filter(({ serial }) => serial < from);
+  const older: StreamEntry[] = [...moves.value, ...marksList.flatMap(entryOf)].filter(({ serial }) => serial < from);
   return older
     .sort((a, b) => a.serial - b.serial)
     .concat(
@@ -163,7 +172,7 @@ export const slowMaterial = computed<readonly Entry[]>(() => {
     );
 });
 
-export const marks = computed<readonly Mark[]>(() => {
+export const marks = computed<readonly TimelineMark[]>(() => {
   reads(calm.value, hello.value, phase.value);
   return marksList.slice(-maxMarks);
 });
@@ -179,7 +188,7 @@ function tailTime(): number {
 // -------------------------------------------------------------------------------------------------------------- moving
 
 /** How the address names an entry. */
-function nameOf(entry: Entry): string {
+function nameOf(entry: StreamEntry): string {
   if (entry.what !== "record") return `entry:${entry.serial}`;
   return `${entry.record.node}:${entry.record.boot}:${entry.record.n}`;
 }
@@ -192,7 +201,7 @@ function name(at: string | null): void {
   go({ at }, true);
 }
 
-export function look(entry: Entry): void {
+export function look(entry: StreamEntry): void {
   if (historyOf(entry.serial) === null) fetchPast({ serial: entry.serial });
   cursor.value = entry.serial;
   name(nameOf(entry));
@@ -215,7 +224,7 @@ export function lookNow(): void {
 
 type AskPast = (
   what: { serial: number } | { at: { node: string; boot: string; n: number } },
-) => Promise<{ readonly serial: number; readonly history: History } | null>;
+) => Promise<{ readonly serial: number; readonly history: StreamHistory } | null>;
 
 let askPast: AskPast = () => Promise.resolve(null);
 /** Set by the connection, which knows the server. */
@@ -326,10 +335,10 @@ function apply(frames: readonly ServerFrame[]): void {
   if (frames.some((frame) => frame.type === "snapshot")) lookAtRoute();
 }
 
-function takeSnapshot(frame: Snapshot): void {
+function takeSnapshot(frame: SnapshotFrame): void {
   link.value = frame.link;
   first.value = { serial: frame.first, time: frame.firstTime };
-  tail = new History(frame.base, frame.entries);
+  tail = new StreamHistory(frame.base, frame.entries);
   live = tail.worldAt(frame.serial);
   liveVersion.value += 1;
   movesList = [...frame.moves, ...frame.entries.filter(isMoveEntry)];
@@ -339,7 +348,7 @@ function takeSnapshot(frame: Snapshot): void {
     if (entry.what === "gap" && entry.gap.by === "page") missed.value += entry.gap.missed;
 }
 
-function takeEntry(entry: Entry): void {
+function takeEntry(entry: StreamEntry): void {
   // What a snapshot held already may come again. A gap has the number of the entry before it.
   if (entry.serial < tail.last || (entry.serial === tail.last && entry.what !== "gap")) return;
   if (entry.what === "gap") missed.value += entry.gap.missed;
@@ -366,12 +375,12 @@ function takeEntry(entry: Entry): void {
   if (marksList.length > 2 * maxMarks) marksList = marksList.slice(-maxMarks);
 }
 
-function isMoveEntry(entry: Entry): entry is LogEntry {
+function isMoveEntry(entry: StreamEntry): entry is LogEntry {
   return entry.what === "record" && isMove(entry.record);
 }
 
 /** The connection is lost: nobody is known to be anywhere. What was heard stays. */
 export function forgetWorld(): void {
-  live = new World();
+  live = new InspectedState();
   liveVersion.value += 1;
 }

@@ -1,7 +1,7 @@
 /** Spreads rendering over frames, so that none of them is long. */
 import { Component, type ComponentChild } from "preact";
 
-interface Props {
+interface PaceProps {
   /** How many of its kind fit into a frame. */
   readonly perFrame: number;
   readonly isUrgent: boolean;
@@ -26,7 +26,7 @@ function renderSome(least: number): void {
 }
 
 /** Shows new children when its turn comes. Until then it shows the earlier ones, or nothing. */
-export class Paced extends Component<Props> {
+export class Paced extends Component<PaceProps> {
   isDue = false;
   #shown: ComponentChild = null;
 
@@ -34,7 +34,7 @@ export class Paced extends Component<Props> {
     waiting.delete(this);
   }
 
-  override render({ children, isUrgent }: Props): ComponentChild {
+  override render({ children, isUrgent }: PaceProps): ComponentChild {
     if (isUrgent || this.isDue) this.#shown = children;
     this.isDue = false;
     if (this.#shown !== children) {

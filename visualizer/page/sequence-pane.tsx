@@ -4,7 +4,7 @@ import { useRef } from "preact/hooks";
 import { isMove } from "../place.ts";
 import { parseFilter } from "../filter.ts";
 import { isOfGroup, isRoutine, sequenceOf, type SequenceRow, untoldOf } from "../sequence.ts";
-import type { Entry } from "../stream.ts";
+import type { StreamEntry } from "../stream.ts";
 import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch } from "./model.ts";
 import { actors, ensembles, group } from "./selection.ts";
 import { steady } from "./memo.ts";
@@ -55,7 +55,7 @@ const members = steady(() =>
 const sequence = computed(() => {
   const holds = parseFilter(route.value.filter);
   const owner = route.value.group ?? group.value;
-  const isWanted = (entry: Entry, own: string): boolean => {
+  const isWanted = (entry: StreamEntry, own: string): boolean => {
     if (!isOfGroup(entry, own, owner) || !holds(entry)) return false;
     if (entry.what !== "record" || isEverythingShown.value) return true;
     const { record } = entry;
@@ -64,7 +64,7 @@ const sequence = computed(() => {
     );
   };
   const { all, here } = entries.value;
-  const diagramOf = (part: readonly Entry[]) => {
+  const diagramOf = (part: readonly StreamEntry[]) => {
     const { lanes, rows } = sequenceOf(part, isWanted, here[0]?.serial ?? 0);
     // Lanes of members stay in their places while they are silent.
     const own = [...new Set([...members.value, ...lanes.filter((lane) => nodes.value.has(lane))])].sort();
@@ -82,9 +82,9 @@ const sequence = computed(() => {
 });
 
 /** Around the moment that is looked at, or the newest. */
-function newestUpTo(all: readonly Entry[], at: number | null): readonly Entry[] {
+function newestUpTo(all: readonly StreamEntry[], at: number | null): readonly StreamEntry[] {
   const most = at !== null ? Infinity : route.value.filter === "" ? maxLiveEntries : maxEntries;
-  const material: Entry[] = [];
+  const material: StreamEntry[] = [];
   for (let index = all.length - 1; index >= 0 && material.length < most; index -= 1)
     if (areHeartbeatsShown.value || !isRoutine(all[index]!)) material.push(all[index]!);
   material.reverse();

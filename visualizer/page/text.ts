@@ -1,7 +1,7 @@
 /** How times, values and records are written. */
 import type { Json } from "#machines/protocol/trace";
 import { boxesOf, isMove, placeOf } from "../place.ts";
-import type { Entry, LogEntry } from "../stream.ts";
+import type { StreamEntry, LogEntry } from "../stream.ts";
 import { gapText } from "../world.ts";
 import { findTransition, isProgram } from "./selection.ts";
 
@@ -62,7 +62,7 @@ export function guardText({ record }: LogEntry): string {
   return guard === "" ? "" : ` [${guard}]`;
 }
 
-export function entryText(entry: Entry): string {
+export function entryText(entry: StreamEntry): string {
   switch (entry.what) {
     case "record":
       return `${entry.record.node} ${wayText(entry)} ${eventText(entry)}`;

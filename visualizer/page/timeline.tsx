@@ -1,7 +1,7 @@
 /** When is shown: now, or a moment of the past. Scrub, step, and marks worth going to. */
 import { reads } from "./reads.ts";
 import { computed } from "@preact/signals";
-import type { Mark } from "../stream.ts";
+import type { TimelineMark } from "../stream.ts";
 import {
   cursor,
   first,
@@ -102,7 +102,7 @@ export function Timeline() {
 }
 
 /** The same marks for the keyboard and for readers. */
-function MarkList({ list }: { readonly list: readonly Mark[] }) {
+function MarkList({ list }: { readonly list: readonly TimelineMark[] }) {
   return (
     <select
       class="mark-list"
@@ -133,7 +133,7 @@ export function stepBy(direction: 1 | -1): void {
   else if (direction === 1) lookNow();
 }
 
-function jumpToViolation(violations: readonly Mark[]): void {
+function jumpToViolation(violations: readonly TimelineMark[]): void {
   const at = cursor.peek() ?? -1;
   const next = violations.find(({ serial }) => serial > at) ?? violations[0];
   if (next !== undefined) lookAt(next.serial);

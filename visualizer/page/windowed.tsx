@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 
 const spareRows = 6;
 
-interface Props<T> {
+interface WindowedProps<T> {
   readonly rows: readonly T[];
   readonly rowHeight: number;
   readonly label: string;
@@ -16,7 +16,7 @@ interface Props<T> {
   row(row: T, index: number, top: number): ComponentChildren;
 }
 
-export function Windowed<T>({ rows, rowHeight, label, empty, follow = false, reveal = -1, row }: Props<T>) {
+export function Windowed<T>({ rows, rowHeight, label, empty, follow = false, reveal = -1, row }: WindowedProps<T>) {
   const view = useRef<HTMLDivElement>(null);
   const top = useRef(0);
   const [, redraw] = useState({});

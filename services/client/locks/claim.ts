@@ -18,7 +18,7 @@ export interface WantedLock {
 }
 
 /** With the epoch of the leader that has answered. */
-type Answer = LockOutcome & { readonly epoch: number };
+type ClaimAnswer = LockOutcome & { readonly epoch: number };
 
 /** Errors after which the same question may succeed. */
 const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
@@ -160,7 +160,7 @@ export class ClientClaim {
     this.#answered(this.#ask({ do: "release", ...this.#names() }), () => this.#send({ type: "released" }));
   }
 
-  #answered(answer: Promise<Answer>, use: (outcome: Answer) => void): void {
+  #answered(answer: Promise<ClaimAnswer>, use: (outcome: ClaimAnswer) => void): void {
     answer.then(use, (error: unknown) => {
       if (error instanceof QuorateError && error.code === "CANCELLED") return undefined;
       if (error instanceof QuorateError && passing.has(error.code)) return this.#send({ type: "failed" });
@@ -169,7 +169,7 @@ export class ClientClaim {
     });
   }
 
-  #ask(command: LockCommand, signal?: AbortSignal): Promise<Answer> {
+  #ask(command: LockCommand, signal?: AbortSignal): Promise<ClaimAnswer> {
     const request = commandOf(this.session.ensemble, "lock", this.wanted.key, { value: toJsonBytes(command) });
     const options = { timeoutMs: askTimeoutMs, ...(signal && { signal }) };
     return this.#ports.requests.call(request, options, (response) => {

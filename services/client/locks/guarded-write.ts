@@ -4,20 +4,20 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import { invalid } from "../arguments.ts";
 import type { Lock } from "../public-types.ts";
 
-interface Held {
+interface HeldLock {
   readonly ensemble: EnsembleName;
   readonly key: string;
   readonly id: string;
 }
 
-const held = new WeakMap<Lock, Held>();
+const held = new WeakMap<Lock, HeldLock>();
 
-export function noteLock(lock: Lock, claim: Held): void {
+export function noteLock(lock: Lock, claim: HeldLock): void {
   held.set(lock, claim);
 }
 
 /** @throws QuorateError INVALID_ARGUMENT, LOCK_LOST (the write is not sent). */
-export function guardOf(lock: Lock, ensemble: EnsembleName): Held {
+export function guardOf(lock: Lock, ensemble: EnsembleName): HeldLock {
   const claim = held.get(lock);
   if (claim?.ensemble !== ensemble) throw invalid("guard takes a lock of the same ensemble, as acquire() returned it");
   if (!lock.isHeld)

@@ -31,7 +31,7 @@ const defaultSessionMs = 10_000;
 const longestTimeoutMs = 2 ** 31 - 1;
 
 /** How long a caller waits for a lock. */
-interface Limits {
+interface WaitLimits {
   readonly name: string;
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
@@ -64,7 +64,7 @@ export class ClientLocks {
   ): Promise<Term | undefined> {
     // Without a time of its own, a claim waits for as long as it takes.
     const { timeoutMs = longestTimeoutMs, signal, ifAvailable = false, session: given } = options;
-    const limits: Limits = { name, deadlineMs: this.#ports.clock.now() + timeoutMs, signal };
+    const limits: WaitLimits = { name, deadlineMs: this.#ports.clock.now() + timeoutMs, signal };
     if (signal?.aborted === true) throw cancelled(name);
     const wanted: WantedLock = { key: keyOf(kind, name), ...size, waits: !ifAvailable, value: published(value) };
     const session = await this.#within(limits, this.#sessionOf(ensemble, given));
@@ -124,7 +124,7 @@ export class ClientLocks {
   }
 
   /** Calls `giveUp` at the deadline, and when the caller gives up. @returns a function that forgets both. */
-  #limit({ name, deadlineMs, signal }: Limits, giveUp: (reason: QuorateError) => void): () => void {
+  #limit({ name, deadlineMs, signal }: WaitLimits, giveUp: (reason: QuorateError) => void): () => void {
     const { clock } = this.#ports;
     const late = (): void => giveUp(new QuorateError("TIMEOUT", `${name} was not free in time`));
     const timer = clock.setTimer(late, Math.min(longestTimeoutMs, deadlineMs - clock.now()));
@@ -136,14 +136,14 @@ export class ClientLocks {
   }
 
   /** Others may wait for the same, so it goes on when this caller gives up. */
-  #within<T>(limits: Limits, waiting: Promise<T>): Promise<T> {
+  #within<T>(limits: WaitLimits, waiting: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const forget = this.#limit(limits, reject);
       waiting.finally(forget).then(resolve, reject);
     });
   }
 
-  async #claimed(claim: ClientClaim, limits: Limits): Promise<string> {
+  async #claimed(claim: ClientClaim, limits: WaitLimits): Promise<string> {
     let why: Error | undefined;
     const forget = this.#limit(limits, (reason) => {
       if (claim.state !== "claiming") return;
