@@ -45,7 +45,7 @@ const bannedImports = [
 const portFiles = [
   "cli/**", // the composition root: holds the production ports
   "visualizer/page/**", // runs in a browser, for people
-  "coverage/patience.ts", // waits for systems that are no part of a node
+  "coverage/waiting.ts", // waits for systems that are no part of a node
   "coverage/freeze.ts", // makes time and chance of others stand still
   "test/**",
   "bench/**",

@@ -45,7 +45,12 @@ const concurrency = 32;
 const warmUps = 8;
 const idleMs = 5000;
 /** A busy machine changes no leader by itself: an election costs CPU too. */
-export const patient = ["leaseMs=3000", "followerTimeoutMs=5000", "quorumTimeoutMs=3000", "prefollowTimeoutMs=3000"];
+export const slowTimeouts = [
+  "leaseMs=3000",
+  "followerTimeoutMs=5000",
+  "quorumTimeoutMs=3000",
+  "prefollowTimeoutMs=3000",
+];
 /** The lease of the last page runs out after four seconds. */
 const untilForgottenMs = 4500;
 /** The first answers, where every chart is, are not what a stream costs. */
@@ -56,10 +61,10 @@ type Begin = () => Promise<() => Promise<void>>;
 
 /** `rate`: puts a second, the same with and without an inspector; 0 for as many as 32 callers make. */
 export async function pairedCost(browser: Browser, blocks: number, rate: number): Promise<Cost> {
-  const cluster = await startCluster((text) => process.stderr.write(`${text}\n`), patient);
+  const cluster = await startCluster((text) => process.stderr.write(`${text}\n`), slowTimeouts);
   let control: BenchCluster | undefined;
   try {
-    control = await startCluster((text) => process.stderr.write(`${text}\n`), patient);
+    control = await startCluster((text) => process.stderr.write(`${text}\n`), slowTimeouts);
     const [loadWatched, loadControl] = [makeLoad(cluster, rate), makeLoad(control, rate)];
     const load = async () => {
       const [run, beside] = await Promise.all([loadWatched(), loadControl()]);
@@ -205,9 +210,9 @@ export async function startInspector({ url }: BenchCluster): Promise<{ readonly 
     { stdio: ["ignore", "pipe", "inherit"] },
   );
   const [line] = (await once(child.stdout, "data")) as [Buffer];
-  const said = JSON.parse(line.toString()) as { readonly url: string };
+  const printed = JSON.parse(line.toString()) as { readonly url: string };
   return {
-    url: said.url,
+    url: printed.url,
     stop: async () => {
       const ended = once(child, "exit");
       child.kill("SIGTERM");

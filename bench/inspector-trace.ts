@@ -4,7 +4,7 @@ import { createActor } from "xstate";
 import { inspectActor } from "#cli/inspector";
 import { median, round } from "#cli/commands/bench-load";
 import { ensemble, startCluster } from "./cluster.ts";
-import { makeLoad, patient, startInspector } from "./inspector-cost.ts";
+import { makeLoad, slowTimeouts, startInspector } from "./inspector-cost.ts";
 import { factory } from "./inspector-machines.ts";
 
 /** Times are microseconds; `tdur` is the thread's own processor time. */
@@ -89,7 +89,7 @@ async function newPage(browser: Browser): Promise<Page> {
 
 /** @param rate puts a second. */
 export async function* besideCluster(browser: Browser, rate: number): AsyncGenerator<Finding> {
-  const cluster = await startCluster((text) => process.stderr.write(`${text}\n`), patient);
+  const cluster = await startCluster((text) => process.stderr.write(`${text}\n`), slowTimeouts);
   const inspector = await startInspector(cluster);
   const page = await newPage(browser);
   const load = makeLoad(cluster, rate);

@@ -35,15 +35,15 @@ const { values } = parseArgs({
 type Result = Finding & { readonly target: number };
 
 const results: Result[] = [];
-function tell(result: Result): void {
+function printResult(result: Result): void {
   results.push(result);
   console.log(
     `${result.target} ${result.met ? "met" : "MISSED"}: ${result.what}: ${result.measured} (wanted ${result.wanted})`,
   );
 }
 
-/** A cluster that is only told of: as many events as asked for, from 15 actors on three nodes. */
-class ToldCluster {
+/** Generates the trace of 15 actors on three nodes, at a given rate. No node runs. */
+class SyntheticCluster {
   readonly #network = new MemoryNetwork({
     cluster: "bench",
     defer: (deliver) => void setImmediate(deliver),
@@ -100,14 +100,14 @@ class ToldCluster {
 
   /** So many a second, in batches each 20 ms, until `stop`. */
   stream(perSecond: number): void {
-    let owed = 0;
+    let dueEvents = 0;
     let last = performance.now();
     this.#timer = setInterval(() => {
       const now = performance.now();
-      owed += ((now - last) / 1000) * perSecond;
+      dueEvents += ((now - last) / 1000) * perSecond;
       last = now;
-      const count = Math.min(Math.floor(owed), 4000);
-      owed -= count;
+      const count = Math.min(Math.floor(dueEvents), 4000);
+      dueEvents -= count;
       for (const [index, node] of this.#names.entries()) {
         const own = Math.floor((count + index) / 3);
         this.send(
@@ -124,7 +124,7 @@ class ToldCluster {
   }
 }
 
-async function open(cluster: ToldCluster): Promise<Inspector> {
+async function open(cluster: SyntheticCluster): Promise<Inspector> {
   return startInspector({
     bus: cluster.inspectorBus,
     clock: systemClock,
@@ -148,7 +148,7 @@ async function openPage(browser: Browser, inspector: Inspector): Promise<Page> {
 // ------------------------------------------------------------------------------------------------------------- targets
 
 async function eventToPixels(browser: Browser): Promise<void> {
-  const cluster = new ToldCluster();
+  const cluster = new SyntheticCluster();
   const inspector = await open(cluster);
   const page = await openPage(browser, inspector);
   for (const node of ["n1", "n2", "n3"]) cluster.send(node, [{ ...cluster.record(node, 0), kind: "snapshot" }]);
@@ -190,7 +190,7 @@ async function eventToPixels(browser: Browser): Promise<void> {
   took.sort((a, b) => a - b);
   control.sort((a, b) => a - b);
   const p95 = took[94] ?? Infinity;
-  tell({
+  printResult({
     target: 1,
     what: "event on a node to pixels, p95 of 100",
     wanted: "<= 100 ms",
@@ -211,7 +211,7 @@ const frameProbe = `
 
 async function smoothness(browser: Browser): Promise<void> {
   for (const throttle of [1, 6]) {
-    const cluster = new ToldCluster();
+    const cluster = new SyntheticCluster();
     const inspector = await open(cluster);
     const page = await openPage(browser, inspector);
     const session = await page.context().newCDPSession(page);
@@ -236,7 +236,7 @@ async function smoothness(browser: Browser): Promise<void> {
     const late = lateOf(frames);
     const busy = round(((after - before) / 10) * 1000);
     const measured = `${fps} frames/s, worst ${worst} ms, ${late} of ${frames.length} over 33 ms, ${longTasks.length} tasks over 50 ms, page busy ${busy} ms of each second; idle before it: ${rateOf(idle)} frames/s, ${lateOf(idle)} of ${idle.length} over 33 ms, busy ${idleBusy} ms`;
-    tell(
+    printResult(
       throttle === 1
         ? { target: 2, what: "2,000 events/s, 15 actors", wanted: "no frame over 33 ms", measured, met: late === 0 }
         : { target: 2, what: "the same, CPU six times slower", wanted: ">= 50 frames/s", measured, met: fps >= 50 },
@@ -266,7 +266,7 @@ async function metrics(session: {
 
 async function flood(browser: Browser): Promise<void> {
   const minutes = Number(values.minutes);
-  const cluster = new ToldCluster();
+  const cluster = new SyntheticCluster();
   const inspector = await open(cluster);
   const page = await openPage(browser, inspector);
   cluster.stream(20_000);
@@ -285,7 +285,7 @@ async function flood(browser: Browser): Promise<void> {
   // The first third fills what is kept.
   const settled = samples.slice(Math.floor(steps / 3));
   const growth = (name: "page" | "server"): number => (settled.at(-1)?.[name] ?? 0) / (settled[0]?.[name] ?? 1);
-  tell({
+  printResult({
     target: 3,
     what: `20,000 events/s for ${minutes} minutes`,
     wanted: "gaps shown, memory flat",
@@ -297,7 +297,7 @@ async function flood(browser: Browser): Promise<void> {
 }
 
 async function lateJoiner(browser: Browser): Promise<void> {
-  const cluster = new ToldCluster();
+  const cluster = new SyntheticCluster();
   const inspector = await open(cluster);
   const first = await openPage(browser, inspector);
   cluster.send("n1", [{ ...cluster.record("n1", 0), before: ["probe"], after: ["prepare"] }]);
@@ -323,7 +323,7 @@ async function lateJoiner(browser: Browser): Promise<void> {
   await page.waitForTimeout(1500);
   const oldest = Number(await page.locator(".track input").getAttribute("min"));
   const newest = Number(await page.locator(".track input").getAttribute("max"));
-  tell({
+  printResult({
     target: 4,
     what: `a late joiner, ${newest - oldest} events retained, from navigation to the right token`,
     wanted: "<= 1,000 ms",
@@ -349,7 +349,7 @@ async function joinMs(other: Page, inspector: Inspector, place: string): Promise
 async function weight(browser: Browser): Promise<void> {
   const files = [...(await readPageFiles())].filter(([name]) => name.endsWith(".js"));
   const bytes = files.reduce((sum, [, { body }]) => sum + gzipSync(body).length, 0);
-  const cluster = new ToldCluster();
+  const cluster = new SyntheticCluster();
   const inspector = await open(cluster);
   const context = await browser.newContext();
   const page = await context.newPage();
@@ -359,7 +359,7 @@ async function weight(browser: Browser): Promise<void> {
   });
   await page.goto(inspector.url);
   await page.locator(".chart").waitFor({ timeout: 60_000 });
-  tell({
+  printResult({
     target: 5,
     what: "script of the live page, gzip; requests to elsewhere",
     wanted: "<= 70 KB; none",
@@ -379,7 +379,7 @@ async function charts(): Promise<void> {
     faults += findFaults(drawing).length;
     lines.push(`${name} ${findFaults(drawing).length} faults, ${countCrossings(drawing.edges)} crossings`);
   }
-  tell({
+  printResult({
     target: 8,
     what: "overlaps and edges through boxes",
     wanted: "none",
@@ -391,7 +391,7 @@ async function charts(): Promise<void> {
 async function cost(browser: Browser): Promise<void> {
   const found = await pairedCost(browser, Number(values.blocks), Number(values.rate));
   const { attached, painted, absent, nothing, opsPerRun, opsPerSecond, microsecondsPerOp, idle } = found;
-  tell({
+  printResult({
     target: 7,
     what: `CPU seconds an operation of the node processes, ${values.blocks} blocks of four runs of ${opsPerRun} puts`,
     wanted: "attached <= +5%, absent nothing",
@@ -428,8 +428,8 @@ async function main(): Promise<void> {
     if (wanted.has(2)) await smoothness(browser);
     if (wanted.has(4)) await lateJoiner(browser);
     if (wanted.has(9))
-      for await (const found of besideCluster(browser, Number(values.rate))) tell({ target: 9, ...found });
-    if (wanted.has(10)) for await (const found of withLargeMachine(browser)) tell({ target: 10, ...found });
+      for await (const found of besideCluster(browser, Number(values.rate))) printResult({ target: 9, ...found });
+    if (wanted.has(10)) for await (const found of withLargeMachine(browser)) printResult({ target: 10, ...found });
     if (wanted.has(7)) await cost(browser);
     if (wanted.has(3)) await flood(browser);
   } finally {

@@ -18,16 +18,16 @@ import { pictures } from "./report/pictures.ts";
 import { reportOf, tables, type Circumstances } from "./report/report.ts";
 import { systems } from "./systems/all.ts";
 import type { System } from "./systems/system.ts";
-import { isStep, stepsOf, type Sample, type Task, type Told } from "./tasks.ts";
+import { isStep, stepsOf, type Sample, type Task, type WorkerReport } from "./tasks.ts";
 
 let worker: ChildProcess | undefined;
 let isGivenUp = false;
 
 /** @throws when the worker did not come to its end. */
-function work(task: Task, told: (what: Told) => void): Promise<void> {
+function work(task: Task, onReport: (what: WorkerReport) => void): Promise<void> {
   const child = fork(resolve(import.meta.dirname, "worker.js"), [JSON.stringify(task)], { stdio: "inherit" });
   worker = child;
-  child.on("message", (what) => told(what as Told));
+  child.on("message", (what) => onReport(what as WorkerReport));
   return new Promise((done, failed) => {
     child.once("error", failed);
     child.once("exit", (code) =>
@@ -59,11 +59,11 @@ async function runAll(tasks: readonly Task[], ms: number, progress: Bar): Promis
     let left = stepsOf(task);
     progress.say(`${task.part}: ${task.system} starts`);
     // The others are measured all the same.
-    await work(task, (told) => {
-      if (isStep(told)) progress.step(`${task.part}: ${task.system} ${words(told)}`);
-      else if (told.kind === "says") progress.say(`${task.part}: ${task.system} ${told.what}`);
-      if (isStep(told)) left -= 1;
-      found.samples.push({ ...told, system: task.system });
+    await work(task, (reported) => {
+      if (isStep(reported)) progress.step(`${task.part}: ${task.system} ${words(reported)}`);
+      else if (reported.kind === "says") progress.say(`${task.part}: ${task.system} ${reported.what}`);
+      if (isStep(reported)) left -= 1;
+      found.samples.push({ ...reported, system: task.system });
     }).catch((error: unknown) => found.failures.push(error instanceof Error ? error.message : String(error)));
     progress.skip(left);
     if (task.part === "throughput" && task.system === "quorate") found.disk.push(await diskSync(task.dir, ms / 2));
@@ -73,18 +73,18 @@ async function runAll(tasks: readonly Task[], ms: number, progress: Bar): Promis
 }
 
 /** For the progress bar. */
-function words(told: Told): string {
-  switch (told.kind) {
+function words(reported: WorkerReport): string {
+  switch (reported.kind) {
     case "result":
-      return `${told.result.operation}, ${told.result.concurrency} callers: ${told.result.perSecond} a second`;
+      return `${reported.result.operation}, ${reported.result.concurrency} callers: ${reported.result.perSecond} a second`;
     case "outage":
-      return `${told.of}: first put after ${Math.round(told.firstPutMs)} ms, gap ${Math.round(told.gapMs)} ms`;
+      return `${reported.of}: first put after ${Math.round(reported.firstPutMs)} ms, gap ${Math.round(reported.gapMs)} ms`;
     case "start":
-      return `first put after ${told.ms} ms with ${told.keys} keys`;
+      return `first put after ${reported.ms} ms with ${reported.keys} keys`;
     case "rest":
-      return `at rest, ${told.dimension} ${told.size}`;
+      return `at rest, ${reported.dimension} ${reported.size}`;
     case "point":
-      return `${told.dimension} ${told.size}: ${told.result.perSecond} ${told.result.operation}s a second`;
+      return `${reported.dimension} ${reported.size}: ${reported.result.perSecond} ${reported.result.operation}s a second`;
     default:
       return "";
   }

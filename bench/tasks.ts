@@ -78,12 +78,12 @@ export interface Resident {
 
 export type Dimension = "nodes" | "ensembles" | "bytes" | "keys";
 
-export type Told =
+export type WorkerReport =
   | { readonly kind: "started"; readonly ms: number }
   | { readonly kind: "result"; readonly result: Result }
   | { readonly kind: "memory"; readonly serverMegabytes: number; readonly clientMegabytes: number }
   /** The leader's process stood still for 300 ms. */
-  | { readonly kind: "pause"; readonly keptOffice: boolean }
+  | { readonly kind: "pause"; readonly keptLeadership: boolean }
   | { readonly kind: "outage"; readonly of: OutageKind; readonly firstPutMs: number; readonly gapMs: number }
   | { readonly kind: "start"; readonly keys: number; readonly ms: number }
   /** Puts per second. */
@@ -106,13 +106,13 @@ export type Told =
   /** What it is about to do. */
   | { readonly kind: "says"; readonly what: string };
 
-export type Sample = Told & { readonly system: string };
+export type Sample = WorkerReport & { readonly system: string };
 
-const counted: readonly Told["kind"][] = ["result", "outage", "start", "rest", "point", "warm-up"];
+const counted: readonly WorkerReport["kind"][] = ["result", "outage", "start", "rest", "point", "warm-up"];
 
 /** Whether a progress bar moves by one. */
-export function isStep(told: Told): boolean {
-  return counted.includes(told.kind);
+export function isStep(report: WorkerReport): boolean {
+  return counted.includes(report.kind);
 }
 
 /** How many of those a task tells, when all goes well. */

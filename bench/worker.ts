@@ -15,24 +15,24 @@ import { measureWarmUp } from "./parts/warm-up.ts";
 import { systemNamed } from "./systems/all.ts";
 import { killAll } from "./systems/member.ts";
 import type { System } from "./systems/system.ts";
-import type { Task, Told } from "./tasks.ts";
+import type { Task, WorkerReport } from "./tasks.ts";
 
-function run(system: System, task: Task, dir: string, tell: (what: Told) => void): Promise<void> {
+function run(system: System, task: Task, dir: string, report: (what: WorkerReport) => void): Promise<void> {
   switch (task.part) {
     case "throughput":
-      return measureThroughput(system, task, dir, tell);
+      return measureThroughput(system, task, dir, report);
     case "sizes":
-      return measureSizes(system, task, dir, tell);
+      return measureSizes(system, task, dir, report);
     case "warm-up":
-      return measureWarmUp(system, task, dir, tell);
+      return measureWarmUp(system, task, dir, report);
     case "outage":
-      return causeOutages(system, task, dir, tell);
+      return causeOutages(system, task, dir, report);
     case "start":
-      return measureStarts(system, task, dir, tell);
+      return measureStarts(system, task, dir, report);
     case "memory":
-      return measureMemory(system, task, dir, tell);
+      return measureMemory(system, task, dir, report);
     case "scale":
-      return measureScale(task, dir, tell);
+      return measureScale(task, dir, report);
   }
 }
 

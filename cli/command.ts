@@ -12,7 +12,7 @@ const parent: Parent | undefined =
   process.send === undefined
     ? undefined
     : {
-        tell: (report) => {
+        notify: (report) => {
           if (process.connected) process.send?.(report, undefined, undefined, () => undefined);
         },
         onGone: (listener) => void process.on("disconnect", listener),

@@ -50,7 +50,7 @@ function connect(server: string): Connection {
   const socket = open(server);
   const actors = new InspectedActors({
     isReady: () => socket.readyState === WebSocket.OPEN && socket.bufferedAmount < maxUnsentBytes,
-    tell: (frame) => socket.send(JSON.stringify(frame)),
+    sendFrame: (frame) => socket.send(JSON.stringify(frame)),
   });
   const unfollows = new Set<() => void>();
   const close = (): void => {

@@ -63,7 +63,10 @@ export async function inspectActor(actor: AnyActorRef, options: InspectActorOpti
 
 function open({ host = "127.0.0.1", port = 7070 }: InspectActorOptions): SharedInspector {
   let link: ReturnType<Inspector["connect"]> | undefined;
-  const actors = new InspectedActors({ isReady: () => link !== undefined, tell: (...told) => link?.take(...told) });
+  const actors = new InspectedActors({
+    isReady: () => link !== undefined,
+    sendFrame: (...args) => link?.take(...args),
+  });
   const log = makeLog("warn", { part: "inspector" });
   const starting = startInspector({ ...forApplications, host, port, clock: systemClock, random: systemRandom, log });
   const inspector = starting.then((started) => {

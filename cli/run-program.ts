@@ -10,14 +10,14 @@ export async function runProgram(
   addCommands: (program: Command) => Promise<void>,
 ): Promise<number> {
   const json = args.includes("--json");
-  const said: string[] = [];
+  const usageErrors: string[] = [];
   const program = new Command("quorate");
   program
     .description("Linearizable key/value consensus for Node.js over NATS")
     .version(version, "--version", "print the version")
     .enablePositionalOptions()
     .exitOverride()
-    .configureOutput({ writeOut: terminal.out, writeErr: (text) => void said.push(text) });
+    .configureOutput({ writeOut: terminal.out, writeErr: (text) => void usageErrors.push(text) });
   await addCommands(program);
   try {
     await program.parseAsync(args, { from: "user" });
@@ -29,18 +29,18 @@ export async function runProgram(
       return exitCodeOf(error);
     }
     if (error.exitCode === 0) return exitCodes.ok;
-    reportUsage(said.join(""), error, json, terminal);
+    reportUsage(usageErrors.join(""), error, json, terminal);
     return exitCodes.usage;
   }
 }
 
 /** Commander has written its complaint, suggestion included, or the help of a command that needs a subcommand. */
-function reportUsage(said: string, error: CommanderError, json: boolean, terminal: Terminal): void {
+function reportUsage(usageErrors: string, error: CommanderError, json: boolean, terminal: Terminal): void {
   const isHelp = error.code === "commander.help";
-  if (!json) return terminal.err(isHelp ? said : `${said.trimEnd()}\n`);
+  if (!json) return terminal.err(isHelp ? usageErrors : `${usageErrors.trimEnd()}\n`);
   const message = isHelp
     ? "a subcommand is missing; see --help"
-    : said
+    : usageErrors
         .trim()
         .replace(/^error: /, "")
         .replaceAll("\n", " ");

@@ -83,7 +83,7 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
   const copy = machine.provide({ delays: watchedDelays(machine, deciding) as never }) as AnyStateMachine;
   const { implementations } = copy as unknown as { readonly implementations: Record<string, object> };
   // What its application gives a machine may be missing here.
-  implementations["actors"] = withDefault(implementations["actors"] ?? {}, nobody);
+  implementations["actors"] = withDefault(implementations["actors"] ?? {}, idleActor);
   implementations["delays"] = withDefault(implementations["delays"] ?? {}, usualDelayMs);
   const nodes = nodesBelow(copy.root as AnyStateNode);
   // Names come from the chart as it was written, whatever is changed afterwards.
@@ -125,7 +125,7 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
   return chart;
 }
 
-const nobody = fromPromise(() => new Promise(() => undefined));
+const idleActor = fromPromise(() => new Promise(() => undefined));
 const usualDelayMs = 1000;
 
 function withDefault(given: object, missing: unknown): object {

@@ -57,8 +57,8 @@ class BareChart {
     const snapshot = this.#machine.resolveState({ value: valueOf(before), context: {} } as never);
     const selected = this.#machine.getTransitionData(snapshot, { type } as never) as AnyTransitionDefinition[];
     const names = selected.map((definition) => this.#names.get(definition) ?? "");
-    const stranger = names.find((name) => !taken.includes(name));
-    if (stranger !== undefined) return `${stranger} comes first there and has no guard`;
+    const unexpected = names.find((name) => !taken.includes(name));
+    if (unexpected !== undefined) return `${unexpected} comes first there and has no guard`;
     const missing = taken.find((id) => !names.includes(id));
     if (missing !== undefined) return `${missing} is not what that event finds there`;
     const scope = inertScope(this.#machine);

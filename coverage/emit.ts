@@ -6,7 +6,7 @@ import { startsOf } from "./explore.ts";
 import { usualCase } from "./inputs.ts";
 import type { AnyModel } from "./model.ts";
 import type { Expectation, Plan, PlanStep, PlanTest } from "./plan.ts";
-import { toldEffect } from "./test-chart.ts";
+import { describeEffect } from "./test-chart.ts";
 import { titlesOf } from "./titles.ts";
 import { bodyLiteral, keyOf, literal, loosened, type LiteralOptions } from "./values.ts";
 
@@ -301,7 +301,7 @@ class TestWriter {
   #is({ states, status, effects, changes }: Expectation, context?: object): string {
     const names = states.map((path) => this.#states.get(path) ?? path);
     const place = names.length === 1 ? JSON.stringify(names[0]) : literal(names, "    ");
-    const does = effects.map((effect) => toldEffect(effect, this.#plan.graph.chart.actors));
+    const does = effects.map((effect) => describeEffect(effect, this.#plan.graph.chart.actors));
     const parts = [
       ...(status === "active" ? [] : [`status: ${JSON.stringify(status)}`]),
       ...(does.length === 0 ? [] : [`does: ${this.#write(does, "      ")}`]),
@@ -369,8 +369,8 @@ class TestWriter {
     const look = ({ changes, effects }: Expectation): void => {
       for (const [name, value] of Object.entries(changes)) visit(loosened(value, isWritable), name);
       for (const effect of effects) {
-        const told = toldEffect(effect, this.#plan.graph.chart.actors);
-        if (Array.isArray(told)) visit(loosened(told[1], isWritable), effect.type);
+        const described = describeEffect(effect, this.#plan.graph.chart.actors);
+        if (Array.isArray(described)) visit(loosened(described[1], isWritable), effect.type);
       }
     };
     for (const { steps } of this.#plan.tests) for (const { expect } of steps) look(expect);

@@ -17,7 +17,7 @@ import { RepeatableRandom, spread } from "./random.ts";
 import { project, relevantPaths } from "./relevant.ts";
 import { placesIn, type Samples } from "./samples.ts";
 import { keyOf } from "./values.ts";
-import { Wishes, type Wish } from "./wishes.ts";
+import { ContextTargets, type ContextTarget } from "./context-targets.ts";
 import { liveChildren, nextDueMs, outcomeEvent, Stepper, type AnyEvent, type Step, type World } from "./world.ts";
 
 export interface FindOptions {
@@ -52,7 +52,7 @@ interface ReachedState {
 
 const maxSteps = 25_000;
 /** So many steps without anything new end a part of the search. */
-const idleSteps = { narrow: 500, wish: 200, wide: 4000 };
+const idleSteps = { narrow: 500, target: 200, wide: 4000 };
 const perConfiguration = 40;
 const maxTries = 160;
 const entriesTriedAgain = 4;
@@ -88,7 +88,7 @@ class Finder {
   /** Some entries of each configuration. */
   readonly #known = new Map<string, ReachedState[]>();
   readonly #searches = new Map<string, number>();
-  readonly #wishes: Wishes;
+  readonly #targets: ContextTargets;
   readonly #waits: readonly number[];
   /** Guards that ask something outside, and never gave the answer that was wanted. */
   #outside: readonly string[] = [];
@@ -109,7 +109,7 @@ class Finder {
     this.#stepper = new Stepper(this.#chart, { ...defineModel(machine), input } as never);
     this.#lessons = new Lessons(this.#chart, this.#stepper, options.source ?? "");
     this.#cases = new Cases(this.#lessons);
-    this.#wishes = new Wishes(this.#chart, this.#lessons, this.#cases, this.#random);
+    this.#targets = new ContextTargets(this.#chart, this.#lessons, this.#cases, this.#random);
     const { transitions, guardOf } = this.#chart;
     const isTimed = transitions.some(({ id }) => asksClock(sourceOfGuard(guardOf(id), machine)));
     this.#waits = isTimed ? [yearMs] : [];
@@ -122,12 +122,12 @@ class Finder {
   find(): Found {
     this.#start();
     this.#goOn();
-    this.#part = "wish";
-    this.#grantAll();
+    this.#part = "target";
+    this.#reachAllTargets();
     this.#part = "wide";
     for (const entries of this.#known.values()) this.#fresh.push(...entries.slice(0, entriesTriedAgain));
     this.#goOn();
-    this.#grantAll();
+    this.#reachAllTargets();
     if (this.#wander()) this.#goOn();
     while (this.#decideOutside()) {
       for (const entry of [...this.#known.values()].flat()) this.#expand(entry);
@@ -430,10 +430,10 @@ class Finder {
     }
   }
 
-  // ------------------------------------------------------------------------------------------------------------ wishes
+  // ----------------------------------------------------------------------------------------------------------- targets
 
-  #grantAll(): void {
-    for (let round = 0; round < maxRounds && this.#grantWishes(); round += 1);
+  #reachAllTargets(): void {
+    for (let round = 0; round < maxRounds && this.#reachTargets(); round += 1);
   }
 
   /**
@@ -441,7 +441,7 @@ class Finder {
    * goes on from there.
    * @returns whether any were brought
    */
-  #grantWishes(): boolean {
+  #reachTargets(): boolean {
     let isMoving = false;
     for (const transition of this.#chart.transitions) {
       const { id, guarded, source, index } = transition;
@@ -452,9 +452,9 @@ class Finder {
         const inside = known.filter(({ world }) => isIn(world, source));
         // A state that is left at once is never one to start from.
         for (const entry of spread(inside.length > 0 ? inside : known, 3)) {
-          if (this.#isTriedEnough(`wish ${goal} ${this.#keyOf(entry.world)}`, 1)) continue;
-          const wishes = this.#wishes.find(entry.world, transition, value);
-          if (wishes.filter((wish) => this.#grant(wish)).length === 0) continue;
+          if (this.#isTriedEnough(`target ${goal} ${this.#keyOf(entry.world)}`, 1)) continue;
+          const targets = this.#targets.find(entry.world, transition, value);
+          if (targets.filter((target) => this.#reachTarget(target)).length === 0) continue;
           isMoving = true;
           this.#goOn();
           break;
@@ -465,11 +465,11 @@ class Finder {
   }
 
   /** Adds payloads that bring the wanted values, and sends them one after the other from wherever that can begin. */
-  #grant(wish: Wish): boolean {
-    return this.#wishes.payloadsFor(wish).filter((payloads) => this.#grantWith(payloads)).length > 0;
+  #reachTarget(target: ContextTarget): boolean {
+    return this.#targets.payloadsFor(target).filter((payloads) => this.#reachWith(payloads)).length > 0;
   }
 
-  #grantWith(payloads: readonly { readonly key: string; readonly samples: Samples }[]): boolean {
+  #reachWith(payloads: readonly { readonly key: string; readonly samples: Samples }[]): boolean {
     const wanted = payloads.map(({ key, samples }) => ({ key, one: this.#cases.draft(samples) }));
     for (const { key, one } of wanted) if (key === "input") this.#begin(one);
     let isGranted = false;

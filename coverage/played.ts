@@ -1,7 +1,7 @@
 /** The tests of a plan as plain data: the inspector plays them on the chart. */
 import { writtenTests } from "./emit.ts";
 import type { Expectation, Plan, PlanStep } from "./plan.ts";
-import { toldEffect } from "./test-chart.ts";
+import { describeEffect } from "./test-chart.ts";
 import { literal } from "./values.ts";
 
 export interface PlayedTest {
@@ -29,8 +29,8 @@ export function playedTests(plan: Plan): PlayedTest[] {
   const seen = ({ states, effects, changes }: Expectation): Pick<PlayedStep, "states" | "does" | "now"> => ({
     states,
     does: effects.map((effect) => {
-      const told = toldEffect(effect, actors);
-      return Array.isArray(told) ? `${String(told[0])} ${literal(told[1])}` : String(told);
+      const described = describeEffect(effect, actors);
+      return Array.isArray(described) ? `${String(described[0])} ${literal(described[1])}` : String(described);
     }),
     now: Object.fromEntries(Object.entries(changes).map(([name, value]) => [name, literal(value)])),
   });

@@ -6,7 +6,7 @@ import { AssertionError } from "node:assert";
 import { readChart, type Chart } from "./chart.ts";
 import type { AnyModel, Outcome } from "./model.ts";
 import { Inputs } from "./inputs.ts";
-import { patiently } from "./patience.ts";
+import { poll } from "./waiting.ts";
 import { expectationOf, observed, type Expectation, type Plan, type PlanStep, type PlanTest } from "./plan.ts";
 import { valueAt } from "./samples.ts";
 import { shortened, type StepFailure } from "./shorten.ts";
@@ -175,7 +175,7 @@ function compare(
   step: PlanStep | null,
   when: string,
 ): Promise<StepFailure | null> {
-  return patiently(sut.timeoutMs ?? 0, () => look(sut, wanted, at, step, when));
+  return poll(sut.timeoutMs ?? 0, () => look(sut, wanted, at, step, when));
 }
 
 async function look(
@@ -186,7 +186,7 @@ async function look(
   when: string,
 ): Promise<StepFailure | null> {
   const label = step?.label ?? "(start)";
-  const told = when === "" ? "" : ` (${when})`;
+  const note = when === "" ? "" : ` (${when})`;
   const paths = new Set(
     wanted.states.flatMap((leaf) => leaf.split(".").map((_, n, keys) => keys.slice(0, n + 1).join("."))),
   );
@@ -194,7 +194,7 @@ async function look(
     try {
       await sut.states?.[path]?.(wanted);
     } catch (thrown) {
-      const message = `it does not look like "${path}"${told}: ${firstLine(thrown)}`;
+      const message = `it does not look like "${path}"${note}: ${firstLine(thrown)}`;
       return { at, label, message, expected: path, actual: thrown, path: [] };
     }
   }
@@ -205,7 +205,7 @@ async function look(
     return {
       at,
       label,
-      message: `${part} is not as the chart says${told}`,
+      message: `${part} is not as the chart says${note}`,
       expected: expected[part],
       actual: actual[part],
       path: [],
@@ -293,13 +293,13 @@ export function steadyPlan(
   const steady = (expect: Expectation, before: World | null, step: Step): Expectation | null => {
     if (step.error !== null) return null;
     const actual = expectationOf(plan.model, before, step);
-    const told = (path: readonly string[]): void => {
+    const note = (path: readonly string[]): void => {
       const why = isLong(valueAt(expect, path.join("."))) ? "too long to be written down" : "different in every run";
       notices.add(`${path.join(".").replace(/^changes/, "context")} is ${why}: it is not compared`);
     };
     const same = (value: unknown, path: readonly string[]): boolean =>
       !isLong(value) && matches(valueAt(actual, path.join(".")), value);
-    const loose = loosened({ effects: expect.effects, changes: expect.changes }, same, told) as Expectation;
+    const loose = loosened({ effects: expect.effects, changes: expect.changes }, same, note) as Expectation;
     const steadied = { ...expect, ...loose };
     return isAsExpected(plan.model, before, step, steadied) ? steadied : null;
   };

@@ -87,12 +87,12 @@ function machineHtml({
 }
 
 function cellHtml({ kind, name, configuration, seen, left }: Cell): string {
-  const told = [
+  const titleLines = [
     configuration,
     name === "" ? kind : `${kind}: ${name}`,
     ...(kind === "handled" && left > 0 ? [`${left} times no guard held`] : []),
   ].join("; ");
   const short = { handled: "", ignored: "-", refused: "!", forwarded: ">", unnamed: "?", impossible: "" }[kind];
   const text = seen === 0 ? short : `${short}${seen}`;
-  return `<td class="${seen > 0 ? "seen" : kind}" title="${escape(told)}">${escape(text)}</td>`;
+  return `<td class="${seen > 0 ? "seen" : kind}" title="${escape(titleLines)}">${escape(text)}</td>`;
 }

@@ -1,6 +1,6 @@
 /** Fewer steps that lead to the same failure: people read them, and do them by hand. */
 import { configurationOf } from "./items.ts";
-import { timeLimit } from "./patience.ts";
+import { timeLimit } from "./waiting.ts";
 import { repeatTests, type Plan, type PlanTest } from "./plan.ts";
 
 export interface StepFailure {

@@ -46,7 +46,7 @@ export class TestChart {
   readonly #engine: Engine;
   #world: World;
   /** As it was at the last look. */
-  #told: World;
+  #lastChecked: World;
   #effects: readonly Effect[];
   #isStarting = true;
 
@@ -56,7 +56,7 @@ export class TestChart {
     const input = Object.fromEntries(startsOf(model))[start];
     const step = this.#engine.stepper.start(input);
     if (step.error !== null) throw new Error(`the chart does not start: ${step.error}`);
-    this.#world = this.#told = step.world;
+    this.#world = this.#lastChecked = step.world;
     this.#effects = step.effects;
   }
 
@@ -70,7 +70,7 @@ export class TestChart {
       else this.advance(Number(ms), guard);
       this.#effects = [];
     }
-    this.#told = this.#world;
+    this.#lastChecked = this.#world;
     return this;
   }
 
@@ -121,13 +121,16 @@ export class TestChart {
     const active = statesOf(this.#world);
     if (active.length !== wanted.length || !active.every(isThere)) same(active, wanted, "the states");
     same(snapshot.status, status, "the status");
-    const told = this.#effects.map((effect) => toldEffect(effect, this.#engine.stepper.chart.actors));
-    same(told, does, "what the chart asks for");
-    const { changes } = expectationOf(this.#model, this.#told, { world: this.#world, effects: [] } as never as Step);
+    const described = this.#effects.map((effect) => describeEffect(effect, this.#engine.stepper.chart.actors));
+    same(described, does, "what the chart asks for");
+    const { changes } = expectationOf(this.#model, this.#lastChecked, {
+      world: this.#world,
+      effects: [],
+    } as never as Step);
     same(changes, now, "what has changed in the context");
     if (context !== undefined) same(observed(this.#model, this.#world), context, "the context");
     this.#effects = [];
-    this.#told = this.#world;
+    this.#lastChecked = this.#world;
   }
 
   #take(input: Input, label: string): void {
@@ -161,7 +164,7 @@ function same(actual: unknown, expected: unknown, what: string): void {
 }
 
 /** An effect as tests write it: its name, or its name with parameters. */
-export function toldEffect({ type, params }: Effect, actors: ReadonlyMap<string, string>): unknown {
+export function describeEffect({ type, params }: Effect, actors: ReadonlyMap<string, string>): unknown {
   const { id = "", src = "", input } = (params ?? {}) as { id?: string; src?: string; input?: unknown };
   if (type === "spawn") {
     const name = `start ${actors.get(id) ?? (src === "inline" ? id : src)}`;

@@ -320,30 +320,30 @@ export class Stepper {
         else if (to === this.#self) draft.own.push(event);
         else {
           const later = typeof delay === "number" ? { delay } : {};
-          this.#tell(draft, { type: "sendTo", params: { to: this.#nameOf(to), event, ...later } });
+          this.#recordEffect(draft, { type: "sendTo", params: { to: this.#nameOf(to), event, ...later } });
         }
         return;
       }
       case "xstate.spawnChild": {
         const { id, actorRef, src, input } = params as SpawnParams;
         const name = typeof src === "string" ? src : "inline";
-        this.#tell(draft, {
+        this.#recordEffect(draft, {
           type: "spawn",
           params: { id: actorRef?.id ?? id ?? "", src: name, ...(input === undefined ? {} : { input }) },
         });
         return;
       }
       case "xstate.stopChild":
-        if (isActorRef(params)) this.#tell(draft, { type: "stop", params: { id: params.id } });
+        if (isActorRef(params)) this.#recordEffect(draft, { type: "stop", params: { id: params.id } });
         return;
       case "xstate.emit":
-        this.#tell(draft, { type: "emit", params: (params as { readonly event: unknown }).event });
+        this.#recordEffect(draft, { type: "emit", params: (params as { readonly event: unknown }).event });
         return;
       case "xstate.log":
-        this.#tell(draft, { type: "log", params: (params as { readonly value: unknown }).value });
+        this.#recordEffect(draft, { type: "log", params: (params as { readonly value: unknown }).value });
         return;
       default:
-        this.#tell(draft, params === undefined ? { type } : { type, params });
+        this.#recordEffect(draft, params === undefined ? { type } : { type, params });
     }
   }
 
@@ -358,7 +358,7 @@ export class Stepper {
     draft.timers.push({ id, event, dueMs: draft.nowMs + Math.max(0, delayMs), order: draft.order });
   }
 
-  #tell(draft: WorldDraft, effect: Effect): void {
+  #recordEffect(draft: WorldDraft, effect: Effect): void {
     draft.effects.push(effect);
     const react = this.#model.reactions?.[effect.type];
     if (react === undefined) return;

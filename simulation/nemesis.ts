@@ -332,7 +332,7 @@ export class Nemesis {
   #end(fault: Fault, hit: Hit): void {
     const { kind, nodes, spared, amount } = hit;
     const { network, time } = this.#cluster;
-    for (const [from, to] of this.#linksOf(hit)) this.#release(`cut ${from} ${to}`, () => network.mend(from, to));
+    for (const [from, to] of this.#linksOf(hit)) this.#release(`cut ${from} ${to}`, () => network.healLink(from, to));
     if (kind === "weather") network.conditions = this.#baseline;
     const release = this.#rules.get(fault)?.();
     if (release !== undefined) time.after(amount * 1000, release);

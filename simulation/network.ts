@@ -122,7 +122,7 @@ export class Network {
     this.conditions = calmNetwork;
   }
 
-  mend(from: NodeName, to: NodeName): void {
+  healLink(from: NodeName, to: NodeName): void {
     this.#link(from, to).isCut = false;
   }
 
@@ -141,20 +141,20 @@ export class Network {
     observer.published(from.sender, channel, batch);
     const { rules } = this;
     if (!rules.isEmpty && rules.take(from.sender, channel, batch, () => this.#arriveLate(from, channel, batch))) return;
-    const { random } = this.#link(from.sender, nobody);
+    const { random } = this.#link(from.sender, noReceiver);
     // Decided for the frame as a whole: a process that is gone and its successor may both be subscribed.
     if (isReported(channel) && random.chance(this.conditions.falseOffline)) {
       this.counts.falseOffline += 1;
       this.#undelivered(from, channel, batch);
       return;
     }
-    let heard = 0;
+    let receivers = 0;
     for (const subscriber of this.#subscribers.get(channel.kind)?.get(nameOf(channel)) ?? []) {
       if (!subscriber.bus.isConnected) continue;
-      heard += 1;
+      receivers += 1;
       this.#route(from, subscriber, batch);
     }
-    if (heard === 0 && !random.chance(this.conditions.loss)) this.#undelivered(from, channel, batch);
+    if (receivers === 0 && !random.chance(this.conditions.loss)) this.#undelivered(from, channel, batch);
   }
 
   /** It was under way before whatever is cut now, and reaches whoever is subscribed by now. */
@@ -237,8 +237,8 @@ export class Network {
     if (!isReported(channel)) return;
     this.#refused.add(batch);
     this.counts.undelivered += 1;
-    this.options.time.after(this.#delayUs(this.#link(from.sender, nobody).random), () =>
-      from.clock.enter(() => from.tellUndelivered(channel, batch.frame)),
+    this.options.time.after(this.#delayUs(this.#link(from.sender, noReceiver).random), () =>
+      from.clock.enter(() => from.notifyUndelivered(channel, batch.frame)),
     );
   }
 }
@@ -248,8 +248,8 @@ function isReported(channel: Channel): boolean {
   return channel.kind === "peer" || channel.kind === "client" || channel.kind === "admin";
 }
 
-/** The receiver of what no single process receives, and of what reaches nobody. */
-const nobody = "";
+/** Stands for the receiver of a broadcast, or of a frame that reaches no process. */
+const noReceiver = "";
 
 function nameOf(channel: Channel): string {
   switch (channel.kind) {
@@ -342,7 +342,7 @@ export class SimulatedBus implements Bus {
     if (!this.#closed) {
       this.#closed = true;
       this.dropSubscriptions();
-      this.#tellStatus("closed");
+      this.#notifyStatus("closed");
     }
     return Promise.resolve();
   }
@@ -357,14 +357,14 @@ export class SimulatedBus implements Bus {
   setConnected(connected: boolean): void {
     if (this.#connected === connected || this.#closed) return;
     this.#connected = connected;
-    this.clock.enter(() => this.#tellStatus(connected ? "connected" : "disconnected"));
+    this.clock.enter(() => this.#notifyStatus(connected ? "connected" : "disconnected"));
   }
 
-  tellUndelivered(channel: Channel, frame: number): void {
+  notifyUndelivered(channel: Channel, frame: number): void {
     for (const listener of this.#listeners) listener.undelivered?.(channel, frame);
   }
 
-  #tellStatus(status: BusStatus): void {
+  #notifyStatus(status: BusStatus): void {
     for (const listener of this.#listeners) listener.status?.(status);
   }
 }

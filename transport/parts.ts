@@ -21,9 +21,9 @@ export interface Part {
   readonly bytes: Uint8Array;
 }
 
-/** @param room for each part in its frame. */
-export function cut(bytes: Uint8Array, room: number): unknown[][] {
-  const size = Math.max(1, room - partOverheadBytes);
+/** @param maxPartBytes for each part in its frame. */
+export function cut(bytes: Uint8Array, maxPartBytes: number): unknown[][] {
+  const size = Math.max(1, maxPartBytes - partOverheadBytes);
   const count = Math.ceil(bytes.length / size);
   return Array.from({ length: count }, (_, index) => [
     partNumber,

@@ -17,7 +17,7 @@ export interface ApplicationLink {
 }
 
 interface Connected {
-  readonly tell: (frame: SendFrame) => void;
+  readonly sendFrame: (frame: SendFrame) => void;
   /** Begins the names of its actors: two tabs have the same ones. */
   readonly prefix: string;
   readonly waiting: Map<number, (outcome: SendOutcome) => void>;
@@ -39,11 +39,11 @@ export class Applications {
     this.#clock = clock;
   }
 
-  connect(tell: Connected["tell"]): ApplicationLink {
+  connect(sendFrame: Connected["sendFrame"]): ApplicationLink {
     const hub = this.#hub;
     const node = freeName(this.#connected, "app");
     const boot = `b${(this.#count += 1)}`;
-    const connected: Connected = { tell, prefix: node === "app" ? "" : `${node} `, waiting: new Map() };
+    const connected: Connected = { sendFrame, prefix: node === "app" ? "" : `${node} `, waiting: new Map() };
     this.#connected.set(node, connected);
     const names = new Map<string, string | undefined>();
     return {
@@ -76,12 +76,12 @@ export class Applications {
       throw new QuorateError("INVALID_ARGUMENT", "an event needs an actor, and a type that is not one of XState's own");
     const connected = this.#connected.get(this.#hub.live.retention.world.actors.get(actor)?.node ?? "");
     if (connected === undefined) return "stopped";
-    const { waiting, prefix, tell } = connected;
+    const { waiting, prefix, sendFrame } = connected;
     if (waiting.size >= maxWaiting) throw new QuorateError("UNAVAILABLE", "the application does not answer");
     const id = (this.#count += 1);
     return new Promise<SendOutcome>((resolve) => {
       waiting.set(id, resolve);
-      tell({ id, actor: nameOf(actor).slice(prefix.length), event: { ...(event as CommandArgs), type } });
+      sendFrame({ id, actor: nameOf(actor).slice(prefix.length), event: { ...(event as CommandArgs), type } });
     }).finally(() => waiting.delete(id));
   }
 }

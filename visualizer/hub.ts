@@ -96,8 +96,8 @@ export class Hub {
     this.#schedule();
   }
 
-  tellAll(frame: Definitions): void {
-    for (const page of this.#pages) page.tell(frame);
+  broadcast(frame: Definitions): void {
+    for (const page of this.#pages) page.sendFrame(frame);
   }
 
   snapshot(): SnapshotFrame {
@@ -119,10 +119,10 @@ export class Hub {
   /** Answers a page's question. */
   answer(page: PageLink, frame: Exclude<PageFrame, { type: "layout" }>): void {
     const { live, commands, clock, values, counts = {} } = this.#options;
-    if (frame.type === "window") return page.tell(this.#window(frame));
+    if (frame.type === "window") return page.sendFrame(this.#window(frame));
     if (frame.type === "counts") {
       const machines = frame.of === "file" ? counts : live.coverage.all();
-      return page.tell({ type: "counts", id: frame.id, machines });
+      return page.sendFrame({ type: "counts", id: frame.id, machines });
     }
     const done = (ok: boolean, result: Json, code = "", message = ""): ServerFrame => ({
       type: "done",
@@ -137,11 +137,11 @@ export class Hub {
       (result) => {
         const ended = commands.get(frame.name)?.ends?.(frame.args);
         if (ended !== undefined) this.add(live.ended(ended, clock.wall()));
-        page.tell(done(true, result));
+        page.sendFrame(done(true, result));
       },
       (error: unknown) => {
         const { code, message } = PageFrameError.of(error);
-        page.tell(done(false, null, code, message));
+        page.sendFrame(done(false, null, code, message));
       },
     );
     return undefined;

@@ -19,7 +19,7 @@ const maxMoves = 2000;
 interface LiveNode {
   boot: string;
   state: NodeNow["state"];
-  heardAt: number;
+  seenAt: number;
   /** Highest record number seen of this boot; 0 before the first. */
   lastN: number;
   /** Boots that ended: their late batches are ignored. */
@@ -89,7 +89,7 @@ export class LiveState {
     const known = this.#nodes.get(batch.node);
     if (known === undefined && this.#nodes.size >= maxNodes) return [];
     if (known?.retired.includes(batch.boot) === true) return [];
-    const entry: LiveNode = known ?? { boot: "", state: "gone", heardAt: now, lastN: 0, retired: [] };
+    const entry: LiveNode = known ?? { boot: "", state: "gone", seenAt: now, lastN: 0, retired: [] };
     this.#nodes.set(batch.node, entry);
     const isNews = entry.boot !== batch.boot || entry.state === "gone";
     if (entry.boot !== batch.boot) {
@@ -99,7 +99,7 @@ export class LiveState {
       entry.lastN = 0;
     }
     entry.state = "live";
-    entry.heardAt = now;
+    entry.seenAt = now;
 
     const entries: StreamEntry[] = [];
     if (isNews) {
@@ -146,7 +146,7 @@ export class LiveState {
 
   /** Nodes not heard for too long are gone, and their actors with them. */
   checkSilence(now: number, wall: number): StreamEntry[] {
-    return this.#retire((entry) => now - entry.heardAt > silenceMs, wall);
+    return this.#retire((entry) => now - entry.seenAt > silenceMs, wall);
   }
 
   /** The node's process is known to have ended. What it sent last does not bring it back. */

@@ -19,7 +19,7 @@ export class PageLink {
 
   /** The first snapshot: deltas before it would tell the page of things it does not know. */
   welcome(frames: readonly ServerFrame[]): void {
-    for (const frame of frames) this.tell(frame);
+    for (const frame of frames) this.sendFrame(frame);
     this.#isWelcomed = true;
   }
 
@@ -40,10 +40,10 @@ export class PageLink {
   }
 
   sendAlive(): void {
-    if (this.#isWelcomed && this.#socket.bufferedAmount === 0) this.tell({ type: "alive" });
+    if (this.#isWelcomed && this.#socket.bufferedAmount === 0) this.sendFrame({ type: "alive" });
   }
 
-  tell(frame: ServerFrame): void {
+  sendFrame(frame: ServerFrame): void {
     if (this.#socket.readyState === this.#socket.OPEN) this.#socket.send(JSON.stringify(frame));
   }
 
@@ -70,6 +70,6 @@ export class PageLink {
     }));
     this.#isBehind = false;
     this.#missed.clear();
-    this.tell({ ...now, entries: [...now.entries, ...gaps] });
+    this.sendFrame({ ...now, entries: [...now.entries, ...gaps] });
   }
 }

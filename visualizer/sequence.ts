@@ -68,8 +68,8 @@ export function sequenceOf(
   return { lanes: [...sorted.filter((lane) => !isClient(lane)), ...sorted.filter(isClient)], rows };
 }
 
-/** K/V messages that nodes did not tell of, because there were too many. */
-export function untoldOf(entries: readonly StreamEntry[]): number {
+/** Counts the K/V messages that nodes did not trace, because there were too many. */
+export function countSkipped(entries: readonly StreamEntry[]): number {
   return entries.reduce((sum, entry) => {
     const missed = entry.what === "record" ? entry.record.data["untold"] : 0;
     return typeof missed === "number" ? sum + missed : sum;

@@ -114,7 +114,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   const charts = new Charts({
     ...{ machines: options.machines, recorded: options.recording?.definitions ?? null },
     clock: options.clock,
-    changed: () => hub.tellAll(charts.definitions),
+    changed: () => hub.broadcast(charts.definitions),
   });
   const applications = new Applications(hub, charts, options.clock);
   const hello = helloOf(options, [...commands.keys()]);
@@ -151,7 +151,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     statelyUrl: `ws://${shown}:${port}/stately?token=${access.token}`,
     port,
     applicationUrl: `ws://${shown}:${port}/application?token=${access.applicationToken}`,
-    connect: (tell) => applications.connect(tell),
+    connect: (sendFrame) => applications.connect(sendFrame),
     close: async () => {
       charts.close();
       watcher?.close();
@@ -252,15 +252,15 @@ function servePage(
     if (frame.type !== "layout") return hub.answer(link, frame);
     return void charts
       .draw(frame.machine, frame.view)
-      .then((drawing) => link.tell({ type: "layout", id: frame.id, drawing }));
+      .then((drawing) => link.sendFrame({ type: "layout", id: frame.id, drawing }));
   });
   socket.on("close", () => {
     pulse();
     if (watcher === null) hub.removePage(link);
     else watcher.removePage(link);
   });
-  link.tell(hello);
-  link.tell(charts.definitions);
+  link.sendFrame(hello);
+  link.sendFrame(charts.definitions);
   // The snapshot is taken when it is sent: whatever comes after it is a delta.
   link.welcome([hub.snapshot()]);
 }

@@ -61,9 +61,9 @@ export function storyOf(election: LogEntry, entries: readonly StreamEntry[], fin
           way[0] ?? election,
         );
   const lines: StoryLine[] = [
-    ...ends.map((entry): StoryLine => ({ entry, part: "end", text: tellEnd(entry, find) })),
-    ...way.map((entry): StoryLine => ({ entry, part: "way", text: tellStep(entry, causes, find) })),
-    { entry: election, part: "lead", text: tellStep(election, causes, find) },
+    ...ends.map((entry): StoryLine => ({ entry, part: "end", text: describeEnd(entry, find) })),
+    ...way.map((entry): StoryLine => ({ entry, part: "way", text: describeStep(entry, causes, find) })),
+    { entry: election, part: "lead", text: describeStep(election, causes, find) },
   ];
   const { node, context } = election.record;
   const epoch = context["epoch"];
@@ -132,7 +132,7 @@ function wayOf(election: LogEntry, before: readonly StreamEntry[], sinceSerial: 
   return moves.slice(Math.max(0, start));
 }
 
-function tellEnd(entry: StreamEntry, find: FindTransition): string {
+function describeEnd(entry: StreamEntry, find: FindTransition): string {
   switch (entry.what) {
     case "note":
       return `${entry.text}, by the controls of this page.`;
@@ -167,7 +167,7 @@ const phrases: Readonly<Record<string, string>> = {
   exchangeFailed: "it could not compare with a trusted quorum",
 };
 
-function tellStep(entry: LogEntry, causes: Causes, find: FindTransition): string {
+function describeStep(entry: LogEntry, causes: Causes, find: FindTransition): string {
   const { record } = entry;
   const text = eventText(entry, find);
   const { replies } = record.data;

@@ -2,7 +2,7 @@
 import { connect } from "#cli/client";
 
 const [role, servers = "", name = "", count = "1"] = process.argv.slice(2);
-const tell = (text: string): void => void process.send?.(text);
+const report = (text: string): void => void process.send?.(text);
 const open = async () => (await connect({ cluster: "bench", servers })).ensemble<number>("demo");
 process.on("disconnect", () => process.exit());
 
@@ -12,8 +12,8 @@ if (role === "hold") {
   process.on("message", () => {
     const { isHeld } = guard;
     store.put(name, 0, { guard }).then(
-      () => tell(`isHeld ${isHeld}, its write is applied`),
-      ({ code }: { readonly code: string }) => tell(`isHeld ${isHeld}, its write gets ${code}`),
+      () => report(`isHeld ${isHeld}, its write is applied`),
+      ({ code }: { readonly code: string }) => report(`isHeld ${isHeld}, its write gets ${code}`),
     );
   });
 } else {
@@ -26,4 +26,4 @@ if (role === "hold") {
     );
   }
 }
-tell("ready");
+report("ready");

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { forEachOf } from "#cli/commands/bench-load";
 import { residentOf, restOf, untilQuiet } from "../processes.ts";
 import { untilItWorks, type System } from "../systems/system.ts";
-import type { MemoryTask, Told } from "../tasks.ts";
+import type { MemoryTask, WorkerReport } from "../tasks.ts";
 import { measureWithCpu } from "./with-cpu.ts";
 
 const loadingCallers = 256;
@@ -17,7 +17,7 @@ export async function measureMemory(
   system: System,
   task: MemoryTask,
   dir: string,
-  tell: (what: Told) => void,
+  report: (what: WorkerReport) => void,
 ): Promise<void> {
   const running = await system.start(dir);
   try {
@@ -31,12 +31,12 @@ export async function measureMemory(
       await delay(task.restMs);
       const cpuShare = await restOf(pids, task.restMs);
       const nodes = await Promise.all(pids.map(residentOf));
-      tell({ kind: "rest", dimension: "keys", size: keys, nodes, cpuShare });
+      report({ kind: "rest", dimension: "keys", size: keys, nodes, cpuShare });
     };
     await rest(0);
     let held = 0;
     for (const keys of task.keys) {
-      tell({ kind: "says", what: `puts ${keys} keys` });
+      report({ kind: "says", what: `puts ${keys} keys` });
       await forEachOf(held, keys - held, loadingCallers, (n) => untilItWorks(() => put(`k${n}`)));
       held = keys;
       await rest(keys);
@@ -46,7 +46,7 @@ export async function measureMemory(
       ] as const) {
         const measured = await measureWithCpu(running.pids(), callers, task.ms, once);
         const result = { ...measured, operation, concurrency: callers };
-        tell({ kind: "point", dimension: "keys", size: keys, result });
+        report({ kind: "point", dimension: "keys", size: keys, result });
       }
     }
   } finally {

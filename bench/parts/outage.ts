@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { round } from "#cli/commands/bench-load";
 import type { Cluster, System } from "../systems/system.ts";
-import type { OutageKind, OutageTask, Told } from "../tasks.ts";
+import type { OutageKind, OutageTask, WorkerReport } from "../tasks.ts";
 import { Writer } from "../writer.ts";
 import { keyOf } from "./keys.ts";
 
@@ -15,23 +15,24 @@ export async function causeOutages(
   system: System,
   task: OutageTask,
   dir: string,
-  tell: (what: Told) => void,
+  report: (what: WorkerReport) => void,
 ): Promise<void> {
   const running = await system.start(dir);
   try {
-    tell({ kind: "started", ms: Math.round(running.firstPutMs) });
+    report({ kind: "started", ms: Math.round(running.firstPutMs) });
     const { cluster } = running;
     if (cluster === undefined) throw new Error(`${system.title} has no leader`);
     for (let trial = 0; trial < task.trials; trial += 1)
-      for (const kind of task.kinds) tell({ kind: "outage", of: kind, ...(await outage(cluster, kind)) });
+      for (const kind of task.kinds) report({ kind: "outage", of: kind, ...(await outage(cluster, kind)) });
     const pauses = system.name === "quorate" && task.kinds.includes("kill") ? task.trials : 0;
-    for (let trial = 0; trial < pauses; trial += 1) tell({ kind: "pause", keptOffice: await keepsOffice(cluster) });
+    for (let trial = 0; trial < pauses; trial += 1)
+      report({ kind: "pause", keptLeadership: await keepsLeadership(cluster) });
   } finally {
     await running.stop();
   }
 }
 
-async function keepsOffice(cluster: Cluster): Promise<boolean> {
+async function keepsLeadership(cluster: Cluster): Promise<boolean> {
   await cluster.settled();
   const leader = await cluster.leader();
   process.kill(leader.pid, "SIGSTOP");

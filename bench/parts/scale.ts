@@ -6,17 +6,17 @@ import { forEachOf } from "#cli/commands/bench-load";
 import { residentOf, restOf } from "../processes.ts";
 import { startQuorate, type QuorateOptions } from "../systems/quorate.ts";
 import { untilItWorks } from "../systems/system.ts";
-import type { Dimension, ScaleTask, Told } from "../tasks.ts";
+import type { Dimension, ScaleTask, WorkerReport } from "../tasks.ts";
 import { keyCount, keyOf } from "./keys.ts";
 import { measureWithCpu } from "./with-cpu.ts";
 
 const callers = 64;
 
-export async function measureScale(task: ScaleTask, dir: string, tell: (what: Told) => void): Promise<void> {
+export async function measureScale(task: ScaleTask, dir: string, report: (what: WorkerReport) => void): Promise<void> {
   const one = async (options: QuorateOptions, dimension: Dimension, size: number) => {
     const own = await mkdtemp(join(dir, `${dimension}-`));
     try {
-      await measureOne(own, options, dimension, size, task, tell);
+      await measureOne(own, options, dimension, size, task, report);
     } finally {
       await rm(own, { recursive: true, force: true, maxRetries: 5 });
     }
@@ -31,9 +31,9 @@ async function measureOne(
   dimension: Dimension,
   size: number,
   task: ScaleTask,
-  tell: (what: Told) => void,
+  report: (what: WorkerReport) => void,
 ): Promise<void> {
-  tell({ kind: "says", what: `starts with ${dimension} ${size}` });
+  report({ kind: "says", what: `starts with ${dimension} ${size}` });
   const running = await startQuorate(dir, options);
   try {
     const { cluster, store } = running;
@@ -43,14 +43,14 @@ async function measureOne(
     const pids = cluster.members.map(({ pid }) => pid);
     await delay(task.restMs);
     const cpuShare = await restOf(pids, task.restMs);
-    tell({ kind: "rest", dimension, size, nodes: await Promise.all(pids.map(residentOf)), cpuShare });
+    report({ kind: "rest", dimension, size, nodes: await Promise.all(pids.map(residentOf)), cpuShare });
     await forEachOf(0, keyCount, callers, (n) => untilItWorks(() => put(keyOf(n))));
     for (const [operation, once] of [
       ["put", put],
       ["get", get],
     ] as const) {
       const measured = await measureWithCpu(running.pids(), callers, task.ms, (n) => once(keyOf(n)));
-      tell({ kind: "point", dimension, size, result: { ...measured, operation, concurrency: callers } });
+      report({ kind: "point", dimension, size, result: { ...measured, operation, concurrency: callers } });
     }
   } finally {
     await running.stop();

@@ -1,7 +1,7 @@
 /** Puts and gets of larger and larger values. */
 import { bytesOf, forEachOf } from "#cli/commands/bench-load";
 import { untilItWorks, type System } from "../systems/system.ts";
-import type { SizesTask, Told } from "../tasks.ts";
+import type { SizesTask, WorkerReport } from "../tasks.ts";
 import { keyCount, keyOf } from "./keys.ts";
 import { measureWithCpu } from "./with-cpu.ts";
 
@@ -15,7 +15,7 @@ export async function measureSizes(
   system: System,
   task: SizesTask,
   dir: string,
-  tell: (what: Told) => void,
+  report: (what: WorkerReport) => void,
 ): Promise<void> {
   const running = await system.start(dir);
   try {
@@ -33,7 +33,7 @@ export async function measureSizes(
         ["get", (n: number) => get(keyOf(n % keys))],
       ] as const) {
         const measured = await measureWithCpu(running.pids(), concurrency, task.ms, once);
-        tell({ kind: "point", dimension: "bytes", size, result: { ...measured, operation, concurrency } });
+        report({ kind: "point", dimension: "bytes", size, result: { ...measured, operation, concurrency } });
       }
     }
   } finally {

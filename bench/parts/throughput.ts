@@ -5,7 +5,7 @@
 import { forEachOf, Pool, round } from "#cli/commands/bench-load";
 import { ownPeakMegabytes, peakMegabytesOf } from "../processes.ts";
 import { untilItWorks, type Operation, type Store, type System, type Version } from "../systems/system.ts";
-import type { ThroughputTask, Told } from "../tasks.ts";
+import type { ThroughputTask, WorkerReport } from "../tasks.ts";
 import { keyCount, keyOf } from "./keys.ts";
 import { measureWithCpu } from "./with-cpu.ts";
 
@@ -38,11 +38,11 @@ export async function measureThroughput(
   system: System,
   task: ThroughputTask,
   dir: string,
-  tell: (what: Told) => void,
+  report: (what: WorkerReport) => void,
 ): Promise<void> {
   const running = await system.start(dir);
   try {
-    tell({ kind: "started", ms: Math.round(running.firstPutMs) });
+    report({ kind: "started", ms: Math.round(running.firstPutMs) });
     const { put } = running.store;
     if (put !== undefined) await forEachOf(0, keyCount, callersAtFirst, (n) => untilItWorks(() => put(keyOf(n))));
     // Programs that are compiled while they run have seen little of their work until now; one that has run for a while has.
@@ -57,11 +57,11 @@ export async function measureThroughput(
       for (const operation of task.operations) {
         const once = await operationOn(running.store, operation);
         const measured = await measureWithCpu(running.pids(), level, task.ms, once);
-        tell({ kind: "result", result: { ...measured, operation, concurrency: level } });
+        report({ kind: "result", result: { ...measured, operation, concurrency: level } });
       }
     }
     const serverMegabytes = round(await peakMegabytesOf(running.pids()));
-    tell({ kind: "memory", serverMegabytes, clientMegabytes: round(ownPeakMegabytes()) });
+    report({ kind: "memory", serverMegabytes, clientMegabytes: round(ownPeakMegabytes()) });
   } finally {
     await running.stop();
   }

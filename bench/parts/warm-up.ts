@@ -1,7 +1,7 @@
 /** Puts in each of the first seconds after all nodes have started, and after a follower has become the leader. The client runs all the time. */
 import { forEachOf, median } from "#cli/commands/bench-load";
 import { type Cluster, type System, untilItWorks } from "../systems/system.ts";
-import type { Told, WarmUpTask } from "../tasks.ts";
+import type { WorkerReport, WarmUpTask } from "../tasks.ts";
 import { keyOf } from "./keys.ts";
 
 const callers = 256;
@@ -29,7 +29,7 @@ export async function measureWarmUp(
   system: System,
   task: WarmUpTask,
   dir: string,
-  tell: (what: Told) => void,
+  report: (what: WorkerReport) => void,
 ): Promise<void> {
   const running = await system.start(dir);
   try {
@@ -37,7 +37,12 @@ export async function measureWarmUp(
     if (cluster === undefined) throw new Error(`${system.title} has no leader`);
     const measure = async (after: "start" | "election"): Promise<void> => {
       const rates = await ratesOf(cluster, periods, task.ms);
-      tell({ kind: "warm-up", after, first: rates.slice(0, firstPeriods), steady: median(rates.slice(firstPeriods)) });
+      report({
+        kind: "warm-up",
+        after,
+        first: rates.slice(0, firstPeriods),
+        steady: median(rates.slice(firstPeriods)),
+      });
     };
     await ratesOf(cluster, 2, task.ms);
     await Promise.all(cluster.members.map((member) => member.end("SIGTERM")));

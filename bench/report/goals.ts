@@ -19,7 +19,7 @@ export interface Figures {
   readonly rests: readonly RestRow[];
   readonly points: readonly PointRow[];
   /** For each pause of the leader. */
-  readonly keptOffice: readonly boolean[];
+  readonly keptLeadership: readonly boolean[];
   readonly warmUps: readonly WarmUpRow[];
 }
 
@@ -103,7 +103,7 @@ const to: Readonly<Record<string, string>> = {
   "round-trip": "a NATS round trip's",
 };
 
-function outageTargets({ outages, starts, keptOffice }: Figures): Target[] {
+function outageTargets({ outages, starts, keptLeadership }: Figures): Target[] {
   const of = (system: string, kind: OutageRow["of"]) =>
     outages.find((row) => row.system === system && row.of === kind) ?? null;
   const [killed, stopped] = [of("quorate", "kill"), of("quorate", "stop")];
@@ -120,7 +120,7 @@ function outageTargets({ outages, starts, keptOffice }: Figures): Target[] {
     },
     {
       ...{ goal: "a leader that stands still for 300 ms keeps its office", least: 1, unit: "%" },
-      figure: keptOffice.filter(Boolean).length / keptOffice.length,
+      figure: keptLeadership.filter(Boolean).length / keptLeadership.length,
     },
     {
       ...{ goal: "SIGTERM to the leader: longest gap of a writer, of all trials", most: 100, unit: "ms" },

@@ -37,7 +37,7 @@ export function reportOf(
     starts: summarizeStarts(chosen, samples),
     rests: summarizeRests(chosen, samples),
     points: summarizePoints(chosen, samples),
-    keptOffice: samples.flatMap((one) => (one.kind === "pause" ? [one.keptOffice] : [])),
+    keptLeadership: samples.flatMap((one) => (one.kind === "pause" ? [one.keptLeadership] : [])),
     warmUps: samples.filter((one) => one.kind === "warm-up"),
   };
   return { ...circumstances, ...summary, ...figures, goals: goalsOf(figures) };

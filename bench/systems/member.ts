@@ -3,11 +3,11 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 
 const setpriv = "/usr/bin/setpriv";
-/** Whatever is told to stop and has not after this long is killed. */
-const patienceMs = 30_000;
+/** A process that does not stop within this time is killed. */
+const killTimeoutMs = 30_000;
 
 const running = new Set<ChildProcess>();
-const toldToEnd = new WeakSet<ChildProcess>();
+const stopping = new WeakSet<ChildProcess>();
 
 /**
  * Says nothing, unless it ends by itself. In a process group of its own, so that Ctrl-C reaches the bench alone; the kernel
@@ -19,24 +19,24 @@ export function startProcess(bin: string, args: readonly string[]): ChildProcess
     : ([bin, ...args] as const);
   const child = spawn(file, all, { stdio: ["ignore", "ignore", "pipe"], detached: true });
   running.add(child);
-  let said = "";
+  let output = "";
   child.stderr?.on("data", (chunk: Buffer) => {
-    said = (said + chunk.toString()).slice(-2000);
+    output = (output + chunk.toString()).slice(-2000);
   });
-  child.once("error", (error) => void (said += error.message));
+  child.once("error", (error) => void (output += error.message));
   child.once("exit", (code, signal) => {
     running.delete(child);
-    if (!toldToEnd.has(child)) process.stderr.write(`${bin} ended with ${code ?? signal}: ${said}\n`);
+    if (!stopping.has(child)) process.stderr.write(`${bin} ended with ${code ?? signal}: ${output}\n`);
   });
   return child;
 }
 
 export async function endProcess(child: ChildProcess, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
-  toldToEnd.add(child);
+  stopping.add(child);
   if (child.exitCode !== null || child.signalCode !== null) return;
   const ended = new Promise((resolve) => child.once("exit", resolve));
   child.kill(signal);
-  const timer = setTimeout(() => child.kill("SIGKILL"), patienceMs);
+  const timer = setTimeout(() => child.kill("SIGKILL"), killTimeoutMs);
   await ended;
   clearTimeout(timer);
 }
@@ -44,7 +44,7 @@ export async function endProcess(child: ChildProcess, signal: NodeJS.Signals = "
 /** Kills whatever this process has started; waits for nothing. */
 export function killAll(): void {
   for (const child of running) {
-    toldToEnd.add(child);
+    stopping.add(child);
     child.kill("SIGKILL");
   }
 }

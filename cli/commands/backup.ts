@@ -82,7 +82,7 @@ async function backup(
   await withClient(connect, options, terminal.env, async (client) => {
     const ensembles = wanted.length > 0 ? [...new Set(wanted)] : await client.ensembles({ timeoutMs });
     const lines = await writeBackup(out, cluster, linesOf(client, ensembles, timeoutMs));
-    tell(terminal, options, { file: out, ensembles, entries: lines - ensembles.length });
+    printReport(terminal, options, { file: out, ensembles, entries: lines - ensembles.length });
   });
 }
 
@@ -153,7 +153,7 @@ async function restore(file: string, options: RestoreOptions, terminal: Terminal
     }
     await flush();
     await Promise.all(targets.map((target) => repeat(() => client.ensemble(target).delete(unfinishedKey), timeoutMs)));
-    tell(terminal, options, { file, ensembles: targets, entries });
+    printReport(terminal, options, { file, ensembles: targets, entries });
   });
 }
 
@@ -260,7 +260,7 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
   }
   try {
     const count = await writeBackup(options.out, directory.cluster, lines());
-    tell(terminal, options, { file: options.out, ensembles, entries: count - ensembles.length, damaged });
+    printReport(terminal, options, { file: options.out, ensembles, entries: count - ensembles.length, damaged });
   } finally {
     await directory.close();
   }
@@ -278,7 +278,7 @@ interface BackupReport {
   readonly damaged?: number;
 }
 
-function tell(terminal: Terminal, { json }: { readonly json?: true }, report: BackupReport): void {
+function printReport(terminal: Terminal, { json }: { readonly json?: true }, report: BackupReport): void {
   const { file, ensembles, entries } = report;
   terminal.out(
     json === true ? `${toJson(report)}\n` : `${file}: ${entries} entries of ${ensembles.join(", ") || "no ensemble"}\n`,

@@ -171,8 +171,10 @@ async function run(target: string, options: CoverageFlags, terminal: Terminal): 
     process.exitCode = 1;
   };
   process.on("exit", ended);
-  const said = await quietly(() => planAndReport(target, options, terminal)).finally(() => process.off("exit", ended));
-  if (said.length > 0) throw new QuorateError("CONFIG", said.join("; "));
+  const output = await quietly(() => planAndReport(target, options, terminal)).finally(() =>
+    process.off("exit", ended),
+  );
+  if (output.length > 0) throw new QuorateError("CONFIG", output.join("; "));
 }
 
 /** Node.js ends with it when a module waits for ever. */
@@ -230,10 +232,10 @@ async function planAndReport(target: string, options: CoverageFlags, terminal: T
   const { plan, notices } = steadyPlan(first, again?.model.machine);
   const ran = await runPlan(plan);
   const mutation = options.mutate === true ? mutate(model, plan) : undefined;
-  const told = report(plan, { run: ran, ...(mutation === undefined ? {} : { mutation }) });
+  const planReport = report(plan, { run: ran, ...(mutation === undefined ? {} : { mutation }) });
   // A search for payloads that has found everything was long enough.
-  const isDone = !isModel && told.criteria.every(({ ratio, unreachable }) => ratio === 1 && unreachable === 0);
-  const all = { ...told, cuts: isDone ? [] : told.cuts, notices: [...told.notices, ...notices] };
+  const isDone = !isModel && planReport.criteria.every(({ ratio, unreachable }) => ratio === 1 && unreachable === 0);
+  const all = { ...planReport, cuts: isDone ? [] : planReport.cuts, notices: [...planReport.notices, ...notices] };
   const faults = [...judge(all, options, ran.passed)];
   let written: Report["written"] = null;
   if (path !== null) {

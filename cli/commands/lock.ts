@@ -20,7 +20,7 @@ interface LockFlags extends TargetOptions {
 }
 
 /** A command that does not end on SIGTERM is killed then. */
-const patienceMs = 10_000;
+const killTimeoutMs = 10_000;
 /** Who waits for longer is told what for. */
 const quietMs = 1000;
 /** Before a machine that could not campaign tries again. */
@@ -84,7 +84,7 @@ async function runLocked(
 ): Promise<never> {
   const lock = await untilSignal(async (signal) => {
     const session = await ensemble.session({ ttlMs: ttl, signal });
-    const telling = setTimeout(() => terminal.err(`waiting for the lock ${name}\n`), quietMs);
+    const noticeTimer = setTimeout(() => terminal.err(`waiting for the lock ${name}\n`), quietMs);
     return ensemble
       .acquire(name, {
         session,
@@ -92,7 +92,7 @@ async function runLocked(
         mode: shared === true ? "shared" : "exclusive",
         ...(wait === undefined ? {} : wait === 0 ? { ifAvailable: true } : { timeoutMs: wait }),
       })
-      .finally(() => clearTimeout(telling));
+      .finally(() => clearTimeout(noticeTimer));
   });
   if (lock === undefined)
     throw new QuorateError("TIMEOUT", `somebody else holds the lock ${name}: the command was not run`);
@@ -153,7 +153,7 @@ async function runWhile(lock: Lock, [file = "", ...args]: readonly string[]): Pr
   });
   let ending: Promise<void> | undefined;
   const end = (): void => {
-    if (child.pid !== undefined) ending = endTree(child.pid, patienceMs);
+    if (child.pid !== undefined) ending = endTree(child.pid, killTimeoutMs);
   };
   const pass = (signal: NodeJS.Signals): void => void child.kill(signal);
   // A terminal sends Ctrl-C to both.

@@ -22,7 +22,7 @@ export type NodeReport =
 
 /** The channel to the `quorate up` that started this process. */
 export interface Parent {
-  tell(report: NodeReport): void;
+  notify(report: NodeReport): void;
   /** Calls `listener` when that process is gone. */
   onGone(listener: () => void): void;
   /** Closes the channel, which else would keep this process. */
@@ -90,8 +90,8 @@ export function addNodeCommand(
   });
 }
 
-/** How long a start that was told to stop may go on before it is given up. */
-const startPatienceMs = 5000;
+/** After a request to stop, a running start gets this much time to finish. */
+const startAbortTimeoutMs = 5000;
 
 async function runNode(
   options: NodeCommandOptions,
@@ -99,15 +99,15 @@ async function runNode(
   start: StartNode,
   parent: Parent | undefined,
 ): Promise<void> {
-  const stopped = whenToldToStop(parent);
-  const tell = (report: NodeReport): void => parent?.tell(report);
+  const stopped = whenStopRequested(parent);
+  const notify = (report: NodeReport): void => parent?.notify(report);
   let health: Health | undefined;
   try {
     if (options.metrics !== undefined) health = await serveHealth(options.name, options.metrics);
     void stopped.then(() => health?.stops());
-    await serve(options, terminal, start, stopped, tell, (node) => health?.started(node));
+    await serve(options, terminal, start, stopped, notify, (node) => health?.started(node));
   } catch (error) {
-    tell({ type: "failed", ...describeError(error) });
+    notify({ type: "failed", ...describeError(error) });
     throw error;
   } finally {
     health?.close();
@@ -120,7 +120,7 @@ async function serve(
   terminal: Terminal,
   start: StartNode,
   stopped: Promise<void>,
-  tell: (report: NodeReport) => void,
+  notify: (report: NodeReport) => void,
   started: (node: QuorateNode) => void,
 ): Promise<void> {
   const ensembles = options.ensemble ?? {};
@@ -135,13 +135,13 @@ async function serve(
     backend: options.backend,
     logLevel: options.logLevel,
   });
-  const givenUp = stopped.then(() => delay(startPatienceMs, undefined, { ref: false }));
+  const givenUp = stopped.then(() => delay(startAbortTimeoutMs, undefined, { ref: false }));
   const node = await Promise.race([starting, givenUp]);
   if (node === undefined) throw new QuorateError("CANCELLED", `${options.name} was told to stop while it started`);
-  tell({ type: "started" });
+  notify({ type: "started" });
   started(node);
   const waiting = new AbortController();
-  const ready = announce(node, Object.keys(ensembles), options, terminal, waiting.signal, tell);
+  const ready = announce(node, Object.keys(ensembles), options, terminal, waiting.signal, notify);
   try {
     // A failure ends the wait; being ready does not.
     await Promise.race([
@@ -169,12 +169,12 @@ async function startWithNats(
   void stopped.then(() => {
     isStopped = true;
   });
-  for (let told = false; ; told = true) {
+  for (let wasLogged = false; ; wasLogged = true) {
     try {
       return await start(options);
     } catch (error) {
       if (isStopped || !(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
-      if (!told) terminal.err(`${options.name} waits for its NATS server: ${error.message}\n`);
+      if (!wasLogged) terminal.err(`${options.name} waits for its NATS server: ${error.message}\n`);
     }
     await Promise.race([stopped, delay(natsPauseMs)]);
   }
@@ -187,7 +187,7 @@ async function announce(
   options: NodeCommandOptions,
   terminal: Terminal,
   signal: AbortSignal,
-  tell: (report: NodeReport) => void,
+  notify: (report: NodeReport) => void,
 ): Promise<void> {
   try {
     await enterCluster(node, entranceOf(options), signal, systemClock);
@@ -197,7 +197,7 @@ async function announce(
     if (!signal.aborted) throw error;
     return;
   }
-  tell({ type: "ready" });
+  notify({ type: "ready" });
   terminal.out(options.json === true ? `${toJson({ event: "ready", node: node.name })}\n` : `${node.name} ready\n`);
 }
 
@@ -208,7 +208,7 @@ function entranceOf({ enable, join, members }: NodeCommandOptions): Entrance {
 }
 
 /** Resolves on SIGINT, SIGTERM or SIGHUP, or when the `quorate up` that started this process is gone. */
-function whenToldToStop(parent: Parent | undefined): Promise<void> {
+function whenStopRequested(parent: Parent | undefined): Promise<void> {
   return new Promise((resolve) => {
     // Listeners stay, so that an impatient second signal does not end the process in the middle of its last write.
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => resolve());

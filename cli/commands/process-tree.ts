@@ -5,9 +5,9 @@ import { setTimeout as delay } from "node:timers/promises";
 
 const lookMs = 50;
 
-/** Sends SIGTERM, and SIGKILL after `patienceMs`. Resolves when all have ended, or were killed. */
-export async function endTree(root: number, patienceMs: number): Promise<void> {
-  const untilMs = performance.now() + patienceMs;
+/** Sends SIGTERM, and SIGKILL after `killTimeoutMs`. Resolves when all have ended, or were killed. */
+export async function endTree(root: number, killTimeoutMs: number): Promise<void> {
+  const untilMs = performance.now() + killTimeoutMs;
   let left = withDescendants([root]).filter((pid) => send(pid, "SIGTERM"));
   while (left.length > 0 && performance.now() < untilMs) {
     await delay(lookMs);

@@ -222,7 +222,7 @@ class ProgressPrinter {
   readonly #of: number;
   readonly #tally = new Tally();
   readonly #startedMs = performance.now();
-  #toldMs = this.#startedMs;
+  #printedAtMs = this.#startedMs;
   #now = 0;
 
   constructor(terminal: Terminal, json: boolean, of: number) {
@@ -244,8 +244,8 @@ class ProgressPrinter {
     this.#tally.add(run);
     if (this.#json) this.#terminal.out(`${toJson(run)}\n`);
     const nowMs = performance.now();
-    if (this.#json || nowMs - this.#toldMs < progressEveryMs) return;
-    this.#toldMs = nowMs;
+    if (this.#json || nowMs - this.#printedAtMs < progressEveryMs) return;
+    this.#printedAtMs = nowMs;
     this.#terminal.err(`${this.#line()}\n`);
   }
 

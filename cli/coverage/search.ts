@@ -8,7 +8,7 @@ import type { LoadedModel } from "./load.ts";
 const findMs = 2500;
 const planMs = 1500;
 /** A search that is repeated may take so many times as long. */
-const patience = { write: 3, check: 10 };
+const timeFactor = { write: 3, check: 10 };
 
 /** Where a search was cut short; 0 where it was not. */
 interface Reach {
@@ -26,7 +26,7 @@ export interface ModelSearch {
 /** @param old the written file, if there is one */
 export function searchModel({ model, text }: LoadedModel, old: string | null, isCheck: boolean): ModelSearch {
   const known = old === null ? null : readReach(old);
-  const times = known === null ? 1 : patience[isCheck ? "check" : "write"];
+  const times = known === null ? 1 : timeFactor[isCheck ? "check" : "write"];
   const before = process.cpuUsage();
   const spentMs = (): number => {
     const { user, system } = process.cpuUsage(before);

@@ -116,14 +116,14 @@ function resultOf(path: string, { code, output }: Ended): WrittenResult {
     const message = "this Node.js cannot load TypeScript: use --runner vitest, or Node.js 22.18";
     return { path, passed: false, tests: 0, message, config: "" };
   }
-  const telling = lines
+  const errorLines = lines
     .filter((line) => /not ok|error|message|fail|cannot|no test/i.test(line))
     .map((line) => line.trim());
   return {
     path,
     passed: false,
     tests: passed,
-    message: (telling.length > 0 ? telling : lines).slice(0, 6).join(" | ") || `exit code ${code}`,
+    message: (errorLines.length > 0 ? errorLines : lines).slice(0, 6).join(" | ") || `exit code ${code}`,
     config: "",
   };
 }

@@ -17,7 +17,7 @@ import { assembleClient, type MakeBus, natsBus } from "../wiring/client-wiring.t
 
 /** @throws QuorateError CONFIG, UNAVAILABLE with what to do. */
 export async function inspect(options: InspectOptions, terminal: Terminal): Promise<void> {
-  const stopped = whenToldToStop();
+  const stopped = whenStopRequested();
   const open = options.app === true ? openForApplications : options.recording === undefined ? openLive : openRecording;
   const opened = await open(options, terminal);
   const { url, applicationUrl: server } = opened.inspector;
@@ -141,7 +141,7 @@ export async function openInspector(options: OpenOptions): Promise<Inspector> {
   return inspector;
 }
 
-function whenToldToStop(): Promise<void> {
+function whenStopRequested(): Promise<void> {
   return new Promise((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => resolve());
   });

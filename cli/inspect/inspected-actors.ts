@@ -25,7 +25,7 @@ export interface ActorOptions {
 export interface Outlet {
   /** False while it takes nothing: steps then wait, and the oldest are left out. */
   isReady(): boolean;
-  tell(frame: ApplicationFrame, machine?: AnyStateMachine): void;
+  sendFrame(frame: ApplicationFrame, machine?: AnyStateMachine): void;
 }
 
 interface Followed {
@@ -63,7 +63,7 @@ export class InspectedActors {
   readonly #reader = new PlainReader(() => performance.now());
   readonly #named = new Map<string, Followed>();
   readonly #keys = new WeakMap<AnyStateMachine, string>();
-  readonly #newMachines = new Map<string, Parameters<Outlet["tell"]>>();
+  readonly #newMachines = new Map<string, Parameters<Outlet["sendFrame"]>>();
   #waiting: TraceRecord[] = [];
   /** Of the records that were left out, the last of each actor: it says where that actor is. */
   readonly #overtaken = new Map<string, TraceRecord>();
@@ -96,7 +96,7 @@ export class InspectedActors {
     let outcome: SendOutcome = "failed";
     this.#safely(() => (outcome = this.#deliver(this.#named.get(actor), event)));
     this.flush();
-    this.#safely(() => this.#outlet.tell({ type: "sent", id, outcome }));
+    this.#safely(() => this.#outlet.sendFrame({ type: "sent", id, outcome }));
   }
 
   /** Tells what waits, as soon as the outlet takes it. */
@@ -110,7 +110,7 @@ export class InspectedActors {
     this.#overtaken.clear();
     this.#waiting = [];
     this.#gap = 0;
-    return frames.forEach((frame) => this.#safely(() => this.#outlet.tell(...frame)));
+    return frames.forEach((frame) => this.#safely(() => this.#outlet.sendFrame(...frame)));
   }
 
   /** Leaves no timer behind. Call it after the last actor is followed no more. */

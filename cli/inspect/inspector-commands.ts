@@ -89,7 +89,7 @@ async function listOnChange(store: EnsembleClient<unknown>, { prefix, seen }: Co
   }
 }
 
-const adminPatienceMs = 3000;
+const adminTimeoutMs = 3000;
 
 export function stepDownCommand(bus: Bus, clock: Clock): CommandsByName {
   let last = 0;
@@ -109,8 +109,8 @@ export function stepDownCommand(bus: Bus, clock: Clock): CommandsByName {
         finish();
       };
       const timer = clock.setTimer(
-        () => end(() => reject(new QuorateError("UNAVAILABLE", `${node} did not answer within ${adminPatienceMs} ms`))),
-        adminPatienceMs,
+        () => end(() => reject(new QuorateError("UNAVAILABLE", `${node} did not answer within ${adminTimeoutMs} ms`))),
+        adminTimeoutMs,
       );
       waiting.set(request, (code, message) =>
         end(() => (code === "ok" ? resolve({}) : reject(new QuorateError("UNAVAILABLE", message)))),

@@ -3,22 +3,22 @@ import { performance } from "node:perf_hooks";
 import type { Log } from "#machines/protocol/ports";
 
 const everyMs = 50;
-/** Of warnings: one long pause often follows another. */
-const tellEveryMs = 10_000;
+/** Limits the warnings, because one long pause often follows another. */
+const warnEveryMs = 10_000;
 
 /** @param longestMs a pause that does no harm yet. @returns ends it. */
 export function watchEventLoop(log: Log, longestMs: number): () => void {
   let lastMs = performance.now();
   let lastCpu = process.cpuUsage();
-  let toldMs = -Infinity;
+  let warnedAtMs = -Infinity;
   const look = (): void => {
     const nowMs = performance.now();
     const pauseMs = Math.round(nowMs - lastMs - everyMs);
     const { user, system } = process.cpuUsage(lastCpu);
     lastMs = nowMs;
     lastCpu = process.cpuUsage();
-    if (pauseMs < longestMs || nowMs - toldMs < tellEveryMs) return;
-    toldMs = nowMs;
+    if (pauseMs < longestMs || nowMs - warnedAtMs < warnEveryMs) return;
+    warnedAtMs = nowMs;
     const isOwn = (user + system) / 1000 > pauseMs / 2;
     const why = isOwn
       ? "code in this process kept the event loop busy: run the node in a thread of its own"

@@ -34,7 +34,7 @@ export interface ThreadData {
   readonly answered: Int32Array;
 }
 
-const statusPatienceMs = 5000;
+const statusTimeoutMs = 5000;
 
 export const errorOf = ({ code, message }: ThreadError): QuorateError => new QuorateError(code, message);
 
@@ -91,7 +91,7 @@ class ThreadNode implements QuorateNode {
     if (this.#ended === null) {
       Atomics.store(this.#answered, 0, 0);
       this.#status.port1.postMessage(null);
-      Atomics.wait(this.#answered, 0, 0, statusPatienceMs);
+      Atomics.wait(this.#answered, 0, 0, statusTimeoutMs);
       const found = receiveMessageOnPort(this.#status.port1) as { readonly message: NodeStatus } | undefined;
       if (found !== undefined) this.#lastStatus = found.message;
     }

@@ -9,7 +9,7 @@ import { assembleNode } from "../wiring/node-wiring.ts";
 const { options, statusPort, answered } = workerData as ThreadData;
 const running = new Map<number, AbortController>();
 
-function tell(message: FromThread): void {
+function notifyParent(message: FromThread): void {
   parentPort?.postMessage(message);
 }
 
@@ -22,9 +22,9 @@ async function carryOut(node: QuorateNode, message: Extract<ToThread, { type: "c
     const all = typeof last === "object" ? [...args.slice(0, -1), { ...last, signal: abort.signal }] : args;
     const result = await (node[call] as (...given: unknown[]) => Promise<unknown>)(...all);
     const reason: { reason?: ThreadError } = call === "whenRemoved" ? { reason: describeError(result) } : {};
-    tell({ id, error: null, ...reason, ...(typeof result === "string" ? { text: result } : {}) });
+    notifyParent({ id, error: null, ...reason, ...(typeof result === "string" ? { text: result } : {}) });
   } catch (error) {
-    tell({ id, error: describeError(error) });
+    notifyParent({ id, error: describeError(error) });
   } finally {
     running.delete(id);
   }
@@ -41,7 +41,7 @@ try {
     if (message.type === "abort") running.get(message.id)?.abort();
     else void carryOut(node, message);
   });
-  tell({ id: 0, error: null });
+  notifyParent({ id: 0, error: null });
 } catch (error) {
-  tell({ id: 0, error: describeError(error) });
+  notifyParent({ id: 0, error: describeError(error) });
 }

@@ -34,21 +34,21 @@ export interface NodeProcess {
   /** SIGTERM, and SIGKILL when that does not end it. */
   stop(): Promise<void>;
   signal(name: "SIGSTOP" | "SIGCONT" | "SIGKILL"): void;
-  /** What the network does to it from now on. */
-  tell(faults: NodeFaults): void;
+  /** Sets the network faults of this node. */
+  setFaults(faults: NodeFaults): void;
 }
 
 /** A node may take this long to hand over and flush. */
-const stopPatienceMs = 10_000;
+const stopTimeoutMs = 10_000;
 /** Nodes of an `up` that was killed notice and stop: their directories are free soon. */
-const lockPatienceMs = 15_000;
+const lockTimeoutMs = 15_000;
 const lockPauseMs = 200;
 
 const mainFile = join(import.meta.dirname, "../main.js");
 
 /** Resolves when the process has opened its store. @throws QuorateError with what the node says. */
 export async function startNodeProcess(plan: NodePlan): Promise<NodeProcess> {
-  const untilMs = performance.now() + lockPatienceMs;
+  const untilMs = performance.now() + lockTimeoutMs;
   for (;;) {
     const node = spawnNode(plan);
     try {
@@ -86,9 +86,9 @@ function spawnNode(plan: NodePlan): NodeProcess & { readonly started: Promise<vo
         `${plan.name}: ${message.message}`,
       );
   });
-  const heard = (type: "started" | "ready"): Promise<void> => hear(child, plan, type, ended, () => failure);
-  const started = heard("started");
-  const ready = heard("ready");
+  const reported = (type: "started" | "ready"): Promise<void> => waitForReport(child, plan, type, ended, () => failure);
+  const started = reported("started");
+  const ready = reported("ready");
   // Whoever waits for them sees the failure; nobody has to.
   started.catch(() => undefined);
   ready.catch(() => undefined);
@@ -96,19 +96,19 @@ function spawnNode(plan: NodePlan): NodeProcess & { readonly started: Promise<vo
     child.kill("SIGTERM");
     // One that was paused hears it only when it goes on.
     child.kill("SIGCONT");
-    const force = setTimeout(() => child.kill("SIGKILL"), stopPatienceMs);
+    const force = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs);
     await ended;
     clearTimeout(force);
   };
-  const tell = (faults: NodeFaults): void => {
+  const setFaults = (faults: NodeFaults): void => {
     if (child.connected) child.send({ type: "faults", faults }, () => undefined);
   };
   const signal = (name: NodeJS.Signals): void => void child.kill(name);
   const { name, dataDir } = plan;
-  return { name, pid: child.pid ?? 0, dataDir, started, ready, ended, failure: () => failure, stop, signal, tell };
+  return { name, pid: child.pid ?? 0, dataDir, started, ready, ended, failure: () => failure, stop, signal, setFaults };
 }
 
-function hear(
+function waitForReport(
   child: ChildProcess,
   plan: NodePlan,
   type: "started" | "ready",

@@ -25,7 +25,7 @@ const neverSent = { frame: 0, frames: 0 };
 /** `faults` is asked at each message. */
 export function faultBus(bus: Bus, faults: () => NodeFaults, clock: Clock, random: Random): Bus {
   const isCut = (channel: Channel): boolean => channel.kind === "peer" && faults().cut.includes(channel.node);
-  const hear = (onBatch: (batch: Batch) => void) => (batch: Batch) => {
+  const withFaults = (onBatch: (batch: Batch) => void) => (batch: Batch) => {
     if (!faults().cut.includes(batch.sender)) onBatch(batch);
   };
   return {
@@ -35,7 +35,7 @@ export function faultBus(bus: Bus, faults: () => NodeFaults, clock: Clock, rando
       return bus.maxFrameBytes;
     },
     subscribe: (channel, onBatch) =>
-      bus.subscribe(channel, channel.kind === "peer" || channel.kind === "gossip" ? hear(onBatch) : onBatch),
+      bus.subscribe(channel, channel.kind === "peer" || channel.kind === "gossip" ? withFaults(onBatch) : onBatch),
     subscribeTraces: (onBatch) => bus.subscribeTraces(onBatch),
     publish: (channel, messages) => {
       if (channel.kind !== "peer") return bus.publish(channel, messages);

@@ -124,9 +124,9 @@ async function putInPlace(unpacked: string, home: string, bin: string): Promise<
 
 async function run(command: string, args: readonly string[], cwd: string): Promise<void> {
   const child = spawn(command, args, { cwd, stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, LC_ALL: "C" } });
-  let said = "";
+  let output = "";
   const note = (chunk: Buffer) => {
-    said = (said + chunk.toString()).slice(-2000);
+    output = (output + chunk.toString()).slice(-2000);
   };
   child.stdout.on("data", note);
   child.stderr.on("data", note);
@@ -135,7 +135,7 @@ async function run(command: string, args: readonly string[], cwd: string): Promi
     child.once("error", reject);
     child.once("close", resolve);
   }).finally(() => clearTimeout(timer));
-  if (code !== 0) throw new Error(`${command} ended with ${code}: ${said.trim().split("\n").slice(-3).join(" / ")}`);
+  if (code !== 0) throw new Error(`${command} ended with ${code}: ${output.trim().split("\n").slice(-3).join(" / ")}`);
 }
 
 // ------------------------------------------------------------------------------------------------------------- starting
@@ -184,9 +184,9 @@ export async function startNatsServer(options: StartOptions): Promise<NatsServer
     const serverName = `quorate-${randomUUID()}`;
     const args = ["-a", host, "-p", String(port), "-n", serverName, ...config.args, ...(options.args ?? [])];
     const child = await spawnServer(options, args);
-    let said = "";
+    let output = "";
     child.stderr?.on("data", (chunk: Buffer) => {
-      said = (said + chunk.toString()).slice(-2000);
+      output = (output + chunk.toString()).slice(-2000);
     });
     if (options.log !== undefined && child.stderr !== null)
       createInterface({ input: child.stderr }).on("line", options.log);
@@ -199,7 +199,7 @@ export async function startNatsServer(options: StartOptions): Promise<NatsServer
     const how = await Promise.race([waitForServer(host, port, serverName), ended]);
     if (how !== undefined || child.pid === undefined) {
       child.kill("SIGKILL");
-      const last = said.trim().split("\n").at(-1) ?? "";
+      const last = output.trim().split("\n").at(-1) ?? "";
       throw new QuorateError(
         "CONFIG",
         `${options.bin} did not start on ${host}:${port}: ${last === "" ? String(how) : last}`,
@@ -266,15 +266,15 @@ async function waitForServer(host: string, port: number, serverName: string): Pr
 /** What a server says first: INFO and its settings as JSON. */
 function greeting(host: string, port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
-    let said = "";
+    let output = "";
     const socket = connect({ host, port, timeout: 1000 });
     const end = () => {
       socket.destroy();
-      resolve(said === "" ? undefined : said);
+      resolve(output === "" ? undefined : output);
     };
     socket.on("data", (chunk) => {
-      said += chunk.toString();
-      if (said.includes("\n") || said.length > 65_536) end();
+      output += chunk.toString();
+      if (output.includes("\n") || output.length > 65_536) end();
     });
     for (const event of ["error", "timeout", "close"]) socket.once(event, end);
   });

@@ -86,7 +86,7 @@ async function ownServer(bin: string, cluster: string, env: Environment, say: Up
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
   });
-  const tell = (line: string): void => {
+  const notifyWatchdog = (line: string): void => {
     if (guard.stdin.writable) guard.stdin.write(`${line}\n`);
   };
   // Without a guard there is only less comfort.
@@ -101,8 +101,8 @@ async function ownServer(bin: string, cluster: string, env: Environment, say: Up
     pid: server.pid,
     environment: { NATS_URL: server.url },
     makeBus: natsBus({ cluster, servers: server.url }, env),
-    nodeStarted: (pid) => tell(`+${pid}`),
-    nodeEnded: (pid) => tell(`-${pid}`),
+    nodeStarted: (pid) => notifyWatchdog(`+${pid}`),
+    nodeEnded: (pid) => notifyWatchdog(`-${pid}`),
     close: async () => {
       stopping = true;
       await server.stop();

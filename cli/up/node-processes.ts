@@ -81,7 +81,7 @@ export class NodeProcesses {
       faults: (next) => {
         for (const name of next.cut) this.#find(name);
         this.#faults = next;
-        for (const node of this.#running.values()) this.#tellFaults(node);
+        for (const node of this.#running.values()) this.#sendFaults(node);
       },
     };
   }
@@ -99,8 +99,8 @@ export class NodeProcesses {
     void node.ended.then(() => network.nodeEnded(node.pid));
   }
 
-  #tellFaults(node: NodeProcess): void {
-    node.tell({ ...this.#faults, cut: otherSide([...this.#running.keys()], node.name, this.#faults) });
+  #sendFaults(node: NodeProcess): void {
+    node.setFaults({ ...this.#faults, cut: otherSide([...this.#running.keys()], node.name, this.#faults) });
   }
 
   /** Two who ask for it at once get one start. */
@@ -119,7 +119,7 @@ export class NodeProcesses {
     if (plan === undefined || this.#stopping.signal.aborted) return;
     const node = await startNodeProcess(plan);
     this.#add(node);
-    this.#tellFaults(node);
+    this.#sendFaults(node);
     this.#watch(node);
     changed(this.list);
     void node.ready.then(

@@ -169,14 +169,14 @@ async function untilReady(
   const endNow = (): void => end.abort();
   stop.addEventListener("abort", endNow);
   const timer = setTimeout(endNow, readyTimeoutMs);
-  const patience = end.signal;
+  const readySignal = end.signal;
   const progress = setInterval(() => say.waiting(nodes.unready()), progressMs);
   try {
-    const served = nodes.ready.then(() => serves(client, plan.nodes, patience));
+    const served = nodes.ready.then(() => serves(client, plan.nodes, readySignal));
     served.catch(() => undefined);
-    await Promise.race([served, failWhenAborted(patience)]);
+    await Promise.race([served, failWhenAborted(readySignal)]);
   } catch (error) {
-    if (!patience.aborted || stop.aborted) throw error;
+    if (!readySignal.aborted || stop.aborted) throw error;
     const waited = nodes.unready().join(", ") || `an answer from ensemble ${ensemble}`;
     throw new QuorateError(
       "UNAVAILABLE",

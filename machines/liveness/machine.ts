@@ -23,7 +23,7 @@ export const livenessMachine = setup({
   types: { context: {} as Readonly<Record<string, never>>, events: {} as LivenessEvent, tags: {} as "silent" },
   actions: {
     /** The node has fallen silent, or answers again. Carried out by the host. */
-    tellLeaders: () => {},
+    notifyLeaders: () => {},
   },
 }).createMachine({
   id: "liveness",
@@ -37,15 +37,15 @@ export const livenessMachine = setup({
     },
     answering: {
       on: {
-        unanswered: { target: "silent", actions: ["tellLeaders"] },
-        undelivered: { target: "silent", actions: ["tellLeaders"] },
+        unanswered: { target: "silent", actions: ["notifyLeaders"] },
+        undelivered: { target: "silent", actions: ["notifyLeaders"] },
         ended: { target: "unused" },
       },
     },
     silent: {
       tags: ["silent"],
       on: {
-        answered: { target: "answering", actions: ["tellLeaders"] },
+        answered: { target: "answering", actions: ["notifyLeaders"] },
         ended: { target: "unused" },
       },
     },

@@ -48,7 +48,7 @@ export const managerEmptyCells: { readonly [T in ManagerEvent["type"]]: readonly
   stop: [afterStop],
   enable: [callAfterStop],
   join: [callAfterStop],
-  clusterHeard: [
+  clusterAnswered: [
     ignored(
       "ignoreUnaskedCluster",
       "nobody waits for it: the question was answered, or given up",

@@ -6,14 +6,14 @@ import type { ClusterAnswer, CallAnswerParams, JoinParams, ManagerContext, Manag
 
 // -------------------------------------------------------------------------------------------------------------- guards
 
-/** What the manager would know after hearing `state`: the very state it has when that says nothing new. */
-function heard(context: ManagerContext, state: ClusterState): ClusterState | null {
+/** The manager's state after it has received `state`. Returns the same object if `state` has nothing new. */
+function stateAfterGossip(context: ManagerContext, state: ClusterState): ClusterState | null {
   const known = context.record?.state ?? null;
   return known === null ? null : mergeStates(known, state);
 }
 
 export function isNews(context: ManagerContext, state: ClusterState): boolean {
-  return heard(context, state) !== (context.record?.state ?? null);
+  return stateAfterGossip(context, state) !== (context.record?.state ?? null);
 }
 
 /**
@@ -25,26 +25,26 @@ export function isMemberOf({ self, instance }: ManagerContext, state: ClusterSta
 }
 
 export function isRemovedBy(context: ManagerContext, state: ClusterState): boolean {
-  const after = heard(context, state);
+  const after = stateAfterGossip(context, state);
   return after !== null && !isMemberOf(context, after);
 }
 
 export function isLeavingBy(context: ManagerContext, state: ClusterState): boolean {
-  const after = heard(context, state);
+  const after = stateAfterGossip(context, state);
   return after !== null && memberNamed(after, context.self)?.leaving === true;
 }
 
-export function isTarget({ change }: ManagerContext, { answer }: ManagerEventOf<"clusterHeard">): boolean {
+export function isTarget({ change }: ManagerContext, { answer }: ManagerEventOf<"clusterAnswered">): boolean {
   return answer.name === change?.target;
 }
 
 /** Somebody else is in a cluster, was in one, or takes part in making one. */
-export function isTaken({ self }: ManagerContext, { answer }: ManagerEventOf<"clusterHeard">): boolean {
+export function isTaken({ self }: ManagerContext, { answer }: ManagerEventOf<"clusterAnswered">): boolean {
   return answer.name !== self && answer.state !== null;
 }
 
 /** The cluster knows this node, with a data directory that is lost by now. */
-export function isOwnPlace(context: ManagerContext, event: ManagerEventOf<"clusterHeard">): boolean {
+export function isOwnPlace(context: ManagerContext, event: ManagerEventOf<"clusterAnswered">): boolean {
   const { state } = event.answer;
   return isTaken(context, event) && state?.enabled === true && memberNamed(state, context.self) !== undefined;
 }
@@ -83,7 +83,7 @@ export function joinWhatIsThere(context: ManagerContext): Update {
   return joinClusterOf(context, clusterToJoin(context));
 }
 
-export function noteAnswer(context: ManagerContext, { answer }: ManagerEventOf<"clusterHeard">): Update {
+export function noteAnswer(context: ManagerContext, { answer }: ManagerEventOf<"clusterAnswered">): Update {
   return { answers: withAnswer(context, answer).answers };
 }
 
@@ -100,7 +100,7 @@ export function propose(context: ManagerContext): Update {
   return { record: { phase: "accepted", state: proposal(context) } };
 }
 
-export function accept(context: ManagerContext, event: ManagerEventOf<"clusterHeard">): Update {
+export function accept(context: ManagerContext, event: ManagerEventOf<"clusterAnswered">): Update {
   const { state } = event.answer;
   invariant(context.record === null && state !== null, "a node accepts one proposal");
   return { record: { phase: "accepted", state }, ...noteAnswer(context, event) };

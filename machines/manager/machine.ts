@@ -65,19 +65,19 @@ const managerSetup = setup({
     mayJoin: ({ context }) => clusterToJoin(context) !== undefined,
     mayPropose: ({ context }) => mayPropose(context),
     haveAllAccepted: ({ context }) => haveAllAccepted(context),
-    completes: on<"clusterHeard", boolean>((context, { answer }) => haveAllAccepted(withAnswer(context, answer))),
-    isLastAnswer: on<"clusterHeard", boolean>((context, { answer }) => {
+    completes: on<"clusterAnswered", boolean>((context, { answer }) => haveAllAccepted(withAnswer(context, answer))),
+    isLastAnswer: on<"clusterAnswered", boolean>((context, { answer }) => {
       const after = withAnswer(context, answer);
       return mayPropose(after) || clusterToJoin(after) !== undefined;
     }),
-    isProposal: on<"clusterHeard", boolean>((context, { answer }) => mayAccept(context, answer)),
-    hasTakenIn: on<"clusterHeard", boolean>((context, { answer }) => c.isMemberOf(context, answer.state)),
-    isOwnPlace: on<"clusterHeard", boolean>(c.isOwnPlace),
-    isTaken: on<"clusterHeard", boolean>(c.isTaken),
-    isTargetEnabled: on<"clusterHeard", boolean>(
+    isProposal: on<"clusterAnswered", boolean>((context, { answer }) => mayAccept(context, answer)),
+    hasTakenIn: on<"clusterAnswered", boolean>((context, { answer }) => c.isMemberOf(context, answer.state)),
+    isOwnPlace: on<"clusterAnswered", boolean>(c.isOwnPlace),
+    isTaken: on<"clusterAnswered", boolean>(c.isTaken),
+    isTargetEnabled: on<"clusterAnswered", boolean>(
       (context, event) => c.isTarget(context, event) && event.answer.state?.enabled === true,
     ),
-    isTarget: on<"clusterHeard", boolean>(c.isTarget),
+    isTarget: on<"clusterAnswered", boolean>(c.isTarget),
     isTakenIn: on<"joinAnswered", boolean>(
       (context, event) => c.isCurrentJoin(context, event) && event.code === "ok" && c.isMemberOf(context, event.state),
     ),
@@ -102,8 +102,8 @@ const managerSetup = setup({
     answer: (_: unknown, _params: CallAnswerParams) => {},
     askCluster: (_: unknown, _params: AskClusterParams) => {},
     askRoot: (_: unknown, _params: JoinParams) => {},
-    /** What this node has accepted, if anything, to the other first members; after `save`. */
-    tellMembers: () => {},
+    /** Sends the accepted proposal, if any, to the other first members. Runs after `save`. */
+    notifyMembers: () => {},
     reportWait: (_: unknown, _params: WaitParams) => {},
     gossip: () => {},
     /** Tells others at once what this node alone knows. */
@@ -117,17 +117,17 @@ const managerSetup = setup({
     beginEnable: assign(on<"enable", Partial<ManagerContext>>(c.beginEnable)),
     beginJoin: assign(on<"join", Partial<ManagerContext>>(c.beginJoin)),
     joinCluster: assign(
-      on<"clusterHeard", Partial<ManagerContext>>((context, { answer }) => c.joinClusterOf(context, answer)),
+      on<"clusterAnswered", Partial<ManagerContext>>((context, { answer }) => c.joinClusterOf(context, answer)),
     ),
     joinWhatIsThere: assign(({ context }) => c.joinWhatIsThere(context)),
-    noteAnswer: assign(on<"clusterHeard", Partial<ManagerContext>>(c.noteAnswer)),
+    noteAnswer: assign(on<"clusterAnswered", Partial<ManagerContext>>(c.noteAnswer)),
     propose: assign(({ context }) => c.propose(context)),
-    accept: assign(on<"clusterHeard", Partial<ManagerContext>>(c.accept)),
+    accept: assign(on<"clusterAnswered", Partial<ManagerContext>>(c.accept)),
     begin: assign(({ context }) => c.begin(context)),
     makeCluster: assign(({ context }) => c.makeCluster(context)),
     adopt: assign(withState(c.adopt)),
     adoptCluster: assign(
-      on<"clusterHeard", Partial<ManagerContext>>((context, { answer }) =>
+      on<"clusterAnswered", Partial<ManagerContext>>((context, { answer }) =>
         answer.state === null ? {} : c.adopt(context, answer.state),
       ),
     ),
@@ -253,7 +253,7 @@ export const managerMachine = managerSetup.createMachine({
       entry: [askAll],
       after: { surveyTime: { target: "enabled", actions: ["makeCluster", "save", "apply", answerOk] } },
       on: {
-        clusterHeard: [
+        clusterAnswered: [
           { guard: "isOwnPlace", target: "joining.requesting", actions: ["joinCluster"] },
           {
             guard: "isTaken",
@@ -261,7 +261,7 @@ export const managerMachine = managerSetup.createMachine({
             actions: [
               {
                 type: "answer",
-                params: on<"clusterHeard", CallAnswerParams>((context, { answer }) =>
+                params: on<"clusterAnswered", CallAnswerParams>((context, { answer }) =>
                   c.refuse(
                     context,
                     "ALREADY_ENABLED",
@@ -283,12 +283,12 @@ export const managerMachine = managerSetup.createMachine({
     forming: {
       description: "makes the cluster with the other first members, or joins it",
       // A node that was started earlier hears of this one without asking again.
-      entry: ["endChange", askAll, "tellMembers"],
+      entry: ["endChange", askAll, "notifyMembers"],
       initial: "asking",
       states: {
         asking: {
           after: { surveyTime: [allAccepted, ...proposeOrAsk] },
-          on: { clusterHeard: { guard: "isLastAnswer", target: "answered", actions: ["noteAnswer"] } },
+          on: { clusterAnswered: { guard: "isLastAnswer", target: "answered", actions: ["noteAnswer"] } },
         },
         answered: {
           after: {
@@ -301,10 +301,10 @@ export const managerMachine = managerSetup.createMachine({
         },
       },
       on: {
-        clusterHeard: [
+        clusterAnswered: [
           { guard: "hasTakenIn", target: "enabled", actions: ["adoptCluster", "save", "apply"] },
           { guard: "completes", ...begun },
-          { guard: "isProposal", actions: ["accept", "save", "tellMembers"] },
+          { guard: "isProposal", actions: ["accept", "save", "notifyMembers"] },
           { actions: ["noteAnswer"] },
         ],
         enable: { actions: [refuseBusy] },
@@ -338,7 +338,7 @@ export const managerMachine = managerSetup.createMachine({
             },
           },
           on: {
-            clusterHeard: [
+            clusterAnswered: [
               { guard: "isTargetEnabled", target: "requesting", actions: ["joinCluster"] },
               {
                 guard: "isTarget",

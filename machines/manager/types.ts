@@ -65,7 +65,7 @@ export type ManagerEvent =
   | { readonly type: "enable"; readonly req: number; readonly timeoutMs: number }
   | { readonly type: "join"; readonly req: number; readonly target: NodeName; readonly timeoutMs: number }
   // from other nodes
-  | { readonly type: "clusterHeard"; readonly answer: ClusterAnswer }
+  | { readonly type: "clusterAnswered"; readonly answer: ClusterAnswer }
   /** How the root ensemble answered the request to join. */
   | {
       readonly type: "joinAnswered";

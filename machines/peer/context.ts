@@ -5,7 +5,7 @@ import type { ReplyBody } from "#machines/protocol/messages";
 import type { Round } from "#machines/protocol/quorum";
 import { restartWaitMs } from "#machines/protocol/settings";
 import { factsIn, isTrustedBy, knownFact, leaderIn } from "./guards.ts";
-import { nothingHeard } from "./members.ts";
+import { initialLeadership } from "./members.ts";
 import type { PeerContext, PeerEventOf, PeerInput, PeerReply, PeerUpdate } from "./types.ts";
 
 const nothingCopied = { runningSeq: 0, completeSeq: 0 };
@@ -18,17 +18,17 @@ export function initialContext(input: PeerInput): PeerContext {
     fact: initialFact([]),
     trusted: false,
     restartWaitMs: 0,
-    heard: null,
+    probedFact: null,
     epochSeen: 0,
     leader: "",
-    leaderHeardAt: 0,
+    leaderContactAt: 0,
     leasePromise: null,
     round: null,
     expectedReplyKind: "probed",
     job: 0,
     nextReq: input.firstReq,
     seed: input.seed,
-    leadership: nothingHeard,
+    leadership: initialLeadership,
     copy: nothingCopied,
   };
 }
@@ -77,22 +77,22 @@ export function candidacy(context: PeerContext): PeerUpdate {
 /** PROTOCOL R4: the candidate goes on from the newest fact among its own and those promised with. */
 export function adoptNewestFact(context: PeerContext, replies: readonly PeerReply[]): PeerUpdate {
   const fact = newestFact(context.fact, factsIn(replies));
-  return { trusted: isTrustedBy(context, fact), fact, heard: null };
+  return { trusted: isTrustedBy(context, fact), fact, probedFact: null };
 }
 
-/** Facts heard in probes say whom to ask next; they are not stored. */
-export function noteHeardFacts(context: PeerContext, replies: readonly PeerReply[]): PeerUpdate {
+/** The facts in probe replies name the peers to ask next. They are not stored. */
+export function noteProbedFacts(context: PeerContext, replies: readonly PeerReply[]): PeerUpdate {
   const epochSeen = replies.reduce((highest, reply) => Math.max(highest, reply.epoch), context.epochSeen);
-  return { heard: knownFact(context, replies), epochSeen };
+  return { probedFact: knownFact(context, replies), epochSeen };
 }
 
 /** Waiting for the commit of the leader that the probe found. */
-export function followHeardLeader(context: PeerContext, replies: readonly PeerReply[]): PeerUpdate {
+export function followProbedLeader(context: PeerContext, replies: readonly PeerReply[]): PeerUpdate {
   return { leader: leaderIn(context, replies) };
 }
 
 export function acceptNewEpoch(_context: PeerContext, event: PeerEventOf<"newEpoch">): PeerUpdate {
-  return { leader: event.from, leaderHeardAt: event.at };
+  return { leader: event.from, leaderContactAt: event.at };
 }
 
 /** HAZARDS P3: only ever a newer fact, or the same one again as a heartbeat. */
@@ -107,10 +107,10 @@ export function acceptCommit(context: PeerContext, event: PeerEventOf<"commit">)
     promised: fact.epoch > context.promised.epoch ? { epoch: fact.epoch, candidate: from } : context.promised,
     ...(fact.epoch > context.promised.epoch ? forgetCopy(context) : {}),
     fact: order > 0 ? fact : context.fact,
-    heard: null,
+    probedFact: null,
     epochSeen: Math.max(context.epochSeen, fact.epoch),
     leader: from,
-    leaderHeardAt: event.at,
+    leaderContactAt: event.at,
     leasePromise: leaseMs > 0 ? { to: from, id: context.nextReq } : context.leasePromise,
     restartWaitMs: Math.max(context.restartWaitMs, restartWaitMs(context.settings)),
     nextReq: context.nextReq + 1,
@@ -123,7 +123,7 @@ export function beginEpoch(context: PeerContext): PeerUpdate {
   invariant(promised.candidate === self, "only the promised candidate leads");
   invariant(promised.epoch > context.fact.epoch, "a new leader's epoch is above every fact it adopted");
   const fact: Fact = { ...context.fact, epoch: promised.epoch, seq: 1, leader: self };
-  return { fact, leader: self, leasePromise: null, leadership: nothingHeard };
+  return { fact, leader: self, leasePromise: null, leadership: initialLeadership };
 }
 
 /** A copy that begins before the first commit of this epoch has no fact to name. */

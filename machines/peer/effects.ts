@@ -20,12 +20,12 @@ export function nack(context: PeerContext, event: ReplyAddress, reason: NackReas
 
 export function answerProbe(context: PeerContext, event: PeerEventOf<"probe">): AnswerParams {
   const leads = context.leader === context.self;
-  const heardAt = Math.max(context.leaderHeardAt, event.contactAt);
+  const lastContactAt = Math.max(context.leaderContactAt, event.contactAt);
   return answer(context, event, {
     kind: "probed",
     fact: context.fact,
     leader: context.leader,
-    leaderAgeMs: leads || context.leader === "" ? 0 : Math.max(0, Math.floor(event.at - heardAt)),
+    leaderAgeMs: leads || context.leader === "" ? 0 : Math.max(0, Math.floor(event.at - lastContactAt)),
     trusted: context.trusted,
   });
 }

@@ -101,8 +101,8 @@ export function isTrustedBy(
   newer: Pick<Fact, "joined">,
 ): boolean {
   if (!trusted || promised.epoch === 0) return trusted;
-  const [known, told] = [joinedAt(fact, self), joinedAt(newer, self)];
-  return sameBallot(known, told) || (fact.leader === "" && told.epoch < known.epoch);
+  const [known, reported] = [joinedAt(fact, self), joinedAt(newer, self)];
+  return sameBallot(known, reported) || (fact.leader === "" && reported.epoch < known.epoch);
 }
 
 /** With what the answers to a probe say. */
@@ -123,7 +123,7 @@ export function mustCopyAgain(context: PeerContext, event: PeerEventOf<"commit">
 
 /** The newest fact known, for finding peers: never stored from a probe. */
 export function knownFact(context: PeerContext, replies: readonly PeerReply[] = []): Fact {
-  const own = context.heard === null ? context.fact : newestFact(context.fact, [context.heard]);
+  const own = context.probedFact === null ? context.fact : newestFact(context.fact, [context.probedFact]);
   return newestFact(own, factsIn(replies));
 }
 

@@ -157,9 +157,9 @@ const views = peerSetup.createStateConfig({
      */
     leaving: {
       entry: ["drain"],
-      after: { drainTimeout: { target: "#peer.stopped", actions: [handOverOutside, "tellRemoved"] } },
+      after: { drainTimeout: { target: "#peer.stopped", actions: [handOverOutside, "notifyRemoved"] } },
       on: {
-        drained: { target: "#peer.stopped", actions: [handOverOutside, "tellRemoved"] },
+        drained: { target: "#peer.stopped", actions: [handOverOutside, "notifyRemoved"] },
         updateMembers: { actions: [refuseChange] },
       },
     },

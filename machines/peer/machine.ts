@@ -52,7 +52,7 @@ export const peerMachine = peerSetup.createMachine({
     settingsChanged: { actions: ["takeSettings"] },
     treeCorrupted: { target: ".repair" },
     backendReset: { target: ".probe" },
-    removed: { target: ".stopped", actions: ["tellRemoved"] },
+    removed: { target: ".stopped", actions: ["notifyRemoved"] },
     stop: { target: ".stopped" },
   },
   states: {
@@ -90,7 +90,7 @@ export const peerMachine = peerSetup.createMachine({
       states: {
         deciding: {
           always: [
-            { guard: "isRemoved", target: "#peer.stopped", actions: ["tellRemoved"] },
+            { guard: "isRemoved", target: "#peer.stopped", actions: ["notifyRemoved"] },
             { guard: "isPending", target: "#peer.pending" },
             { target: "asking" },
           ],
@@ -101,12 +101,12 @@ export const peerMachine = peerSetup.createMachine({
           after: { quorumTimeout: { actions: ["giveUpRound"] } },
           on: {
             quorumMet: [
-              { guard: "isOutsider", target: "deciding", actions: ["noteHeardFacts"] },
-              { guard: "hasLeader", target: "#peer.following", actions: ["noteHeardFacts", "followHeardLeader"] },
-              { guard: "hasLostTrust", target: "#peer.exchange", actions: ["noteHeardFacts"] },
-              { target: "#peer.election", actions: ["noteHeardFacts"] },
+              { guard: "isOutsider", target: "deciding", actions: ["noteProbedFacts"] },
+              { guard: "hasLeader", target: "#peer.following", actions: ["noteProbedFacts", "followProbedLeader"] },
+              { guard: "hasLostTrust", target: "#peer.exchange", actions: ["noteProbedFacts"] },
+              { target: "#peer.election", actions: ["noteProbedFacts"] },
             ],
-            timeout: { target: "delaying", actions: ["noteHeardFacts"] },
+            timeout: { target: "delaying", actions: ["noteProbedFacts"] },
           },
         },
         delaying: { after: { probeDelay: { target: "deciding" } } },
@@ -118,9 +118,9 @@ export const peerMachine = peerSetup.createMachine({
       description: "waits to be taken in",
       after: {
         pendingTimeout: [
-          // It was told of an ensemble once, and may have been left out since: nobody else will tell it (HAZARDS P13).
-          { guard: "hasHeardLeader", target: "#peer.probe.asking", actions: ["forgetHeard"] },
-          { target: "probe", actions: ["forgetHeard"] },
+          // This peer once had a leader, and may have been removed since. Only a probe can show that (HAZARDS P13).
+          { guard: "hasHadLeader", target: "#peer.probe.asking", actions: ["forgetProbedFact"] },
+          { target: "probe", actions: ["forgetProbedFact"] },
         ],
       },
       on: {
@@ -280,9 +280,9 @@ export const peerMachine = peerSetup.createMachine({
         quorumMet: [
           { guard: "mayLead", target: "prelead", actions: ["adoptNewestFact", "saveRecord"] },
           { guard: "hasPromises", target: "probe", actions: ["adoptNewestFact", "saveRecord"] },
-          { target: "probe", actions: ["noteHeardFacts"] },
+          { target: "probe", actions: ["noteProbedFacts"] },
         ],
-        timeout: { target: "probe", actions: ["noteHeardFacts"] },
+        timeout: { target: "probe", actions: ["noteProbedFacts"] },
       },
     },
 

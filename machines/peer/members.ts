@@ -12,12 +12,12 @@ import * as views from "#machines/protocol/views";
 import type { ChangeAnswer, Leadership, PeerContext, PeerEventOf, PeerUpdate } from "./types.ts";
 
 /** How many commits are sent to a peer that was removed before it has to find out by asking. */
-const tellRounds = 10;
+const removalNotices = 10;
 /** ... and how many pass before: rounds under way still want its answers (PROTOCOL R13). */
 const quietRounds = 2;
 
-/** Of a leader whose epoch begins: nobody has said anything yet. */
-export const nothingHeard = {
+/** At the start of an epoch, no follower has replied yet. */
+export const initialLeadership = {
   ackedSeqByPeer: {},
   copied: {},
   synced: false,
@@ -166,11 +166,11 @@ export function askFor(context: PeerContext): PeerUpdate {
 /** The round that has met its quorum was for the fact that it asked for, which need not be the present one. */
 export function noteCommitted(context: PeerContext): PeerUpdate {
   const { askedSeq, removedPeers, removalNoticesLeft } = context.leadership;
-  const isTold = removedPeers.length > 0 && removalNoticesLeft <= 1;
+  const isLastNotice = removedPeers.length > 0 && removalNoticesLeft <= 1;
   return withNews(context, {
     committedSeq: askedSeq,
     removalNoticesLeft: Math.max(0, removalNoticesLeft - 1),
-    ...(isTold ? { removedPeers: [] } : {}),
+    ...(isLastNotice ? { removedPeers: [] } : {}),
   });
 }
 
@@ -204,21 +204,21 @@ export function takeNewView({ fact }: PeerContext): PeerUpdate {
 export function endChange(context: PeerContext): PeerUpdate {
   const { fact } = context;
   const removedPeers = membersOf(fact.pending.views).filter((peer) => !isMember(peer, fact.views));
-  const news = { change: 0, removedPeers, removalNoticesLeft: quietRounds + tellRounds };
+  const news = { change: 0, removedPeers, removalNoticesLeft: quietRounds + removalNotices };
   return { fact: views.clearPending(fact), ...withNews(context, news) };
 }
 
 // ------------------------------------------------------------------------------------------------------------- effects
 
 /**
- * Whom a commit is sent to beside the members: peers that are to become members; those of the old view while they still
- * count for data; and for a while those that are members no more.
+ * A commit also goes to some peers that are not members. These are future members, and old members that still count
+ * for data. Removed peers get a few more commits.
  */
-export function alsoTold({ fact, leadership }: PeerContext): readonly PeerId[] {
+export function extraRecipients({ fact, leadership }: PeerContext): readonly PeerId[] {
   const { removedPeers, removalNoticesLeft } = leadership;
   const stage = views.stageOf(fact);
   if (stage === "proposed" || stage === "settling") return membersOf(fact.pending.views);
-  return removalNoticesLeft <= tellRounds ? removedPeers : [];
+  return removalNoticesLeft <= removalNotices ? removedPeers : [];
 }
 
 /**

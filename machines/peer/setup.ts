@@ -60,8 +60,10 @@ function ask(
   const also = isCommit ? [] : membersOf(isProbe ? fact.views : known.views);
   const sent = sendAll<AskParams["ask"], ReplyBody>(question, { self, views, req: nextReq, also });
   enqueue.assign(change.roundOpened(context, sent.round, expectedReplyKind));
-  const told = isCommit ? members.alsoTold(context).filter((peer) => peer !== self && !sent.to.includes(peer)) : [];
-  enqueue({ type: "ask", params: { req: sent.round.req, to: [...sent.to, ...told], ask: sent.message } });
+  const extra = isCommit
+    ? members.extraRecipients(context).filter((peer) => peer !== self && !sent.to.includes(peer))
+    : [];
+  enqueue({ type: "ask", params: { req: sent.round.req, to: [...sent.to, ...extra], ask: sent.message } });
   endRound(enqueue, sent.end);
 }
 
@@ -93,7 +95,7 @@ const base = setup({
   guards: {
     isPending: ({ context }) => guard.isPending(context),
     isOutsider: on<"quorumMet", boolean>((context, event) => guard.isPending(context, event.replies)),
-    hasHeardLeader: ({ context }) => context.fact.leader !== "",
+    hasHadLeader: ({ context }) => context.fact.leader !== "",
     isRemoved: ({ context }) => guard.isRemoved(context),
     isRemoval: on<"commit", boolean>(guard.isRemoval),
     isUntrusted: ({ context }) => guard.isUntrusted(context),
@@ -175,7 +177,7 @@ const base = setup({
     drain: () => {},
     answerChange: (_: unknown, _params: ChangeAnswer) => {},
     /** This peer is no member any more, and stops. */
-    tellRemoved: () => {},
+    notifyRemoved: () => {},
 
     // changes
     load: assign(on<"ready", PeerUpdate>(change.load)),
@@ -189,11 +191,11 @@ const base = setup({
     adoptNewestFact: assign(
       on<"quorumMet", PeerUpdate>((context, event) => change.adoptNewestFact(context, event.replies)),
     ),
-    noteHeardFacts: assign(
-      on<"quorumMet", PeerUpdate>((context, event) => change.noteHeardFacts(context, event.replies)),
+    noteProbedFacts: assign(
+      on<"quorumMet", PeerUpdate>((context, event) => change.noteProbedFacts(context, event.replies)),
     ),
-    followHeardLeader: assign(
-      on<"quorumMet", PeerUpdate>((context, event) => change.followHeardLeader(context, event.replies)),
+    followProbedLeader: assign(
+      on<"quorumMet", PeerUpdate>((context, event) => change.followProbedLeader(context, event.replies)),
     ),
     acceptNewEpoch: assign(on<"newEpoch", PeerUpdate>(change.acceptNewEpoch)),
     acceptCommit: assign(on<"commit", PeerUpdate>(change.acceptCommit)),
@@ -211,7 +213,7 @@ const base = setup({
     beginCopy: assign(({ context }) => change.beginCopy(context)),
     forgetCopy: assign(({ context }) => change.forgetCopy(context)),
     endCopy: assign(({ context }) => change.endCopy(context)),
-    forgetHeard: assign({ heard: null }),
+    forgetProbedFact: assign({ probedFact: null }),
     noteGrant: assign(on<"reply", PeerUpdate>(members.noteGrant)),
     noteSilentNodes: assign(on<"commitDue", PeerUpdate>(members.noteSilentNodes)),
     noteCommitted: assign(({ context }) => members.noteCommitted(context)),

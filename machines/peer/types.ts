@@ -27,7 +27,7 @@ export interface PeerInput {
   readonly seed: number;
 }
 
-/** What a leader has heard from its followers, and of its change of the members. */
+/** The replies of a leader's followers, and the state of its change of the members. */
 export interface Leadership {
   /** The newest fact of this epoch that each follower has taken, by its seq. */
   readonly ackedSeqByPeer: Readonly<Record<PeerId, number>>;
@@ -59,14 +59,14 @@ export interface PeerContext {
   readonly fact: Fact;
   readonly trusted: boolean;
   readonly restartWaitMs: number;
-  /** The newest fact heard in probe replies: says whom to ask, is never stored (PROTOCOL R4). */
-  readonly heard: Fact | null;
+  /** The newest fact in probe replies. It names the peers to ask, and is never stored (PROTOCOL R4). */
+  readonly probedFact: Fact | null;
   /** Highest epoch met anywhere (PROTOCOL R5). */
   readonly epochSeen: number;
   /** Whom this peer follows; itself while it leads. */
   readonly leader: PeerId | "";
-  /** When the leader was last heard, by the host's monotonic clock, which stamps events. */
-  readonly leaderHeardAt: number;
+  /** The time of the leader's last message, on the host's monotonic clock. */
+  readonly leaderContactAt: number;
   readonly leasePromise: LeasePromise | null;
   /** The quorum round that the present state awaits, and which kind of body is a vote in it. */
   readonly round: Round<ReplyBody> | null;

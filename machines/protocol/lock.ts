@@ -117,8 +117,8 @@ export interface LockHolders {
 /** What a client says of its session with each renewal; 0 ends it. */
 export interface SessionRenewal {
   readonly ttlMs: number;
-  /** Grants that it has heard of. */
-  readonly heard: readonly string[];
+  /** Grants that the client has received. The leader need not send them again. */
+  readonly knownGrants: readonly string[];
 }
 
 /** Grants to those who waited. */
@@ -174,10 +174,17 @@ export function readLockCommand(bytes: Uint8Array | null): LockCommand | null {
   }
 }
 
+/** On the wire, `knownGrants` has the name that older versions use. */
+export function writeRenewal({ ttlMs, knownGrants }: SessionRenewal): Uint8Array {
+  return toJsonBytes({ ttlMs, heard: knownGrants });
+}
+
 export function readRenewal(bytes: Uint8Array | null): SessionRenewal | null {
-  const { ttlMs, heard } = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
+  const { ttlMs, heard: knownGrants } = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
   const isSound = ttlMs === 0 || isCount(ttlMs, minSessionMs, maxSessionMs);
-  return isSound && Array.isArray(heard) && heard.every(isName) ? { ttlMs: ttlMs as number, heard } : null;
+  return isSound && Array.isArray(knownGrants) && knownGrants.every(isName)
+    ? { ttlMs: ttlMs as number, knownGrants }
+    : null;
 }
 
 // -------------------------------------------------------------------------------------------------------------- guards

@@ -79,11 +79,11 @@ function countIn(views: readonly number[], yes: number, no: number, required: Re
   for (const view of views) {
     const size = countBits(view);
     const majority = (size >> 1) + 1;
-    const heard = countBits(view & yes);
+    const yesVotes = countBits(view & yes);
     const possible = size - countBits(view & no & ~yes);
     const wanted = required === "all" ? size : required === "allOrQuorum" ? Math.max(majority, possible) : majority;
     if (possible < wanted) return "nack";
-    if (heard < wanted) met = false;
+    if (yesVotes < wanted) met = false;
   }
   // No view at all is met by nobody: an empty set of views must never elect or commit anything.
   return views.length === 0 ? "nack" : met ? "met" : "waiting";

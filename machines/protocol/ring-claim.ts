@@ -50,10 +50,10 @@ function claimed(before: readonly NodeName[], nodes: readonly NodeName[], spacin
   const isGood = (owners: Owners): boolean =>
     conflictsOf(owners, spacing) === 0 && spreadOf(owners, nodes) <= tolerated;
   if (isGood(plain)) return plain;
-  const mend = (owners: Owners): Owners => balanced(repaired(owners, before, nodes, spacing), nodes, spacing);
+  const adjusted = (owners: Owners): Owners => balanced(repaired(owners, before, nodes, spacing), nodes, spacing);
   const anew = closest(arranged(nodes, before.length, spacing), before, nodes);
   // The shares first, whatever that does to the spacing; the search then mostly exchanges.
-  const rest = [mend(plain), mend(balanced(plain, nodes, 1)), anew].filter(isGood);
+  const rest = [adjusted(plain), adjusted(balanced(plain, nodes, 1)), anew].filter(isGood);
   if (rest.length > 0) return rest.reduce((best, one) => (moved(one, before) < moved(best, before) ? one : best));
   return conflictsOf(plain, spacing) === 0 ? plain : anew;
 }

@@ -109,7 +109,7 @@ export class Admin {
     },
   };
 
-  heard(batch: Batch, done: AdminDone): void {
+  receive(batch: Batch, done: AdminDone): void {
     const open = this.#open.get(done.id);
     if (open === undefined || open.node !== batch.sender) return;
     const { code, message, result } = done;

@@ -145,26 +145,26 @@ function dispatch(
   for (const message of batch.messages) {
     switch (message.type) {
       case "response":
-        requests.heard(batch, message);
+        requests.receive(batch, message);
         break;
       case "located":
         // A node speaks for itself only.
         if (message.node !== batch.sender) break;
-        locator.heard(batch, message);
-        surveys.heard(message);
+        locator.receive(batch, message);
+        surveys.receive(message);
         ringRequests.located(message);
         break;
       case "ringResponse":
-        ringRequests.heard(batch, message);
+        ringRequests.receive(batch, message);
         break;
       case "lockGranted":
-        locks.heard(message);
+        locks.receive(message);
         break;
       case "change":
         watches.heard(message);
         break;
       case "adminDone":
-        admin.heard(batch, message);
+        admin.receive(batch, message);
         break;
       default:
         // Nothing else is meant for a client.

@@ -9,7 +9,7 @@ type ConnectionListener = (event: ConnectionEvent) => void;
 export class ConnectionWatch {
   readonly #clock: Clock;
   readonly #log: Log | undefined;
-  readonly #listeners = new Set<{ readonly tell: ConnectionListener; told: boolean | undefined }>();
+  readonly #listeners = new Set<{ readonly notify: ConnectionListener; lastNotified: boolean | undefined }>();
   isConnected = true;
   losses = 0;
   #isClosed = false;
@@ -20,13 +20,13 @@ export class ConnectionWatch {
   }
 
   /** @returns a function that ends it. @throws QuorateError INVALID_ARGUMENT, CLOSED */
-  add(tell: ConnectionListener): () => void {
-    checkListener("watchConnection", tell);
+  add(notify: ConnectionListener): () => void {
+    checkListener("watchConnection", notify);
     if (this.#isClosed) throw closed();
-    const listener = { tell, told: undefined };
+    const listener = { notify, lastNotified: undefined };
     this.#listeners.add(listener);
     // Not within the caller's turn: it has no way to stop the watch yet.
-    this.#clock.defer(() => this.#tell());
+    this.#clock.defer(() => this.#notify());
     return () => void this.#listeners.delete(listener);
   }
 
@@ -34,7 +34,7 @@ export class ConnectionWatch {
     if (connected === this.isConnected) return;
     this.isConnected = connected;
     if (!connected) this.losses += 1;
-    this.#tell();
+    this.#notify();
   }
 
   close(): void {
@@ -42,13 +42,13 @@ export class ConnectionWatch {
     this.#listeners.clear();
   }
 
-  #tell(): void {
+  #notify(): void {
     const connected = this.isConnected;
     for (const listener of this.#listeners) {
-      if (listener.told === connected) continue;
-      listener.told = connected;
+      if (listener.lastNotified === connected) continue;
+      listener.lastNotified = connected;
       try {
-        listener.tell({ connected });
+        listener.notify({ connected });
       } catch (error) {
         this.#log?.write("error", "a listener of the connection has thrown", { error: String(error) });
       }

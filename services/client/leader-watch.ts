@@ -18,8 +18,8 @@ export const maxWatchPauseMs = 1000;
 const silentSurveysToLose = 2;
 
 interface LeaderListener {
-  readonly tell: (event: LeaderEvent) => void;
-  told: LeaderEvent | undefined;
+  readonly notify: (event: LeaderEvent) => void;
+  lastNotified: LeaderEvent | undefined;
 }
 
 interface WatchedEnsemble {
@@ -48,8 +48,8 @@ export class LeaderWatch {
   }
 
   /** @returns a function that ends this listener's watch; further calls of it do nothing. @throws QuorateError INVALID_ARGUMENT, CLOSED */
-  add(ensemble: EnsembleName, tell: (event: LeaderEvent) => void): () => void {
-    checkListener("watchLeader", tell);
+  add(ensemble: EnsembleName, notify: (event: LeaderEvent) => void): () => void {
+    checkListener("watchLeader", notify);
     if (this.#isClosed) throw closed();
     let watched = this.#watched.get(ensemble);
     const isNew = watched === undefined;
@@ -65,11 +65,11 @@ export class LeaderWatch {
       this.#watched.set(ensemble, watched);
     }
     const at = watched;
-    const listener: LeaderListener = { tell, told: undefined };
+    const listener: LeaderListener = { notify, lastNotified: undefined };
     at.listeners.add(listener);
     if (isNew) void this.#ask(at);
     // Not within the caller's turn: it has no way to stop the watch yet.
-    else this.#ports.clock.defer(() => this.#tell(at));
+    else this.#ports.clock.defer(() => this.#notify(at));
     return () => {
       at.listeners.delete(listener);
       if (at.listeners.size === 0 && this.#watched.get(ensemble) === at) this.#drop(at);
@@ -91,13 +91,13 @@ export class LeaderWatch {
     const { clock, deadlines, surveys } = this.#ports;
     const answers = await surveys.once(watched.ensemble, surveyMs);
     if (this.#watched.get(watched.ensemble) !== watched) return;
-    this.#heard(watched, answers);
+    this.#onAnswers(watched, answers);
     if (this.#watched.get(watched.ensemble) !== watched) return;
     watched.timer = deadlines.set(clock.now() + watched.pauseMs, () => void this.#ask(watched));
     watched.pauseMs = Math.min(maxWatchPauseMs, watched.pauseMs * 1.5);
   }
 
-  #heard(watched: WatchedEnsemble, answers: Answers): void {
+  #onAnswers(watched: WatchedEnsemble, answers: Answers): void {
     const { ensemble, state } = watched;
     const known = state?.leader ?? null;
     const serving = servingPeer(answers, ensemble);
@@ -126,18 +126,18 @@ export class LeaderWatch {
     if (state !== undefined && state.leader === event.leader && state.epoch === event.epoch) return;
     watched.state = event;
     watched.pauseMs = minWatchPauseMs;
-    this.#tell(watched);
+    this.#notify(watched);
   }
 
-  /** Each listener hears each state once. */
-  #tell(watched: WatchedEnsemble): void {
+  /** Each listener receives each state once. */
+  #notify(watched: WatchedEnsemble): void {
     const { state } = watched;
     if (state === undefined) return;
     for (const listener of [...watched.listeners]) {
-      if (listener.told === state || !watched.listeners.has(listener)) continue;
-      listener.told = state;
+      if (listener.lastNotified === state || !watched.listeners.has(listener)) continue;
+      listener.lastNotified = state;
       try {
-        listener.tell(state);
+        listener.notify(state);
       } catch (error) {
         // What a listener throws is its own: it ends neither the other listeners nor the watch.
         this.#ports.log?.write("error", "a leader watcher threw", { ensemble: watched.ensemble, error: String(error) });

@@ -48,7 +48,7 @@ export interface KnownLeader {
 /** The leader's clock, as it was told last, and when. */
 export interface NodeTime {
   seconds: number;
-  heardAt: Instant;
+  receivedAt: Instant;
 }
 
 /** Somebody who waits for a leader: told once, and no longer a waiter then. */
@@ -130,8 +130,8 @@ export class Locator {
   }
 
   /** An answer to any `locate`, a survey's too. */
-  heard(batch: Batch, located: Located): void {
-    const time: NodeTime = { seconds: located.nodeTime, heardAt: readInstant(this.#ports.clock) };
+  receive(batch: Batch, located: Located): void {
+    const time: NodeTime = { seconds: located.nodeTime, receivedAt: readInstant(this.#ports.clock) };
     for (const status of located.peers) {
       const entry = this.#entries.get(status.ensemble);
       if (entry === undefined) continue;

@@ -37,12 +37,12 @@ export class Observers {
         if (observer !== undefined) observers.push(observer);
       });
     if (observers.length === 0) return undefined;
-    const tell = (one: (observer: RequestObserver) => void): void => {
+    const notify = (one: (observer: RequestObserver) => void): void => {
       for (const observer of observers) safely(() => one(observer));
     };
     return {
-      sent: (leader) => tell((observer) => observer.sent(leader)),
-      ended: (error) => tell((observer) => observer.ended(error)),
+      sent: (leader) => notify((observer) => observer.sent(leader)),
+      ended: (error) => notify((observer) => observer.ended(error)),
     };
   }
 }

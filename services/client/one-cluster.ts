@@ -22,7 +22,7 @@ export interface OneClusterPorts {
 export class OneCluster {
   readonly #ports: OneClusterPorts;
   #id = "";
-  #other = { id: "", node: "", heardAtMs: -Infinity };
+  #other = { id: "", node: "", seenAtMs: -Infinity };
   #lookedAtMs = -Infinity;
 
   constructor(ports: OneClusterPorts) {
@@ -36,17 +36,17 @@ export class OneCluster {
       this.#id = cluster;
       return true;
     }
-    this.#other = { id: cluster, node: sender, heardAtMs: this.#ports.clock.now() };
+    this.#other = { id: cluster, node: sender, seenAtMs: this.#ports.clock.now() };
     return false;
   }
 
   /** Before anything is sent for a call. @returns SPLIT_CLUSTER while another cluster answers, too. */
   refusal(): QuorateError | null {
     const { cluster, bus, clock, nextId } = this.#ports;
-    const { id, node, heardAtMs } = this.#other;
+    const { id, node, seenAtMs } = this.#other;
     if (id === "") return null;
     const now = clock.now();
-    if (now - heardAtMs > splitMs) return null;
+    if (now - seenAtMs > splitMs) return null;
     if (now - this.#lookedAtMs > lookMs) {
       this.#lookedAtMs = now;
       bus.publish({ kind: "discover" }, [{ type: "locate", id: nextId(), ensemble: null }]);

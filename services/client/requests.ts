@@ -210,7 +210,7 @@ export class Requests {
   /** Undefined too when the leader's time was told long ago: the client asks for it again. */
   #leaderOf(ensemble: EnsembleName, now: Instant): KnownLeader | undefined {
     const leader = this.#ports.locator.leaderOf(ensemble);
-    if (leader === undefined || elapsedBetween(leader.time.heardAt, now) <= nodeTimeMs) return leader;
+    if (leader === undefined || elapsedBetween(leader.time.receivedAt, now) <= nodeTimeMs) return leader;
     this.#ports.locator.invalidateLeader(ensemble, leader);
     return undefined;
   }
@@ -360,14 +360,14 @@ export class Requests {
   // ---------------------------------------------------------------------------------------------------------- answers
 
   /** An answer of a node. Answers to nothing, and of nodes that were not asked, are dropped. */
-  heard(batch: Batch, response: ClientResponse): void {
+  receive(batch: Batch, response: ClientResponse): void {
     const attempt = this.#open.get(response.id);
     if (attempt === undefined || attempt === unsent || attempt.leader.node !== batch.sender) return;
     const { operation, leader } = attempt;
     this.#forget(attempt);
     if (batch.boot === leader.boot && response.nodeTime > leader.time.seconds) {
       leader.time.seconds = response.nodeTime;
-      leader.time.heardAt = readInstant(this.#ports.clock);
+      leader.time.receivedAt = readInstant(this.#ports.clock);
     }
     // Only the boot that was meant can have executed it, and no other can tell whether it did (HAZARDS P20).
     const code = batch.boot === leader.boot ? response.code : "UNKNOWN_OUTCOME";

@@ -14,8 +14,8 @@ import { onAbort } from "./abort.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
 import * as ends from "./call-errors.ts";
 
-/** Pause between two questions who is there, while nobody is known. */
-const seekEveryMs = 100;
+/** The pause between two `locate` requests, while no node is known. */
+const locateEveryMs = 100;
 /** How often it is asked otherwise, while requests are made: nodes come back. */
 const refreshEveryMs = 10_000;
 /** After this part of its time a request looks whether its node is there at all; and how long that node has to say so. */
@@ -69,8 +69,8 @@ export class RingRequests {
   readonly #nodes = new Map<NodeName, number>();
   #ready: number[] = [];
   #scheduled = false;
-  #seeking: Deadline | undefined;
-  #soughtAtMs = Number.NEGATIVE_INFINITY;
+  #nextLocate: Deadline | undefined;
+  #locatedAtMs = Number.NEGATIVE_INFINITY;
   #turn = 0;
   #lastId = 0;
   #closed = false;
@@ -111,11 +111,11 @@ export class RingRequests {
     });
   }
 
-  heard(batch: Batch, response: RingResponse): void {
+  receive(batch: Batch, response: RingResponse): void {
     const open = this.#open.get(response.id);
     // Late, repeated, or of a node that was not asked.
     if (open === undefined || !open.asked.has(batch.sender)) return;
-    this.#heardFrom(batch.sender);
+    this.#noteContact(batch.sender);
     if (response.parts <= 1) return this.#settle(response.id, response, response.replies);
     // Of two nodes that ran it, the parts of one.
     if (open.parts === undefined || open.parts.from !== batch.sender)
@@ -134,7 +134,7 @@ export class RingRequests {
   /** Any answer to a `locate` says that its node is there; one that is in no cluster and holds nothing knows no ring. */
   located({ node, membership, peers }: Located): void {
     if (membership === null && peers.length === 0) return;
-    this.#heardFrom(node);
+    this.#noteContact(node);
     if (this.#ready.length > 0) this.#schedule();
   }
 
@@ -148,7 +148,7 @@ export class RingRequests {
     }
   }
 
-  #heardFrom(node: NodeName): void {
+  #noteContact(node: NodeName): void {
     this.#nodes.set(node, this.#ports.clock.now());
   }
 
@@ -223,7 +223,7 @@ export class RingRequests {
     this.#ready = [];
     if (ids.length === 0) return;
     const nodes = [...this.#nodes.keys()];
-    if (this.#ports.clock.now() - this.#soughtAtMs > refreshEveryMs) this.#locate();
+    if (this.#ports.clock.now() - this.#locatedAtMs > refreshEveryMs) this.#locate();
     this.#turn += 1;
     const node = nodes[this.#turn % nodes.length];
     if (node === undefined) {
@@ -274,18 +274,18 @@ export class RingRequests {
   }
 
   #waitForLeader(): void {
-    if (this.#seeking !== undefined) return;
+    if (this.#nextLocate !== undefined) return;
     const { clock, deadlines } = this.#ports;
-    if (clock.now() > this.#soughtAtMs) this.#locate();
-    this.#seeking = deadlines.set(clock.now() + seekEveryMs, () => {
-      this.#seeking = undefined;
+    if (clock.now() > this.#locatedAtMs) this.#locate();
+    this.#nextLocate = deadlines.set(clock.now() + locateEveryMs, () => {
+      this.#nextLocate = undefined;
       if (this.#ready.length > 0) this.#flush();
     });
   }
 
   #locate(): void {
     const { bus, clock, nextId } = this.#ports;
-    this.#soughtAtMs = clock.now();
+    this.#locatedAtMs = clock.now();
     bus.publish({ kind: "discover" }, [{ type: "locate", id: nextId(), ensemble: null }]);
   }
 }

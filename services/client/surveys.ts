@@ -91,7 +91,7 @@ export class Surveys {
     }
   }
 
-  heard(located: Located): void {
+  receive(located: Located): void {
     const survey = this.#open.get(located.id);
     if (survey === undefined) return;
     survey.answers.set(located.node, located);

@@ -141,7 +141,7 @@ export class Handshake {
     // An answer names no address. Its sender runs, and hears what comes under its name.
     const to: Channel = replyTo === "" ? { kind: "peer", node: sender } : { kind: "reply", id: replyTo };
     if (answers.length > 0) this.#ports.bus.publish(to, answers);
-    this.#heardOf(sender);
+    this.#noteNode(sender);
   }
 
   /** Another process has this node's name. One of the two ends. */
@@ -190,10 +190,10 @@ export class Handshake {
 
   /** Nobody subscribes there. */
   #undelivered(channel: Channel): void {
-    if (channel.kind === "peer") this.#heardOf(channel.node);
+    if (channel.kind === "peer") this.#noteNode(channel.node);
   }
 
-  #heardOf(node: NodeName): void {
+  #noteNode(node: NodeName): void {
     if (this.#silent.delete(node) && this.#silent.size === 0) this.#end?.(null);
   }
 

@@ -117,18 +117,18 @@ export class Identity {
     const { manager, instance } = this.record;
     if (manager?.phase !== "member") return;
     const { id, members, removed } = manager.state;
-    const tell = (message: Message) => this.bus.publish({ kind: "peer", node: sender }, [message]);
+    const sendBack = (message: Message) => this.bus.publish({ kind: "peer", node: sender }, [message]);
     for (const message of messages) {
       if (message.type === "askCluster") {
         const state = { ...emptyState(id, true), members, removed };
-        tell({ type: "knownCluster", node, instance, members: [], state } satisfies KnownCluster);
+        sendBack({ type: "knownCluster", node, instance, members: [], state } satisfies KnownCluster);
       }
       if (message.type !== "knownCluster" || message.state === null) continue;
       if (isSecond(manager.state, message.state, { name: node, instance })) return this.#giveWay(message.state.id);
     }
     if (!wasMadeBefore(cluster, id) || clock.now() - this.#askedOlderAt < askOlderMs) return;
     this.#askedOlderAt = clock.now();
-    tell({ type: "askCluster" });
+    sendBack({ type: "askCluster" });
   }
 
   /** For ever: this directory must not serve when the first cluster is down again. */

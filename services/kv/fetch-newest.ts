@@ -41,7 +41,7 @@ export function fetchNewest(
       return found !== undefined;
     },
     isVote: (body) => body.kind === "objects" && body.trusted && body.objects.some(isSound),
-    heard: (_, body) => {
+    onReply: (_, body) => {
       if (body.kind !== "objects") return;
       for (const object of body.objects)
         if (isSound(object) && (newest === null || compareBallots(object.ballot, newest.ballot) > 0)) newest = object;

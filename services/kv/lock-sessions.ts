@@ -36,7 +36,7 @@ export interface LockSession {
   readonly closed: Set<string>;
   /** Grants from the queue that its client has not confirmed yet. */
   readonly granted: Map<string, Token>;
-  tell: (grant: Omit<LockGranted, "ensemble">) => void;
+  notify: (grant: Omit<LockGranted, "ensemble">) => void;
 }
 
 /** How often time is looked at: sessions end so much later at most. */
@@ -113,21 +113,26 @@ export class LockSessions {
   }
 
   /** @returns null when this user has too many. */
-  renew(name: string, { ttlMs, heard }: SessionRenewal, tell: LockSession["tell"], user: string): Renewed | null {
+  renew(
+    name: string,
+    { ttlMs, knownGrants }: SessionRenewal,
+    notify: LockSession["notify"],
+    user: string,
+  ): Renewed | null {
     if (ttlMs === 0) this.#end(name);
     // A renewal that comes late does not bring it back.
     if (this.#ended.has(name)) return { granted: [] };
     let session = this.#sessions.get(name);
     if (session === undefined) {
       if (!this.#shares.take(user)) return null;
-      session = { user, ttlMs, renewedMs: 0, places: new Map(), closed: new Set(), granted: new Map(), tell };
+      session = { user, ttlMs, renewedMs: 0, places: new Map(), closed: new Set(), granted: new Map(), notify };
       this.#sessions.set(name, session);
     }
     session.ttlMs = ttlMs;
-    session.tell = tell;
+    session.notify = notify;
     // What has passed since the last step counts, too: the next step adds it to the age of every session.
     session.renewedMs = this.#elapsedMs + this.#sinceStep();
-    for (const id of heard) session.granted.delete(id);
+    for (const id of knownGrants) session.granted.delete(id);
     return { granted: [...session.granted].map(([id, token]) => ({ id, token })) };
   }
 

@@ -113,7 +113,7 @@ export class Locks {
     this.#sessions.close();
   }
 
-  renew(session: string, renewal: SessionRenewal, tell: LockSession["tell"], user: string): Renewed | null {
+  renew(session: string, renewal: SessionRenewal, tell: LockSession["notify"], user: string): Renewed | null {
     const renewed = this.#sessions.renew(session, renewal, tell, user);
     if (renewal.ttlMs === 0) this.#sweepQueues();
     return renewed;
@@ -266,13 +266,13 @@ export class Locks {
     if (queue.length === 0) this.#queues.delete(waiter.key);
   }
 
-  /** A grant in doubt can turn out to be stored: then who still waits has the lock, and has to hear of it. */
-  #tellStored(key: string, { holders }: LockRecord): void {
+  /** A grant with an unknown outcome may be stored. Then a waiting claim has the lock, and must be notified. */
+  #notifyStored(key: string, { holders }: LockRecord): void {
     for (const { session, id, token } of holders) {
       const place = this.#sessions.get(session)?.places.get(id);
       if (place?.key !== key) continue;
       this.#leave(place);
-      this.#tell(place, token);
+      this.#notifyGrant(place, token);
     }
   }
 
@@ -303,7 +303,7 @@ export class Locks {
         decision.written?.(isDone);
         if (!isDone) return;
         this.#leave(first);
-        if (!isAsker) this.#tell(first, token);
+        if (!isAsker) this.#notifyGrant(first, token);
         // Others may share it.
         if (this.#nextHolder(key, granted) !== undefined) this.#ports.sweep(key);
       },
@@ -319,11 +319,11 @@ export class Locks {
     return taken <= (record.permits || first.permits) && sizeOf(holders) <= this.#ports.mostBytes() ? first : undefined;
   }
 
-  #tell({ session: name, id }: Waiter, token: Token): void {
+  #notifyGrant({ session: name, id }: Waiter, token: Token): void {
     const session = this.#sessions.get(name);
     if (session === undefined) return;
     session.granted.set(id, token);
-    session.tell({ type: "lockGranted", session: name, id, epoch: token[0], seq: token[1] });
+    session.notify({ type: "lockGranted", session: name, id, epoch: token[0], seq: token[1] });
   }
 
   // ---------------------------------------------------------------------------------------------------------- records
@@ -349,7 +349,7 @@ export class Locks {
     const record = value === null ? freeLock : (fromJsonBytes(value) as LockRecord);
     this.#doubtful.delete(key);
     this.#keep(key, record);
-    this.#tellStored(key, record);
+    this.#notifyStored(key, record);
     return record;
   }
 

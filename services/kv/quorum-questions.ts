@@ -14,7 +14,7 @@ export function countQuorum(
   electorate: Electorate,
   rounds: Rounds,
 ): void {
-  const heard = new Set<PeerId>([self]);
+  const responders = new Set<PeerId>([self]);
   rounds.start({
     electorate: { ...electorate, required: "all" },
     countsSelf: true,
@@ -22,10 +22,10 @@ export function countQuorum(
     retries: true,
     send: (to, req) => sendCheck(to, req),
     isVote: (body) => body.kind === "ok",
-    heard: (from) => void heard.add(from),
+    onReply: (from) => void responders.add(from),
     ended: (end) => {
       if (end === "stopped") return operation.answer(notLeaderAnyMore);
-      const digits = new TextEncoder().encode(String(heard.size));
+      const digits = new TextEncoder().encode(String(responders.size));
       return operation.answer({ code: "ok", value: digits, version: "", message: "" });
     },
   });

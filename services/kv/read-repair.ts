@@ -29,18 +29,18 @@ export function repairDivergent(ports: RepairPorts, object: StoredObject, done: 
     retries: false,
     send: (to, req) => ports.sendFetch(to, req, object.key),
     isVote: (body) => body.kind === "objects",
-    heard: (from, body) => {
+    onReply: (from, body) => {
       const copy = body.kind === "objects" ? body.objects.find(({ key }) => key === object.key) : undefined;
       if (copy === undefined || !hasHash(copy) || compareBallots(copy.ballot, object.ballot) < 0) divergent.push(from);
     },
     ended: (end) => {
       if (end === "stopped" || divergent.length === 0) done(end);
-      else mend(ports, object, divergent, done);
+      else repairMembers(ports, object, divergent, done);
     },
   });
 }
 
-function mend(
+function repairMembers(
   ports: RepairPorts,
   object: StoredObject,
   divergent: readonly PeerId[],

@@ -104,7 +104,7 @@ export class Reaper {
       retries: false,
       send: (to, req) => sendCheck(to, req, tombstones),
       isVote: (body) => body.kind === "holding",
-      heard: (_, body) => {
+      onReply: (_, body) => {
         if (body.kind === "holding") held = new Set(body.keys.filter((key) => held.has(key)));
       },
       ended: (end) => {

@@ -50,11 +50,11 @@ export function replicate(ports: ReplicaPorts, message: Put): void {
 
 function refuseDamaged(ports: ReplicaPorts, { from, req, object }: Put, damaged: Damaged): void {
   ports.reply(from, req, { kind: "nack", reason: "storage" });
-  tellDamage(ports, object.key, damaged);
+  reportDamage(ports, object.key, damaged);
 }
 
-/** A damaged object is mended by itself, a damaged tree as a whole. */
-function tellDamage(ports: ReplicaPorts, key: string, { part, what }: Damaged): void {
+/** A damaged object is repaired alone. A damaged tree is repaired as a whole. */
+function reportDamage(ports: ReplicaPorts, key: string, { part, what }: Damaged): void {
   if (part === "tree") ports.damaged(what);
   else ports.damagedKey(key, what);
 }
@@ -164,5 +164,5 @@ export function answerFetch(ports: ReplicaPorts, message: Fetch): void {
   }
   ports.reply(from, req, { kind: "objects", trusted: gate.trusted, objects, missing });
   // Or else everybody who compares with this peer would fail on that key for ever (HAZARDS P9).
-  for (const { key, damage } of damaged) tellDamage(ports, key, damage);
+  for (const { key, damage } of damaged) reportDamage(ports, key, damage);
 }

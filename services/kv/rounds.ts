@@ -28,8 +28,8 @@ export interface RoundTask {
   send(to: PeerId, req: number): void;
   isVote(body: ReplyBody): boolean;
   /** Sees each valid reply. */
-  heard?(from: PeerId, body: ReplyBody): void;
-  /** An answer that is enough by itself, vote or not; it is not `heard`. */
+  onReply?(from: PeerId, body: ReplyBody): void;
+  /** This reply ends the round, even if it is no vote. `onReply` does not see it. */
   decides?(body: ReplyBody): boolean;
   ended(end: RoundEnd): void;
 }
@@ -138,7 +138,7 @@ export class Rounds {
     if (epoch === this.#ports.epoch && round.task.isVote(body)) {
       round.valid |= bit;
       round.nacks &= ~bit;
-      round.task.heard?.(from, body);
+      round.task.onReply?.(from, body);
     } else {
       round.nacks |= bit;
     }

@@ -51,8 +51,8 @@ interface Pair {
 const mostUnanswered = 2;
 /** A beat is late after so many ticks. */
 const lateTicks = 1.2;
-/** Leaders that hear in each later tick that a node is silent, or back. Elections are more urgent. */
-const toldPerTick = 4;
+/** Each later tick notifies this many leaders that a node is silent or back. Elections are more urgent. */
+const noticesPerTick = 4;
 
 export class Liveness {
   readonly #options: LivenessOptions;
@@ -60,8 +60,8 @@ export class Liveness {
   readonly #pairs = new Map<NodeName, Pair>();
   /** The present start of each other node. */
   readonly #boots = new Map<NodeName, string>();
-  /** Leaders that have not heard yet that a node is silent, or back. */
-  readonly #untold = new Map<EnsembleName, CarriedLeader>();
+  /** These leaders do not know yet that a node is silent or back. */
+  readonly #leadersToNotify = new Map<EnsembleName, CarriedLeader>();
   #timer: TimerHandle | null = null;
   /** Of the last beat. */
   #number = 0;
@@ -83,7 +83,7 @@ export class Liveness {
       unfollow();
     }
     this.#pairs.clear();
-    this.#untold.clear();
+    this.#leadersToNotify.clear();
   }
 
   // ---------------------------------------------------------------------------------------------------- of leaders here
@@ -199,10 +199,10 @@ export class Liveness {
     const machine = hosted(livenessMachine, {
       actions: {
         // Not within the chart's own step: the leaders ask who is silent.
-        tellLeaders: () =>
+        notifyLeaders: () =>
           this.#clock.defer(() => {
-            for (const leader of led.leaders()) this.#untold.set(leader.ensemble, leader);
-            this.#tellSome(mostDue);
+            for (const leader of led.leaders()) this.#leadersToNotify.set(leader.ensemble, leader);
+            this.#notifySome(mostDue);
           }),
       },
     });
@@ -237,13 +237,13 @@ export class Liveness {
     // After a pause of this node, beats that have waited are read first.
     this.#clock.defer(() => {
       for (const { followed } of this.#pairs.values()) followed.sweep(this.#clock.now(), followerTimeoutMs);
-      if (this.#untold.size > 0) this.#tellSome(toldPerTick);
+      if (this.#leadersToNotify.size > 0) this.#notifySome(noticesPerTick);
     });
   }
 
-  #tellSome(most: number): void {
-    for (const leader of [...this.#untold.values()].slice(0, most)) {
-      this.#untold.delete(leader.ensemble);
+  #notifySome(most: number): void {
+    for (const leader of [...this.#leadersToNotify.values()].slice(0, most)) {
+      this.#leadersToNotify.delete(leader.ensemble);
       leader.commitDue("if silence is news");
     }
   }

@@ -54,7 +54,7 @@ export interface ClusterCallPorts {
 
 export class ClusterCalls {
   readonly #ports: ClusterCallPorts;
-  #isTending = false;
+  #isSyncingRoot = false;
   /** What this node and the root ensemble held before their last exchange. */
   #lastChecked: { readonly state: ClusterState; readonly ballot: string } | null = null;
   readonly #creations: RootBatches;
@@ -158,22 +158,22 @@ export class ClusterCalls {
     await this.#change({ type: "remove", node, known: this.#member().state }, rest());
   }
 
-  /** At each interval of gossip, on a member: leaders keep their ensembles in shape, and that of the root ensemble what it holds. */
-  tend(): void {
+  /** Runs on each member. Leaders replace lost peers. The leader of the root ensemble also updates the stored cluster state. */
+  onGossipTick(): void {
     const state = this.#ports.manager()?.state ?? null;
     if (state === null) return;
     if (state.removed.length > 0) this.#replaceLost(state);
     const ballot = this.#ports.rootBallot();
-    if (this.#isTending || ballot === null) return;
-    this.#isTending = true;
-    this.#tend(state, ballot)
+    if (this.#isSyncingRoot || ballot === null) return;
+    this.#isSyncingRoot = true;
+    this.#syncRoot(state, ballot)
       .catch((error: unknown) => {
-        this.#ports.log.write("info", "the root ensemble could not be tended; it is tried again", {
+        this.#ports.log.write("info", "the root ensemble could not be updated; it is tried again", {
           error: String(error),
         });
       })
       .finally(() => {
-        this.#isTending = false;
+        this.#isSyncingRoot = false;
       });
   }
 
@@ -202,7 +202,7 @@ export class ClusterCalls {
     }
   }
 
-  async #tend(state: ClusterState, ballot: string): Promise<void> {
+  async #syncRoot(state: ClusterState, ballot: string): Promise<void> {
     const isUnchanged = this.#lastChecked?.state === state && this.#lastChecked.ballot === ballot;
     const known = isUnchanged ? state : await this.#exchange(state);
     this.#lastChecked = { state, ballot };

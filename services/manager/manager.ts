@@ -105,8 +105,8 @@ export class Manager {
   #saved: ManagerRecord | null = null;
   /** Why this node is in no cluster yet, since when it has waited, and what of it was logged when. */
   #wait = { reason: "", sinceMs: 0, logged: "", loggedAtMs: -Infinity };
-  /** When removed nodes were last told so; as many as fences. */
-  readonly #toldAt = new Map<NodeName, number>();
+  /** The time of the last notice to each removed node. There is at most one entry for each fence. */
+  readonly #removalNoticeAt = new Map<NodeName, number>();
   #stopped = false;
   /** The write batch after which peers are started and stopped next: once is enough for each. */
   #appliedWith = -1;
@@ -278,10 +278,10 @@ export class Manager {
     if (this.#stopped) return;
     switch (message.type) {
       case "askCluster":
-        return this.#tell(batch.sender, this.#known(this.#context()));
+        return this.#sendTo(batch.sender, this.#known(this.#context()));
       case "knownCluster":
         // A node speaks for itself only.
-        return message.node === batch.sender ? this.#heard(message) : undefined;
+        return message.node === batch.sender ? this.#onKnownCluster(message) : undefined;
       case "gossip":
         return message.node === batch.sender ? this.#gossiped(message) : undefined;
       default:
@@ -289,14 +289,15 @@ export class Manager {
     }
   }
 
-  /** A peer of a removed node is still at work: its manager learns why nobody listens. Now and then, however much it sends. */
-  tellRemoved(node: NodeName): void {
+  /** Notifies a removed node that still sends messages. The rate of notices is limited. */
+  notifyRemoved(node: NodeName): void {
     const { state } = this;
     const now = this.#options.clock.now();
-    if (state === null || now - (this.#toldAt.get(node) ?? -Infinity) < this.#options.settings().gossipMs) return;
-    this.#toldAt.set(node, now);
+    if (state === null || now - (this.#removalNoticeAt.get(node) ?? -Infinity) < this.#options.settings().gossipMs)
+      return;
+    this.#removalNoticeAt.set(node, now);
     const removed = state.removed.filter(({ name }) => name === node);
-    this.#gossip.tell(node, state, { ...emptyState(state.id, true), removed });
+    this.#gossip.sendTo(node, state, { ...emptyState(state.id, true), removed });
   }
 
   #known(context: ManagerContext): KnownCluster {
@@ -307,8 +308,8 @@ export class Manager {
     };
   }
 
-  #heard({ node, instance, members, state }: KnownCluster): void {
-    this.send({ type: "clusterHeard", answer: { name: node, instance, members, state } });
+  #onKnownCluster({ node, instance, members, state }: KnownCluster): void {
+    this.send({ type: "clusterAnswered", answer: { name: node, instance, members, state } });
   }
 
   #gossiped(message: Gossip): void {
@@ -317,7 +318,7 @@ export class Manager {
     if (state !== null && message.cluster === state.id) this.#gossip.answer(state, message);
   }
 
-  #tell(node: NodeName, message: Message): void {
+  #sendTo(node: NodeName, message: Message): void {
     this.#options.outbox.publish({ kind: "peer", node }, message);
   }
 
@@ -332,11 +333,11 @@ export class Manager {
         answer: (_, params: CallAnswerParams) => this.#whenDurable(() => this.#answer(params)),
         askCluster: (_, { node }: { readonly node: string }) => this.#ask(node),
         askRoot: (_, params: JoinParams) => this.#whenDurable(() => this.#join(params)),
-        tellMembers: ({ context }) => {
-          for (const member of context.members) if (member !== context.self) this.#tell(member, this.#known(context));
+        notifyMembers: ({ context }) => {
+          for (const member of context.members) if (member !== context.self) this.#sendTo(member, this.#known(context));
         },
         reportWait: (_, { reason }: WaitParams) => this.#reportWait(reason),
-        gossip: ({ context }) => this.#tend(context),
+        gossip: ({ context }) => this.#onGossipTick(context),
         spread: ({ context }, { state }: { readonly state: ClusterState }) => {
           const known = context.record?.state ?? null;
           if (known !== null) this.#gossip.spread(known, state);
@@ -393,7 +394,7 @@ export class Manager {
   #ask(node: NodeName | ""): void {
     const message: Message = { type: "askCluster" };
     if (node === "") this.#options.outbox.publish({ kind: "gossip" }, message);
-    else this.#tell(node, message);
+    else this.#sendTo(node, message);
   }
 
   /** Hears no other cluster meanwhile: there may be two of the name. */
@@ -447,10 +448,10 @@ export class Manager {
     if (news !== null) this.report(news);
   }
 
-  #tend({ record }: ManagerContext): void {
+  #onGossipTick({ record }: ManagerContext): void {
     if (record === null) return;
     this.#gossip.round(record.state);
-    // Not within the step that asks for it: what is tended sends events of its own.
+    // These calls send events to the chart, so they must run after its step.
     this.#options.clock.defer(() => {
       if (this.#stopped) return;
       this.#reportPeers();

@@ -87,10 +87,10 @@ export class MembersClient implements PeerMembership {
   ): Promise<MembersResult> {
     const { self, local } = this.#ports;
     return new Promise((resolve) => {
-      const told = ({ code, message, leader }: Omit<MembersOutcome, "leader"> & { leader: string }): void =>
+      const settle = ({ code, message, leader }: Omit<MembersOutcome, "leader"> & { leader: string }): void =>
         resolve({ code, message, leader: leader === "" ? "" : nodeOf(leader) });
-      if (node === self) local(ensemble, changes, told);
-      else this.#askRemote(node, ensemble, changes, deadline, told);
+      if (node === self) local(ensemble, changes, settle);
+      else this.#askRemote(node, ensemble, changes, deadline, settle);
     });
   }
 
@@ -99,14 +99,14 @@ export class MembersClient implements PeerMembership {
     ensemble: EnsembleName,
     changes: readonly MemberChange[],
     deadline: number,
-    told: (outcome: MembersResult) => void,
+    settle: (outcome: MembersResult) => void,
   ): void {
     const { bus, clock } = this.#ports;
     this.#lastId += 1;
     const id = this.#lastId;
     let isSent = false;
     const end = (outcome: MembersResult): void => {
-      if (this.#waiting.delete(id)) told(outcome);
+      if (this.#waiting.delete(id)) settle(outcome);
     };
     const send = (): void => {
       if (!this.#waiting.has(id)) return;

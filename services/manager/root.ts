@@ -83,7 +83,7 @@ export class RootClient {
       inbox: "admin",
     });
     this.#subscriptions = [
-      bus.subscribe({ kind: "reply", id: bus.address }, (batch) => this.#hear(batch)),
+      bus.subscribe({ kind: "reply", id: bus.address }, (batch) => this.#receive(batch)),
       bus.listen({
         undelivered: (channel, frame) => this.#requests.undelivered(channel, frame),
         status: (status) => {
@@ -121,10 +121,10 @@ export class RootClient {
     this.#deadlines.close();
   }
 
-  #hear(batch: Batch): void {
+  #receive(batch: Batch): void {
     for (const message of batch.messages) {
-      if (message.type === "response") this.#requests.heard(batch, message);
-      else if (message.type === "located" && message.node === batch.sender) this.#locator.heard(batch, message);
+      if (message.type === "response") this.#requests.receive(batch, message);
+      else if (message.type === "located" && message.node === batch.sender) this.#locator.receive(batch, message);
     }
   }
 }

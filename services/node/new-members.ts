@@ -23,7 +23,7 @@ export function answerWhenCopied(
 ): void {
   const { clock, settings } = ports;
   const added = outcome.code === "ok" ? changes.flatMap(({ op, peer }) => (op === "add" ? [peer] : [])) : [];
-  const heard = new Map<PeerId, { readonly req: number; readonly atMs: number }>();
+  const lastGrants = new Map<PeerId, { readonly req: number; readonly atMs: number }>();
   const isAwaited = (peer: PeerId, host: PeerHost): boolean => {
     const { fact, leadership } = host.context;
     const { copied, granted } = leadership;
@@ -31,9 +31,9 @@ export function answerWhenCopied(
     const since = Math.max(1, seqSince(fact, fact.viewVsn) - 1);
     if (!isMember(peer, fact.views) || notedOf(copied, peer) >= since) return false;
     const req = notedOf(granted, peer);
-    const last = heard.get(peer);
-    if (last === undefined || last.req !== req) heard.set(peer, { req, atMs: clock.now() });
-    return clock.now() - (heard.get(peer)?.atMs ?? 0) < 2 * settings().followerTimeoutMs;
+    const last = lastGrants.get(peer);
+    if (last === undefined || last.req !== req) lastGrants.set(peer, { req, atMs: clock.now() });
+    return clock.now() - (lastGrants.get(peer)?.atMs ?? 0) < 2 * settings().followerTimeoutMs;
   };
   const look = (): void => {
     const host = ports.peer();

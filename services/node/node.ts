@@ -288,9 +288,9 @@ class Node implements RunningNode {
 
   async #leave(): Promise<void> {
     // Later than this others stand for election anyhow.
-    const patienceMs = drainTimeoutMs(this.#settings) + this.#settings.followerTimeoutMs;
+    const handOverTimeoutMs = drainTimeoutMs(this.#settings) + this.#settings.followerTimeoutMs;
     const hasSuccessors = await this.#peers.handOver("the node stops", (condition) =>
-      this.#waits.untilTimeout(condition, patienceMs),
+      this.#waits.untilTimeout(condition, handOverTimeoutMs),
     );
     // A successor may read this node's data before it serves. Without an answer it would step down.
     if (hasSuccessors) await this.#waits.untilTimeout(() => false, this.#settings.tickMs);
@@ -446,7 +446,7 @@ class Node implements RunningNode {
         this.#router.close();
         this.#identity.close();
       },
-      onGossipTick: () => this.#calls.tend(),
+      onGossipTick: () => this.#calls.onGossipTick(),
     });
     try {
       manager.start();

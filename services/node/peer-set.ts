@@ -192,7 +192,7 @@ export class PeerSet {
     const outbox = this.#options.outbox();
     if (outbox === null) throw new QuorateError("CLOSED", "the store is closed");
     const label = peerLabel(ensemble, self);
-    const tellLeader = leaderLog(log);
+    const logLeader = leaderLog(log);
     const host: PeerHost = new PeerHost({
       ensemble,
       self,
@@ -219,7 +219,7 @@ export class PeerSet {
         supervisor.failed(label, error);
       },
       changed: () => {
-        tellLeader(host);
+        logLeader(host);
         this.#options.changed();
       },
       removed: () => this.#options.removed(ensemble, self),

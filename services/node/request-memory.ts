@@ -150,7 +150,7 @@ export class RequestMemory {
     const seenAt = this.#clock.now();
     let memory = this.#clients.get(client);
     if (memory === undefined) {
-      if (!this.#hasRoom(seenAt)) return null;
+      if (!this.#hasCapacity(seenAt)) return null;
       memory = {
         ...{ floor: 0, answers: new InFlight(), settled: new Map() },
         ...{ forgottenAt: this.#forgottenAt, refusedAt: this.#refusedAt, seenAt, hasReturned: false },
@@ -162,15 +162,15 @@ export class RequestMemory {
     return memory;
   }
 
-  #hasRoom(now: number): boolean {
+  #hasCapacity(now: number): boolean {
     const most = burst * this.#limits().maxClients;
     const isDue = this.#clients.size >= this.#sweepAt;
-    if (isDue || (this.#clients.size >= most && now - this.#sweptAt >= recentMs / 2)) this.#makeRoom(now);
+    if (isDue || (this.#clients.size >= most && now - this.#sweptAt >= recentMs / 2)) this.#evict(now);
     return this.#clients.size < most;
   }
 
   /** Once for as many clients as are there: cheap, however many come. */
-  #makeRoom(now: number): void {
+  #evict(now: number): void {
     this.#sweptAt = now;
     const { maxClients, clientMemoryMs } = this.#limits();
     // A second more, as the node's time is told in whole ones.

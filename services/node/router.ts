@@ -175,7 +175,7 @@ export class Router {
     const { peers, tracer, identity, liveness } = this.#ports;
     const ring = this.#ports.ring();
     const manager = this.#ports.manager();
-    ring?.heardFrom(batch.sender);
+    ring?.noteContact(batch.sender);
     for (const message of batch.messages) {
       if (message.type === "vnodeCommand" || message.type === "vnodeReply") {
         ring?.receive(batch.sender, message);
@@ -200,7 +200,7 @@ export class Router {
       // A frame says who sent it; a message that names another sender, or another receiver, is not for us.
       if (!isSender(batch.sender, message)) continue;
       if (manager?.isFenced(message.from) === true) {
-        manager.tellRemoved(batch.sender);
+        manager.notifyRemoved(batch.sender);
         continue;
       }
       if (peer === undefined) this.#maybeStart(message);
@@ -216,7 +216,7 @@ export class Router {
     const { liveness } = this.#ports;
     const manager = this.#ports.manager();
     const isFenced = [...liveness.leadersAt(batch.sender)].some((leader) => manager?.isFenced(leader) === true);
-    if (isFenced) manager?.tellRemoved(batch.sender);
+    if (isFenced) manager?.notifyRemoved(batch.sender);
     else liveness.receive(batch, message);
   }
 

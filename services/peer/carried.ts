@@ -97,7 +97,7 @@ export class PeerBeats {
     this.#leasePromise.hold();
     const follower = {
       ensemble,
-      commitAt: () => context().leaderHeardAt,
+      commitAt: () => context().leaderContactAt,
       askedAt: () => this.#askedAt,
       leaderSilent: () => send({ type: "leaderGone", leader }),
     };

@@ -184,32 +184,32 @@ export class ExchangeRunner {
   #verifyUpper(isRunning: () => boolean): void {
     this.#ports.objects.verifyUpper().then(
       ([damage]) => {
-        if (damage === undefined) this.#tell(isRunning, { type: "upperVerified" });
-        else this.#tell(isRunning, { type: "corrupted", reason: damageText(damage) });
+        if (damage === undefined) this.#sendEvent(isRunning, { type: "upperVerified" });
+        else this.#sendEvent(isRunning, { type: "corrupted", reason: damageText(damage) });
       },
-      (error: unknown) => this.#tell(isRunning, { type: "corrupted", reason: String(error) }),
+      (error: unknown) => this.#sendEvent(isRunning, { type: "corrupted", reason: String(error) }),
     );
   }
 
   #readPages({ level, indices }: Question, isRunning: () => boolean): void {
     const { objects } = this.#ports;
-    const tell = (read: TreeRead<unknown>, answer: () => TreeAnswer): void => {
-      if (read.kind === "pages") this.#tell(isRunning, { type: "pagesRead", answer: answer() });
-      else this.#tell(isRunning, { type: "corrupted", reason: damageText(read.damage) });
+    const onRead = (read: TreeRead<unknown>, answer: () => TreeAnswer): void => {
+      if (read.kind === "pages") this.#sendEvent(isRunning, { type: "pagesRead", answer: answer() });
+      else this.#sendEvent(isRunning, { type: "corrupted", reason: damageText(read.damage) });
     };
-    const fail = (error: unknown): void => this.#tell(isRunning, { type: "corrupted", reason: String(error) });
+    const fail = (error: unknown): void => this.#sendEvent(isRunning, { type: "corrupted", reason: String(error) });
     if (level === treeHeight)
       objects
         .segments(indices)
         .then(
           (read) =>
-            tell(read, () => ({ kind: "segments", pages: read.kind === "pages" ? read.pages.map(this.#sound) : [] })),
+            onRead(read, () => ({ kind: "segments", pages: read.kind === "pages" ? read.pages.map(this.#sound) : [] })),
           fail,
         );
     else
       objects
         .pages(level, indices)
-        .then((read) => tell(read, () => ({ kind: "inner", pages: read.kind === "pages" ? read.pages : [] })), fail);
+        .then((read) => onRead(read, () => ({ kind: "inner", pages: read.kind === "pages" ? read.pages : [] })), fail);
   }
 
   /** Without damaged objects: the other peer then has something newer. */
@@ -237,10 +237,10 @@ export class ExchangeRunner {
       const leaf = objects.leaf(key);
       if (leaf.kind === "found" && sameBallot(leaf.entry.ballot, ballot)) objects.remove(key);
     }
-    this.#ports.whenDurable(() => this.#tell(isRunning, { type: "surplusDeleted" }));
+    this.#ports.whenDurable(() => this.#sendEvent(isRunning, { type: "surplusDeleted" }));
   }
 
-  #tell(isRunning: () => boolean, event: ExchangeEvent): void {
+  #sendEvent(isRunning: () => boolean, event: ExchangeEvent): void {
     if (isRunning()) this.#running?.actor.send(event);
   }
 

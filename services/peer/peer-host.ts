@@ -281,7 +281,7 @@ export class PeerHost {
         drain: () => this.#kv?.drain(() => this.#send({ type: "drained" })),
         answerChange: (_, answer: ChangeAnswer) => this.#changes.answer(answer),
         // Not within the chart's own step.
-        tellRemoved: () => this.#clock.defer(() => options.removed()),
+        notifyRemoved: () => this.#clock.defer(() => options.removed()),
       },
       delays: peerDelays(this.#clock, options.elections),
     });

@@ -48,7 +48,7 @@ export class FailureDetector {
     this.#tick();
   }
 
-  heard(node: NodeName): void {
+  noteContact(node: NodeName): void {
     this.#missed.delete(node);
     this.#down.delete(node);
   }

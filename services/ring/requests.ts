@@ -58,7 +58,7 @@ export class RequestSupervisor {
           if (question === undefined) return;
           const { op, bucket, key, value, stamp } = question;
           for (const { node, partition } of to) {
-            options.tracer.told("vnodeCommand", () => {
+            options.tracer.ringMessage("vnodeCommand", () => {
               return { from: options.self, to: node, req, op, key: `partition ${partition}` };
             });
             options.send(node, { type: "vnodeCommand", req, partition, op, bucket, key, value, stamp });
@@ -100,7 +100,7 @@ export class RequestSupervisor {
       shown((snapshot as { readonly context: RequestContext }).context),
     );
     tracer.causedBy(cause);
-    tracer.told("request", () => {
+    tracer.ringMessage("request", () => {
       const { id: asked, op, key } = question;
       return { from: askerOf(cause), to: self, req: asked, op, key: textOf(key) };
     });
@@ -109,12 +109,12 @@ export class RequestSupervisor {
     tracer.causedBy("");
   }
 
-  heard(from: NodeName, { req, partition, body }: VnodeReply): void {
+  receive(from: NodeName, { req, partition, body }: VnodeReply): void {
     const open = this.#open.get(req);
     if (open === undefined) return;
     const { tracer, self } = this.#options;
     tracer.causedBy(open.cause);
-    tracer.told("reply", () => ({ from, to: self, req, body: `${body.kind} of partition ${partition}` }));
+    tracer.ringMessage("reply", () => ({ from, to: self, req, body: `${body.kind} of partition ${partition}` }));
     open.actor.send({ type: "reply", from, req, partition, body });
     this.#options.tracer.causedBy("");
   }
@@ -161,7 +161,7 @@ export class RequestSupervisor {
     open.unfollow();
     const { tracer, self } = this.#options;
     const { cause, question } = open;
-    tracer.told("response", () => ({ from: self, to: askerOf(cause), req: question.id, code: result.end }));
+    tracer.ringMessage("response", () => ({ from: self, to: askerOf(cause), req: question.id, code: result.end }));
     open.ended(result);
   }
 }

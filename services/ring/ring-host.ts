@@ -114,8 +114,8 @@ export class RingHost {
     this.#outbox.close();
   }
 
-  heardFrom(node: NodeName): void {
-    this.#liveness.heard(node);
+  noteContact(node: NodeName): void {
+    this.#liveness.noteContact(node);
   }
 
   /** From the bus: a frame to that node met no subscriber. */
@@ -128,7 +128,7 @@ export class RingHost {
 
   receive(sender: NodeName, message: VnodeMessage): void {
     if (message.type === "vnodeReply") {
-      this.#requests?.heard(sender, message);
+      this.#requests?.receive(sender, message);
       return;
     }
     const { req, partition } = message;

@@ -37,7 +37,7 @@ interface TracedActor {
 interface StatusSource {
   readonly machine: string;
   readonly read: () => TraceRecord["context"] | undefined;
-  wasTold: boolean;
+  wasTraced: boolean;
 }
 
 /** Records kept for one publication; what comes above is counted as a gap, never left out in silence. */
@@ -71,9 +71,9 @@ export class Tracer {
   #causeFrom = "";
   #causeId = -1;
   #second = 0;
-  #toldThisSecond = 0;
+  #tracedThisSecond = 0;
   #passingThisSecond = 0;
-  #untold = 0;
+  #skipped = 0;
 
   constructor(options: TracerOptions) {
     this.#options = options;
@@ -91,7 +91,7 @@ export class Tracer {
 
   /** What has no chart on this node: `read` is called each time that an inspector asks, and never otherwise. @returns ends it. */
   report(id: string, machine: string, read: StatusSource["read"]): () => void {
-    const report = { machine, read, wasTold: false };
+    const report = { machine, read, wasTraced: false };
     this.#reports.set(id, report);
     return () => {
       if (this.#reports.get(id) === report) this.#reports.delete(id);
@@ -114,7 +114,7 @@ export class Tracer {
     if (!isPassing || this.#options.sink !== undefined) return true;
     this.#turnSecond();
     if (this.#passingThisSecond >= maxPassingASecond) {
-      this.#untold += 1;
+      this.#skipped += 1;
       return false;
     }
     this.#passingThisSecond += 1;
@@ -134,27 +134,28 @@ export class Tracer {
     if (this.#timer === null) return;
     const isReply = type === "reply";
     if (isReply ? !dataPlaneReplies.has(message.body.kind) : !dataPlane.has(type)) return;
-    if (!this.#mayTell()) return;
+    if (!this.#mayTraceMessage()) return;
     const key = type === "put" ? { key: message.object.key } : {};
     const kind = isReply ? { body: message.body.kind } : {};
-    if ("req" in message) this.#tell(type, { from, to, req: message.req, ensemble, ...key, ...kind });
+    if ("req" in message) this.#traceMessage(type, { from, to, req: message.req, ensemble, ...key, ...kind });
   }
 
   /** A client's request arrived: it causes the steps until the next call. */
   requested(client: string, { id, ensemble, op, key }: ClientRequest): void {
     this.#setCause(client, id);
-    if (this.#mayTell()) this.#tell("request", { from: client, to: this.#options.node, req: id, ensemble, op, key });
+    if (this.#mayTraceMessage())
+      this.#traceMessage("request", { from: client, to: this.#options.node, req: id, ensemble, op, key });
   }
 
-  /** A message of the ring, which vnodes handle without a chart. `data` is asked for only when somebody watches. */
-  told(event: string, data: () => { readonly [key: string]: Json }): void {
-    if (this.#mayTell()) this.#tell(event, data());
+  /** Traces a message that vnodes handle without a chart. `data` is called only while an inspector watches. */
+  ringMessage(event: string, data: () => { readonly [key: string]: Json }): void {
+    if (this.#mayTraceMessage()) this.#traceMessage(event, data());
   }
 
   responded(client: string, { id, code }: ClientResponse): void {
-    if (!this.#mayTell()) return;
+    if (!this.#mayTraceMessage()) return;
     this.#setCause(client, id);
-    this.#tell("response", { from: this.#options.node, to: client, req: id, code });
+    this.#traceMessage("response", { from: this.#options.node, to: client, req: id, code });
     this.#setCause("", -1);
   }
 
@@ -173,9 +174,9 @@ export class Tracer {
     for (const [actor, report] of this.#reports) {
       const context = report.read();
       // An empty one takes the last one back.
-      if (context !== undefined || report.wasTold)
+      if (context !== undefined || report.wasTraced)
         this.#withoutChart({ actor, machine: report.machine, kind: "snapshot", context: context ?? {} });
-      report.wasTold = context !== undefined;
+      report.wasTraced = context !== undefined;
     }
     this.#arm(publishEveryMs);
   }
@@ -197,18 +198,18 @@ export class Tracer {
   }
 
   /** For a message that no chart handles: whether a record is to be made of it. Under load nearly none is. */
-  #mayTell(): boolean {
+  #mayTraceMessage(): boolean {
     if (this.#timer === null) return false;
     this.#turnSecond();
-    if (this.#toldThisSecond < maxMessagesASecond) return this.#isWatched();
-    this.#untold += 1;
+    if (this.#tracedThisSecond < maxMessagesASecond) return this.#isWatched();
+    this.#skipped += 1;
     return false;
   }
 
-  #tell(event: string, data: { readonly [key: string]: Json }): void {
-    this.#toldThisSecond += 1;
-    const untold = this.#untold;
-    this.#untold = 0;
+  #traceMessage(event: string, data: { readonly [key: string]: Json }): void {
+    this.#tracedThisSecond += 1;
+    const untold = this.#skipped;
+    this.#skipped = 0;
     const actor = `messages:${this.#options.node}`;
     this.#withoutChart({
       actor,
@@ -249,7 +250,7 @@ export class Tracer {
     const second = Math.floor(this.#options.clock.wall() / 1000);
     if (second === this.#second) return;
     this.#second = second;
-    this.#toldThisSecond = 0;
+    this.#tracedThisSecond = 0;
     this.#passingThisSecond = 0;
   }
 

@@ -1,5 +1,5 @@
 /** What a world remembers beside its peers and messages, in one number: who led which epoch, and what may still happen. */
-import { nobodyAt, renamings } from "./positions.ts";
+import { noPeerAt, renamings } from "./positions.ts";
 
 export interface Budgets {
   /** Crashes with restart that may still happen. */
@@ -26,7 +26,7 @@ export class Ghosts {
       for (let leaders = 0; leaders < this.#base; leaders += 1) {
         let renamed = 0;
         for (let epoch = 0; epoch < epochs; epoch += 1)
-          renamed |= (to[(leaders >> (2 * epoch)) & 3] ?? nobodyAt) << (2 * epoch);
+          renamed |= (to[(leaders >> (2 * epoch)) & 3] ?? noPeerAt) << (2 * epoch);
         table[leaders] = renamed;
       }
       return table;
@@ -38,7 +38,7 @@ export class Ghosts {
   }
 
   leaderOf(ghost: number, epoch: number): number {
-    return epoch > this.#epochs ? nobodyAt : (ghost >> (2 * (epoch - 1))) & 3;
+    return epoch > this.#epochs ? noPeerAt : (ghost >> (2 * (epoch - 1))) & 3;
   }
 
   withLeader(ghost: number, epoch: number, position: number): number {

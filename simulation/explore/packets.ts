@@ -6,7 +6,7 @@
  * - a claim about a leader that was not heard lately is no claim (guards `leaderIn`), so an old one names nobody.
  */
 import { invariant } from "#machines/protocol/errors";
-import { localNames, nobodyAt, peerCount, renamings } from "./positions.ts";
+import { localNames, noPeerAt, peerCount, renamings } from "./positions.ts";
 
 export const packetKinds = [
   ...["probe", "prepare", "newEpoch", "commit", "handover"],
@@ -38,8 +38,8 @@ export const blankPacket: Omit<Packet, "kind" | "from" | "to"> = {
   epoch: 0,
   factEpoch: 0,
   factSeq: 0,
-  factLeader: nobodyAt,
-  named: nobodyAt,
+  factLeader: noPeerAt,
+  named: noPeerAt,
   grants: false,
 };
 
@@ -85,7 +85,7 @@ export class Packets {
     const known = table[id];
     if (known !== undefined) return known;
     const to = renamings[renaming] ?? [];
-    const at = (position: number) => to[position] ?? nobodyAt;
+    const at = (position: number) => to[position] ?? noPeerAt;
     const packet = this.of(id);
     const made = this.intern({
       ...packet,
@@ -116,15 +116,15 @@ export class Packets {
 
 export function describePacket(packet: Packet, name: (position: number) => string): string {
   const { kind, epoch, factEpoch, factLeader, named } = packet;
-  const fact = `fact ${factEpoch}${factLeader === nobodyAt ? "" : ` of ${name(factLeader)}`}`;
+  const fact = `fact ${factEpoch}${factLeader === noPeerAt ? "" : ` of ${name(factLeader)}`}`;
   const details: Record<PacketKind, string> = {
     probe: "probe",
     prepare: `prepare(${epoch})`,
     newEpoch: `newEpoch(${epoch})`,
     commit: `commit(${fact})`,
-    handover: `handover(${epoch}${named === nobodyAt ? "" : `, to ${name(named)}`})`,
+    handover: `handover(${epoch}${named === noPeerAt ? "" : `, to ${name(named)}`})`,
     nack: `nack(at ${epoch})`,
-    probed: `probed(at ${epoch}, leader ${named === nobodyAt ? "none" : name(named)})`,
+    probed: `probed(at ${epoch}, leader ${named === noPeerAt ? "none" : name(named)})`,
     promise: `promise(at ${epoch}, ${fact})`,
     ok: `ok(at ${epoch})`,
     granted: `granted(at ${epoch}${packet.grants ? "" : ", run out"})`,

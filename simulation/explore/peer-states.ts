@@ -4,18 +4,18 @@
  *
  * - request ids, job numbers and the ids of lease promises become constants (`names` below), the jitter's seed too;
  * - `epochSeen` is compared as the highest epoch met, so it is raised to what the promise and the fact say;
- * - `heard` says whom to ask, by its views, and these are fixed; `reason` and `successor` are only shown;
+ * - `probedFact` names the peers to ask, and the views are fixed; `reason` and `successor` are only shown;
  * - time is not counted: each timeout may happen whenever its state is active.
  */
 import type { SnapshotFrom } from "xstate";
-import { nothingHeard } from "#machines/peer/members";
+import { initialLeadership } from "#machines/peer/members";
 import type { PeerContext } from "#machines/peer/types";
 import type { PeerMachine } from "#machines/peer/machine";
 import { initialFact, type Fact, type PeerRecord, type Promised } from "#machines/protocol/fact";
 import { invariant } from "#machines/protocol/errors";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { Round } from "#machines/protocol/quorum";
-import { localIndex, localNames, nobodyAt } from "./positions.ts";
+import { localIndex, localNames, noPeerAt } from "./positions.ts";
 
 export type PeerSnapshot = SnapshotFrom<PeerMachine>;
 
@@ -76,9 +76,9 @@ export function canonicalContext(context: PeerContext, newestLeasePromise: numbe
     ...context,
     promised: { epoch: promised.epoch, candidate: promised.candidate },
     fact: canonicalFact(fact),
-    heard: null,
+    probedFact: null,
     epochSeen: Math.max(context.epochSeen, promised.epoch, fact.epoch),
-    leaderHeardAt: 0,
+    leaderContactAt: 0,
     leasePromise:
       leasePromise === null
         ? null
@@ -92,7 +92,7 @@ export function canonicalContext(context: PeerContext, newestLeasePromise: numbe
     nextReq: names.next,
     seed: names.seed,
     // What matters to a change of members only.
-    leadership: { ...nothingHeard, askedReq: names.round },
+    leadership: { ...initialLeadership, askedReq: names.round },
     restartWaitMs: longestWaitMs,
     copy: { runningSeq: 0, completeSeq: 0 },
   };
@@ -135,7 +135,7 @@ export function stateName(snapshot: PeerSnapshot): string {
 
 export function describeState(state: PeerState, name: (local: number) => string): string {
   const { context, value } = state.snapshot;
-  const called = (local: string) => (localIndex(local) === nobodyAt ? "?" : name(localIndex(local)));
+  const called = (local: string) => (localIndex(local) === noPeerAt ? "?" : name(localIndex(local)));
   const regions = typeof value === "string" ? value : flatten(value as Readonly<Record<string, unknown>>);
   const parts = [regions];
   if (context.promised.epoch > 0)

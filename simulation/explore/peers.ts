@@ -4,7 +4,7 @@ import type { PeerMachine } from "#machines/peer/machine";
 import type { AnswerParams, PeerEvent } from "#machines/peer/types";
 import { judgeAcceptance, judgeCell, judgeStep } from "./judge-step.ts";
 import { Packets, nameOf, type Packet } from "./packets.ts";
-import { nobodyAt } from "./positions.ts";
+import { noPeerAt } from "./positions.ts";
 import { names, PeerStates, stateName, type PeerState } from "./peer-states.ts";
 import { eventOf, PeerStepper, type RawStep, type StepOptions } from "./peer-step.ts";
 import type { PeerBreach } from "./rules.ts";
@@ -117,8 +117,8 @@ export class Peers {
     const { kind, epoch, named } = this.packets.of(packet);
     const { promised, round } = this.states.of(id).snapshot.context;
     if (kind === "probed") {
-      const isOld = epoch < promised.epoch || (epoch === promised.epoch && named === nobodyAt);
-      const change = isOld ? { epoch: 0, named: nobodyAt } : {};
+      const isOld = epoch < promised.epoch || (epoch === promised.epoch && named === noPeerAt);
+      const change = isOld ? { epoch: 0, named: noPeerAt } : {};
       const isFirst = round !== null && (round.valid | round.nacks) === 0;
       return this.packets.changed(packet, isFirst ? { ...change, from: 0 } : change);
     }

@@ -7,29 +7,29 @@
 
 export const peerCount = 3;
 /** Where a name stands empty. */
-export const nobodyAt = 3;
+export const noPeerAt = 3;
 
 export const localNames = ["a", "b", "c"] as const;
 
 /** A peer's own word for a position, seen from itself: 0 is itself. */
 export function localIndex(name: string): number {
   const index = localNames.indexOf(name as "a");
-  return index === -1 ? nobodyAt : index;
+  return index === -1 ? noPeerAt : index;
 }
 
 /** The peer that `viewer` calls `local`. */
 export function toPosition(viewer: number, local: number): number {
-  return local === nobodyAt ? nobodyAt : (viewer + local) % peerCount;
+  return local === noPeerAt ? noPeerAt : (viewer + local) % peerCount;
 }
 
 /** Renamings of the three positions: the first three are turns of the ring (`+k`), the others mirror it (`k - x`). */
 export const renamings: readonly (readonly number[])[] = [
-  [0, 1, 2, nobodyAt],
-  [1, 2, 0, nobodyAt],
-  [2, 0, 1, nobodyAt],
-  [0, 2, 1, nobodyAt],
-  [1, 0, 2, nobodyAt],
-  [2, 1, 0, nobodyAt],
+  [0, 1, 2, noPeerAt],
+  [1, 2, 0, noPeerAt],
+  [2, 0, 1, noPeerAt],
+  [0, 2, 1, noPeerAt],
+  [1, 0, 2, noPeerAt],
+  [2, 1, 0, noPeerAt],
 ];
 
 /** Under these a peer's `b` and `c` change places. */

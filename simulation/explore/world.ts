@@ -15,7 +15,7 @@ import { Ghosts, type Budgets } from "./ghost.ts";
 import { describePacket } from "./packets.ts";
 import { type LocalEvent, type Peers, type PeerTransition } from "./peers.ts";
 import { describeState } from "./peer-states.ts";
-import { isMirror, localIndex, nobodyAt, peerCount, renamings, toPosition, viewFrom } from "./positions.ts";
+import { isMirror, localIndex, noPeerAt, peerCount, renamings, toPosition, viewFrom } from "./positions.ts";
 import type { PeerBreach, Rule } from "./rules.ts";
 import type { SearchModel, Visitor } from "./search.ts";
 
@@ -51,15 +51,15 @@ export interface WorldCounts {
 
 const ghostWord = peerCount;
 const firstPacketWord = peerCount + 1;
-/** Room for messages where they are not bounded: an assertion fails when it is too small. */
-const mostRoom = 36;
+/** The capacity for messages, if no option limits them. An assertion fails if it is too small. */
+const maxCapacity = 36;
 /** Words of a state before its messages. */
 const headWords = firstPacketWord;
 
 export class PeerModel implements SearchModel<WorldMove, Rule> {
   readonly words: number;
   readonly headWords = headWords;
-  readonly #room: number;
+  readonly #capacity: number;
   readonly counts: WorldCounts = { transitions: 0, aboveEpochs: 0, overflows: 0, mostInFlight: 0 };
   /** The last thing tried, when a visitor asks. */
   move: WorldMove = { position: 0, packet: -1, isLate: false, event: null };
@@ -80,8 +80,8 @@ export class PeerModel implements SearchModel<WorldMove, Rule> {
     this.#options = options;
     this.#rules = rules;
     this.#ghosts = new Ghosts(options.epochs);
-    this.#room = options.inFlight === 0 ? mostRoom : options.inFlight;
-    this.words = firstPacketWord + Math.ceil(this.#room / 2);
+    this.#capacity = options.inFlight === 0 ? maxCapacity : options.inFlight;
+    this.words = firstPacketWord + Math.ceil(this.#capacity / 2);
     this.#raw = new Int32Array(this.words);
     this.#candidate = new Int32Array(this.words);
     this.#kept = new Int32Array(this.words);
@@ -295,10 +295,10 @@ export class PeerModel implements SearchModel<WorldMove, Rule> {
   /** All ways to lose as many as there is no room for. */
   #lose(flying: number[], ghost: number, visitor: Visitor<Rule>): void {
     flying.sort((a, b) => a - b);
-    const surplus = flying.length - this.#room;
+    const surplus = flying.length - this.#capacity;
     invariant(surplus <= 0 || this.#options.inFlight > 0, "there is room for messages that are not bounded");
     if (surplus > 0) this.counts.overflows += 1;
-    this.counts.mostInFlight = Math.max(this.counts.mostInFlight, Math.min(flying.length, this.#room));
+    this.counts.mostInFlight = Math.max(this.counts.mostInFlight, Math.min(flying.length, this.#capacity));
     this.#choose(flying, 0, [], Math.max(0, surplus), ghost, visitor);
   }
 
@@ -365,7 +365,7 @@ export class PeerModel implements SearchModel<WorldMove, Rule> {
     const { states } = this.#peers;
     const name = peerName(position);
     const former = this.#ghosts.leaderOf(this.#ghost, epoch);
-    if (former !== nobodyAt)
+    if (former !== noPeerAt)
       this.#breach(visitor, {
         rule: "oneLeader",
         what: `epoch ${epoch} begins under ${name}, and began under ${peerName(former)}`,
@@ -413,7 +413,7 @@ export class PeerModel implements SearchModel<WorldMove, Rule> {
 }
 
 export function peerName(position: number): string {
-  return position === nobodyAt ? "nobody" : `p${position + 1}`;
+  return position === noPeerAt ? "nobody" : `p${position + 1}`;
 }
 
 /** Two packets a word, each its id plus one: 0 is none. */

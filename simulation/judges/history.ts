@@ -35,8 +35,8 @@ export interface RecordedOperation {
 export function describe(operation: RecordedOperation): string {
   const { client, kind, key, value, expected, outcome, found, version, invokedAt, returnedAt } = operation;
   const asked = [key, ...(expected === "" ? [] : [`if ${expected}`]), ...(value === "" ? [] : [value])].join(", ");
-  const told =
+  const result =
     outcome === "ok" ? `ok ${[found, version].filter((part) => part !== "").join(" at ")}`.trimEnd() : outcome;
   const until = outcome === "unknown" ? "" : returnedAt.toFixed(3);
-  return `[${invokedAt.toFixed(3)} .. ${until}] ${client} ${kind}(${asked}) -> ${told}`;
+  return `[${invokedAt.toFixed(3)} .. ${until}] ${client} ${kind}(${asked}) -> ${result}`;
 }

@@ -62,14 +62,14 @@ export function judgeKey(
   operations: readonly RecordedOperation[],
   undecided?: (key: string) => void,
 ): LinearizabilityFault | null {
-  const telling = operations.filter(tellsSomething);
-  const key = telling[0]?.key ?? "";
-  const naming = judgeNames(operations, telling);
+  const informative = operations.filter(isInformative);
+  const key = informative[0]?.key ?? "";
+  const naming = judgeNames(operations, informative);
   if (naming !== null) return { key, ...naming };
-  const verdict = search(telling);
+  const verdict = search(informative);
   if (verdict === "undecided") undecided?.(key);
   if (verdict !== "impossible") return null;
-  return { key, what: "no order of these operations explains their answers", operations: explain(telling) };
+  return { key, what: "no order of these operations explains their answers", operations: explain(informative) };
 }
 
 /** @returns faults of all keys. */
@@ -87,7 +87,7 @@ export function judgeHistory(
   return [...byKey.values()].map((list) => judgeKey(list, undecided)).filter((fault) => fault !== null);
 }
 
-function tellsSomething({ kind, outcome }: RecordedOperation): boolean {
+function isInformative({ kind, outcome }: RecordedOperation): boolean {
   return outcome !== "never" && !(kind === "get" && (outcome === "unknown" || outcome === "failed"));
 }
 
@@ -96,13 +96,13 @@ function tellsSomething({ kind, outcome }: RecordedOperation): boolean {
 /** Values and versions belong together one to one, and a value that is read was written by somebody. */
 function judgeNames(
   all: readonly RecordedOperation[],
-  telling: readonly RecordedOperation[],
+  informative: readonly RecordedOperation[],
 ): { readonly what: string; readonly operations: readonly RecordedOperation[] } | null {
   const writers = new Map<string, RecordedOperation>();
   for (const operation of all) if (operation.value !== "") writers.set(operation.value, operation);
   const versionOf = new Map<string, RecordedOperation>();
   const valueOf = new Map<string, RecordedOperation>();
-  for (const operation of telling) {
+  for (const operation of informative) {
     const { outcome, kind, found, value, version } = operation;
     if (outcome !== "ok" || version === "") continue;
     const named = kind === "get" ? found : value;
@@ -525,7 +525,7 @@ function until(operations: readonly RecordedOperation[], end: number): RecordedO
         ? operation
         : { ...operation, outcome: "unknown" as const, returnedAt: Number.POSITIVE_INFINITY },
     )
-    .filter(tellsSomething);
+    .filter(isInformative);
 }
 
 /** The operations of a fault, one a line. */

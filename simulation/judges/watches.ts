@@ -10,8 +10,8 @@ export class WatchJudge {
   readonly copy = new Map<string, string>();
   /** The newest version of each key that was ever told. */
   readonly #newest = new Map<string, string>();
-  /** Keys that were told since the watch began, or began anew. */
-  readonly #told = new Set<string>();
+  /** The keys that the watch has delivered since its start or its last reset. */
+  readonly #delivered = new Set<string>();
   /** By key, the versions that were told one after the other; another map after each `reset`. */
   readonly #runs: Map<string, number[]>[] = [];
   #isSynced = false;
@@ -24,14 +24,14 @@ export class WatchJudge {
 
   /** The watch goes on at a cursor. It cannot know which versions were told, so a repaired entry may come again. */
   resume(): void {
-    this.#told.clear();
+    this.#delivered.clear();
   }
 
   take(event: WatchEvent<unknown>): void {
     this.events += 1;
     if (event.type === "reset") {
       this.copy.clear();
-      this.#told.clear();
+      this.#delivered.clear();
       this.#isSynced = false;
     }
     if (event.type === "synced" && !this.#isSynced) {
@@ -43,10 +43,10 @@ export class WatchJudge {
     const { key, version } = event.entry;
     const newest = this.#newest.get(key);
     const order = newest === undefined ? 1 : placeOf(version) - placeOf(newest);
-    if (order < 0 || (order === 0 && this.#told.has(key)))
+    if (order < 0 || (order === 0 && this.#delivered.has(key)))
       this.#found(`a watch tells of ${key} at ${version} after it has told of ${newest}`);
     else this.#newest.set(key, version);
-    this.#told.add(key);
+    this.#delivered.add(key);
     this.copy.set(key, version);
     if (!this.#isSynced) return;
     const run = this.#runs.at(-1);

@@ -141,7 +141,7 @@ function relieve(cluster: Cluster, name: string, trouble: Trouble): void {
     cluster.crash(name);
     cluster.start(name);
   } else if (trouble === "pause" || trouble === "suspend") cluster.resume(name);
-  else for (const [from, to] of linksOf(cluster, name, trouble)) cluster.network.mend(from, to);
+  else for (const [from, to] of linksOf(cluster, name, trouble)) cluster.network.healLink(from, to);
 }
 
 function linksOf(cluster: Cluster, name: string, trouble: Trouble): (readonly [string, string])[] {

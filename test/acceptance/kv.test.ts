@@ -4,9 +4,9 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type CommandResult, findNatsServer, ProcessCluster } from "#test/support/cluster";
-import { usePatientNodes } from "#test/support/patience";
+import { useLongTimeouts } from "#test/support/long-timeouts";
 
-usePatientNodes();
+useLongTimeouts();
 
 let cluster: ProcessCluster;
 

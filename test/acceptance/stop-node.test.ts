@@ -4,9 +4,9 @@ import { findNatsServer, isFull, ProcessCluster } from "#test/support/cluster";
 import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
-import { usePatientNodes } from "#test/support/patience";
+import { useLongTimeouts } from "#test/support/long-timeouts";
 
-usePatientNodes();
+useLongTimeouts();
 
 const trials = Number(process.env["QUORATE_TRIALS"] ?? (isFull ? 30 : 6));
 

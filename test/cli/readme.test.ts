@@ -6,9 +6,9 @@ import { describe, expect, it } from "vitest";
 import { findNatsServer } from "#cli/up/nats-server";
 import { connect } from "#cli/quorate";
 import { ProcessCluster } from "#test/support/cluster";
-import { usePatientNodes } from "#test/support/patience";
+import { useLongTimeouts } from "#test/support/long-timeouts";
 
-usePatientNodes();
+useLongTimeouts();
 
 const root = join(import.meta.dirname, "../..");
 const natsServer = await findNatsServer();

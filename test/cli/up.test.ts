@@ -9,7 +9,7 @@ import { isAlive } from "#cli/up/process-identity";
 import type { UpFile } from "#cli/up/up-file";
 import { eventually } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
-import { patientSettings } from "#test/support/patience";
+import { longTimeouts } from "#test/support/long-timeouts";
 
 const command = join(import.meta.dirname, "../../dist/cli/main.js");
 const natsServer = await findNatsServer();
@@ -50,7 +50,7 @@ afterEach(async () => {
 });
 
 function startUp(...args: readonly string[]): Up {
-  const set = patientSettings.split(" ").flatMap((one) => ["--set", one]);
+  const set = longTimeouts.split(" ").flatMap((one) => ["--set", one]);
   const all = [command, "up", "--data", directory, "--no-inspector", ...set, ...args];
   const child = spawn(process.execPath, all, { stdio: ["ignore", "pipe", "pipe"], env });
   const ended = new Promise<number | string | null>((resolve) => {

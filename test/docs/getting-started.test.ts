@@ -1,9 +1,9 @@
 /** The program and the commands of docs/GETTING_STARTED.md work as printed. */
 import { expect, it } from "vitest";
 import { blocksOf, PrintedPage } from "#test/support/printed";
-import { usePatientNodes } from "#test/support/patience";
+import { useLongTimeouts } from "#test/support/long-timeouts";
 
-usePatientNodes();
+useLongTimeouts();
 
 it("docs/GETTING_STARTED.md works from top to bottom", async () => {
   const page = await PrintedPage.open([["node service.mjs", " counted "]]);

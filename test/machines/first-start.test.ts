@@ -47,13 +47,13 @@ class Starts {
             for (const other of this.names)
               this.#send(other, () => {
                 const answer = this.#running.has(other) ? this.#answerOf(other) : null;
-                if (answer !== null) this.#send(name, () => this.#tell(name, { type: "clusterHeard", answer }));
+                if (answer !== null) this.#send(name, () => this.#tell(name, { type: "clusterAnswered", answer }));
               });
           },
-          tellMembers: () => {
+          notifyMembers: () => {
             const answer = known();
             for (const other of this.names)
-              this.#send(other, () => this.#tell(other, { type: "clusterHeard", answer }));
+              this.#send(other, () => this.#tell(other, { type: "clusterAnswered", answer }));
           },
         },
       }),

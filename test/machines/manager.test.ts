@@ -45,7 +45,7 @@ function start(record: ManagerRecord | null = null, members: readonly string[] =
         spread: note("spread"),
         reportRemoval: note("reportRemoval"),
         askCluster: (_, { node }) => void done.push(`ask ${node}`),
-        tellMembers: note("tellMembers"),
+        notifyMembers: note("notifyMembers"),
         reportWait: (_, { reason }) => void waits.push(reason),
         askRoot: (_, params) => {
           done.push(`join ${params.known.id}`);
@@ -78,7 +78,7 @@ function start(record: ManagerRecord | null = null, members: readonly string[] =
     send,
     /** What a node says of itself; it was started like this one unless told otherwise. */
     hear: (name: string, state: ClusterState | null, parts: Partial<ClusterAnswer> = {}) =>
-      send({ type: "clusterHeard", answer: { name, instance: theirs, members, state, ...parts } }),
+      send({ type: "clusterAnswered", answer: { name, instance: theirs, members, state, ...parts } }),
     taken,
     state: () => {
       const { value } = actor.getSnapshot();

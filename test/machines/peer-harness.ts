@@ -22,7 +22,7 @@ export function factOf(epoch: number, seq: number, leader: string, views: Fact["
 
 const names = [
   ...["open", "close", "ask", "answer", "saveRecord", "promiseLease", "startExchange", "cancelExchange"],
-  ...["startRepair", "lead", "resign", "renewLease", "drain", "handOver", "answerChange", "tellRemoved"],
+  ...["startRepair", "lead", "resign", "renewLease", "drain", "handOver", "answerChange", "notifyRemoved"],
 ] as const;
 
 export interface HarnessOptions {

@@ -197,7 +197,7 @@ describe("a leader's change", () => {
       "resign",
       "answerChange",
       "handOver",
-      "tellRemoved",
+      "notifyRemoved",
       "close",
     ]);
     expect(outcomes(effects)).toEqual(["ok"]);
@@ -213,7 +213,7 @@ describe("a leader's change", () => {
       told.push(...namesOf(await peer.pass(100)));
       for (const from of ["e", "f"]) grant(peer, from);
     }
-    expect(told).toContain("tellRemoved");
+    expect(told).toContain("notifyRemoved");
     expect(peer.state).toBe("stopped");
   });
 
@@ -298,7 +298,7 @@ describe("R4: a candidate", () => {
     peer.answer("b", { kind: "promise", fact: newest });
     peer.answer("c", { kind: "promise", fact: newest });
     expect(peer.state).toBe("stopped");
-    expect(peer.effects.at(-2)?.type).toBe("tellRemoved");
+    expect(peer.effects.at(-2)?.type).toBe("notifyRemoved");
   });
 
   it("asks those that it has heard of in probes as well", async () => {
@@ -317,7 +317,7 @@ describe("P13: a peer that is a member no more", () => {
   it("takes the commit that says so, answers it, and stops", () => {
     const peer = new PeerHarness().toFollowing("b", 5);
     const effects = peer.commit("b", gone);
-    expect(namesOf(effects).toSorted()).toEqual(["answer", "cancelExchange", "close", "saveRecord", "tellRemoved"]);
+    expect(namesOf(effects).toSorted()).toEqual(["answer", "cancelExchange", "close", "notifyRemoved", "saveRecord"]);
     expect(answersOf(effects)[0]?.body).toMatchObject({ kind: "granted", seq: gone.seq });
     expect(effects.find(({ type }) => type === "saveRecord")?.record.fact).toEqual(gone);
     expect(peer.state).toBe("stopped");

@@ -80,7 +80,7 @@ describe("probe", () => {
     expect(refused.is({ probe: "asking" })).toBe(true);
     refused.answer("e", { kind: "nack", reason: "offline" }, 0);
     expect(refused.is({ probe: "delaying" })).toBe(true);
-    expect(refused.context.heard?.epoch).toBe(3);
+    expect(refused.context.probedFact?.epoch).toBe(3);
     expect(refused.context.epochSeen).toBe(6);
     expect(refused.context.fact.epoch).toBe(0);
   });

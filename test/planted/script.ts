@@ -69,14 +69,14 @@ export class Script {
   repeat(fromMs: number, everyMs: number, times: number, run: (roles: Roles) => void): void {
     for (let index = 0; index < times; index += 1) {
       this.at(fromMs + index * everyMs, () => {
-        this.mend();
+        this.heal();
         this.after(everyMs * 0.25, () => {
           const leader = this.cluster.leader();
           if (leader !== undefined) run({ leader, others: this.cluster.nodeNames.filter((name) => name !== leader) });
         });
       });
     }
-    this.at(fromMs + times * everyMs, () => this.mend());
+    this.at(fromMs + times * everyMs, () => this.heal());
   }
 
   /** Every 2 ms, for at most `forMs`, until `run` says that it is done. */
@@ -109,8 +109,8 @@ export class Script {
   }
 
   /** Cuts and rules are gone. */
-  mend(): void {
-    for (const [from, to] of this.#cuts) this.cluster.network.mend(from, to);
+  heal(): void {
+    for (const [from, to] of this.#cuts) this.cluster.network.healLink(from, to);
     this.#cuts = [];
     this.#rules = [];
   }
@@ -141,7 +141,7 @@ export class Script {
 
   #pastCuts(sender: string, channel: Channel, send: () => void): void {
     const to = channel.kind === "peer" ? channel.node : "";
-    this.cluster.network.mend(sender, to);
+    this.cluster.network.healLink(sender, to);
     send();
     if (this.#cuts.some(([from, other]) => from === sender && other === to)) this.cluster.network.cut(sender, to);
   }
@@ -209,26 +209,28 @@ export function restartAccepter(script: Script, before: (accepter: string) => vo
     const answer = batch.messages.find(isReply("ok"));
     if (isDone || answer?.type !== "reply") return;
     isDone = true;
-    script.mend();
+    script.heal();
     script.isolate(answer.to);
     before(accepter);
     script.restart(accepter, 2);
-    script.after(1500, () => script.mend());
+    script.after(1500, () => script.heal());
   });
 }
 
 /** Everything that a disk holds of the ensemble, to be put back later: a directory restored from an old copy. */
 export function copyOf(cluster: Cluster, node: string): { readonly restore: (parts: "objects" | "all") => void } {
-  const shelf = cluster.host(node).disk.dataOf(ensembleName);
-  const objects = new Map(shelf.objects);
-  const segments = shelf.segmentsNow();
+  const ensembleData = cluster.host(node).disk.dataOf(ensembleName);
+  const objects = new Map(ensembleData.objects);
+  const segments = ensembleData.segmentsNow();
   return {
     restore: (parts) => {
-      for (const key of [...shelf.objects.keys()]) shelf.remove(key);
-      for (const object of objects.values()) shelf.put(object);
+      for (const key of [...ensembleData.objects.keys()]) ensembleData.remove(key);
+      for (const object of objects.values()) ensembleData.put(object);
       if (parts === "objects") return;
-      shelf.writeSegments(shelf.segmentsNow().map(({ index }) => ({ index, content: undefined })));
-      shelf.writeSegments(segments.map(({ index, read }) => ({ index, content: read.ok ? read.bytes : undefined })));
+      ensembleData.writeSegments(ensembleData.segmentsNow().map(({ index }) => ({ index, content: undefined })));
+      ensembleData.writeSegments(
+        segments.map(({ index, read }) => ({ index, content: read.ok ? read.bytes : undefined })),
+      );
     },
   };
 }

@@ -1,7 +1,7 @@
 /** Damage that nobody can mend, in an ensemble of one above all: what is lost is said, never answered as absent. */
 import { afterEach, describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
-import { heldAt, isMendedEverywhere } from "./damage.ts";
+import { heldAt, isRepairedEverywhere } from "./damage.ts";
 import { Story } from "./story.ts";
 
 let story: Story | undefined;
@@ -76,7 +76,7 @@ describe("an ensemble of one", () => {
     expect(await alice.get("k3")).toBeUndefined();
     const four = await s.settle(alice.ensemble.get("k4"));
     if (four === undefined) throw new Error("k4 is gone");
-    await isMendedEverywhere(s, new Map([["k4", four]]));
+    await isRepairedEverywhere(s, new Map([["k4", four]]));
   });
 });
 

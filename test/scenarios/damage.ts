@@ -3,7 +3,7 @@ import type { StoredObject } from "#machines/protocol/object";
 import { ensembleName } from "#simulation/cluster";
 import { segmentOf } from "#services/tree/shape";
 import type { Entry } from "#services/client/public-types";
-import type { Story, Teller } from "./story.ts";
+import type { Story, SerialClient } from "./story.ts";
 
 /**
  * From now on that disk spoils the key's segment of the tree whenever the key is written, or only when a ballot of it is
@@ -34,14 +34,14 @@ function asWritten(s: Story, node: string, key: string, spoil: () => void, once 
 
 /** What a disk holds of one key, to be put back later: a directory restored from an old copy. */
 export function copyOf(s: Story, node: string, key: string): { readonly restore: (parts?: "object" | "all") => void } {
-  const shelf = s.cluster.host(node).disk.dataOf(ensembleName);
-  const object = shelf.objects.get(key) as StoredObject;
-  const read = shelf.segment(segmentOf(key));
+  const ensembleData = s.cluster.host(node).disk.dataOf(ensembleName);
+  const object = ensembleData.objects.get(key) as StoredObject;
+  const read = ensembleData.segment(segmentOf(key));
   const content = read.ok ? read.bytes : undefined;
   return {
     restore: (parts = "all") => {
-      shelf.put(object);
-      if (parts === "all") shelf.writeSegments([{ index: segmentOf(key), content }]);
+      ensembleData.put(object);
+      if (parts === "all") ensembleData.writeSegments([{ index: segmentOf(key), content }]);
     },
   };
 }
@@ -53,7 +53,7 @@ export function heldAt(s: Story, node: string, key: string): string {
 }
 
 /** Every node is trusted and holds what clients read. */
-export async function isMendedEverywhere(
+export async function isRepairedEverywhere(
   s: Story,
   values: ReadonlyMap<string, Entry<string>>,
   withinMs = 5000,
@@ -76,7 +76,7 @@ export async function isMendedEverywhere(
 /** Reads again and again; each answer must be right, or an error that promises nothing. */
 export class Reader {
   readonly #s: Story;
-  readonly #teller: Teller;
+  readonly #serialClient: SerialClient;
   readonly values: ReadonlyMap<string, string>;
   answers = 0;
   readonly errors: string[] = [];
@@ -84,9 +84,9 @@ export class Reader {
   longestGapMs = 0;
   #lastMs: number;
 
-  constructor(s: Story, teller: Teller, values: ReadonlyMap<string, string>) {
+  constructor(s: Story, serialClient: SerialClient, values: ReadonlyMap<string, string>) {
     this.#s = s;
-    this.#teller = teller;
+    this.#serialClient = serialClient;
     this.values = values;
     this.#lastMs = s.nowMs;
   }
@@ -98,7 +98,7 @@ export class Reader {
 
   async read(key: string, value: string): Promise<void> {
     try {
-      const found = await this.#teller.get(key);
+      const found = await this.#serialClient.get(key);
       if (found !== value) throw new RangeError(`${key} is ${String(found)}, not ${value}`);
       this.answers += 1;
       this.#lastMs = this.#s.nowMs;

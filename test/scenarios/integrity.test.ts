@@ -10,13 +10,13 @@ import { isReply, Script } from "../planted/script.ts";
 import {
   copyOf,
   heldAt,
-  isMendedEverywhere,
+  isRepairedEverywhere,
   neighbours,
   Reader,
   rotLeafAsWritten,
   rotObjectAsWritten,
 } from "./damage.ts";
-import { Story, type Teller } from "./story.ts";
+import { Story, type SerialClient } from "./story.ts";
 
 let story: Story | undefined;
 const begin = (...options: ConstructorParameters<typeof Story>): Story => (story = new Story(...options));
@@ -35,16 +35,16 @@ const repairedWithinMs = 2000;
 const others = (s: Story, ...not: string[]): string[] => s.cluster.nodeNames.filter((name) => !not.includes(name));
 const repairs = (s: Story): number => s.log.filter(({ message }) => message === "checked the data of a peer").length;
 
-async function write(s: Story, teller: Teller, count: number): Promise<Map<string, string>> {
+async function write(s: Story, serialClient: SerialClient, count: number): Promise<Map<string, string>> {
   const values = new Map(Array.from({ length: count }, (_, n) => [`k${n}`, `value ${n}`]));
-  for (const [key, value] of values) await teller.put(key, value);
+  for (const [key, value] of values) await serialClient.put(key, value);
   return values;
 }
 
-async function entriesOf(s: Story, teller: Teller, values: ReadonlyMap<string, string>) {
+async function entriesOf(s: Story, serialClient: SerialClient, values: ReadonlyMap<string, string>) {
   const entries = new Map<string, Entry<string>>();
   for (const [key, value] of values) {
-    const entry = await s.settle(teller.ensemble.get(key));
+    const entry = await s.settle(serialClient.ensemble.get(key));
     expect([key, entry?.value]).toEqual([key, value]);
     if (entry !== undefined) entries.set(key, entry);
   }
@@ -88,7 +88,7 @@ describe("S4 dropped writes", () => {
           ["other", "kept by all"],
         ]),
       );
-      await isMendedEverywhere(s, entries);
+      await isRepairedEverywhere(s, entries);
     },
   );
 });
@@ -113,7 +113,7 @@ describe("S5 damaged leaf on the leader, all the time", () => {
     expect(reader.answers).toBeGreaterThan(400);
     stop();
     await alice.put("k3", "value 3");
-    await isMendedEverywhere(s, await entriesOf(s, alice, values), repairedWithinMs);
+    await isRepairedEverywhere(s, await entriesOf(s, alice, values), repairedWithinMs);
   });
 });
 
@@ -132,7 +132,7 @@ describe("S7 damaged leaf on all peers", () => {
     expect(repairs(s)).toBeGreaterThan(2);
     for (const stop of stops) stop();
     await s.wait(repairedWithinMs);
-    await isMendedEverywhere(s, await entriesOf(s, alice, values));
+    await isRepairedEverywhere(s, await entriesOf(s, alice, values));
   });
 });
 
@@ -177,7 +177,7 @@ describe("several at once", () => {
       // Nobody reads a follower: a write finds a damaged segment there, and replaces a damaged object.
       const entries = await entriesOf(s, alice, values);
       for (const [key, value] of values) entries.set(key, await alice.put(key, value));
-      await isMendedEverywhere(s, entries);
+      await isRepairedEverywhere(s, entries);
     },
   );
 
@@ -203,7 +203,7 @@ describe("several at once", () => {
         await s.wait(2);
       }
       for (const key of values.keys()) await s.settle(alice.ensemble.get(key, { readRepair: true }));
-      await isMendedEverywhere(s, await entriesOf(s, alice, values));
+      await isRepairedEverywhere(s, await entriesOf(s, alice, values));
       isOver = true;
       await s.settle(writing);
       expect(written).toBeGreaterThan(50);
@@ -229,7 +229,7 @@ describe("several at once", () => {
       // A damaged object is mended by the write that replaces it, without a repair.
       expect([repairs(s), s.epochOf(leader)]).toEqual([what === "leaf" ? 1 : 0, epoch]);
       s.cluster.start(dead);
-      await isMendedEverywhere(s, await entriesOf(s, alice, values));
+      await isRepairedEverywhere(s, await entriesOf(s, alice, values));
     },
   );
 });
@@ -280,7 +280,7 @@ describe("H6: a write whose leader's tree turns out damaged", () => {
 
     // Found out between the quorum's copies and their acknowledgements.
     const again = await s.leader();
-    await isMendedEverywhere(s, await entriesOf(s, alice, new Map([[key, "three"]])));
+    await isRepairedEverywhere(s, await entriesOf(s, alice, new Map([[key, "three"]])));
     const { version } = (await s.settle(alice.ensemble.get(key))) as Entry<string>;
     script.lose({ from: others(s, again), to: [again], holding: isReply("stored") });
     const ends = s.settle(alice.ensemble.update(key, version, "four")).then(
@@ -294,7 +294,7 @@ describe("H6: a write whose leader's tree turns out damaged", () => {
       .ensemble.get(neighbour)
       .catch(() => undefined);
     expect(await ends).toBe("UNKNOWN_OUTCOME");
-    script.mend();
+    script.heal();
     expect(await alice.get(key)).toBe("four");
     expect(await alice.get(neighbour)).toBe("beside it");
   });
@@ -384,7 +384,7 @@ describe("H10: an old copy of a replica is not taken for the newest", () => {
     s.cluster.crash(leader);
     if (isKilled) s.cluster.crash(rolled);
     old.restore(parts);
-    script.mend();
+    script.heal();
     s.cluster.start(rolled);
     const until = s.nowMs + 3000;
     while (s.nowMs < until) {
@@ -393,7 +393,7 @@ describe("H10: an old copy of a replica is not taken for the newest", () => {
     }
     s.cluster.start(leader);
     expect(await alice.get("k")).toBe("two");
-    await isMendedEverywhere(s, await entriesOf(s, alice, new Map([["k", "two"]])));
+    await isRepairedEverywhere(s, await entriesOf(s, alice, new Map([["k", "two"]])));
   });
 });
 
@@ -417,7 +417,7 @@ describe("H18: what was lost is not taken for what never was", () => {
     const until = s.nowMs + 3000;
     while (s.nowMs < until) await expect(bob.get("k0")).rejects.toMatchObject(noAnswer);
     s.cluster.start(leader);
-    await isMendedEverywhere(s, await entriesOf(s, alice, values));
+    await isRepairedEverywhere(s, await entriesOf(s, alice, values));
   });
 });
 
@@ -458,6 +458,6 @@ describe("H21: a reaped key stays away", () => {
     expect(await alice.get("other")).toBe("here");
     // Made anew it is another version: none is ever given twice.
     const made = await s.settle(alice.ensemble.create("k", "anew"));
-    await isMendedEverywhere(s, new Map([["k", made]]));
+    await isRepairedEverywhere(s, new Map([["k", made]]));
   });
 });

@@ -68,7 +68,7 @@ describe("a virtual machine that was paused, whose clocks both stood still", () 
     s.cluster.resume(first);
     await s.wait(laterMs);
     const read = bob.ensemble.get("k");
-    script.after(1000, () => script.mend());
+    script.after(1000, () => script.heal());
     return (await s.settle(read))?.value;
   }
 

@@ -266,7 +266,7 @@ describe("H3: only newer facts are taken, from the leader of their epoch", () =>
     const release = script.hold({ from: [leader], to: [late], holding: isOf("commit") });
     expect(await s.change("+n4")).toBe("ok");
     expect(await s.change("-n4")).toBe("ok");
-    script.mend();
+    script.heal();
     await s.until("it follows again", () => s.stateOf(late) === "following");
     release();
     await s.wait(500);

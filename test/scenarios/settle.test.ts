@@ -37,7 +37,7 @@ describe("settle", () => {
     const older = alice.ensemble.put("other", "y", { timeoutMs: 20_000 });
     await s.wait(1);
     await expect(s.settle(alice.ensemble.create("k", "late", { timeoutMs: 300 }))).rejects.toMatchObject(unknown);
-    script.mend();
+    script.heal();
     expect(await s.settle(alice.ensemble[how]("k"))).toBeUndefined();
     deliver();
     await s.wait(500);
@@ -55,8 +55,8 @@ describe("settle", () => {
     const [holder = "", third = ""] = s.cluster.nodeNames.filter((name) => name !== leader);
     await s.wait(100);
     const before = copyOf(s.cluster, leader);
-    const shelf = s.cluster.host(leader).disk.dataOf(ensembleName);
-    const { sum } = shelf;
+    const ensembleData = s.cluster.host(leader).disk.dataOf(ensembleName);
+    const { sum } = ensembleData;
     script.lose({ from: [leader], to: [third], holding: isOf("put") });
     script.lose({ from: [holder], to: [leader], holding: (message) => message.type === "reply" });
     const write = alice.ensemble.create("k", "leftover", { timeoutMs: 200 }).catch(() => undefined);
@@ -65,9 +65,9 @@ describe("settle", () => {
     s.cluster.crash(holder);
     await s.settle(write);
     // The leader was killed before its own disk had it.
-    script.mend();
+    script.heal();
     before.restore("all");
-    shelf.sum = sum;
+    ensembleData.sum = sum;
     s.cluster.start(leader);
     await s.leader();
     const found = await s.settle(bob.ensemble[how]("k"));
@@ -95,7 +95,7 @@ describe("settle", () => {
       await s.wait(100);
       const deliver = script.hold({ holding: late });
       await expect(s.settle(alice.ensemble.put("k", "late", { timeoutMs: 300 }))).rejects.toMatchObject(unknown);
-      script.mend();
+      script.heal();
       if (isLeaderLost) s.cluster.crash(leader);
       const settled = (await s.settle(alice.ensemble.settle("k")))?.value;
       deliver();

@@ -63,9 +63,9 @@ export class Story {
     return this.cluster.nowMs;
   }
 
-  client(timeoutMs = 5000): Teller {
+  client(timeoutMs = 5000): SerialClient {
     this.#clients += 1;
-    return new Teller(this, this.cluster.client(`c${this.#clients}`, timeoutMs));
+    return new SerialClient(this, this.cluster.client(`c${this.#clients}`, timeoutMs));
   }
 
   async wait(ms: number): Promise<void> {
@@ -120,7 +120,7 @@ function asChange(change: string): MemberChange {
 }
 
 /** A client that waits for each of its answers. */
-export class Teller {
+export class SerialClient {
   readonly #story: Story;
   readonly client: SimulatedClient;
   readonly ensemble: EnsembleClient<string>;

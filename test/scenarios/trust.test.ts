@@ -46,10 +46,10 @@ describe("a deleted key stays deleted", () => {
       await deleteForGood(s, "k");
       for (const name of s.cluster.nodeNames) s.cluster.crash(name);
       // The store notices: its last write says what the tree should be.
-      const shelf = s.cluster.host(victim).disk.dataOf(ensembleName);
-      const { sum } = shelf;
+      const ensembleData = s.cluster.host(victim).disk.dataOf(ensembleName);
+      const { sum } = ensembleData;
       old.restore("all");
-      shelf.sum = sum;
+      ensembleData.sum = sum;
       letOnlyBeRead(s, victim, s.cluster.nodeNames);
       for (const name of s.cluster.nodeNames) s.cluster.start(name);
       expect(await alice.get("k")).toBeUndefined();
@@ -76,10 +76,10 @@ describe("a deleted key stays deleted", () => {
       if (isCopying) await s.changeEarly("+n4", `-${out}`);
       else expect(await s.change("+n4", `-${out}`)).toBe("ok");
       s.cluster.crash(hurt);
-      const shelf = s.cluster.host(hurt).disk.dataOf(ensembleName);
-      const { sum } = shelf;
+      const ensembleData = s.cluster.host(hurt).disk.dataOf(ensembleName);
+      const { sum } = ensembleData;
       copies.get(hurt)?.restore("all");
-      shelf.sum = sum;
+      ensembleData.sum = sum;
       s.cluster.crash(whole);
       letOnlyBeRead(s, hurt, [whole, hurt, "n4"]);
       s.cluster.start(hurt);
@@ -197,7 +197,7 @@ describe("while a member is replaced", () => {
     s.cluster.host(stays).disk.loseObjects(1);
     s.cluster.start(stays);
     s.cluster.crash(leader);
-    script.mend();
+    script.heal();
     expect(await alice.get("k")).toBe("one");
   });
 });

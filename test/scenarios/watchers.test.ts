@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import type { LeaderEvent } from "#services/client/public-types";
 import { ensembleName } from "#simulation/cluster";
 import { Script } from "#test/planted/script";
-import { Story, type Teller } from "./story.ts";
+import { Story, type SerialClient } from "./story.ts";
 
 let story: Story | undefined;
 const begin = (...options: ConstructorParameters<typeof Story>): Story => (story = new Story(...options));
@@ -19,7 +19,7 @@ interface Watch {
   readonly stop: () => void;
 }
 
-function watch({ client }: Teller): Watch {
+function watch({ client }: SerialClient): Watch {
   const events: LeaderEvent[] = [];
   return { events, stop: client.api.watchLeader(ensembleName, (event) => void events.push(event)) };
 }

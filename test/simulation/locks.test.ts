@@ -59,14 +59,14 @@ async function run(seed: string): Promise<World> {
       await story.wait(random.below(1500));
       story.cluster.start(node);
     } else if (act === "isolate") script.isolate(node);
-    else if (act === "mend") script.mend();
+    else if (act === "mend") script.heal();
     else if (act === "pause" && !client.clock.isPaused) {
       client.clock.pause(random.pick(["pause", "suspend"]));
       const forMs = random.pick([500, 5000, 15_000]);
       script.after(forMs, () => client.clock.resume());
     }
   }
-  script.mend();
+  script.heal();
   const before = world.granted.length;
   await story.wait(30_000);
   if (world.granted.length <= before) world.faults.push("nobody gets the lock any more");

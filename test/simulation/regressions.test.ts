@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from "vitest";
 import type { Message } from "#machines/protocol/messages";
 import { ensembleName } from "#simulation/cluster";
 import { copyOf, isOf, isReply, Script } from "../planted/script.ts";
-import { Story, type Teller } from "../scenarios/story.ts";
+import { Story, type SerialClient } from "../scenarios/story.ts";
 
 const unanswered = expect.stringMatching(/^(UNAVAILABLE|TIMEOUT)$/) as string;
 
@@ -39,7 +39,7 @@ describe("R21: a member that a new leader reads loses its trust meanwhile", () =
 
       // The second value is at two, and the leader goes.
       s.cluster.crash(first);
-      script.mend();
+      script.heal();
       script.lose({ from: [partner], holding: isOf("prepare") });
       let isAsked = false;
       const release = script.hold({
@@ -83,7 +83,7 @@ describe("a damaged object of a new leader", () => {
     script.lose({ from: [first], to: [hurt], holding: isReply("exchanging") });
     await s.settle(alice.ensemble.get("k", { readRepair: true }));
     s.cluster.crash(first);
-    script.mend();
+    script.heal();
     script.lose({ from: [behind], holding: isOf("prepare") });
     expect(await s.leader(first)).toBe(hurt);
     await expect(bob.get("k")).rejects.toMatchObject({ code: "CORRUPT" });
@@ -119,7 +119,7 @@ describe("an object that is damaged again while it is copied", () => {
     await s.wait(5);
 
     s.cluster.crash(first);
-    script.mend();
+    script.heal();
     const read = await s.settle(s.client(3000).ensemble.get("k")).catch((error: unknown) => error);
     expect(read).not.toMatchObject({ value: "one" });
     s.cluster.start(first);
@@ -148,7 +148,7 @@ describe("R22: a leader is about to leave the members to another node alone", ()
     await s.leader(first);
     await bob.put("k", "two");
     const read = alice.ensemble.get("k");
-    script.after(1000, () => script.mend());
+    script.after(1000, () => script.heal());
     expect((await s.settle(read))?.value).toBe("two");
   });
 });
@@ -270,7 +270,7 @@ describe("P21: a peer that was outside comes back", () => {
     await s.leader(before);
     await s.until("it copies as one that is trusted", () => s.stateOf(away) === "following" && s.isTrusted(away));
     await s.wait(50);
-    script.mend();
+    script.heal();
     await s.until("it has heard", () => !s.isTrusted(away));
     readIt();
     await s.until("it is trusted again", () => s.isTrusted(away));
@@ -289,7 +289,7 @@ describe("P21: a peer that was outside comes back", () => {
     await s.wait(2000);
     // Such a copy counts for nothing, so it is not made.
     expect(s.holders("k")).not.toContain("n3");
-    script.mend();
+    script.heal();
     await s.until("it has copied", () => s.holders("k").includes("n3"));
   });
 
@@ -325,7 +325,7 @@ describe("P21: a peer that was outside comes back", () => {
     await s.settle(alice.client.api.admin.stepDown(ensembleName));
     await s.leader(second);
     await s.wait(100);
-    script.mend();
+    script.heal();
     await s.until("it has heard", () => s.isTrusted(behind) && s.stateOf(away) === "down");
     s.cluster.crash(first);
     await s.leader(first);
@@ -337,7 +337,7 @@ describe("P21: a peer that was outside comes back", () => {
  * One member of three is down while n4 takes its place, and key "k" is deleted and reaped; key "other" is there.
  * @returns the one that is down, then the other two.
  */
-async function leaveWithout(s: Story, client: Teller): Promise<readonly [string, string, string]> {
+async function leaveWithout(s: Story, client: SerialClient): Promise<readonly [string, string, string]> {
   const first = await s.leader();
   const [away = "", second = ""] = ["n1", "n2", "n3"].filter((name) => name !== first);
   await client.put("k", "long gone");

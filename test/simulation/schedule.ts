@@ -15,14 +15,14 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleClient } from "#services/client/public-types";
 import { ensembleName } from "#simulation/cluster";
 import { copyOf, isOf, Script } from "../planted/script.ts";
-import { Story, type Teller } from "../scenarios/story.ts";
+import { Story, type SerialClient } from "../scenarios/story.ts";
 
 const servesWithinMs = 10_000;
 
 export class Schedule {
   readonly #story: Story;
   readonly #script: Script;
-  readonly #client: Teller;
+  readonly #client: SerialClient;
   /** By key: what the last acknowledged write left, and what writes of unknown outcome may leave. */
   readonly #certain = new Map<string, string | undefined>();
   readonly #possible = new Map<string, readonly (string | undefined)[]>();
@@ -76,7 +76,7 @@ export class Schedule {
       case "cut":
         return this.#script.isolate(node);
       case "mend":
-        return this.#script.mend();
+        return this.#script.heal();
       case "slow":
         return void this.#script.lose({ from: [node], holding: isOf("tree") });
       case "members":
@@ -134,7 +134,7 @@ export class Schedule {
   /** One node may stay down if no disk has lost anything. Then all are started, and each key is read. */
   async #judge(): Promise<string | null> {
     const { cluster } = this.#story;
-    this.#script.mend();
+    this.#script.heal();
     const down = cluster.nodeNames.filter((name) => !cluster.isUp(name));
     const isServed = (): Promise<boolean> => this.#write("z", "z", (ensemble) => ensemble.put("z", "z"));
     if (!this.#hasLost && down.length <= 1 && !(await this.#soon(isServed))) return "no service with one node down";

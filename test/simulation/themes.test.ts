@@ -67,7 +67,7 @@ it("each theme comes up, each scene belongs to one", () => {
   expect(faultKinds.filter((kind) => !kinds.has(kind))).toEqual([]);
 });
 
-it.each<ClientStyle>(["crowd", "readers", "strangers"])("%s ask in order, each key alike, often enough", (style) => {
+it.each<ClientStyle>(["crowd", "readers", "freshClients"])("%s ask in order, each key alike, often enough", (style) => {
   const random = new SeededRandom(style);
   const untilMs = 20_000;
   const spans = spansOf([

@@ -6,11 +6,11 @@ export function copyDisk(disk: MemoryDisk): MemoryDisk {
   copy.saved = disk.saved;
   copy.clean = disk.clean;
   for (const [ensemble, { objects, pages, sum }] of disk.ensembleData) {
-    const shelf = copy.dataOf(ensemble);
-    for (const [key, record] of objects) shelf.objects.set(key, record);
-    for (const [index, record] of pages.segmentRecords) shelf.pages.segmentRecords.set(index, record);
-    for (const [page, record] of pages.nodeRecords) shelf.pages.nodeRecords.set(page, record);
-    shelf.sum = sum;
+    const ensembleData = copy.dataOf(ensemble);
+    for (const [key, record] of objects) ensembleData.objects.set(key, record);
+    for (const [index, record] of pages.segmentRecords) ensembleData.pages.segmentRecords.set(index, record);
+    for (const [page, record] of pages.nodeRecords) ensembleData.pages.nodeRecords.set(page, record);
+    ensembleData.sum = sum;
   }
   return copy;
 }

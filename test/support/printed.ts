@@ -9,7 +9,7 @@ import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { findNatsServer } from "#cli/up/nats-server";
 import { eventually, freePort } from "./cluster.ts";
-import { patientSettings } from "./patience.ts";
+import { longTimeouts } from "./long-timeouts.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -24,7 +24,7 @@ interface Process {
 }
 
 /** Tests run side by side, so none can have the inspector's usual port. */
-const upOptions = ["--port 0", ...patientSettings.split(" ")].join(" --set ");
+const upOptions = ["--port 0", ...longTimeouts.split(" ")].join(" --set ");
 
 /** Code blocks of a page in their order. `info` is what stands behind the three backticks. */
 export function blocksOf(page: string): { info: string; text: string }[] {

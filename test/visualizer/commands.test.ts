@@ -6,7 +6,7 @@ import { type CommandPort, readPageFrame } from "#visualizer/commands";
 import { type Inspector, startInspector } from "#visualizer/server";
 import type { Delta, DoneFrame, HelloFrame, ServerFrame, Window } from "#visualizer/stream";
 import { doorMachine } from "./fixture-machine.ts";
-import { clock, random, ScriptedBus, ToldNode } from "./support.ts";
+import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 
 const patience = { timeout: 600_000 };
 let inspector: Inspector | null = null;
@@ -128,7 +128,7 @@ describe("commands", () => {
 describe("questions about the past", () => {
   it("are answered with the entries around a moment and the world before them", async () => {
     const { ask } = await open();
-    const node = new ToldNode(bus, doorMachine, "n1", ["closed"]);
+    const node = new TracingNode(bus, doorMachine, "n1", ["closed"]);
     node.step("closed|open|0", ["open.light.on", "open.bell.silent"]);
     const window = await vi.waitFor(async () => {
       const answer = await ask<Window>({ type: "window", at: { node: "n1", boot: "n1-boot", n: 1 } });

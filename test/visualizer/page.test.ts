@@ -9,7 +9,7 @@ import { pageDirectory, readPageFiles } from "#visualizer/page-files";
 import { type Inspector, startInspector } from "#visualizer/server";
 import { findChromium, launchBrowser, whyNoChromium } from "#test/support/chromium";
 import { eventually } from "#test/support/cluster";
-import { clock, random, ScriptedBus, ToldNode } from "./support.ts";
+import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 
 const asking = ["probe.asking"];
 const following = ["following.leader.inContact", "following.tree.ready"];
@@ -36,7 +36,7 @@ describe.skipIf(chromium === undefined)(
     let inspector: Inspector;
     let browser: Browser;
     let context: BrowserContext;
-    let nodes: ToldNode[];
+    let nodes: TracingNode[];
     let beats: NodeJS.Timeout;
     /** The inspector's time passes only with signs of life: no node falls silent because the machine is slow. */
     let now = 0;
@@ -52,7 +52,7 @@ describe.skipIf(chromium === undefined)(
     beforeEach(async () => {
       bus = new ScriptedBus();
       silent.clear();
-      nodes = ["n1", "n2", "n3"].map((name) => new ToldNode(bus, peerMachine, name, asking));
+      nodes = ["n1", "n2", "n3"].map((name) => new TracingNode(bus, peerMachine, name, asking));
       inspector = await start();
       beats = setInterval(() => {
         now += 1000;
@@ -106,7 +106,7 @@ describe.skipIf(chromium === undefined)(
     }
 
     /** n1 wins an election, the others follow it. */
-    function elect(leader: ToldNode, followers: readonly ToldNode[]): void {
+    function elect(leader: TracingNode, followers: readonly TracingNode[]): void {
       leader.step("probe.asking|quorumMet|3", ["election"]);
       leader.step("election|xstate.after.electionTimeout.peer.election|0", ["prepare"]);
       for (const follower of followers) follower.step("|prepare|1", ["prefollow"]);
@@ -156,7 +156,7 @@ describe.skipIf(chromium === undefined)(
 
     it("moves tokens, marks the last transition until the next, and logs each", async () => {
       const page = await openPage();
-      const [n1, n2, n3] = nodes as [ToldNode, ToldNode, ToldNode];
+      const [n1, n2, n3] = nodes as [TracingNode, TracingNode, TracingNode];
       n1.step("probe.asking|quorumMet|3", ["election"]);
       await page.locator('[data-token="n1"][data-at="election"]').waitFor();
       const marked = page.locator(".edge.last");
@@ -185,7 +185,7 @@ describe.skipIf(chromium === undefined)(
 
     it("takes a killed leader's token away, says so, and shows the next one's way", async () => {
       const page = await openPage();
-      const [n1, n2, n3] = nodes as [ToldNode, ToldNode, ToldNode];
+      const [n1, n2, n3] = nodes as [TracingNode, TracingNode, TracingNode];
       elect(n1, [n2, n3]);
       await page.locator('[data-leader="n1"]').waitFor();
       silent.add("n1");
@@ -206,7 +206,7 @@ describe.skipIf(chromium === undefined)(
       await page
         .locator("[data-last-election]", { hasText: /n2 took over demo from n1.*n1, which led, fell silent/ })
         .waitFor();
-      const back = new ToldNode(bus, peerMachine, "n1", ["setup"], "second-boot");
+      const back = new TracingNode(bus, peerMachine, "n1", ["setup"], "second-boot");
       nodes[0] = back;
       silent.clear();
       back.snapshot();

@@ -9,7 +9,7 @@ import { StreamHistory } from "#visualizer/history";
 import type { ServerFrame } from "#visualizer/stream";
 import { type Inspector, startInspector } from "#visualizer/server";
 import { doorMachine } from "./fixture-machine.ts";
-import { clock, random, ScriptedBus, ToldNode } from "./support.ts";
+import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 
 const maxPages = 3;
 let bus: ScriptedBus;
@@ -222,7 +222,7 @@ describe("security", () => {
 describe("stream", () => {
   it("greets with hello, definitions and a snapshot, then sends deltas", async () => {
     const page = await openTrustedPage();
-    const node = new ToldNode(bus, doorMachine, "n1", ["closed"]);
+    const node = new TracingNode(bus, doorMachine, "n1", ["closed"]);
     node.snapshot();
     node.step("closed|open|0", ["open.light.on", "open.bell.silent"]);
     await vi.waitFor(() => expect(framesOf(page, "delta").flatMap(({ entries }) => entries)).toHaveLength(3), {
@@ -236,7 +236,7 @@ describe("stream", () => {
 
   it("shows a late joiner where everything is and what moved before", async () => {
     const first = await openTrustedPage();
-    const node = new ToldNode(bus, doorMachine, "n1", ["closed"]);
+    const node = new TracingNode(bus, doorMachine, "n1", ["closed"]);
     node.step("closed|open|0", ["open.light.on", "open.bell.silent"]);
     await vi.waitFor(() => expect(framesOf(first, "delta").length).toBeGreaterThan(0), { timeout: 600_000 });
     const late = await openTrustedPage();
@@ -250,8 +250,8 @@ describe("stream", () => {
   it("says that a node is gone when it falls silent, and that all are when nobody listens", async () => {
     const page = await openTrustedPage();
     const [n1, n2] = [
-      new ToldNode(bus, doorMachine, "n1", ["closed"]),
-      new ToldNode(bus, doorMachine, "n2", ["closed"]),
+      new TracingNode(bus, doorMachine, "n1", ["closed"]),
+      new TracingNode(bus, doorMachine, "n2", ["closed"]),
     ];
     n1.snapshot();
     const beat = setInterval(() => n2.heartbeat(), 300);
@@ -267,7 +267,7 @@ describe("stream", () => {
 
   it("passes gaps and the loss of the bus on", async () => {
     const page = await openTrustedPage();
-    new ToldNode(bus, doorMachine, "n1", ["closed"]).send([], 5);
+    new TracingNode(bus, doorMachine, "n1", ["closed"]).send([], 5);
     bus.emit((events) => events.status?.("disconnected"));
     await vi.waitFor(() => expect(framesOf(page, "delta").at(-1)?.link).toBe("disconnected"), { timeout: 600_000 });
     const entries = framesOf(page, "delta").flatMap((delta) => delta.entries);

@@ -5,7 +5,7 @@ import { WebSocket } from "ws";
 import { type Inspector, startInspector } from "#visualizer/server";
 import { valueOf } from "#visualizer/stately";
 import { doorMachine } from "./fixture-machine.ts";
-import { clock, random, ScriptedBus, ToldNode } from "./support.ts";
+import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 
 const patience = { timeout: 600_000 };
 let bus: ScriptedBus;
@@ -36,7 +36,7 @@ function receive(server: string): StatelyInspectionEvent[] {
 describe("a receiver of @statelyai/inspect", () => {
   it("hears of the actor with its definition, of each event and of each snapshot", async () => {
     const events = receive(inspector.statelyUrl);
-    const node = new ToldNode(bus, doorMachine, "n1", ["closed"]);
+    const node = new TracingNode(bus, doorMachine, "n1", ["closed"]);
     await vi.waitFor(() => {
       node.snapshot();
       expect(events.some(({ type }) => type === "@xstate.actor")).toBe(true);
@@ -58,7 +58,7 @@ describe("a receiver of @statelyai/inspect", () => {
 
   it("hears late what is there already", async () => {
     const first = receive(inspector.statelyUrl);
-    const node = new ToldNode(bus, doorMachine, "n1", ["closed"]);
+    const node = new TracingNode(bus, doorMachine, "n1", ["closed"]);
     await vi.waitFor(() => {
       node.snapshot();
       expect(first.length).toBeGreaterThan(0);

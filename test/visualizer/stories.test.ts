@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { Causes } from "#visualizer/causes";
 import { differences } from "#visualizer/difference";
 import { parseFilter } from "#visualizer/filter";
-import { causalOrder, sequenceOf, untoldOf } from "#visualizer/sequence";
+import { causalOrder, sequenceOf, countSkipped } from "#visualizer/sequence";
 import { viewsOf, viewsText } from "#visualizer/place";
 import { entryOf, markOf } from "#visualizer/world";
 import { elections, storyOf } from "#visualizer/story";
@@ -154,7 +154,7 @@ describe("the sequence", () => {
 
   it("says how many messages were not told of", () => {
     script.message("n1", "put", { from: "n2", to: "n1", req: 1, key: "a", untold: 17 });
-    expect(untoldOf(script.entries)).toBe(17);
+    expect(countSkipped(script.entries)).toBe(17);
   });
 });
 

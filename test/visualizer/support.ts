@@ -79,8 +79,8 @@ export class ScriptedBus implements Bus {
   }
 }
 
-/** A node that tells of its peer; transitions are named as the machine names them. */
-export class ToldNode {
+/** A fake node that sends the trace of its peer, with the machine's own names for transitions. */
+export class TracingNode {
   readonly name: string;
   readonly boot: string;
   readonly #bus: ScriptedBus;

@@ -12,7 +12,7 @@ import { LiveState } from "#visualizer/live-state";
 import { ClusterWatcher, watchLeaseMs } from "#visualizer/watcher";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { doorMachine } from "./fixture-machine.ts";
-import { ScriptedBus, ToldNode } from "./support.ts";
+import { ScriptedBus, TracingNode } from "./support.ts";
 
 /** As much of a socket as a page's link uses; `bufferedAmount` is what the test says. */
 class FakeSocket {
@@ -95,7 +95,7 @@ describe("Watcher", () => {
 
   it("forgets where actors were when a watch lapsed, and keeps it over a reload", async () => {
     const first = openPage();
-    new ToldNode(bus, doorMachine, "n1", ["closed"]).snapshot();
+    new TracingNode(bus, doorMachine, "n1", ["closed"]).snapshot();
     watcher.removePage(first.link);
     const second = openPage();
     expect(world().actors).toHaveLength(1);
@@ -116,7 +116,7 @@ describe("Watcher", () => {
 
   it("sends many records as one delta, and a sign of life when there are none", async () => {
     const { socket } = openPage();
-    const node = new ToldNode(bus, doorMachine, "n1", ["closed"]);
+    const node = new TracingNode(bus, doorMachine, "n1", ["closed"]);
     for (let i = 0; i < 50; i += 1) node.snapshot();
     await clock.advance(40);
     const deltas = socket.frames.filter((frame) => frame.type === "delta");
@@ -128,7 +128,7 @@ describe("Watcher", () => {
 
   it("sends a page that reads too slowly one snapshot with an explicit gap instead of every record", async () => {
     const { socket } = openPage();
-    const node = new ToldNode(bus, doorMachine, "n1", ["closed"]);
+    const node = new TracingNode(bus, doorMachine, "n1", ["closed"]);
     socket.bufferedAmount = maxUnsentBytes + 1;
     for (let i = 0; i < 30; i += 1) {
       node.snapshot();

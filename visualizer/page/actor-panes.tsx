@@ -100,17 +100,17 @@ function payloadOf(text: string): Record<string, Json> | null {
 
 export function SendPane() {
   const text = useSignal("");
-  const said = useSignal({ isGood: true, text: "" });
+  const feedback = useSignal({ isGood: true, text: "" });
   if (!hello.value.commands.includes("actor.send")) return null;
   const send = async (type: string): Promise<void> => {
     const payload = payloadOf(text.value);
-    said.value = {
+    feedback.value = {
       isGood: payload !== null,
       text: payload === null ? 'Write the payload as a JSON object: { "name": 1 }' : "Sending …",
     };
     if (payload === null) return;
     const { ok, result, message } = await command("actor.send", { actor: chosen.value, event: { ...payload, type } });
-    said.value = { isGood: result === "taken", text: ok ? `${type} ${outcomes[result as string]}` : message };
+    feedback.value = { isGood: result === "taken", text: ok ? `${type} ${outcomes[result as string]}` : message };
   };
   return (
     <section class="pane send" aria-label="Send an event">
@@ -138,8 +138,8 @@ export function SendPane() {
         ))}
       </div>
       {accepted.value.length === 0 && <p class="empty">The active states accept no event. Choose another actor.</p>}
-      <p role="status" class={said.value.isGood ? "hint" : "problem"}>
-        {isLive.value ? said.value.text : "This is the past. Press Live to send events."}
+      <p role="status" class={feedback.value.isGood ? "hint" : "problem"}>
+        {isLive.value ? feedback.value.text : "This is the past. Press Live to send events."}
       </p>
     </section>
   );

@@ -10,7 +10,7 @@ import { GridPane } from "./grid-pane.tsx";
 import { KeysPane } from "./keys-pane.tsx";
 import { LockList } from "./lock-list.tsx";
 import { LogPane } from "./log-pane.tsx";
-import { hello, isLive, isNobodyThere, link, nodes, phase } from "./model.ts";
+import { hello, isLive, hasNoNodes, link, nodes, phase } from "./model.ts";
 import { chart, cluster, isProgram } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 import { PeerList } from "./peer-list.tsx";
@@ -283,6 +283,6 @@ function noticeText(): string | null {
     return "The inspector has lost its connection to NATS and reconnects by itself. Until then nothing here moves. Check that nats-server runs.";
   }
   const live = [...nodes.value.values()].filter((node) => node.state === "live");
-  if (live.length > 0 || !isNobodyThere.value) return null;
+  if (live.length > 0 || !hasNoNodes.value) return null;
   return `No node of cluster "${cluster.value}" answers. Start one (quorate up, or quorate node --cluster ${cluster.value}) on the same NATS server; it appears here by itself.`;
 }

@@ -2,7 +2,7 @@
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import type { Point, Rectangle } from "../chart/drawing.ts";
 import { isWithin } from "../chart/parts.ts";
-import { drawn, sought } from "./chart-view.ts";
+import { drawn, requestedState } from "./chart-view.ts";
 import { steady } from "./memo.ts";
 import { selected } from "./model.ts";
 import { reads } from "./reads.ts";
@@ -80,7 +80,7 @@ export function fit(): void {
 /** Back to a readable size. */
 export function follow(isOn: boolean): void {
   batch(() => {
-    [isFollowing.value, zoom.value, sought.value] = [isOn, null, null];
+    [isFollowing.value, zoom.value, requestedState.value] = [isOn, null, null];
     aim(false);
   });
 }
@@ -99,7 +99,8 @@ export const followed = steady(() => {
 
 /** Brings as many of the wanted states into sight as fit, then the last label and the states around them. It glides only if it must. */
 function aim(isGliding: boolean): void {
-  const paths = sought.peek() !== null ? [sought.peek() ?? ""] : isFollowing.peek() ? followed.peek() : [];
+  const paths =
+    requestedState.peek() !== null ? [requestedState.peek() ?? ""] : isFollowing.peek() ? followed.peek() : [];
   const around = paths.map(
     (path) =>
       drawing
@@ -111,19 +112,21 @@ function aim(isGliding: boolean): void {
     drawing.peek()?.edges.filter(({ transitions }) => transitions.includes(lastTaken.peek()[0] ?? "")) ?? [];
   const boxes: Rectangle[] = [
     ...around.flatMap((chain) => chain.slice(0, 1)),
-    ...taken.map(({ label }) => label).filter(({ width }) => width > 0 && isFollowing.peek() && sought.peek() === null),
+    ...taken
+      .map(({ label }) => label)
+      .filter(({ width }) => width > 0 && isFollowing.peek() && requestedState.peek() === null),
     ...around.flat(),
   ];
   const along = (axis: "x" | "y", side: "width" | "height"): number => {
-    const [now, room] = [offset.peek()[axis], frame.peek()[side]];
+    const [now, available] = [offset.peek()[axis], frame.peek()[side]];
     let [from, to] = [Infinity, -Infinity];
     for (const box of boxes) {
       const start = Math.min(from, box[axis] * scale.peek() - margin);
       const end = Math.max(to, (box[axis] + box[side]) * scale.peek() + margin);
-      if (end - start <= room || from === Infinity) [from, to] = [start, Math.min(end, start + room)];
+      if (end - start <= available || from === Infinity) [from, to] = [start, Math.min(end, start + available)];
     }
-    const stays = from === Infinity || (isGliding && from + now >= 0 && to + now <= room);
-    return stays ? now : (room - from - to) / 2;
+    const stays = from === Infinity || (isGliding && from + now >= 0 && to + now <= available);
+    return stays ? now : (available - from - to) / 2;
   };
   moveTo(along("x", "width"), along("y", "height"), isGliding);
 }
@@ -137,13 +140,13 @@ effect(() => {
 });
 
 effect(() => {
-  reads(drawing.value, frame.value, sought.value);
+  reads(drawing.value, frame.value, requestedState.value);
   aim(false);
 });
 
 effect(() => {
   reads(active.value);
   if (!isFollowing.peek()) return;
-  sought.value = null;
+  requestedState.value = null;
   aim(true);
 });

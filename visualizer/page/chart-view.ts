@@ -18,7 +18,7 @@ export interface Drawn {
 }
 
 /** How long the page waits for the server before it shows the quick drawing: with an empty pane, and with an earlier drawing. */
-const patienceMs = { empty: 500, drawn: 3000 };
+const layoutTimeoutMs = { empty: 500, drawn: 3000 };
 
 const machine = computed(() => chart.value?.name);
 const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
@@ -33,12 +33,12 @@ export const view = steady<ChartView>(() => {
 
 export const drawn = signal<Drawn | null>(null);
 /** The state that a person has last asked for: the camera shows it. */
-export const sought = signal<string | null>(null);
+export const requestedState = signal<string | null>(null);
 
 export function chooseView(next: ChartView, state: string | null = null): void {
   batch(() => {
     choices.value = { ...choices.peek(), [place.peek()]: next };
-    sought.value = state;
+    requestedState.value = state;
   });
 }
 
@@ -63,7 +63,7 @@ const quickLayout = computed(() => {
 
 effect(() => {
   const [name, wanted, { layout: given }] = [machine.value, view.value, opening];
-  if (drawn.peek()?.place !== place.value) [drawn.value, sought.value] = [null, null];
+  if (drawn.peek()?.place !== place.value) [drawn.value, requestedState.value] = [null, null];
   let isWanted = true;
   const show = (drawing: Drawing, layout: Drawn["layout"]): void => {
     if (isWanted) drawn.value = { place: place.peek(), drawing, layout };
@@ -79,7 +79,7 @@ effect(() => {
   if (earlier === null && !wanted.hasTokens) show(quick.drawing, "pending");
   if (phase.value !== "open") return undefined;
   if (earlier !== null) show(earlier.drawing, "pending");
-  const timer = setTimeout(() => show(quick.drawing, "pending"), patienceMs[earlier === null ? "empty" : "drawn"]);
+  const timer = setTimeout(() => show(quick.drawing, "pending"), layoutTimeoutMs[earlier === null ? "empty" : "drawn"]);
   void askLayout(name, wanted).then((drawing) => {
     clearTimeout(timer);
     show(drawing ?? quick.drawing, drawing === null ? "failed" : "final");

@@ -9,7 +9,7 @@ import { overlap, roundedPath } from "../chart/geometry.ts";
 import { isWithin } from "../chart/parts.ts";
 import { shorten, titleLength } from "../chart/text.ts";
 import { readable, scale, sight } from "./camera.ts";
-import { sought, toggleState } from "./chart-view.ts";
+import { requestedState, toggleState } from "./chart-view.ts";
 import { heatLevel, heatOf } from "./heat.ts";
 import { memo, steady, useDerived } from "./memo.ts";
 import { Paced } from "./pace.ts";
@@ -188,10 +188,10 @@ function State({ box }: { readonly box: Box }) {
       .map(({ node }) => node)
       .join(", "),
   );
-  const isSought = useDerived(box, () => sought.value === path);
+  const isRequested = useDerived(box, () => requestedState.value === path);
   const heat = heatOf();
   const seen = heat === null ? undefined : (heat.states[path] ?? 0);
-  const marks = `${box.isRegion ? " region" : ""}${here === "" ? "" : " on"}${isSought ? " sought" : ""}`;
+  const marks = `${box.isRegion ? " region" : ""}${here === "" ? "" : " on"}${isRequested ? " sought" : ""}`;
   return (
     <g
       class={`state ${box.children}${marks}${heatClass(seen)}`}
@@ -226,7 +226,7 @@ function Toggle({ box: { path, children, head } }: { readonly box: Box }) {
       aria-expanded={children === "shown"}
       aria-label={`States within ${path}`}
       onClick={() => toggleState(path)}
-      onKeyUp={({ key }) => key === "Tab" && (sought.value = path)}
+      onKeyUp={({ key }) => key === "Tab" && (requestedState.value = path)}
       onKeyDown={(event) => {
         if (event.key !== "Enter" && event.key !== " ") return;
         event.preventDefault();
@@ -265,12 +265,12 @@ function FarNames({ boxes }: { readonly boxes: readonly Box[] }) {
     <g class="far-names" font-size={size} stroke-width={isVeryFar ? size / 3 : 0} aria-hidden="true">
       {boxes.map(({ path, label, x, y, width, height, depth, children, labelX }) => {
         const isHeading = children === "shown" && !isVeryFar;
-        const room = width - (children === "none" || isVeryFar ? 4 : labelX);
-        const letters = Math.floor((label.length * (room + 16)) / ((titleLength(label) * size) / 14));
+        const available = width - (children === "none" || isVeryFar ? 4 : labelX);
+        const letters = Math.floor((label.length * (available + 16)) / ((titleLength(label) * size) / 14));
         if (letters < Math.min(4, label.length) || size > height || (isVeryFar && depth > 0)) return null;
         const place = isHeading
           ? { x: x + labelX, y: y + titleRow / 2 }
-          : { x: x + width - room / 2 - 2, y: y + height / 2 };
+          : { x: x + width - available / 2 - 2, y: y + height / 2 };
         return (
           <text key={path} {...place} dy="0.35em" text-anchor={isHeading ? "start" : "middle"}>
             {shorten(label, letters)}

@@ -13,12 +13,12 @@ import {
   streamVersion,
   type Window,
 } from "../stream.ts";
-import { forgetWorld, isNobodyThere, phase, take, useServer } from "./model.ts";
+import { forgetWorld, hasNoNodes, phase, take, useServer } from "./model.ts";
 
 /** The server sends something each second: after this long the connection is dead. */
 const deadAfterMs = 5000;
 const retryMs = 2000;
-const nobodyAfterMs = 4000;
+const noNodesAfterMs = 4000;
 const answerWithinMs = 20_000;
 /** The server has a limit for each layout, and makes one after the other. */
 const layoutWithinMs = 300_000;
@@ -29,7 +29,7 @@ export function connect(): void {
   const opened = new WebSocket(`ws://${location.host}/stream`);
   socket = opened;
   let dog: ReturnType<typeof setTimeout> | undefined;
-  let nobody: ReturnType<typeof setTimeout> | undefined;
+  let noNodesTimer: ReturnType<typeof setTimeout> | undefined;
   const expectMore = (): void => {
     clearTimeout(dog);
     dog = setTimeout(() => opened.close(), deadAfterMs);
@@ -44,16 +44,16 @@ export function connect(): void {
     }
     if (frame.type === "snapshot") {
       phase.value = "open";
-      isNobodyThere.value = false;
-      clearTimeout(nobody);
-      nobody = setTimeout(() => (isNobodyThere.value = true), nobodyAfterMs);
+      hasNoNodes.value = false;
+      clearTimeout(noNodesTimer);
+      noNodesTimer = setTimeout(() => (hasNoNodes.value = true), noNodesAfterMs);
     }
     if ("id" in frame) settle(frame);
     else take(frame);
   });
   opened.addEventListener("close", (event) => {
     clearTimeout(dog);
-    clearTimeout(nobody);
+    clearTimeout(noNodesTimer);
     for (const { fail } of waiting.values()) fail(new Error("The connection to the inspector was lost."));
     waiting.clear();
     forgetWorld();

@@ -7,20 +7,22 @@ import { hello, isLive, nodes, world } from "./model.ts";
 import { ensembles } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 
-interface Said {
+interface Feedback {
   readonly ok: boolean;
   readonly text: string;
 }
 
-const said = signal<Said | null>(null);
+const feedback = signal<Feedback | null>(null);
 const busy = signal("");
 
 async function run(name: string, args: Readonly<Record<string, Json>>, what: string): Promise<void> {
   busy.value = what;
-  said.value = null;
+  feedback.value = null;
   const outcome = await command(name, args);
   busy.value = "";
-  said.value = outcome.ok ? { ok: true, text: `Done: ${what}.` } : { ok: false, text: `${what}: ${outcome.message}` };
+  feedback.value = outcome.ok
+    ? { ok: true, text: `Done: ${what}.` }
+    : { ok: false, text: `${what}: ${outcome.message}` };
 }
 
 export function ControlsPane() {
@@ -74,10 +76,10 @@ export function ControlsPane() {
       {has("net.faults") && <Network names={names} />}
       <p
         role="status"
-        class={said.value?.ok === false ? "problem" : "empty"}
-        data-said={said.value === null ? "" : String(said.value.ok)}
+        class={feedback.value?.ok === false ? "problem" : "empty"}
+        data-said={feedback.value === null ? "" : String(feedback.value.ok)}
       >
-        {busy.value !== "" ? `${busy.value} …` : (said.value?.text ?? "")}
+        {busy.value !== "" ? `${busy.value} …` : (feedback.value?.text ?? "")}
       </p>
     </section>
   );

@@ -31,7 +31,7 @@ export const hello = signal(opening.hello);
 export const link = signal<"connected" | "disconnected" | "closed">("connected");
 export const charts = signal(opening.definitions.machines);
 /** True once a snapshot has come and some seconds have passed without any node. */
-export const isNobodyThere = signal(false);
+export const hasNoNodes = signal(false);
 /** Records that the page or its server left out, since the page was opened. */
 export const missed = signal(0);
 

@@ -3,7 +3,7 @@ import { computed, signal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { isMove } from "../place.ts";
 import { parseFilter } from "../filter.ts";
-import { isOfGroup, isRoutine, sequenceOf, type SequenceRow, untoldOf } from "../sequence.ts";
+import { isOfGroup, isRoutine, sequenceOf, type SequenceRow, countSkipped } from "../sequence.ts";
 import type { StreamEntry } from "../stream.ts";
 import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch } from "./model.ts";
 import { actors, ensembles, group } from "./selection.ts";
@@ -74,11 +74,11 @@ const sequence = computed(() => {
     };
   };
   const material = newestUpTo(all, cursor.value);
-  const untold = untoldOf(material);
+  const skipped = countSkipped(material);
   // Under load all rows are replaced each second, so one screen of them is enough.
   const few =
-    untold > 0 && isLive.value && route.value.filter === "" ? diagramOf(material.slice(-2 * screenful)) : null;
-  return { ...(few !== null && few.rows.length >= screenful ? few : diagramOf(material)), untold };
+    skipped > 0 && isLive.value && route.value.filter === "" ? diagramOf(material.slice(-2 * screenful)) : null;
+  return { ...(few !== null && few.rows.length >= screenful ? few : diagramOf(material)), skipped };
 });
 
 /** Around the moment that is looked at, or the newest. */
@@ -95,7 +95,7 @@ function newestUpTo(all: readonly StreamEntry[], at: number | null): readonly St
 }
 
 export function SequencePane() {
-  const { lanes, rows, untold } = sequence.value;
+  const { lanes, rows, skipped } = sequence.value;
   const at = cursor.value;
   // While it is live, each place on the screen keeps its elements. They get their new content a few in each frame.
   const end = useRef(0);
@@ -117,11 +117,11 @@ export function SequencePane() {
         />
         <FilterBox />
       </div>
-      {untold > 0 && (
+      {skipped > 0 && (
         <p
           class="gap"
           data-untold
-        >{`${untold} more messages are not shown. Under load, a node reports only the first ones of each second.`}</p>
+        >{`${skipped} more messages are not shown. Under load, a node reports only the first ones of each second.`}</p>
       )}
       <div class="sequence-scroll" tabIndex={0} role="region" aria-label="Sequence, scrolls sideways">
         <div class="sequence-body" style={{ width: `${width}px` }}>

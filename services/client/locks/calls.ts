@@ -50,8 +50,8 @@ export class LockAccess {
     return this.#made;
   }
 
-  heard(grant: LockGranted): void {
-    void this.#made?.then(({ sessions }) => sessions.heard(grant));
+  receive(grant: LockGranted): void {
+    void this.#made?.then(({ sessions }) => sessions.receive(grant));
   }
 
   /** While the client can still tell leaders that its sessions have ended. */

@@ -12,7 +12,7 @@ import {
   fromJsonBytes,
   lockKey,
   minSessionMs,
-  toJsonBytes,
+  writeRenewal,
   type LockGranted,
   type Renewed,
 } from "#machines/protocol/lock";
@@ -51,8 +51,8 @@ export class OpenSession implements Session {
   readonly #controller = new AbortController();
   readonly #actor: Actor<typeof sessionMachine>;
   readonly #owned = new Map<string, Owned>();
-  /** Grants that the leader need not tell again. */
-  #heard: string[] = [];
+  /** Grants that the leader need not send again. */
+  #knownGrants: string[] = [];
   #renewedAt: Instant | null = null;
   #renewing: Promise<void> | null = null;
   #epoch = 0;
@@ -103,7 +103,7 @@ export class OpenSession implements Session {
   }
 
   granted(id: string, token: Token): void {
-    this.#heard.push(id);
+    this.#knownGrants.push(id);
     this.#owned.get(id)?.granted(token);
   }
 
@@ -117,18 +117,18 @@ export class OpenSession implements Session {
     this.endIfOver();
     this.signal.throwIfAborted();
     const sentAt = readInstant(this.#ports.clock);
-    const heard = [...this.#heard];
+    const knownGrants = [...this.#knownGrants];
     // The answer also tells of grants, and of another leader: one that was lost must not be waited for as long as the session lives.
     const call = { timeoutMs: 3 * intervalMs, ...options };
-    const { epoch, renewed } = await this.#tell(this.ttlMs, heard, call);
+    const { epoch, renewed } = await this.#sendRenewal(this.ttlMs, knownGrants, call);
     // Its time was over meanwhile: an answer cannot bring it back.
     this.endIfOver();
     if (this.signal.aborted) return;
     const leftMs = countedLeaseMs(this.ttlMs, defaultSettings.clockDrift) - elapsedMs(this.#ports.clock, sentAt);
     if (leftMs <= 0) return;
     this.#renewedAt = sentAt;
-    const told = new Set(heard);
-    this.#heard = this.#heard.filter((id) => !told.has(id));
+    const reported = new Set(knownGrants);
+    this.#knownGrants = this.#knownGrants.filter((id) => !reported.has(id));
     this.#actor.send({ type: "renewed", leftMs });
     for (const { id, token } of renewed.granted) this.granted(id, token);
     if (epoch === this.#epoch) return;
@@ -148,19 +148,19 @@ export class OpenSession implements Session {
     if (this.signal.aborted) return;
     this.#actor.send({ type: "end" });
     // The leader ends it by itself if this does not arrive.
-    await this.#tell(0, [], options).catch(() => undefined);
+    await this.#sendRenewal(0, [], options).catch(() => undefined);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.end();
   }
 
-  #tell(
+  #sendRenewal(
     ttlMs: number,
-    heard: readonly string[],
+    knownGrants: readonly string[],
     options: CallOptions,
   ): Promise<{ readonly epoch: number; readonly renewed: Renewed }> {
-    const value = toJsonBytes({ ttlMs, heard });
+    const value = writeRenewal({ ttlMs, knownGrants });
     const command = commandOf(this.ensemble, "renew", lockKey("session", this.id), { value });
     return this.#ports.requests.call(command, options, (response) => {
       throwFailure(response);
@@ -210,7 +210,7 @@ export class Sessions {
     return opening;
   }
 
-  heard({ session: name, id, epoch, seq }: LockGranted): void {
+  receive({ session: name, id, epoch, seq }: LockGranted): void {
     this.#open.get(name)?.granted(id, [epoch, seq]);
   }
 

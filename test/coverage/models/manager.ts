@@ -94,7 +94,7 @@ export const managerModel = defineModel(managerMachine, {
     settingsChanged: { slowerGossip: { settings: chartSettings({ gossipMs: 6000 }) } },
     enable: { first: { req: 5, ...call } },
     join: { toN2: { req: 6, target: "n2", ...call }, toItself: { req: 6, target: self, ...call } },
-    clusterHeard: {
+    clusterAnswered: {
       otherCluster: said(() => clusterOf2("cluster3", null)),
       lostPlace: said(() => clusterOf2("cluster3", "00000000")),
       takenIn: said((context) => clusterOf2(idOf(context), instance)),

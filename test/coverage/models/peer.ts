@@ -332,9 +332,9 @@ function abstract(
   { value, status }: { readonly value: unknown; readonly status: string },
 ): unknown {
   if (status !== "active") return isAlone(context);
-  const { self, promised, fact, heard, leasePromise, leader, round, trusted } = context;
+  const { self, promised, fact, probedFact, leasePromise, leader, round, trusted } = context;
   const whose = (peer: string): string => (peer === self ? "self" : peer);
-  const known = heard !== null && compareFacts(heard, fact) > 0 ? heard : fact;
+  const known = probedFact !== null && compareFacts(probedFact, fact) > 0 ? probedFact : fact;
   return {
     trusted,
     isUntrusted: isUntrusted(context),

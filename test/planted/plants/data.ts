@@ -68,7 +68,7 @@ export const r17: Plant = {
       const before = epoch();
       script.isolate(leader);
       script.after(195, () => {
-        script.mend();
+        script.heal();
         script.lose({ from: [leader], to: others, holding: isReply("exchanging") });
         const replicateAgain = script.lose({ from: [leader], to: others, holding: isOf("put") });
         script.watch(600, () => {
@@ -241,7 +241,7 @@ export const r18: Plant = {
     script.repeat(1500, 2400, 3, ({ leader, others: [behind = "", late = ""] }) => {
       const release = script.hold({ from: [leader], to: [late], holding: isOf("put") });
       script.after(20, () => {
-        script.mend();
+        script.heal();
         script.cut(leader, behind);
         script.after(40, () => {
           script.isolate(leader);
@@ -308,8 +308,8 @@ export const p15: Plant = {
           const { electorate, countsSelf, deadline, retries } = task;
           const send = (to: string, req: number): void => task.send(to, req);
           const ended = (end: RoundEnd): void => task.ended(end);
-          const heard = (from: string, body: ReplyBody): void => task.heard?.(from, body);
-          return super.start({ electorate, countsSelf, deadline, retries, send, ended, heard, isVote });
+          const onReply = (from: string, body: ReplyBody): void => task.onReply?.(from, body);
+          return super.start({ electorate, countsSelf, deadline, retries, send, ended, onReply, isVote });
         }
       },
     })),

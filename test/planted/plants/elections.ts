@@ -106,7 +106,7 @@ export const r4: Plant = {
       },
       promisedFact: (context) => context.fact,
     })),
-    replace<Context>("#machines/peer/context", () => ({ adoptNewestFact: () => ({ heard: null }) })),
+    replace<Context>("#machines/peer/context", () => ({ adoptNewestFact: () => ({ probedFact: null }) })),
   ],
   // Three members were made five. n5 missed that altogether, n4 holds the joint views only; they are cut off from the others.
   script: (script) => {
@@ -124,7 +124,7 @@ export const r4: Plant = {
     script.at(0, () => {
       for (const old of ["n4", "n5"]) for (const other of ["n1", "n2", "n3"]) script.cut(old, other);
     });
-    script.at(4000, () => script.mend());
+    script.at(4000, () => script.heal());
   },
   run: scripted({ seconds: 4, nodes: 5 }),
   seeds,
@@ -155,7 +155,7 @@ export const r5: Plant = {
   script: (script) => {
     script.loseToNext("newEpoch", "commit", "put");
     script.at(1500, () => {
-      script.mend();
+      script.heal();
       const leader = script.cluster.leader();
       if (leader !== undefined) script.restart(leader, 2);
     });
@@ -238,9 +238,9 @@ export const r15Exclusive: Plant = {
       const answer = batch.messages.find(isReply("ok"));
       if (isDone || answer?.type !== "reply") return;
       isDone = true;
-      script.mend();
+      script.heal();
       script.isolate(answer.to);
-      script.after(1500, () => script.mend());
+      script.after(1500, () => script.heal());
     });
   }),
   seeds,

@@ -70,7 +70,7 @@ export const r21Others: Plant = {
       });
       script.after(400, deliver);
       script.after(404, () => {
-        script.mend();
+        script.heal();
         for (const name of [leader, late]) script.isolate(name);
       });
     }),
@@ -96,7 +96,7 @@ export const r21Later: Plant = {
     script.repeat(1500, 2800, 3, ({ leader, others: [behind = "", partner = ""] }) => {
       script.isolate(behind);
       script.after(700, () => {
-        script.mend();
+        script.heal();
         script.isolatePeers(leader);
         script.lose({ from: [partner], holding: isOf("prepare") });
         let isAsked = false;
@@ -136,7 +136,7 @@ export const r16Leads: Plant = {
     script.repeat(1500, 2800, 3, ({ leader, others: [behind = "", forgetful = ""] }) => {
       script.isolate(behind);
       script.after(700, () => {
-        script.mend();
+        script.heal();
         script.isolate(leader);
         script.cluster.crash(forgetful);
         script.cluster.host(forgetful).disk.loseObjects(1);
@@ -297,7 +297,7 @@ export const p10: Plant = {
       const old = copyOf(script.cluster, rolled);
       script.isolate(behind);
       script.after(700, () => {
-        script.mend();
+        script.heal();
         script.isolate(leader);
         old.restore("objects");
       });

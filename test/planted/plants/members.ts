@@ -44,7 +44,7 @@ function leaveOneBehind(script: Script): void {
     const changes = removed.map((peer) => ({ op: "remove" as const, peer }));
     script.after(300, () => script.cluster.updateMembers(leader, changes, () => {}));
   });
-  script.at(3500, () => script.mend());
+  script.at(3500, () => script.heal());
 }
 
 export const r12: Plant = {
@@ -118,7 +118,7 @@ export const r14: Plant = {
         script.after(200, () => script.isolate(leader));
         return true;
       });
-      script.after(3500, () => script.mend());
+      script.after(3500, () => script.heal());
     }),
   seeds,
   // What clients see comes later, when the judges have found enough.
@@ -157,7 +157,7 @@ export const r14Old: Plant = {
         script.isolate(leader);
         return true;
       });
-      script.after(3500, () => script.mend());
+      script.after(3500, () => script.heal());
     }),
   seeds,
   judge: "durability",

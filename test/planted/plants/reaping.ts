@@ -83,7 +83,7 @@ function deleteWithout(
   return ({ leader, others: [away = ""] }) => {
     leave(away);
     script.after(500, () => script.restart(leader, 30));
-    script.after(1600, () => script.mend());
+    script.after(1600, () => script.heal());
     script.after(1900, () => {
       const next = script.cluster.leader();
       if (next !== undefined) script.restart(next, 300);
@@ -161,7 +161,7 @@ export const r10Exactly: Plant = {
       const before = epoch();
       script.isolate(leader);
       script.after(195, () => {
-        script.mend();
+        script.heal();
         // They cannot copy it.
         script.lose({ from: [leader], to: others, holding: isReply("exchanging") });
         script.watch(900, () => {

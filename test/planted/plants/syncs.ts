@@ -31,7 +31,7 @@ export const r16: Plant = {
     script.repeat(1500, 2800, 3, ({ leader, others: [behind = "", ahead = ""] }) => {
       script.isolate(behind);
       script.after(700, () => {
-        script.mend();
+        script.heal();
         script.isolate(leader);
         script.lose({ from: [behind], holding: (message) => message.type === "exchange" && !message.sync });
         script.restart(ahead, 5);
@@ -92,7 +92,7 @@ function loseMemory(script: Script): (roles: Roles) => void {
   return ({ leader, others: [behind = "", forgetful = ""] }) => {
     script.isolate(behind);
     script.after(700, () => {
-      script.mend();
+      script.heal();
       script.isolate(leader);
       script.cluster.crash(forgetful);
       script.cluster.host(forgetful).disk.loseObjects(1);

@@ -28,7 +28,7 @@ function made() {
   const clock = new LateClock();
   const lost: LockSession[] = [];
   const sessions = new LockSessions({ clock, sinceMs: 0, clockDrift: 0.01 }, tell, (session) => lost.push(session));
-  const renew = (ttlMs: number) => sessions.renew("s", { ttlMs, heard: [] }, tell, "any");
+  const renew = (ttlMs: number) => sessions.renew("s", { ttlMs, knownGrants: [] }, tell, "any");
   return { clock, sessions, lost, renew };
 }
 

@@ -32,7 +32,7 @@ class Desk {
   }
 
   renew(session: string, ttlMs = 10_000): void {
-    this.locks.renew(session, { ttlMs, heard: [] }, ({ id }) => void this.told.push(id), "any");
+    this.locks.renew(session, { ttlMs, knownGrants: [] }, ({ id }) => void this.told.push(id), "any");
   }
 
   /** @param end how the write goes: `doubt` is stored, and the leader does not know. */

@@ -16,10 +16,10 @@ async function agreed(cluster: TestCluster, names: readonly string[]): Promise<v
 }
 
 /** Changes views nowhere but in what it is told: for what the manager wants by itself. */
-class WishList implements PeerMembership {
-  readonly wishes: string[] = [];
+class RecordedChanges implements PeerMembership {
+  readonly changes: string[] = [];
   async updateMembers(ensemble: string, changes: readonly PeerChange[]) {
-    this.wishes.push(`${ensemble} ${changes.map(({ op, peer }) => `${op} ${peer}`).join(", ")}`);
+    this.changes.push(`${ensemble} ${changes.map(({ op, peer }) => `${op} ${peer}`).join(", ")}`);
   }
 }
 
@@ -100,7 +100,7 @@ describe("enable and join", () => {
   });
 
   it("a node with a new directory is not ready before ensembles have taken it in again", async () => {
-    const cluster = await formed(["n1", "n2", "n3"], new WishList());
+    const cluster = await formed(["n1", "n2", "n3"], new RecordedChanges());
     const { node } = cluster.member("n1");
     expect(await endOf(cluster, () => node.createEnsemble("a", { members: ["n1", "n2", "n3"] }))).toBe("ok");
     cluster.kill("n3");
@@ -278,10 +278,10 @@ describe("ensembles", () => {
 
 describe("the root ensemble", () => {
   it("wants a peer on each node up to its size, and none where a node leaves", async () => {
-    const wishes = new WishList();
-    const cluster = await formed(["n1", "n2", "n3", "n4", "n5", "n6"], wishes);
+    const recorded = new RecordedChanges();
+    const cluster = await formed(["n1", "n2", "n3", "n4", "n5", "n6"], recorded);
     await cluster.clock.advance(2000);
-    expect(wishes.wishes.at(-1)).toBe("root add n2, add n3, add n4, add n5");
+    expect(recorded.changes.at(-1)).toBe("root add n2, add n3, add n4, add n5");
   });
 
   it("learns what leaders say of their ensembles", async () => {
@@ -361,7 +361,7 @@ describe("removal", () => {
   });
 
   it("is refused while peers are left there, and may be asked again", async () => {
-    const cluster = await formed(["n1", "n2", "n3"], new WishList());
+    const cluster = await formed(["n1", "n2", "n3"], new RecordedChanges());
     await endOf(cluster, () => cluster.member("n1").node.createEnsemble("a", { members: ["n2", "n3"] }));
     await cluster.serving("a");
     expect(await endOf(cluster, () => cluster.member("n1").node.remove("n3", { timeoutMs: 3000 }))).toBe(
@@ -376,18 +376,18 @@ describe("removal", () => {
   });
 
   it("moves each peer to the node that holds the fewest", async () => {
-    const wishes = new WishList();
-    const cluster = await formed(["n1", "n2", "n3", "n4"], wishes);
+    const recorded = new RecordedChanges();
+    const cluster = await formed(["n1", "n2", "n3", "n4"], recorded);
     for (const [name, members] of Object.entries({ a: ["n1", "n2"], b: ["n1", "n3"], c: ["n4"] }))
       await endOf(cluster, () => cluster.member("n1").node.createEnsemble(name, { members }));
     await cluster.clock.advance(1000);
-    wishes.wishes.length = 0;
+    recorded.changes.length = 0;
     await endOf(cluster, () => cluster.member("n1").node.remove("n4", { timeoutMs: 2000 }));
-    expect(wishes.wishes.filter((wish) => wish.startsWith("c"))).toEqual(["c add n2, remove n4"]);
+    expect(recorded.changes.filter((change) => change.startsWith("c"))).toEqual(["c add n2, remove n4"]);
   });
 
   it("of the only holder of an ensemble is refused where nobody else could take it", async () => {
-    const cluster = await formed(["n1", "n2"], new WishList());
+    const cluster = await formed(["n1", "n2"], new RecordedChanges());
     const state = () => membership(cluster, "n2").state;
     await endOf(cluster, () => cluster.member("n2").node.createEnsemble("a", { members: ["n2"] }));
     // n1 could take it: the move is begun, and does not end while peers cannot be moved.

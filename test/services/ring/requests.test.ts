@@ -48,8 +48,8 @@ describe("a request's crash", () => {
     expect(results).toEqual([{ end: "failed", replies: [], missing: [], message: "Error: a fault of this one" }]);
     expect(logs).toEqual(["a ring request failed"]);
     for (const req of [101, 103]) {
-      requests.heard("n1", { type: "vnodeReply", req, partition: 12, body: { kind: "ok" } });
-      requests.heard("n2", { type: "vnodeReply", req, partition: 13, body: { kind: "ok" } });
+      requests.receive("n1", { type: "vnodeReply", req, partition: 12, body: { kind: "ok" } });
+      requests.receive("n2", { type: "vnodeReply", req, partition: 13, body: { kind: "ok" } });
     }
     expect(results.map(({ end }) => end)).toEqual(["failed", "met", "met"]);
     expect(requests.size).toBe(0);
@@ -60,8 +60,8 @@ describe("a request's trace", () => {
   it("has a record a step, with the preference list and the replies as they arrive, and never a value", () => {
     const { requests, records, begin } = make();
     begin();
-    requests.heard("n2", { type: "vnodeReply", req: 101, partition: 13, body: { kind: "ok" } });
-    requests.heard("n1", { type: "vnodeReply", req: 101, partition: 12, body: { kind: "ok" } });
+    requests.receive("n2", { type: "vnodeReply", req: 101, partition: 13, body: { kind: "ok" } });
+    requests.receive("n1", { type: "vnodeReply", req: 101, partition: 12, body: { kind: "ok" } });
     const steps = records.filter(({ actor }) => actor === "request:n1#1");
     expect(steps.map(({ event, after }) => `${event}: ${after.join()}`)).toEqual([
       "begin: prepare",
@@ -110,7 +110,7 @@ describe("an inspector", () => {
     const { clock, records, begin, watch, requests } = watched();
     begin();
     watch();
-    requests.heard("n2", { type: "vnodeReply", req: 101, partition: 13, body: { kind: "ok" } });
+    requests.receive("n2", { type: "vnodeReply", req: 101, partition: 13, body: { kind: "ok" } });
     begin();
     await clock.advance(100);
     const kinds = records.filter(({ actor }) => actor === "request:n1#1").map(({ kind, event }) => `${kind} ${event}`);
@@ -165,8 +165,8 @@ describe("10,000 requests in flight", () => {
     for (let n = 0; n < 10_000; n += 1) begin();
     expect([requests.size, clock.armed]).toEqual([10_000, 10_000]);
     for (let req = 101; req <= 3100; req += 1) {
-      requests.heard("n1", { type: "vnodeReply", req, partition: 12, body: { kind: "ok" } });
-      requests.heard("n3", { type: "vnodeReply", req, partition: 14, body: { kind: "ok" } });
+      requests.receive("n1", { type: "vnodeReply", req, partition: 12, body: { kind: "ok" } });
+      requests.receive("n3", { type: "vnodeReply", req, partition: 14, body: { kind: "ok" } });
     }
     expect([requests.size, clock.armed]).toEqual([7000, 7000]);
     clock.fireAll();

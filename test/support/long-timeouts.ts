@@ -2,12 +2,12 @@
 import { beforeAll, vi } from "vitest";
 
 /** A value for QUORATE_SET. */
-export const patientSettings = "followerTimeoutMs=3000 quorumTimeoutMs=2000 prefollowTimeoutMs=1500";
+export const longTimeouts = "followerTimeoutMs=3000 quorumTimeoutMs=2000 prefollowTimeoutMs=1500";
 
 /** Every node process of this test file gets these settings. */
-export function usePatientNodes(): void {
+export function useLongTimeouts(): void {
   beforeAll(() => {
-    vi.stubEnv("QUORATE_SET", patientSettings);
+    vi.stubEnv("QUORATE_SET", longTimeouts);
     return () => void vi.unstubAllEnvs();
   });
 }

@@ -3,7 +3,7 @@
 const pauseMs = 20;
 
 /** Calls `look` until it gives null or the time is over. @returns what it gave last */
-export async function patiently<T>(timeoutMs: number, look: () => Promise<T | null>): Promise<T | null> {
+export async function poll<T>(timeoutMs: number, look: () => Promise<T | null>): Promise<T | null> {
   const untilMs = performance.now() + timeoutMs;
   for (;;) {
     const found = await look();

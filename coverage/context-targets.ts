@@ -9,8 +9,8 @@ import { candidates, valueAt, type PayloadSlot, type Sample, type Samples } from
 import { keyOf } from "./values.ts";
 import type { World } from "./world.ts";
 
-/** Values by place. */
-export type Wish = ReadonlyMap<string, unknown>;
+/** The wanted values of the context, by path. */
+export type ContextTarget = ReadonlyMap<string, unknown>;
 
 interface ValuePool {
   readonly path: string;
@@ -22,10 +22,10 @@ interface ValuePool {
 const maxTries = 500;
 /** So many are made only of values like those that have passed before. */
 const fewTries = 60;
-const maxWishes = 6;
+const maxTargets = 6;
 const maxBases = 4;
 
-export class Wishes {
+export class ContextTargets {
   readonly #chart: Chart;
   readonly #lessons: Lessons;
   readonly #cases: Cases;
@@ -39,7 +39,7 @@ export class Wishes {
   }
 
   /** @param value whether the transition is wanted, or only that its guard is asked and fails */
-  find({ snapshot, nowMs }: World, transition: TransitionInfo, value: boolean): Wish[] {
+  find({ snapshot, nowMs }: World, transition: TransitionInfo, value: boolean): ContextTarget[] {
     const { source, event, index, id } = transition;
     const rows = this.#chart.transitions.filter(
       (row) => row.source === source && row.event === event && row.index <= index,
@@ -75,10 +75,10 @@ export class Wishes {
     decide(snapshot.context);
     const pools = new Map<string, ValuePool>();
     const literals = this.#lessons.literalsFor([id]);
-    const wishes = new Map<string, Wish>();
-    let best: Wish = new Map();
+    const targets = new Map<string, ContextTarget>();
+    let best: ContextTarget = new Map();
     let most = 0;
-    for (let tries = 0; tries < maxTries && wishes.size < maxWishes; tries += 1) {
+    for (let tries = 0; tries < maxTries && targets.size < maxTargets; tries += 1) {
       // A guard that finds nothing wrong reads on.
       for (const path of reads)
         if (!pools.has(path) && this.#isPlace(path, reads)) pools.set(path, this.#pool(path, snapshot, literals));
@@ -87,14 +87,14 @@ export class Wishes {
       const isAlike = alike.length > 0 && (tries < fewTries || tries % 2 === 0);
       const chosen =
         pools.size === 1 && !isAlike ? values[tries % values.length] : this.#random.pick(isAlike ? alike : values);
-      const wish = new Map(best).set(path, chosen);
-      const answer = decide(changedContext(snapshot.context, wish));
-      if (answer === value) wishes.set(keyOf([...wish], { opaque: "name" }), wish);
+      const target = new Map(best).set(path, chosen);
+      const answer = decide(changedContext(snapshot.context, target));
+      if (answer === value) targets.set(keyOf([...target], { opaque: "name" }), target);
       if (answer !== value && read < most) continue;
-      best = answer === value ? new Map() : wish;
+      best = answer === value ? new Map() : target;
       most = answer === value ? 0 : read;
     }
-    return [...wishes.values()];
+    return [...targets.values()];
   }
 
   /** Only single values are wished for, and only where some payload ends up. */
@@ -130,9 +130,9 @@ export class Wishes {
    * Payloads that bring the wanted values, by what they are kept under. Each list has the same values in others of the payloads
    * that are known: the rest of them may have to pass checks on the way.
    */
-  payloadsFor(wish: Wish): { readonly key: string; readonly samples: Samples }[][] {
+  payloadsFor(target: ContextTarget): { readonly key: string; readonly samples: Samples }[][] {
     const byKey = new Map<string, Map<string, Sample>[]>();
-    for (const [path, value] of wish) {
+    for (const [path, value] of target) {
       const { type = "", leaf = "", field = null } = this.#flowTo(path) ?? {};
       const known = byKey.get(type) ?? [];
       byKey.set(type, known);
@@ -171,7 +171,7 @@ function patternOf(value: unknown): string {
 }
 
 /** A copy of a context with other values in some places. */
-function changedContext(context: unknown, changes: Wish): unknown {
+function changedContext(context: unknown, changes: ContextTarget): unknown {
   let made = context;
   for (const [path, value] of changes) made = withValue(made, path.split("."), value);
   return made;
