@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { systems } from "./systems/all.ts";
 import type { Operation } from "./systems/system.ts";
 
-export const partNames = ["throughput", "sizes", "warm-up", "failover", "stop", "start", "memory", "scale"] as const;
+const partNames = ["throughput", "sizes", "warm-up", "failover", "stop", "start", "memory", "scale"] as const;
 export type Part = (typeof partNames)[number];
 
 const everySystem = systems.map(({ name }) => name).join(",");

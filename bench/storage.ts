@@ -103,7 +103,7 @@ function median(numbers: readonly number[]): number {
 }
 
 /** Microseconds a commit, by name, medians; for batches of `count` objects of 128 bytes. */
-export async function benchStorage(count: number): Promise<Map<string, number>> {
+async function benchStorage(count: number): Promise<Map<string, number>> {
   const dir = await mkdtemp(join(tmpdir(), "quorate-bench-storage-"));
   const { contenders, close } = await makeContenders(dir);
   const times = new Map<string, number[]>(contenders.map(({ name }) => [name, []]));
@@ -119,7 +119,7 @@ export async function benchStorage(count: number): Promise<Map<string, number>> 
   return new Map([...times].map(([name, found]) => [name, median(found)]));
 }
 
-export async function printStorageBench(): Promise<void> {
+async function printStorageBench(): Promise<void> {
   for (const count of [1, 64]) {
     const times = await benchStorage(count);
     const bare = times.get("bare batch") ?? Number.NaN;

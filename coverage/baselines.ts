@@ -31,7 +31,7 @@ export function baselineSuites(plan: Plan, seed = 1): Suite[] {
 // -------------------------------------------------------------------------------------------------------------- walks
 
 /** Random walks over the same inputs, as many steps as the plan has. */
-export function randomSuite(plan: Plan, seed: number): Suite {
+function randomSuite(plan: Plan, seed: number): Suite {
   const { graph } = plan;
   const random = new RepeatableRandom(seed);
   const tests: PlanTest[] = [];

@@ -144,7 +144,7 @@ function kindOf(
   return { kind: listed?.kind ?? "unnamed", name: listed?.name ?? "" };
 }
 
-export const cellKinds = ["handled", "ignored", "refused", "forwarded", "unnamed"] as const;
+const cellKinds = ["handled", "ignored", "refused", "forwarded", "unnamed"] as const;
 const marks = { handled: ".", ignored: "-", refused: "!", forwarded: ">", unnamed: "?", impossible: " " } as const;
 
 /** A row an event, a column a configuration: a mark for what the cell is, and `+` where it was seen. */

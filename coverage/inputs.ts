@@ -13,7 +13,7 @@ export type Input = { readonly label: string; readonly guards?: Decisions } & (
 );
 
 /** The one case of an event that needs no payload. */
-export const plainCase = "";
+const plainCase = "";
 /** The case that an event's own name stands for. */
 export const usualCase = "default";
 

@@ -406,12 +406,12 @@ class Planner {
   }
 }
 
-export function pairsOf(first: readonly string[], second: readonly string[]): string[] {
+function pairsOf(first: readonly string[], second: readonly string[]): string[] {
   return first.flatMap((one) => second.map((other) => item.pair(one, other)));
 }
 
 /** Everything that some explored step covers. */
-export function reachableItems(graph: Graph, withPairs: boolean): Set<string> {
+function reachableItems(graph: Graph, withPairs: boolean): Set<string> {
   const reachable = new Set(graph.starts.flatMap(({ items }) => items));
   const arrivals = new Map<string, Map<string, readonly string[]>>();
   const arrive = (key: string, taken: readonly string[]): void => {

@@ -219,7 +219,7 @@ function firstLine(thrown: unknown): string {
   return messageOf(thrown).split("\n", 1)[0] ?? "";
 }
 
-export function wantedAfter(before: Wanted | null, expect: Expectation): Wanted {
+function wantedAfter(before: Wanted | null, expect: Expectation): Wanted {
   const context: Record<string, unknown> = { ...before?.context, ...expect.changes };
   for (const key of Object.keys(context)) if (context[key] === undefined) delete context[key];
   return { states: expect.states, status: expect.status, effects: expect.effects, context };

@@ -15,7 +15,7 @@ export const otherDirectories = ["oldCopy", "emptyDisk", "twin", "gone"] as cons
 /** A disk returns to an older state, or is gone with its node. */
 export const olderStates = ["loseObjects", "loseNewest", ...otherDirectories] as const;
 /** The store loses something, or the directory becomes another one. */
-export const lossKinds = ["rot", "rotLeaves", "rotPages", "misdirected", "droppedWrites", ...olderStates] as const;
+const lossKinds = ["rot", "rotLeaves", "rotPages", "misdirected", "droppedWrites", ...olderStates] as const;
 export const faultKinds = [
   "crash",
   "crashWriting",

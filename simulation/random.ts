@@ -5,7 +5,7 @@
 import type { Random } from "#machines/protocol/ports";
 
 /** Mixes a text into 32 bits: multiply-and-xor over its code units, then avalanche. */
-export function mixText(text: string, from: number): number {
+function mixText(text: string, from: number): number {
   let hash = from | 0;
   for (let index = 0; index < text.length; index += 1) {
     hash = Math.imul(hash ^ text.charCodeAt(index), 0x9e3779b1);

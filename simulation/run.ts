@@ -66,7 +66,7 @@ export interface SimulationResult {
 /** How often the judge of availability looks. */
 const lookEveryMs = 250;
 /** After healing: a get and a put on each key must succeed within this. */
-export const progressWithinMs = 10_000;
+const progressWithinMs = 10_000;
 /** After healing: by then what was late has arrived, ... */
 const settleMs = 3200;
 /** ... and by then, at the latest, whoever asked has been answered or has given up. */

@@ -6,7 +6,7 @@ import type { TraceRecord } from "#machines/protocol/trace";
 import { type Field, Malformed } from "./fields.ts";
 
 /** Longest JSON text of one record, in UTF-16 units. */
-export const maxTraceText = 65_536;
+const maxTraceText = 65_536;
 /** How deep `data` and `context` may nest. */
 const maxJsonDepth = 8;
 

@@ -18,7 +18,7 @@ export async function drawPictures(): Promise<Map<string, string>> {
   return pictures.set("peer-overview.svg", chartSvg(await drawingOf(peer, overviewOf(peer, true))));
 }
 
-export async function writePictures(dir: string): Promise<void> {
+async function writePictures(dir: string): Promise<void> {
   await mkdir(dir, { recursive: true });
   for (const [name, svg] of await drawPictures()) await writeFile(join(dir, name), svg);
 }

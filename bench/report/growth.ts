@@ -74,7 +74,7 @@ export interface Growth {
 }
 
 /** How costs grow towards the largest size of each dimension.  */
-export function growths(rests: readonly RestRow[], points: readonly PointRow[]): Growth[] {
+function growths(rests: readonly RestRow[], points: readonly PointRow[]): Growth[] {
   const found: Growth[] = [];
   const add = (what: string, dimension: Dimension, costs: readonly (readonly [number, number])[]) => {
     const [before, last] = costs.slice(-2);

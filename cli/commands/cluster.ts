@@ -274,7 +274,7 @@ function heldBack({ heldBack: features, versions }: ClusterStatus): readonly (re
   return [["held back", `${features.join(", ")}: ${why}`]];
 }
 
-export function showStatus(status: ClusterStatus): string {
+function showStatus(status: ClusterStatus): string {
   const head = table([
     ["cluster", status.enabled ? status.cluster : `${status.cluster} (not enabled)`],
     ["nodes", status.nodes.length === 0 ? "none answered" : status.nodes.join(", ")],

@@ -90,7 +90,7 @@ function addOne(parent: Command, one: RingCommand, terminal: Terminal, connect: 
   });
 }
 
-export function showAnswers(answers: readonly VnodeAnswer[]): string {
+function showAnswers(answers: readonly VnodeAnswer[]): string {
   const rows = answers.map((answer) => [
     answer.partition,
     answer.fallback ? `${answer.node} (fallback)` : answer.node,

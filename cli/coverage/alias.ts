@@ -28,7 +28,7 @@ export function missingImport(message: string): { readonly name: string; readonl
 }
 
 /** The start of an import that stands for a folder, and that folder. */
-export function guessFolder(
+function guessFolder(
   name: string,
   from: string,
   root: string,

@@ -46,7 +46,7 @@ const commands: Readonly<Record<string, readonly string[]>> = {
 const modules = ["ring", "tanodb"];
 const functions = ["get", "put", "delete", "ping"];
 
-export const shellHelp = `Statements end with a dot, as in an Erlang shell:
+const shellHelp = `Statements end with a dot, as in an Erlang shell:
   K1 = {ns, k1}.            a bucket and a key: atoms, or binaries <<"like this">>
   ring:put(K1, v1).         every vnode's reply; tanodb: is the same
   ring:get(K1, #{r => 2}).  options n, r, w, pr, pw

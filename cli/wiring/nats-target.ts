@@ -110,7 +110,7 @@ function loginIn(userinfo: string | undefined): NatsOptions | undefined {
 }
 
 /** URLs without what stands before their last @, which may hold a password that was not encoded. */
-export function withoutSecrets(urls: string): string {
+function withoutSecrets(urls: string): string {
   return urls.replace(/^(\w+:\/\/)?.*@/s, "$1***@");
 }
 
@@ -194,7 +194,7 @@ function environmentOptions(env: Environment): NatsOptions {
 // -------------------------------------------------------------------------------------------------------------- checks
 
 /** @throws QuorateError CONFIG */
-export function checkNatsOptions(nats: unknown): void {
+function checkNatsOptions(nats: unknown): void {
   checkKeys("nats", nats, natsKeys);
   const { tls, ...texts } = nats as Readonly<Record<string, unknown>>;
   const wrong = Object.entries(texts).find(([, value]) => value !== undefined && typeof value !== "string");

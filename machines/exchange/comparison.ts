@@ -96,12 +96,8 @@ export function answered(state: Comparison, local: TreeAnswer, remote: TreeAnswe
   return { state: { ...state, open, answers: state.answers + 1, bytes }, differences };
 }
 
-export const isLocalOnly = ({ remote }: Difference): boolean => remote === null;
-export const isRemoteOnly = ({ local }: Difference): boolean => local === null;
-export const isDifferent = ({ local, remote }: Difference): boolean => local !== null && remote !== null;
-
 /** About what a segment takes on the wire. */
-export function segmentSize({ entries }: SegmentPage): number {
+function segmentSize({ entries }: SegmentPage): number {
   return entries.reduce((size, { key }) => size + key.length + 16 + hashBytes + 2, 20);
 }
 

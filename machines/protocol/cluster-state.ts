@@ -374,23 +374,6 @@ function mergeLists<T extends Named>(a: readonly T[], b: readonly T[], compare: 
 
 // --------------------------------------------------------------------------------------------------------- differences
 
-/** What `state` knows that `known` does not: merged into `known` it gives the merge of both. Null when there is nothing. */
-export function differenceOf(state: ClusterState, known: ClusterState): ClusterState | null {
-  if (state.id !== known.id) return null;
-  const hasMembers = compareMembers(state.members, known.members) > 0;
-  const ensembles = newerIn(state.ensembles, known.ensembles, compareEnsembles);
-  const pending = newerIn(state.pending, known.pending, comparePending);
-  const removed = newerIn(state.removed, known.removed, compareFences);
-  const hasFeatures = withFeatures(known.features, state.features) !== known.features;
-  const isNothing =
-    !(hasMembers || hasFeatures) &&
-    ensembles.length + pending.length + removed.length === 0 &&
-    (known.enabled || !state.enabled);
-  if (isNothing) return null;
-  const members = hasMembers ? state.members : noMembers;
-  return { ...state, members, ensembles, pending, removed };
-}
-
 /** Versions alone: enough for somebody else to tell what is missing here. One leader writes a version, so equal ones say the same. */
 export interface ClusterDigest {
   readonly id: string;

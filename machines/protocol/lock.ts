@@ -7,7 +7,7 @@ import { isName, type EnsembleName } from "./identifiers.ts";
 
 /** Begins the keys of these objects. Keys of users begin with another character. */
 const reserved = "\u0000";
-export const lockKinds = ["lock", "election", "semaphore", "counter", "session"] as const;
+const lockKinds = ["lock", "election", "semaphore", "counter", "session"] as const;
 export type LockKind = (typeof lockKinds)[number];
 
 export function lockKey(kind: LockKind, name: string): string {

@@ -2,7 +2,7 @@
  * Quorum messaging: one request to many peers, and what their answers amount to. Source: riak_ensemble_msg, as told in
  * "riak_ensemble peer send vote msg".
  *
- * Everything here is pure: `sendAll` and `sendPeers` say what to send and open the round that counts the answers;
+ * Everything here is pure: `sendAll` says what to send and opens the round that counts the answers;
  * `handleReply` and `quorumTimeout` say how it goes on. A chart that awaits keeps the round in its context and raises the
  * end as an event; a caller-side user (riak_ensemble's "blocking" form: the exchange) keeps it beside its own state. The
  * host turns `to` and `message` into frames, answers for peers that are offline with a nack, and runs the timer.
@@ -51,16 +51,6 @@ export interface Sent<Message, Body> {
 export function sendAll<Message, Body>(message: Message, options: QuorumOptions): Sent<Message, Body> {
   const round = open<Body>(options);
   return { to: targetsOf(round.electorate), message, round, end: endOf(round) };
-}
-
-/** To `peers`, which need not be the members of the views that decide. The asker is never sent to. */
-export function sendPeers<Message, Body>(
-  message: Message,
-  peers: readonly PeerId[],
-  options: QuorumOptions,
-): Sent<Message, Body> {
-  const round = open<Body>(options);
-  return { to: peers.filter((peer) => peer !== options.self), message, round, end: endOf(round) };
 }
 
 /** To every member but the sender; nobody answers. */

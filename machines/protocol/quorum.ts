@@ -52,7 +52,7 @@ export function bitOf(members: readonly PeerId[], peer: PeerId): number {
   return index === -1 ? 0 : 1 << index;
 }
 
-export function countBits(mask: number): number {
+function countBits(mask: number): number {
   let bits = mask;
   let count = 0;
   while (bits !== 0) {

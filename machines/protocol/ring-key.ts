@@ -23,7 +23,7 @@ const smallTupleTag = 104;
 const binaryTag = 109;
 const atomTag = 100;
 /** Erlang's own limit. */
-export const maxAtomLength = 255;
+const maxAtomLength = 255;
 
 // eslint-disable-next-line no-control-regex -- all of Latin-1, as the encoding carries it
 const latin1 = /^[\u0000-\u00ff]*$/;

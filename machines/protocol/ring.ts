@@ -26,7 +26,7 @@ export interface Placement {
   readonly fallback: boolean;
 }
 
-export const minPartitions = 8;
+const minPartitions = 8;
 export const maxPartitions = 1024;
 export const defaultPartitions = 64;
 /** Bits of the hash that the largest ring looks at, in whole bytes. */

@@ -8,7 +8,7 @@ import type { CallOptions, ClusterStatus, EnsembleStatus } from "./public-types.
 import { type Answers, membershipIn, servingPeer, statusesOf, type Surveys } from "./surveys.ts";
 
 /** The state shown of a member whose node did not answer. */
-export const unansweredState = "offline";
+const unansweredState = "offline";
 
 /** How often nodes are asked before an ensemble that none of them names is said not to exist. */
 const unknownAfterSurveys = 2;

@@ -19,7 +19,7 @@ export function entryOf<T>(key: string, bytes: Uint8Array, version: string, isOw
 }
 
 /** @throws QuorateError INVALID_ARGUMENT */
-export function checkTtl(ttlMs: unknown): number {
+function checkTtl(ttlMs: unknown): number {
   if (Number.isInteger(ttlMs) && (ttlMs as number) >= 1 && (ttlMs as number) <= maxTtlMs) return ttlMs as number;
   throw invalid(`ttlMs takes whole milliseconds from 1 to ${maxTtlMs}, not ${String(ttlMs)}`);
 }

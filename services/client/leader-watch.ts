@@ -12,8 +12,8 @@ import type { Deadline, Deadlines } from "./deadlines.ts";
 import { type Answers, servingPeer, statusesOf, surveyMs, type Surveys } from "./surveys.ts";
 
 /** Pause between questions: the first after a change, growing by half each time up to the second. */
-export const minWatchPauseMs = 200;
-export const maxWatchPauseMs = 1000;
+const minWatchPauseMs = 200;
+const maxWatchPauseMs = 1000;
 /** The bus may lose an answer, so nobody's silence counts before it is repeated. */
 const silentSurveysToLose = 2;
 

@@ -20,7 +20,7 @@ export interface RingPorts {
 }
 
 /** Source: riak_core's default n_val. */
-export const defaultReplicas = 3;
+const defaultReplicas = 3;
 /** A write that finds newer stamps than its own is stamped anew; more often than this only when others keep writing. */
 const maxAttempts = 8;
 

@@ -23,7 +23,7 @@ interface Content {
 }
 
 /** Starts that are kept. An old copy that was started alone more often than that could pass for the newest one. */
-export const mostStarts = 32;
+const mostStarts = 32;
 /** Other directories that are remembered. */
 const mostOthers = 4096;
 const format = 2;

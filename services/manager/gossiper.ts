@@ -22,7 +22,7 @@ import type { Random } from "#machines/protocol/ports";
 import { encodeState } from "./state-codec.ts";
 
 /** How many nodes are told at a time. */
-export const sampleSize = 10;
+const sampleSize = 10;
 /** Ensembles in one message: some hundred bytes each, so that it fits into a frame. */
 const ensemblesPerMessage = 500;
 

@@ -508,7 +508,7 @@ export class Manager {
   }
 }
 
-export function asQuorateError(error: unknown): QuorateError {
+function asQuorateError(error: unknown): QuorateError {
   return error instanceof QuorateError ? error : new QuorateError("UNKNOWN_OUTCOME", String(error), { cause: error });
 }
 

@@ -18,7 +18,7 @@ import type { CallOptions } from "../client/public-types.ts";
 import { decodeRequest, decodeState, encodeRequest, encodeState } from "./state-codec.ts";
 
 /** The one key of the root ensemble. */
-export const clusterKey = "cluster";
+const clusterKey = "cluster";
 
 /** What the leader of the root ensemble does with a command. @throws QuorateError what `applyRootCommand` refuses. */
 export const rootModifier: ByteModifier = (value, argument, vsn) => {

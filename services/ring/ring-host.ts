@@ -62,7 +62,7 @@ export class RingHost {
       bus,
       clock,
       toSelf: (message) => this.receive(name, message),
-      refused: (message, error) =>
+      onRefused: (_channel, message, error) =>
         log.write("error", "the bus refused a message", { type: message.type, error: String(error) }),
     });
     this.#liveness = new FailureDetector({

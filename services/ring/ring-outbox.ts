@@ -5,6 +5,7 @@
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { RingResponse, VnodeCommand, VnodeReply } from "#machines/protocol/ring-messages";
 import type { Bus, Channel, Clock } from "#machines/protocol/ports";
+import { type OnSent, publishAll, push } from "../runtime/publish.ts";
 import { SentFrames } from "../runtime/sent-frames.ts";
 
 export type VnodeMessage = VnodeCommand | VnodeReply;
@@ -16,7 +17,7 @@ export interface RingOutboxOptions {
   /** A message to this node itself. */
   toSelf(message: VnodeMessage): void;
   /** The bus refused a message (too large for a frame): it is lost, as any may be. */
-  refused(message: VnodeMessage | RingResponse, error: unknown): void;
+  readonly onRefused: (channel: Channel, message: VnodeMessage | RingResponse, error: unknown) => void;
 }
 
 export class RingOutbox {
@@ -76,24 +77,7 @@ export class RingOutbox {
     for (const [id, messages] of clients) this.#publish({ kind: "reply", id }, messages);
   }
 
-  /** One message that the bus refuses must not take along those collected with it. */
-  #publish<M extends VnodeMessage | RingResponse>(
-    channel: Channel,
-    messages: readonly M[],
-    sent?: (frame: number, frames: number, messages: readonly M[]) => void,
-  ): void {
-    try {
-      const { frame, frames } = this.#options.bus.publish(channel, messages);
-      sent?.(frame, frames, messages);
-    } catch (error) {
-      if (messages.length > 1) for (const message of messages) this.#publish(channel, [message], sent);
-      else for (const message of messages) this.#options.refused(message, error);
-    }
+  #publish<M extends VnodeMessage | RingResponse>(channel: Channel, messages: readonly M[], onSent?: OnSent<M>): void {
+    publishAll(this.#options.bus, channel, messages, this.#options.onRefused, onSent);
   }
-}
-
-function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [value]);
-  else list.push(value);
 }

@@ -16,6 +16,7 @@ import type { PeerRecord } from "#machines/protocol/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Bus, Channel, Clock, Storage, WriteBatch } from "#machines/protocol/ports";
+import { type OnSent, publishAll, push } from "./publish.ts";
 
 /** So much leaves before the end of its turn. Its receivers then work while this node does, and need no large buffers. */
 const mostEarlyBytes = 40_000;
@@ -86,12 +87,6 @@ function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
     ),
     ...(manager === undefined ? {} : { manager }),
   };
-}
-
-function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [value]);
-  else list.push(value);
 }
 
 /** Measures writes to disk. */
@@ -343,19 +338,8 @@ export class Outbox {
     }
   }
 
-  /** One message that the bus refuses must not take along those collected with it. */
-  #publish<M extends Message>(
-    channel: Channel,
-    messages: readonly M[],
-    sent?: (frame: number, frames: number, messages: readonly M[]) => void,
-  ): void {
-    try {
-      const { frame, frames } = this.#options.bus.publish(channel, messages);
-      sent?.(frame, frames, messages);
-    } catch (error) {
-      if (messages.length > 1) for (const message of messages) this.#publish(channel, [message], sent);
-      else for (const message of messages) this.#options.onRefused(channel, message, error);
-    }
+  #publish<M extends Message>(channel: Channel, messages: readonly M[], onSent?: OnSent<M>): void {
+    publishAll(this.#options.bus, channel, messages, this.#options.onRefused, onSent);
   }
 
   #settleIdle(): void {

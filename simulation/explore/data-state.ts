@@ -9,7 +9,7 @@ export const writeOf = (object: number): number => object & 7;
 const lastSeq = 3;
 
 /** Yes and no are 1 and 0. Sets of members are bits. */
-export const newMember = {
+const newMember = {
   // ------------------------------------------------------------------------------------------------- on disk
   /** The epoch that it has promised. */
   promised: 0,

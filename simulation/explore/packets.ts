@@ -8,7 +8,7 @@
 import { invariant } from "#machines/protocol/errors";
 import { localNames, noPeerAt, peerCount, renamings } from "./positions.ts";
 
-export const packetKinds = [
+const packetKinds = [
   ...["probe", "prepare", "newEpoch", "commit", "handover"],
   ...["nack", "probed", "promise", "ok", "granted"],
 ] as const;

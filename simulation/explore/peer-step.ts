@@ -53,7 +53,7 @@ export interface StepOptions {
 
 export const settings: Settings = { ...defaultSettings };
 /** When an event comes that finds its peer's leader silent for too long. */
-export const longAfter = settings.followerTimeoutMs * 1000;
+const longAfter = settings.followerTimeoutMs * 1000;
 
 export class PeerStepper {
   readonly #options: StepOptions;

@@ -2,7 +2,7 @@
 import type { Exploration, ExploreOptions } from "./explore.ts";
 import type { SearchResult, SearchViolation } from "./search.ts";
 
-export function describeBounds(options: ExploreOptions): string {
+function describeBounds(options: ExploreOptions): string {
   const { epochs, inFlight, crashes, stepDowns, damages } = options;
   const network =
     inFlight === 0

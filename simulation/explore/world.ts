@@ -412,7 +412,7 @@ export class PeerModel implements SearchModel<WorldMove, Rule> {
   }
 }
 
-export function peerName(position: number): string {
+function peerName(position: number): string {
   return position === noPeerAt ? "nobody" : `p${position + 1}`;
 }
 

@@ -18,7 +18,7 @@ export interface ServiceWitness {
 }
 
 /** No ensemble with a quorum is without service for longer than this. */
-export const serviceWithinMs = 10_000;
+const serviceWithinMs = 10_000;
 
 export class ServiceJudge {
   readonly #witness: ServiceWitness;

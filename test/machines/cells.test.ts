@@ -1,7 +1,4 @@
-/**
- * Every state x event cell of every machine is on its chart or in its table. The
- * peer's, the manager's and the request's own tests ask for more.
- */
+/** Every state x event cell of every machine is on its chart or in its table. The request's own test asks for more. */
 import { describe, expect, it } from "vitest";
 import type { AnyStateMachine } from "xstate";
 import { cellTable, configurationsOf } from "#coverage/cells";
@@ -12,6 +9,8 @@ import { exchangeConfigurations } from "#machines/exchange/cells";
 import { leaseConfigurations } from "#machines/lease/cells";
 import { livenessConfigurations } from "#machines/liveness/cells";
 import { lockConfigurations } from "#machines/lock/cells";
+import { everyManagerStateIsHere, managerConfigurations } from "#machines/manager/cells";
+import { everyStateIsHere, peerConfigurations } from "#machines/peer/cells";
 import { sessionConfigurations } from "#machines/session/cells";
 import { supervisorConfigurations } from "#machines/supervisor/cells";
 
@@ -34,6 +33,18 @@ it.each([
   expect(found.map((one) => one.name)).toEqual([...configurations]);
 });
 
+/** These two tables also name the configurations that the chart leaves at once. */
+const completeTables: Readonly<Record<string, readonly string[]>> = {
+  peer: peerConfigurations,
+  manager: managerConfigurations,
+};
+
+it.each(Object.entries(completeTables))("the table of %s knows every configuration, and no other", (name, listed) => {
+  expect([everyStateIsHere, everyManagerStateIsHere]).toEqual([true, true]);
+  const found = configurationsOf(catalogue[name] as AnyStateMachine).map((one) => one.name);
+  expect(found.toSorted()).toEqual(listed.toSorted());
+});
+
 describe.each(Object.entries(catalogue))("%s", (name, machine) => {
   const tables = emptyCells[name] ?? {};
   const configurations = configurationsOf(machine);
@@ -52,7 +63,8 @@ describe.each(Object.entries(catalogue))("%s", (name, machine) => {
       for (const [event, cells] of Object.entries(tables)) {
         const onChart = declared(event, configuration).length > 0 ? 1 : 0;
         const inTable = cells.filter(({ where }) => where.includes(configuration.name)).length;
-        const isRight = configuration.isPassing ? onChart + inTable <= 1 : onChart + inTable === 1;
+        const isOptional = configuration.isPassing && !(name in completeTables);
+        const isRight = isOptional ? onChart + inTable <= 1 : onChart + inTable === 1;
         if (!isRight)
           faults.push(`${event} in ${configuration.name}: ${onChart} on the chart, ${inTable} in the table`);
       }
@@ -73,7 +85,10 @@ describe.each(Object.entries(catalogue))("%s", (name, machine) => {
   });
 
   it("names each way of leaving an event alone, and says why", () => {
-    for (const { name: cell, why } of Object.values(tables).flat()) {
+    for (const { name: cell, why } of [
+      ...Object.values(tables).flat(),
+      ...Object.values(fallThrough[name] ?? {}),
+    ].filter((one) => one !== undefined)) {
       expect(cell).toMatch(/^(ignore|refuse|forward)[A-Z]/);
       expect(why.length).toBeGreaterThan(20);
     }

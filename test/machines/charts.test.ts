@@ -18,14 +18,8 @@ import { lockMachine } from "#machines/lock/machine";
 import { sessionMachine } from "#machines/session/machine";
 import { backOffMs, supervisorMachine } from "#machines/supervisor/machine";
 import { transitionId } from "#machines/transition-id";
+import { chartClock } from "#services/runtime/actors";
 import { VirtualClock } from "#test/support/virtual-clock";
-
-function chartClock(clock: VirtualClock) {
-  return {
-    setTimeout: (callback: () => void, ms: number) => clock.setTimer(callback, ms),
-    clearTimeout: (handle: unknown) => clock.clearTimer(handle),
-  } as never;
-}
 
 const machines: readonly (readonly [string, AnyStateMachine, object])[] = [
   ["peer", peerMachine, { self: "a", settings: defaultSettings, firstReq: 1, seed: 1 }],

@@ -5,7 +5,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
-  differenceOf,
   digestOf,
   emptyState,
   ensembleNamed,
@@ -93,21 +92,8 @@ describe("merge", () => {
     fc.assert(
       fc.property(clusterState("c"), clusterState("other"), (a, b) => {
         expect(mergeStates(a, b)).toBe(a);
-        expect(differenceOf(a, b)).toBeNull();
       }),
     );
-  });
-
-  it("needs no more than the difference", () => {
-    fc.assert(
-      fc.property(states, ([a, b]) => {
-        const difference = differenceOf(a, b);
-        expect(difference === null ? b : mergeStates(b, difference)).toEqual(mergeStates(a, b));
-        expect(differenceOf(a, mergeStates(a, b))).toBeNull();
-        if (difference !== null) expect(faultOfState(difference)).toBeNull();
-      }),
-    );
-    expect(differenceOf(three, emptyState("c1", false))).toEqual(three);
   });
 });
 
@@ -141,8 +127,8 @@ describe("digests", () => {
         const pieces = piecesOf(state, most);
         for (const piece of pieces) expect(faultOfState(piece)).toBeNull();
         const whole = pieces.toReversed().reduce(mergeStates, emptyState("c", false));
-        expect(differenceOf(state, whole)).toBeNull();
-        expect(differenceOf(whole, state)).toBeNull();
+        expect(mergeStates(whole, state)).toEqual(whole);
+        expect(mergeStates(state, whole)).toEqual(state);
       }),
     );
   });
@@ -333,7 +319,7 @@ describe("the ring", () => {
     expect(mergeStates(three, four).members).toBe(four.members);
     expect(mergeStates(four, three)).toBe(four);
     expect(newsFor(four, digestOf(three))?.members.ring).toEqual(ringIn(four));
-    expect(differenceOf(applied(three, create("a", ["n1"])), three)?.members.ring).toBeNull();
+    expect(newsFor(applied(three, create("a", ["n1"])), digestOf(three))?.members.ring).toBeNull();
   });
 });
 

@@ -6,6 +6,7 @@ import type { Views } from "#machines/protocol/fact";
 import type { LeafEntry, StoredObject } from "#machines/protocol/object";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { treeHeight, type SegmentPage } from "#machines/protocol/tree";
+import { chartClock } from "#services/runtime/actors";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 export const leaf = (key: string, seq = 1): LeafEntry => ({ key, ballot: { epoch: 1, seq }, hash: new Uint8Array(16) });
@@ -29,10 +30,7 @@ export function make(input: Partial<ExchangeInput> = {}) {
   });
   const views: Views = [["a", "b", "c"]];
   const actor = createActor(machine, {
-    clock: {
-      setTimeout: (callback: () => void, ms: number) => clock.setTimer(callback, ms),
-      clearTimeout: (handle: unknown) => clock.clearTimer(handle),
-    } as never,
+    clock: chartClock(clock),
     input: {
       self: "a",
       ensemble: "demo",

@@ -7,6 +7,7 @@ import { expect, it } from "vitest";
 import { managerMachine } from "#machines/manager/machine";
 import type { ClusterAnswer, ManagerEvent, ManagerRecord } from "#machines/manager/types";
 import { defaultSettings } from "#machines/protocol/settings";
+import { chartClock } from "#services/runtime/actors";
 import { streamOf, type SeededRandom } from "#simulation/random";
 import { VirtualClock } from "#test/support/virtual-clock";
 
@@ -65,10 +66,7 @@ class Starts {
           features: [],
           settings: { ...defaultSettings, ringPartitions: 8 },
         },
-        clock: {
-          setTimeout: (callback: () => void, ms: number) => this.clock.setTimer(callback, ms),
-          clearTimeout: (handle: unknown) => this.clock.clearTimer(handle),
-        } as never,
+        clock: chartClock(this.clock),
       },
     ).start();
     this.#running.set(name, actor);

@@ -4,13 +4,12 @@
  */
 import { createActor } from "xstate";
 import { describe, expect, it } from "vitest";
-import { everyManagerStateIsHere, managerConfigurations, managerEmptyCells } from "#machines/manager/cells";
 import { managerMachine } from "#machines/manager/machine";
 import type { ClusterAnswer, CallAnswerParams, ManagerEvent, ManagerRecord } from "#machines/manager/types";
 import { mergeStates, newCluster, type ClusterState } from "#machines/protocol/cluster-state";
 import { applyRootCommand, type RootCommand } from "#machines/protocol/root-operations";
 import { defaultSettings } from "#machines/protocol/settings";
-import { configurationsOf, transitionsOf } from "#test/support/cells";
+import { chartClock } from "#services/runtime/actors";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 const [mine, theirs] = ["mmmmmmmm", "tttttttt"];
@@ -59,10 +58,7 @@ function start(record: ManagerRecord | null = null, members: readonly string[] =
     }),
     {
       input: { self: "n2", instance: mine, newId: "c2", features: [], settings: { ...defaultSettings } },
-      clock: {
-        setTimeout: (callback: () => void, ms: number) => clock.setTimer(callback, ms),
-        clearTimeout: (handle: unknown) => clock.clearTimer(handle),
-      } as never,
+      clock: chartClock(clock),
     },
   ).start();
   const send = (event: ManagerEvent) => actor.send(event);
@@ -92,40 +88,6 @@ function start(record: ManagerRecord | null = null, members: readonly string[] =
 }
 
 const member = (state: ClusterState): ManagerRecord => ({ phase: "member", state });
-
-describe("the manager's cells", () => {
-  const configurations = configurationsOf(managerMachine);
-  const events = Object.keys(managerEmptyCells) as (keyof typeof managerEmptyCells)[];
-
-  it("knows every configuration of the chart and no other", () => {
-    expect(everyManagerStateIsHere).toBe(true);
-    expect(configurations.map(({ name }) => name).sort()).toEqual([...managerConfigurations].sort());
-  });
-
-  it("covers every cell exactly once, by the chart or by the table", () => {
-    const faults: string[] = [];
-    for (const { name, active } of configurations) {
-      for (const event of events) {
-        const onChart = transitionsOf(active, event).length > 0 ? 1 : 0;
-        const inTable = managerEmptyCells[event].filter(({ where }) => where.includes(name as never)).length;
-        if (onChart + inTable !== 1)
-          faults.push(`${event} in ${name}: ${onChart} on the chart, ${inTable} in the table`);
-      }
-    }
-    expect(faults).toEqual([]);
-    expect(configurations.length * events.length).toBe(managerConfigurations.length * 9);
-  });
-
-  it("gives every guarded event an else branch", () => {
-    for (const { name, active } of configurations) {
-      for (const event of events) {
-        const transitions = transitionsOf(active, event);
-        const isClosed = transitions.length === 0 || transitions.some(({ guard }) => guard === undefined);
-        expect(isClosed, `${event} in ${name}`).toBe(true);
-      }
-    }
-  });
-});
 
 describe("enable", () => {
   it("makes a cluster once nobody else has one, durable before it is answered", async () => {

@@ -5,6 +5,7 @@ import type { AnswerParams, AskParams, PeerContext, PeerEvent } from "#machines/
 import { initialFact, noPromise, type Fact, type PeerRecord } from "#machines/protocol/fact";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
+import { chartClock } from "#services/runtime/actors";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 export interface Effect {
@@ -51,10 +52,7 @@ export class PeerHarness {
       ]),
     );
     this.actor = createActor(peerMachine.provide({ actions: actions as never }), {
-      clock: {
-        setTimeout: (callback: () => void, ms: number) => this.clock.setTimer(callback, ms),
-        clearTimeout: (handle: unknown) => this.clock.clearTimer(handle),
-      } as never,
+      clock: chartClock(this.clock),
       input: {
         self: options.self ?? "a",
         settings: { ...defaultSettings, ...options.settings },

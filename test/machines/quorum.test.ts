@@ -15,7 +15,7 @@ import {
   type Required,
   type Verdict,
 } from "#machines/protocol/quorum";
-import { castAll, handleReply, quorumTimeout, sendAll, sendPeers } from "#machines/protocol/quorum-messaging";
+import { castAll, handleReply, quorumTimeout, sendAll } from "#machines/protocol/quorum-messaging";
 
 const abc = [["a", "b", "c"]];
 const mask = (members: readonly string[], voters: readonly string[]) =>
@@ -228,7 +228,6 @@ describe("a round", () => {
         ["b", "c"],
       ]).to,
     ).toEqual(["b", "c"]);
-    expect(sendPeers("q", ["d", "a"], { self: "a", views: abc, req: 1 }).to).toEqual(["d"]);
   });
 
   it("takes allOrQuorum's majority at the timeout", () => {

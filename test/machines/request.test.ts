@@ -8,6 +8,7 @@ import { requestEmptyCells, requestFallThrough, requestStates } from "#machines/
 import { remainingOf } from "#machines/request/counting";
 import { requestMachine } from "#machines/request/machine";
 import type { RequestEvent, RequestInput } from "#machines/request/types";
+import { chartClock } from "#services/runtime/actors";
 import { statesOf } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
 
@@ -26,10 +27,7 @@ function make(parts: Partial<RequestInput> = {}) {
   };
   const actor = createActor(machine, {
     input,
-    clock: {
-      setTimeout: (callback: () => void, ms: number) => clock.setTimer(callback, ms),
-      clearTimeout: (handle: unknown) => clock.clearTimer(handle),
-    } as never,
+    clock: chartClock(clock),
     inspect: (event) => {
       if (event.type === "@xstate.microstep") path.push(...statesOf(event.snapshot));
     },

@@ -1,19 +1,11 @@
 /** Damage that nobody can mend, in an ensemble of one above all: what is lost is said, never answered as absent. */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import { heldAt, isRepairedEverywhere } from "./damage.ts";
-import { Story } from "./story.ts";
-
-let story: Story | undefined;
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+import { beginStory } from "./story.ts";
 
 async function begin(seed: string) {
-  const s = (story = new Story(seed, { nodes: 3, members: ["n1"] }));
+  const s = beginStory(seed, { nodes: 3, members: ["n1"] });
   const alice = s.client();
   for (let n = 0; n < 10; n += 1) await alice.put(`k${n}`, `value ${n}`);
   await s.wait(50);
@@ -82,7 +74,7 @@ describe("an ensemble of one", () => {
 
 describe("an ensemble of three", () => {
   test("all copies of one object damaged: its reads say so, other keys do not notice, and a write makes it whole", async () => {
-    const s = (story = new Story("all copies"));
+    const s = beginStory("all copies");
     const [alice, bob] = [s.client(), s.client(1500)];
     await alice.put("bad", "lost");
     await alice.put("good", "here");

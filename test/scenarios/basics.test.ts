@@ -1,20 +1,11 @@
 /** SCENARIOS S1, S9, S10 in virtual time. Source: riak_ensemble's own tests, their assertions strengthened. */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
-import { Story } from "./story.ts";
-
-let story: Story | undefined;
-const begin = (...options: ConstructorParameters<typeof Story>): Story => (story = new Story(...options));
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+import { beginStory, type Story } from "./story.ts";
 
 describe("S1 basic", () => {
   test("a paused leader is replaced; resumed, it answers no read from its old lease", async () => {
-    const s = begin("S1");
+    const s = beginStory("S1");
     const [alice, bob] = [s.client(), s.client()];
     const first = await s.leader();
     await alice.put("k", "one");
@@ -37,7 +28,7 @@ describe("S1 basic", () => {
   });
 
   test("a leader that wakes up cut off from the others reads nothing from its old lease", async () => {
-    const s = begin("S1 cut");
+    const s = beginStory("S1 cut");
     const [alice, bob] = [s.client(), s.client()];
     const first = await s.leader();
     await alice.put("k", "one");
@@ -75,7 +66,7 @@ async function countPeerMessages(s: Story, run: () => Promise<void>): Promise<st
 
 describe("S9 lease", () => {
   test("with a valid lease a read sends nothing to other nodes; without trust it asks a quorum", async () => {
-    const s = begin("S9");
+    const s = beginStory("S9");
     const alice = s.client();
     const leader = await s.leader();
     await alice.put("k", "one");
@@ -91,7 +82,7 @@ describe("S9 lease", () => {
   });
 
   test("without any lease each read is an epoch check", async () => {
-    const s = begin("S9 none", { settings: { leaseMs: 0 } });
+    const s = beginStory("S9 none", { settings: { leaseMs: 0 } });
     const alice = s.client();
     await s.leader();
     await alice.put("k", "one");
@@ -100,7 +91,7 @@ describe("S9 lease", () => {
   });
 
   test("when nobody confirms the leader, a read that needs it fails as UNAVAILABLE and changes nothing", async () => {
-    const s = begin("S9 refused", { settings: { trustLease: false } });
+    const s = beginStory("S9 refused", { settings: { trustLease: false } });
     const [alice, bob] = [s.client(), s.client(400)];
     const leader = await s.leader();
     await alice.put("k", "one");
@@ -116,7 +107,7 @@ describe("S9 lease", () => {
 
 describe("S10 absent reads", () => {
   test("reading what was never written stores nothing, with and without a silent peer", async () => {
-    const s = begin("S10");
+    const s = beginStory("S10");
     const alice = s.client();
     const leader = await s.leader();
     const stored = (): number =>
@@ -132,7 +123,7 @@ describe("S10 absent reads", () => {
   });
 
   test("a deleted key stays absent through a change of leader", async () => {
-    const s = begin("S10 deleted");
+    const s = beginStory("S10 deleted");
     const alice = s.client();
     const first = await s.leader();
     await alice.put("k", "one");

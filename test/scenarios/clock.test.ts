@@ -1,18 +1,10 @@
 /** SCENARIOS S16: time is monotonic, whatever the wall clock does. Source: riak_ensemble's test of its clock. */
-import { afterEach, describe, expect, test } from "vitest";
-import { Story } from "./story.ts";
-
-let story: Story | undefined;
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+import { describe, expect, test } from "vitest";
+import { beginStory } from "./story.ts";
 
 describe("S16 clock", () => {
   test("jumps of the wall clock, either way, move no clock back and change no leader", async () => {
-    const s = (story = new Story("S16"));
+    const s = beginStory("S16");
     const alice = s.client();
     const leader = await s.leader();
     const epoch = s.epochOf(leader);
@@ -36,7 +28,7 @@ describe("S16 clock", () => {
   });
 
   test("HAZARDS P23: a suspended machine's own clock stands still, and its lease is over all the same", async () => {
-    const s = (story = new Story("S16 suspended"));
+    const s = beginStory("S16 suspended");
     const [alice, bob] = [s.client(), s.client()];
     const first = await s.leader();
     await alice.put("k", "one");

@@ -2,28 +2,19 @@
  * HAZARDS P16, P17, P22 as stories in virtual time, with changes of members among what happens. Source: HAZARDS; PROTOCOL R8, R11,
  * R12, R17, R19. P2, P3, P12, P13 are in members.test.ts.
  */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defaultSettings } from "#machines/protocol/settings";
 import type { Entry } from "#services/client/public-types";
 import { ensembleName } from "#simulation/cluster";
 import { isOf, Script } from "#test/planted/script";
-import { Story } from "./story.ts";
-
-let story: Story | undefined;
-const begin = (...options: ConstructorParameters<typeof Story>): Story => (story = new Story(...options));
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+import { beginStory, type Story } from "./story.ts";
 
 const three = ["n1", "n2", "n3"];
 const refused = { code: "PRECONDITION_FAILED" };
 
 describe("H16: a version outlives leaders and members", () => {
   test("H16: a compare-and-swap with the version that was read succeeds after any change of leader and members, once", async () => {
-    const s = begin("H16", { nodes: 6, members: three });
+    const s = beginStory("H16", { nodes: 6, members: three });
     const { ensemble } = s.client();
     const first = await s.leader();
     let entry: Entry<string> | undefined = await s.settle(ensemble.put("k", "0"));
@@ -63,7 +54,7 @@ describe("H17: nothing blocks", () => {
   }
 
   test("H17: a request to who does not lead any more is answered with who does, long before its time is over", async () => {
-    const s = begin("H17 redirect", { nodes: 4, members: three });
+    const s = beginStory("H17 redirect", { nodes: 4, members: three });
     const { client, ensemble } = s.client();
     const first = await s.leader();
     await s.settle(ensemble.put("k", "one"));
@@ -82,7 +73,7 @@ describe("H17: nothing blocks", () => {
   });
 
   test("H17: a ping takes a round trip, and writes go on, while a member stands still and a change waits in vain", async () => {
-    const s = begin("H17", { nodes: 6, members: three });
+    const s = beginStory("H17", { nodes: 6, members: three });
     const { client, ensemble } = s.client();
     const leader = await s.leader();
     await s.settle(ensemble.put("k", "one"));
@@ -112,7 +103,7 @@ describe("H22: leases of different lengths", () => {
   const long = { leaseMs: 600, followerTimeoutMs: 900, quorumTimeoutMs: 3000 };
 
   test("H22: followers whose lease is made shorter than the leader's, while all run, elect another: the old one answers no stale read", async () => {
-    const s = begin("H22", { nodes: 4, members: three, settings: long });
+    const s = beginStory("H22", { nodes: 4, members: three, settings: long });
     const writer = s.client();
     await writer.put("k", "one");
     expect(await s.change("+n4", "-n3")).toBe("ok");

@@ -3,7 +3,7 @@
  * test/services/tree; the same damage to the bytes of real files is in test/services/storage. Source: riak_ensemble's own tests
  * (`drop_write_test`, `corrupt_segment_test`, ...), their assertions strengthened.
  */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import type { Entry } from "#services/client/public-types";
 import { isReply, Script } from "../planted/script.ts";
@@ -16,16 +16,7 @@ import {
   rotLeafAsWritten,
   rotObjectAsWritten,
 } from "./damage.ts";
-import { Story, type SerialClient } from "./story.ts";
-
-let story: Story | undefined;
-const begin = (...options: ConstructorParameters<typeof Story>): Story => (story = new Story(...options));
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+import { beginStory, type Story, type SerialClient } from "./story.ts";
 
 /** Nothing was promised: neither "absent" nor a value. */
 const noAnswer = { code: expect.stringMatching(/^(UNAVAILABLE|TIMEOUT|CORRUPT)$/) as string };
@@ -55,7 +46,7 @@ describe("S4 dropped writes", () => {
   test.each(["follower", "leader"])(
     "all but one disk pretend; while the holder, a %s, is away every get is an error",
     async (role) => {
-      const s = begin(`S4 ${role}`);
+      const s = beginStory(`S4 ${role}`);
       const [alice, bob] = [s.client(), s.client(200)];
       const leader = await s.leader();
       const holder = role === "leader" ? leader : (others(s, leader)[0] ?? "");
@@ -95,7 +86,7 @@ describe("S4 dropped writes", () => {
 
 describe("S5 damaged leaf on the leader, all the time", () => {
   test("it is noticed, never taken for absent, repaired in time; the others serve throughout", async () => {
-    const s = begin("S5");
+    const s = beginStory("S5");
     const [alice, bob] = [s.client(), s.client(300)];
     const values = await write(s, alice, 8);
     const hurt = await s.leader();
@@ -119,7 +110,7 @@ describe("S5 damaged leaf on the leader, all the time", () => {
 
 describe("S7 damaged leaf on all peers", () => {
   test("reads are errors while it lasts, and come back when it ends", async () => {
-    const s = begin("S7");
+    const s = beginStory("S7");
     const [alice, bob] = [s.client(), s.client(300)];
     const values = await write(s, alice, 8);
     const stops = s.cluster.nodeNames.map((name) => rotLeafAsWritten(s, name, "k3"));
@@ -138,7 +129,7 @@ describe("S7 damaged leaf on all peers", () => {
 
 describe("S8 damaged followers", () => {
   test("the second of two values is read, during the leader's absence and after it", async () => {
-    const s = begin("S8");
+    const s = beginStory("S8");
     const [alice, bob] = [s.client(), s.client(300)];
     const leader = await s.leader();
     for (const name of others(s, leader)) rotLeafAsWritten(s, name, "k", true);
@@ -161,7 +152,7 @@ describe("several at once", () => {
   test.each(["objects", "leaves"])(
     "leader and a follower damaged in %s of different keys: all values come back",
     async (what) => {
-      const s = begin(`both damaged: ${what}`);
+      const s = beginStory(`both damaged: ${what}`);
       const [alice, bob] = [s.client(), s.client(300)];
       const values = await write(s, alice, 20);
       const leader = await s.leader();
@@ -184,7 +175,7 @@ describe("several at once", () => {
   test.each(["objects", "leaves"])(
     "all three damaged in %s of different keys, while a client writes: all values come back",
     async (what) => {
-      const s = begin(`all damaged: ${what}`);
+      const s = beginStory(`all damaged: ${what}`);
       const [alice, bob] = [s.client(), s.client()];
       const values = await write(s, alice, 30);
       let written = 0;
@@ -213,7 +204,7 @@ describe("several at once", () => {
   test.each(["object", "leaf"])(
     "one damaged %s of a follower beside a dead member: writes and reads go on",
     async (what) => {
-      const s = begin(`damaged beside dead: ${what}`);
+      const s = beginStory(`damaged beside dead: ${what}`);
       const alice = s.client(1000);
       const values = await write(s, alice, 10);
       const leader = await s.leader();
@@ -236,7 +227,7 @@ describe("several at once", () => {
 
 describe("P11 one bad key", () => {
   test("in a loop of reads, its object damaged again each time, does not disturb the others", async () => {
-    const s = begin("P11");
+    const s = beginStory("P11");
     const [alice, bob] = [s.client(), s.client()];
     const values = await write(s, alice, 8);
     const leader = await s.leader();
@@ -260,7 +251,7 @@ describe("P11 one bad key", () => {
 
 describe("H6: a write whose leader's tree turns out damaged", () => {
   test("is answered ok or as unknown when it took effect, never as failed", async () => {
-    const s = begin("H6");
+    const s = beginStory("H6");
     const script = new Script(s.cluster);
     const alice = s.client();
     const [key, neighbour] = neighbours();
@@ -302,7 +293,7 @@ describe("H6: a write whose leader's tree turns out damaged", () => {
 
 describe("H8: restarts keep their trust", () => {
   test("with one of three dead, each of the others may be stopped or killed, in turn: the ensemble comes back each time", async () => {
-    const s = begin("H8");
+    const s = beginStory("H8");
     const [alice, bob] = [s.client(), s.client(300)];
     const values = await write(s, alice, 10);
     const reader = new Reader(s, bob, values);
@@ -327,7 +318,7 @@ describe("H8: restarts keep their trust", () => {
   });
 
   test("a power cut that one of three does not survive: the other two serve, with every value", async () => {
-    const s = begin("H8 power cut");
+    const s = beginStory("H8 power cut");
     const alice = s.client();
     const values = await write(s, alice, 10);
     await s.leader();
@@ -341,7 +332,7 @@ describe("H8: restarts keep their trust", () => {
 
 describe("H9: damage in inner pages", () => {
   test.each(["follower", "leader"])("of a %s is noticed, rebuilt once, and is no loop", async (role) => {
-    const s = begin(`H9 ${role}`);
+    const s = beginStory(`H9 ${role}`);
     const [alice, bob] = [s.client(), s.client(300)];
     const values = await write(s, alice, 40);
     const leader = await s.leader();
@@ -369,7 +360,7 @@ describe("H10: an old copy of a replica is not taken for the newest", () => {
     ["object", true],
     ["all", true],
   ])("%s of a key rolled back, the node killed: %s, when its leader is gone", async (parts, isKilled) => {
-    const s = begin(`H10 ${parts} ${String(isKilled)}`);
+    const s = beginStory(`H10 ${parts} ${String(isKilled)}`);
     const script = new Script(s.cluster);
     const [alice, bob] = [s.client(), s.client(300)];
     const leader = await s.leader();
@@ -400,7 +391,7 @@ describe("H10: an old copy of a replica is not taken for the newest", () => {
 describe("H18: what was lost is not taken for what never was", () => {
   // A damaged record stops the node with a clear error: test/services/storage/save-file.test.ts.
   test("a node comes back without objects and tree: it neither leads nor counts, and nothing is absent", async () => {
-    const s = begin("H18");
+    const s = beginStory("H18");
     const [alice, bob] = [s.client(), s.client(300)];
     const values = await write(s, alice, 10);
     const leader = await s.leader();
@@ -423,7 +414,7 @@ describe("H18: what was lost is not taken for what never was", () => {
 
 describe("H21: a reaped key stays away", () => {
   test("an old copy of a disk brings back neither the value nor its tombstone", async () => {
-    const s = begin("H21");
+    const s = beginStory("H21");
     const alice = s.client();
     const leader = await s.leader();
     await alice.put("k", "long gone");

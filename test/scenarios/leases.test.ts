@@ -1,16 +1,8 @@
 /** Leases when settings change, and when clocks stand still. Source: PROTOCOL R11; HAZARDS P22, P23; docs/SETTINGS.md. */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Settings } from "#machines/protocol/settings";
 import { Script } from "../planted/script.ts";
-import { Story } from "./story.ts";
-
-let story: Story | undefined;
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+import { beginStory } from "./story.ts";
 
 describe("a member that granted a lease and restarts with a shorter one in its settings", () => {
   const long = { leaseMs: 1500, followerTimeoutMs: 1700, quorumTimeoutMs: 1000 };
@@ -21,7 +13,7 @@ describe("a member that granted a lease and restarts with a shorter one in its s
   ];
   test.each(cases)("waits for the one that it granted, so that no read is stale: %s", async (_, before, after) => {
     for (let seed = 1; seed <= 8; seed += 1) {
-      const s = (story = new Story(`shorter lease ${seed}`, { settings: before }));
+      const s = beginStory(`shorter lease ${seed}`, { settings: before });
       const script = new Script(s.cluster);
       const bob = s.client(20_000);
       await s.client(20_000).put("k", "old");
@@ -54,7 +46,7 @@ describe("a member that granted a lease and restarts with a shorter one in its s
 describe("a virtual machine that was paused, whose clocks both stood still", () => {
   /** When it resumes, nobody tells it, or the client, of the new leader. */
   async function readAfterPause(settings: Partial<Settings>, laterMs: number): Promise<string | undefined> {
-    const s = (story = new Story("clocks stood still", { settings }));
+    const s = beginStory("clocks stood still", { settings });
     const script = new Script(s.cluster);
     const bob = s.client(20_000);
     const first = await s.leader();

@@ -2,22 +2,13 @@
  * Changes of members, as scripts in virtual time. Source: SCENARIOS S2, S3, H2, H3, H12, H13; PROTOCOL R4, R12-R14; riak_ensemble
  * "Modifying ensembles".
  */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { initialFact, type Fact, type PeerRecord } from "#machines/protocol/fact";
 import { makeSettings } from "#machines/protocol/settings";
 import type { MembersOutcome } from "#services/peer/member-changes";
 import { ensembleName } from "#simulation/cluster";
 import { isOf, Script } from "#test/planted/script";
-import { Story } from "./story.ts";
-
-let story: Story | undefined;
-const begin = (...options: ConstructorParameters<typeof Story>): Story => (story = new Story(...options));
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+import { beginStory, type Story } from "./story.ts";
 
 const three = ["n1", "n2", "n3"];
 
@@ -35,7 +26,7 @@ function runs(s: Story): string {
 
 describe("S2 expand", () => {
   test("one peer becomes three; the value is on both new ones before the old one is gone", async () => {
-    const s = begin("S2", { nodes: 3, members: ["n1"] });
+    const s = beginStory("S2", { nodes: 3, members: ["n1"] });
     const alice = s.client();
     expect(await s.leader()).toBe("n1");
     await alice.put("k", "one");
@@ -49,7 +40,7 @@ describe("S2 expand", () => {
   });
 
   test("three become one, which goes on alone", async () => {
-    const s = begin("S2 shrink", { nodes: 3 });
+    const s = beginStory("S2 shrink", { nodes: 3 });
     const alice = s.client();
     const leader = await s.leader();
     await alice.put("k", "one");
@@ -66,7 +57,7 @@ describe("S2 expand", () => {
 
 describe("S3 replace members", () => {
   test("one call adds three and removes three, and back again", async () => {
-    const s = begin("S3", { nodes: 6, members: three });
+    const s = beginStory("S3", { nodes: 6, members: three });
     const alice = s.client();
     await s.leader();
     await alice.put("k", "one");
@@ -82,7 +73,7 @@ describe("S3 replace members", () => {
   test.each(["proposed", "joint", "settling"])(
     "a leader that dies while the change is %s leaves nothing behind that is lost",
     async (stage) => {
-      const s = begin(`S3 ${stage}`, { nodes: 6, members: three });
+      const s = beginStory(`S3 ${stage}`, { nodes: 6, members: three });
       const alice = s.client();
       const leader = await s.leader();
       await alice.put("k", "one");
@@ -123,7 +114,7 @@ describe("S3 replace members", () => {
   );
 
   test("joint views without a quorum of the new one commit nothing, and go on when its members are back", async () => {
-    const s = begin("S3 stuck", { nodes: 6, members: three });
+    const s = beginStory("S3 stuck", { nodes: 6, members: three });
     const [alice, bob] = [s.client(), s.client(1000)];
     const leader = await s.leader();
     await alice.put("k", "one");
@@ -188,7 +179,7 @@ describe("a leader that goes takes nobody's writes with it", () => {
   }
 
   test("when all members are replaced", async () => {
-    const s = begin("going: replaced", { nodes: 6, members: three });
+    const s = beginStory("going: replaced", { nodes: 6, members: three });
     await underWrites(s, async () => {
       expect(await s.change("+n4", "+n5", "+n6", "-n1", "-n2", "-n3")).toBe("ok");
       await s.until("the old ones have stopped", () => runs(s) === "n4 n5 n6");
@@ -196,7 +187,7 @@ describe("a leader that goes takes nobody's writes with it", () => {
   });
 
   test.each([3, 5])("when its node is stopped, of %s", async (nodes) => {
-    const s = begin(`going: stopped ${nodes}`, { nodes });
+    const s = beginStory(`going: stopped ${nodes}`, { nodes });
     await underWrites(s, async () => {
       for (let time = 0; time < 3; time += 1) {
         const leader = await s.leader();
@@ -210,7 +201,7 @@ describe("a leader that goes takes nobody's writes with it", () => {
   });
 
   test("it hands over to somebody who is there", async () => {
-    const s = begin("going: successor", { nodes: 5 });
+    const s = beginStory("going: successor", { nodes: 5 });
     const alice = s.client();
     await alice.put("k", "one");
     const leader = await s.leader();
@@ -227,7 +218,7 @@ describe("a leader that goes takes nobody's writes with it", () => {
 
 describe("H2: facts are compared by their commit ballot", () => {
   test("a peer that has promised a high epoch, and holds an old fact, does not bring back the old views", async () => {
-    const s = begin("H2", { nodes: 4, members: three });
+    const s = beginStory("H2", { nodes: 4, members: three });
     for (const name of s.cluster.nodeNames) s.cluster.crash(name);
     // n3 promised itself epoch 50 while it was cut off; meanwhile the others made n4 a member in its place, in epoch 2.
     const old: Fact = { ...initialFact(three), epoch: 1, seq: 1, leader: "n3" };
@@ -257,7 +248,7 @@ describe("H2: facts are compared by their commit ballot", () => {
 
 describe("H3: only newer facts are taken, from the leader of their epoch", () => {
   test("commits of a change that arrive when it is long over change nothing", async () => {
-    const s = begin("H3", { nodes: 4, members: three });
+    const s = beginStory("H3", { nodes: 4, members: three });
     const alice = s.client();
     const leader = await s.leader();
     await alice.put("k", "one");
@@ -285,7 +276,7 @@ describe("H12: views are validated, one change at a time", () => {
     ["a member that is one already", ["+n4", "+n1"], "ALREADY_MEMBER"],
     ["a stranger removed", ["-n4"], "NOT_A_MEMBER"],
   ] as const)("%s is refused, and nothing changes", async (_, changes, code) => {
-    const s = begin("H12", { nodes: 4, members: three });
+    const s = beginStory("H12", { nodes: 4, members: three });
     const alice = s.client();
     expect(await s.change(...changes)).toBe(code);
     expect(viewOf(s)).toBe("n1 n2 n3");
@@ -294,7 +285,7 @@ describe("H12: views are validated, one change at a time", () => {
   });
 
   test("a second change is refused while the first is under way, and taken when it is over", async () => {
-    const s = begin("H12 two", { nodes: 5, members: three });
+    const s = beginStory("H12 two", { nodes: 5, members: three });
     const leader = await s.leader();
     const codes: string[] = [];
     const note = ({ code }: MembersOutcome): void => void codes.push(code);
@@ -307,7 +298,7 @@ describe("H12: views are validated, one change at a time", () => {
   });
 
   test("new members of whom no quorum comes up: given up, nothing has changed, and nobody noticed", async () => {
-    const s = begin("H12 absent", { nodes: 6, members: three });
+    const s = beginStory("H12 absent", { nodes: 6, members: three });
     const alice = s.client();
     const leader = await s.leader();
     const epoch = s.epochOf(leader);
@@ -322,7 +313,7 @@ describe("H12: views are validated, one change at a time", () => {
   });
 
   test("whoever does not lead says who does", async () => {
-    const s = begin("H12 redirect", { nodes: 4, members: three });
+    const s = beginStory("H12 redirect", { nodes: 4, members: three });
     const leader = await s.leader();
     await s.until("all follow", () => three.every((name) => name === leader || s.stateOf(name) === "following"));
     const outcomes: MembersOutcome[] = [];
@@ -338,7 +329,7 @@ describe("H12: views are validated, one change at a time", () => {
 
 describe("H13: removed peers are told", () => {
   test("a peer that was away when it was removed stops when it is back, disturbs nobody, and stays down", async () => {
-    const s = begin("H13", { nodes: 4, members: three });
+    const s = beginStory("H13", { nodes: 4, members: three });
     const alice = s.client();
     const leader = await s.leader();
     const [away = ""] = three.filter((name) => name !== leader);
@@ -356,7 +347,7 @@ describe("H13: removed peers are told", () => {
   });
 
   test("one that knows that it was removed is not even started by its node", async () => {
-    const s = begin("H13 restart", { nodes: 4, members: three });
+    const s = beginStory("H13 restart", { nodes: 4, members: three });
     const leader = await s.leader();
     const [gone = ""] = three.filter((name) => name !== leader);
     expect(await s.change("+n4", `-${gone}`)).toBe("ok");
@@ -368,7 +359,7 @@ describe("H13: removed peers are told", () => {
   });
 
   test("a peer that comes back under its name has old data, and counts only once it is complete", async () => {
-    const s = begin("H13 again", { nodes: 4, members: three });
+    const s = beginStory("H13 again", { nodes: 4, members: three });
     const alice = s.client();
     const leader = await s.leader();
     const [again = "", other = ""] = three.filter((name) => name !== leader);

@@ -1,23 +1,14 @@
 /** `settle(key)`: what it returns stays true of every write before it. Source: docs/API.md; next after UNKNOWN_OUTCOME. */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import { Script, copyOf, isOf, isReply } from "../planted/script.ts";
-import { Story } from "./story.ts";
-
-let story: Story | undefined;
-const begin = (seed: string): Story => (story = new Story(seed));
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+import { beginStory } from "./story.ts";
 
 const unknown = { code: "UNKNOWN_OUTCOME", message: expect.stringContaining("settle") as string };
 
 describe("settle", () => {
   test("returns the entry, undefined without one, and changes neither", async () => {
-    const s = begin("settle: plain");
+    const s = beginStory("settle: plain");
     const alice = s.client();
     const entry = await alice.put("k", "one");
     expect(await s.settle(alice.ensemble.settle("k"))).toMatchObject({ value: "one", version: entry.version });
@@ -28,7 +19,7 @@ describe("settle", () => {
   });
 
   test.each(["get", "settle"] as const)("a request that is still on its way after %s", async (how) => {
-    const s = begin(`settle: late request, ${how}`);
+    const s = beginStory(`settle: late request, ${how}`);
     const script = new Script(s.cluster);
     const alice = s.client();
     await alice.put("other", "x");
@@ -47,7 +38,7 @@ describe("settle", () => {
   });
 
   test.each(["get", "settle"] as const)("a write that one member has received, after %s", async (how) => {
-    const s = begin(`settle: leftover, ${how}`);
+    const s = beginStory(`settle: leftover, ${how}`);
     const script = new Script(s.cluster);
     const [alice, bob] = [s.client(), s.client(20_000)];
     await alice.put("other", "x");
@@ -87,7 +78,7 @@ describe("settle", () => {
     ["what a follower acknowledges", isReply("stored")],
   ])("stays true when %s comes late, whoever leads then", async (_, late) => {
     for (const isLeaderLost of [false, true]) {
-      const s = begin(`settle: late frames, ${isLeaderLost}`);
+      const s = beginStory(`settle: late frames, ${isLeaderLost}`);
       const script = new Script(s.cluster);
       const alice = s.client(20_000);
       await alice.put("k", "one");

@@ -1,4 +1,5 @@
 /** Scenario scripts: a simulated cluster whose story is told line by line. Virtual time moves only while a line waits. */
+import { onTestFinished } from "vitest";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { MembersCode } from "#machines/protocol/messages";
 import type { Settings } from "#machines/protocol/settings";
@@ -11,6 +12,16 @@ export interface StoryOptions {
   readonly settings?: Partial<Settings>;
   /** Nodes that hold a peer at first; all unless given. */
   readonly members?: readonly NodeName[];
+}
+
+/** Begins a story inside a test. The test fails if a judge has found a violation by its end. */
+export function beginStory(seed: string, options?: StoryOptions): Story {
+  const story = new Story(seed, options);
+  onTestFinished(() => {
+    const [violation] = story.cluster.violations;
+    if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
+  });
+  return story;
 }
 
 export class Story {

@@ -1,16 +1,9 @@
 /** The setting `treeValidation: "always"`: after every start a peer checks all that it holds. */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { simulate } from "#simulation/run";
-import { Story } from "./story.ts";
+import { beginStory, type Story } from "./story.ts";
 
-let story: Story | undefined;
-const begin = (seed: string): Story => (story = new Story(seed, { settings: { treeValidation: "always" } }));
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+const begin = (seed: string): Story => beginStory(seed, { settings: { treeValidation: "always" } });
 
 const others = (s: Story, ...not: string[]): string[] => s.cluster.nodeNames.filter((name) => !not.includes(name));
 

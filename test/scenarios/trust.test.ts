@@ -1,18 +1,10 @@
 /** Disks that lose records, members that change and leaders that fail, together. Source: docs/decisions/0015; PROTOCOL R12, R21; HAZARDS P21. */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import { Script, copyOf, isOf } from "../planted/script.ts";
-import { Story, type StoryOptions } from "./story.ts";
+import { beginStory, type Story } from "./story.ts";
 
-let story: Story | undefined;
-const begin = (seed: string, options: StoryOptions = {}): Story => (story = new Story(seed, options));
 const four = { nodes: 4, members: ["n1", "n2", "n3"] };
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
 
 /** A key is deleted, and its tombstone removed everywhere. */
 async function deleteForGood(s: Story, key: string): Promise<void> {
@@ -35,7 +27,7 @@ describe("a deleted key stays deleted", () => {
   test.each(["always", "whenDamaged"] as const)(
     "when one disk returns to an older state before a power cut of all (treeValidation %s)",
     async (treeValidation) => {
-      const s = begin(`older disk ${treeValidation}`, { settings: { treeValidation } });
+      const s = beginStory(`older disk ${treeValidation}`, { settings: { treeValidation } });
       const alice = s.client(20_000);
       const leader = await s.leader();
       await alice.put("k", "long gone");
@@ -61,7 +53,7 @@ describe("a deleted key stays deleted", () => {
   test.each(["has copied the data", "is still copying"])(
     "when one disk loses its newest records, and a new member %s",
     async (how) => {
-      const s = begin(`new member ${how}`, four);
+      const s = beginStory(`new member ${how}`, four);
       const script = new Script(s.cluster);
       const alice = s.client(20_000);
       await s.leader();
@@ -93,7 +85,7 @@ describe("a deleted key stays deleted", () => {
 
 describe("while a member is replaced", () => {
   test("one lost disk and one crash lose no acknowledged write, whoever leads", async () => {
-    const s = begin("replaced one", four);
+    const s = beginStory("replaced one", four);
     const script = new Script(s.cluster);
     const alice = s.client(20_000);
     const a = await s.leader();
@@ -167,7 +159,7 @@ describe("while a member is replaced", () => {
   });
 
   test("a member that is gone does not stop the change, nor the writes", async () => {
-    const s = begin("replaced beside a dead one", four);
+    const s = beginStory("replaced beside a dead one", four);
     const alice = s.client();
     const leader = await s.leader();
     await alice.put("k", "one");
@@ -184,7 +176,7 @@ describe("while a member is replaced", () => {
   });
 
   test("a disk that is lost right after the change does not stop the ensemble, although one new member is still empty", async () => {
-    const s = begin("lost after the change", { nodes: 5, members: ["n1", "n2", "n3"] });
+    const s = beginStory("lost after the change", { nodes: 5, members: ["n1", "n2", "n3"] });
     const script = new Script(s.cluster);
     const alice = s.client(20_000);
     const leader = await s.leader();
@@ -204,7 +196,7 @@ describe("while a member is replaced", () => {
 
 describe("an operator's word", () => {
   test("makes the data of one node the truth when the others are gone for good; others can be added again", async () => {
-    const s = begin("recover", { nodes: 5, members: ["n1", "n2", "n3"] });
+    const s = beginStory("recover", { nodes: 5, members: ["n1", "n2", "n3"] });
     const alice = s.client(20_000);
     for (let n = 0; n < 10; n += 1) await alice.put(`k${n}`, `value ${n}`);
     await s.wait(100);

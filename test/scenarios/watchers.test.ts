@@ -1,18 +1,9 @@
 /** SCENARIOS S11 in virtual time. Source: riak_ensemble's `leadership_watchers`, its assertions strengthened. */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { LeaderEvent } from "#services/client/public-types";
 import { ensembleName } from "#simulation/cluster";
 import { Script } from "#test/planted/script";
-import { Story, type SerialClient } from "./story.ts";
-
-let story: Story | undefined;
-const begin = (...options: ConstructorParameters<typeof Story>): Story => (story = new Story(...options));
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
+import { beginStory, type Story, type SerialClient } from "./story.ts";
 
 interface Watch {
   readonly events: LeaderEvent[];
@@ -36,7 +27,7 @@ function countQuestions(s: Story): { count: number } {
 
 describe("S11 watchers", () => {
   test("S11: the present state at once; then one event a change, with its epoch, while leaders pause, stop and are replaced", async () => {
-    const s = begin("S11", { nodes: 6, members: ["n1", "n2", "n3"] });
+    const s = beginStory("S11", { nodes: 6, members: ["n1", "n2", "n3"] });
     const first = await s.leader();
     const watching = watch(s.client());
     await s.until("the present state", () => watching.events.length > 0, 100);
@@ -69,7 +60,7 @@ describe("S11 watchers", () => {
   });
 
   test("S11: who watches twice is told twice; who stops is told nothing more; when all have stopped nobody asks", async () => {
-    const s = begin("S11 twice");
+    const s = beginStory("S11 twice");
     const first = await s.leader();
     const alice = s.client();
     const one = watch(alice);
@@ -95,7 +86,7 @@ describe("S11 watchers", () => {
   });
 
   test("S11: a watcher that goes away without a word leaves nothing at any node", async () => {
-    const s = begin("S11 gone");
+    const s = beginStory("S11 gone");
     await s.leader();
     const alice = s.client();
     watch(alice);

@@ -1,20 +1,11 @@
 /** Faults that were found in production code, each told in the fewest steps: it must not come back. */
-import { afterEach, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { Message } from "#machines/protocol/messages";
 import { ensembleName } from "#simulation/cluster";
 import { copyOf, isOf, isReply, Script } from "../planted/script.ts";
-import { Story, type SerialClient } from "../scenarios/story.ts";
+import { beginStory, type Story, type SerialClient } from "../scenarios/story.ts";
 
 const unanswered = expect.stringMatching(/^(UNAVAILABLE|TIMEOUT)$/) as string;
-
-let story: Story | undefined;
-const begin = (...options: ConstructorParameters<typeof Story>): Story => (story = new Story(...options));
-
-afterEach(() => {
-  const [violation] = story?.cluster.violations ?? [];
-  story = undefined;
-  if (violation !== undefined) throw new Error(`${violation.judge}: ${violation.what}`);
-});
 
 describe("R21: a member that a new leader reads loses its trust meanwhile", () => {
   /**
@@ -24,7 +15,7 @@ describe("R21: a member that a new leader reads loses its trust meanwhile", () =
   it.each(["tree", "fetch"] as const)(
     "after the question for %s was sent: nothing acknowledged is lost",
     async (type) => {
-      const s = begin(`trust lost in a sync: ${type}`);
+      const s = beginStory(`trust lost in a sync: ${type}`);
       const script = new Script(s.cluster);
       const [alice, bob] = [s.client(20_000), s.client(1000)];
       const first = await s.leader();
@@ -67,7 +58,7 @@ describe("R21: a member that a new leader reads loses its trust meanwhile", () =
 describe("a damaged object of a new leader", () => {
   /** It was replaced by the older one of the member that the leader read. */
   it("is not replaced by an older one", async () => {
-    const s = begin("damage in a sync");
+    const s = beginStory("damage in a sync");
     const script = new Script(s.cluster);
     const [alice, bob] = [s.client(), s.client(1000)];
     const first = await s.leader();
@@ -97,7 +88,7 @@ describe("a damaged object of a new leader", () => {
 describe("an object that is damaged again while it is copied", () => {
   /** Found by the data model (simulation/explore): the member acknowledged a write, and then replaced it by the older one that it had fetched. */
   it("is not replaced by an older one", async () => {
-    const s = begin("damaged twice");
+    const s = beginStory("damaged twice");
     const script = new Script(s.cluster);
     const alice = s.client(20_000);
     const first = await s.leader();
@@ -130,7 +121,7 @@ describe("an object that is damaged again while it is copied", () => {
 describe("R22: a leader is about to leave the members to another node alone", () => {
   /** It counted as a quorum of the new view, which it was no member of, and so granted itself a lease without end. Found by seed 7100540. */
   it("has no lease when the others lead without it", async () => {
-    const s = begin("a lease of its own", { settings: { quorumTimeoutMs: 1300 } });
+    const s = beginStory("a lease of its own", { settings: { quorumTimeoutMs: 1300 } });
     const script = new Script(s.cluster);
     const [alice, bob] = [s.client(), s.client()];
     const first = await s.leader();
@@ -160,7 +151,7 @@ describe("R21: a member of five loses what only the leader has besides", () => {
    * went on without the leader. Now only the leader can give it back.
    */
   it("a write that was on its way meanwhile is not lost", async () => {
-    const s = begin("in flight during an exchange", { nodes: 5 });
+    const s = beginStory("in flight during an exchange", { nodes: 5 });
     const script = new Script(s.cluster);
     const [alice, bob] = [s.client(20_000), s.client()];
     const leader = await s.leader();
@@ -202,7 +193,7 @@ describe("P21: a peer that was outside comes back", () => {
    * members, as seeds were drawn then.
    */
   it("what was deleted and reaped meanwhile stays away", async () => {
-    const s = begin("back from outside", { nodes: 4, members: ["n1", "n2", "n3"] });
+    const s = beginStory("back from outside", { nodes: 4, members: ["n1", "n2", "n3"] });
     const alice = s.client();
     // It never hears that it is no member.
     const [away, first, second] = await leaveWithout(s, alice);
@@ -222,7 +213,7 @@ describe("P21: a peer that was outside comes back", () => {
 
   /** A member that had been outside, and was taken in again without having copied its leader yet, still held what the others had reaped. */
   it("nor does a new leader read it there", async () => {
-    const s = begin("back by way of a sync", { nodes: 4, members: ["n1", "n2", "n3"] });
+    const s = beginStory("back by way of a sync", { nodes: 4, members: ["n1", "n2", "n3"] });
     const script = new Script(s.cluster);
     const alice = s.client(20_000);
     const [away, first, second] = await leaveWithout(s, alice);
@@ -251,7 +242,7 @@ describe("P21: a peer that was outside comes back", () => {
    * commit showed that it had been outside, in the middle of its copy, which went on and gave the trust back.
    */
   it("nor by one that hears in the middle of its copy that it has been outside", async () => {
-    const s = begin("outside without a word", { nodes: 4, members: ["n1", "n2", "n3"] });
+    const s = beginStory("outside without a word", { nodes: 4, members: ["n1", "n2", "n3"] });
     const script = new Script(s.cluster);
     const alice = s.client(20_000);
     const [away] = await leaveWithout(s, alice);
@@ -280,7 +271,7 @@ describe("P21: a peer that was outside comes back", () => {
 
   /** It follows by the promise alone, so its own fact does not say that it has ever been a member. */
   it("nor by one that follows before its first commit: it copies nothing", async () => {
-    const s = begin("copied before its first commit", { nodes: 4, members: ["n1", "n2", "n3"] });
+    const s = beginStory("copied before its first commit", { nodes: 4, members: ["n1", "n2", "n3"] });
     const script = new Script(s.cluster);
     const alice = s.client();
     script.lose({ to: ["n3"], holding: isOf("commit") });
@@ -298,7 +289,7 @@ describe("P21: a peer that was outside comes back", () => {
    * reaped it. By the views that it knew it compared next with one that was removed: a trusted peer with what was reaped.
    */
   it("nor by a member that reaps before it has heard of a change", async () => {
-    const s = begin("reaped by one that is behind", { nodes: 4, members: ["n1", "n2", "n3"] });
+    const s = beginStory("reaped by one that is behind", { nodes: 4, members: ["n1", "n2", "n3"] });
     const script = new Script(s.cluster);
     const alice = s.client();
     const first = await s.leader();
@@ -360,7 +351,7 @@ describe("a member that was down during a change of the members and an election"
    * each began its exchange anew instead. Only one that came while it asked again, once in half a second, got through.
    */
   it("takes the first commits of its leader", async () => {
-    const s = begin("missed a change and an election", { nodes: 4, members: ["n1", "n2", "n3"] });
+    const s = beginStory("missed a change and an election", { nodes: 4, members: ["n1", "n2", "n3"] });
     const first = await s.leader();
     const [away = ""] = ["n1", "n2", "n3"].filter((name) => name !== first);
     await s.client().put("k", "v");
@@ -379,7 +370,7 @@ describe("a member that was down during a change of the members and an election"
 describe("a node whose disk fails while its directory grows older", () => {
   /** It had told a node that was just starting of an age that its disk then did not store. Found by seed 7100389. */
   it("is not taken for an old copy of itself", async () => {
-    const s = begin("an age that was not stored", { settings: { directoryAgeMs: 300 } });
+    const s = beginStory("an age that was not stored", { settings: { directoryAgeMs: 300 } });
     const alice = s.client(20_000);
     await s.leader();
     const { disk } = s.cluster.host("n1");

@@ -9,7 +9,7 @@ export function expectLinearizable(history: History): void {
   expect(judgeHistory(history.records.map(toOperation)).map(explainFault).join("\n")).toBe("");
 }
 
-export function toOperation(record: HistoryRecord, id: number): RecordedOperation {
+function toOperation(record: HistoryRecord, id: number): RecordedOperation {
   return {
     id,
     client: `p${record.process}`,

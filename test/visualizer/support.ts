@@ -1,18 +1,13 @@
-/** What the inspector's tests share: a bus in memory, real ports, and a cluster that is only told of. */
+/** What the inspector's tests share: a bus in memory, real ports, and a fake node that sends a trace. */
 import { randomInt } from "node:crypto";
 import type { AnyStateMachine } from "xstate";
+import { systemClock } from "#cli/wiring/system-ports";
 import type { Message, TraceBatch } from "#machines/protocol/messages";
 import type { Batch, Bus, BusEvents, Channel, Clock, Random } from "#machines/protocol/ports";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { chartDefinition } from "#visualizer/chart/definition";
 
-export const clock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  setTimer: (callback, delayMs) => setTimeout(callback, delayMs),
-  clearTimer: (handle) => clearTimeout(handle as NodeJS.Timeout),
-  defer: (callback) => queueMicrotask(callback),
-};
+export const clock: Clock = { ...systemClock, defer: (callback) => queueMicrotask(callback) };
 
 export const random: Random = { below: (bound) => randomInt(bound) };
 

@@ -15,7 +15,7 @@ export function titleLength(text: string): number {
   return Math.ceil(9.8 * text.length + more - 3.5 * count(text, /[fijlrt. ]/g));
 }
 
-export function monoLength(text: string): number {
+function monoLength(text: string): number {
   return Math.ceil((text.length + count(text, wide)) * monoWidth);
 }
 

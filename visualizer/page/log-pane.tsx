@@ -14,7 +14,7 @@ import { Windowed } from "./windowed.tsx";
 
 const rowHeight = 28;
 
-export const isEveryStepShown = signal(false);
+const isEveryStepShown = signal(false);
 
 const filter = computed(() => parseFilter(route.value.filter));
 

@@ -22,7 +22,7 @@ export interface Route {
   readonly test: string | null;
 }
 
-export function readRoute(hash: string): Route {
+function readRoute(hash: string): Route {
   const [path = "", query = ""] = hash.replace(/^#/, "").split("?");
   const params = new URLSearchParams(query);
   const part = (name: string): string | null => {
@@ -45,7 +45,7 @@ export function readRoute(hash: string): Route {
   };
 }
 
-export function routeHash(route: Route): string {
+function routeHash(route: Route): string {
   const part = (name: string, value: string | null): string =>
     value === null || value === "" ? "" : `/${name}/${encodeURIComponent(value)}`;
   const params = new URLSearchParams();

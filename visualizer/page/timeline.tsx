@@ -124,7 +124,7 @@ function MarkList({ list }: { readonly list: readonly TimelineMark[] }) {
 }
 
 /** To the next or the last line of the log. */
-export function stepBy(direction: 1 | -1): void {
+function stepBy(direction: 1 | -1): void {
   const entries = listed();
   const at = cursor.peek() ?? Infinity;
   const next =

@@ -13,7 +13,7 @@ type HostModule = typeof import("#services/peer/peer-host");
 
 const seeds = firstSeeds(8);
 
-export const r9Client: Plant = {
+const r9Client: Plant = {
   name: "R9 client",
   what: "a client sends a write again after silence or an unknown outcome",
   variant: [
@@ -35,7 +35,7 @@ export const r9Client: Plant = {
   judge: "linearizability",
 };
 
-export const r9Leader: Plant = {
+const r9Leader: Plant = {
   name: "R9 leader",
   what: "a node executes a write that was meant for an earlier boot and epoch",
   variant: [
@@ -92,7 +92,7 @@ export const r9Leader: Plant = {
   judge: "linearizability",
 };
 
-export const p20: Plant = {
+const p20: Plant = {
   name: "P20",
   what: "a request that is delivered twice runs twice",
   variant: [

@@ -24,7 +24,7 @@ type RoundsModule = typeof import("#services/kv/rounds");
 
 const seeds = firstSeeds(8);
 
-export const r1: Plant = {
+const r1: Plant = {
   name: "R1",
   what: "an object of this epoch is answered from although no quorum has acknowledged it",
   variant: [
@@ -42,7 +42,7 @@ export const r1: Plant = {
   judge: "linearizability",
 };
 
-export const r17: Plant = {
+const r17: Plant = {
   name: "R17",
   what: "an object of an earlier epoch is answered from as it is",
   variant: [
@@ -84,7 +84,7 @@ export const r17: Plant = {
   judge: "linearizability",
 };
 
-export const r2: Plant = {
+const r2: Plant = {
   name: "R2",
   what: "operations on one key run side by side",
   variant: [
@@ -123,7 +123,7 @@ export const r2: Plant = {
   judge: "linearizability",
 };
 
-export const r7Early: Plant = {
+const r7Early: Plant = {
   name: "R7 durable",
   what: "answers to peers leave before what they promise is durable",
   variant: [
@@ -148,7 +148,7 @@ export const r7Early: Plant = {
   judge: "durability",
 };
 
-export const r7Pending: Plant = {
+const r7Pending: Plant = {
   name: "R7 outbox",
   what: "a peer answers without the writes that are still in its outbox",
   variant: [
@@ -186,7 +186,7 @@ export const r7Pending: Plant = {
   judge: "linearizability",
 };
 
-export const r8: Plant = {
+const r8: Plant = {
   name: "R8",
   what: "a write that has its ballot ends UNAVAILABLE",
   variant: [
@@ -213,7 +213,7 @@ export const r8: Plant = {
   judge: "linearizability",
 };
 
-export const r18: Plant = {
+const r18: Plant = {
   name: "R18",
   what: "a replica replaces a higher ballot by a lower one",
   variant: [
@@ -293,7 +293,7 @@ export const p14: Plant = {
   judge: "durability",
 };
 
-export const p15: Plant = {
+const p15: Plant = {
   name: "P15",
   what: "a follower that cannot store an object counts as one that has",
   variant: [
@@ -326,7 +326,7 @@ export const p15: Plant = {
   judge: "durability",
 };
 
-export const p11: Plant = {
+const p11: Plant = {
   name: "P11",
   what: "one damaged key or slow put makes the leader step down",
   variant: [

@@ -13,7 +13,7 @@ type OutboxModule = typeof import("#services/runtime/outbox");
 
 const seeds = firstSeeds(8);
 
-export const r3: Plant = {
+const r3: Plant = {
   name: "R3",
   what: "a peer takes and acknowledges a commit of a lower epoch than the one it has promised",
   variant: [
@@ -95,7 +95,7 @@ function recordOf(seq: number, views: Fact["views"]): PeerRecord {
   return { promised: { epoch: 1, candidate: "n3" }, fact: factOf(seq, views), trusted: true, restartWaitMs: 0 };
 }
 
-export const r4: Plant = {
+const r4: Plant = {
   name: "R4",
   what: "a candidate goes on from its own fact, and counts promises under its own views only",
   variant: [
@@ -131,7 +131,7 @@ export const r4: Plant = {
   judge: "oneLeader",
 };
 
-export const r5: Plant = {
+const r5: Plant = {
   name: "R5",
   what: "a candidate asks again for an epoch that was promised to it: a restarted leader resumes its own",
   variant: [
@@ -164,7 +164,7 @@ export const r5: Plant = {
   judge: "ballots",
 };
 
-export const r6: Plant = {
+const r6: Plant = {
   name: "R6",
   what: "a leader that is deposed goes on with its rounds, its queue and its lease",
   variant: [
@@ -212,7 +212,7 @@ export const r6: Plant = {
   judge: "linearizability",
 };
 
-export const r15Exclusive: Plant = {
+const r15Exclusive: Plant = {
   name: "R15 exclusive",
   what: "a peer promises one epoch to several candidates",
   variant: [
@@ -247,7 +247,7 @@ export const r15Exclusive: Plant = {
   judge: "oneLeader",
 };
 
-export const r15Durable: Plant = {
+const r15Durable: Plant = {
   name: "R15 durable",
   what: "a promise is kept in memory only: what is saved is the epoch of the last commit",
   variant: [

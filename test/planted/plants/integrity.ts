@@ -27,7 +27,7 @@ const seeds = firstSeeds(8);
 
 // --------------------------------------------------------------------------------------------------------------- trust
 
-export const r21Others: Plant = {
+const r21Others: Plant = {
   name: "R21 others",
   what: "a follower that is not trusted copies a quorum of others instead of its leader",
   variant: [
@@ -78,7 +78,7 @@ export const r21Others: Plant = {
   judge: "linearizability",
 };
 
-export const r21Later: Plant = {
+const r21Later: Plant = {
   name: "R21 later",
   what: "what a member shows a new leader counts although it has lost its trust since it was asked",
   variant: [
@@ -117,7 +117,7 @@ export const r21Later: Plant = {
   judge: "linearizability",
 };
 
-export const r16Leads: Plant = {
+const r16Leads: Plant = {
   name: "R16 leads",
   what: "a follower copies a leader that has not synced",
   variant: [
@@ -149,7 +149,7 @@ export const r16Leads: Plant = {
 
 // ------------------------------------------------------------------------------------------------------------- damage
 
-export const p6: Plant = {
+const p6: Plant = {
   name: "P6",
   what: "an applied create or update is answered as failed when the leader's tree turns out damaged after the quorum",
   variant: [
@@ -193,7 +193,7 @@ function isDead({ history }: SimulationResult, fromMs: number, untilMs: number):
   );
 }
 
-export const p8: Plant = {
+const p8: Plant = {
   name: "P8",
   what: "every restart is untrusted",
   variant: [
@@ -229,7 +229,7 @@ let skipped = 0;
 /** What it takes to call it endless: without the plant one is enough. After twice as many the tree is rebuilt, or no run would end. */
 const manyRepairs = 20;
 
-export const p9: Plant = {
+const p9: Plant = {
   name: "P9",
   what: "a damaged inner page is never rebuilt",
   variant: [
@@ -279,7 +279,7 @@ export const p9: Plant = {
   givesAway: { what: "a peer that repairs again and again", is: () => repairs >= manyRepairs },
 };
 
-export const p10: Plant = {
+const p10: Plant = {
   name: "P10",
   what: "an object is taken for the one that the tree names whatever its ballot and content",
   variant: [
@@ -309,7 +309,7 @@ export const p10: Plant = {
 /** Nodes with a damaged save file. */
 const damagedSaves = new Set<string>();
 
-export const p18: Plant = {
+const p18: Plant = {
   name: "P18",
   what: "a damaged save file is taken as empty",
   variant: [

@@ -11,7 +11,7 @@ type Checks = typeof import("#services/kv/epoch-checks");
 
 const seeds = firstSeeds(8);
 
-export const r11: Plant = {
+const r11: Plant = {
   name: "R11",
   what: "a peer promises in spite of its lease promise",
   variant: [
@@ -37,7 +37,7 @@ export const r11: Plant = {
   judge: "linearizability",
 };
 
-export const p5: Plant = {
+const p5: Plant = {
   name: "P5",
   what: "a restarted peer forgets the lease that it granted",
   variant: [
@@ -63,7 +63,7 @@ export const p5: Plant = {
   judge: "linearizability",
 };
 
-export const r19Lease: Plant = {
+const r19Lease: Plant = {
   name: "R19 lease",
   what: "a lease that was once granted is taken for valid until it is given up",
   variant: [
@@ -91,7 +91,7 @@ export const r19Lease: Plant = {
   judge: "linearizability",
 };
 
-export const r19Check: Plant = {
+const r19Check: Plant = {
   name: "R19 check",
   what: "a read is answered by an epoch check that had begun before it arrived",
   variant: [
@@ -137,7 +137,7 @@ export const r19Check: Plant = {
   judge: "linearizability",
 };
 
-export const p4: Plant = {
+const p4: Plant = {
   name: "P4",
   what: "the lease runs from the moment its confirmation is processed",
   variant: [

@@ -47,7 +47,7 @@ function leaveOneBehind(script: Script): void {
   script.at(3500, () => script.heal());
 }
 
-export const r12: Plant = {
+const r12: Plant = {
   name: "R12",
   what: "the new view stands alone as soon as the joint views are committed, whoever has copied the leader",
   variant: [
@@ -69,7 +69,7 @@ export const r12: Plant = {
   judge: "linearizability",
 };
 
-export const r12Early: Plant = {
+const r12Early: Plant = {
   name: "R12 early",
   what: "a copy of the leader counts that began before its member had accepted the joint views",
   variant: [
@@ -93,7 +93,7 @@ export const r12Early: Plant = {
   judge: "linearizability",
 };
 
-export const r14: Plant = {
+const r14: Plant = {
   name: "R14",
   what: "while views are joint, writes count in the new one only",
   variant: [
@@ -125,7 +125,7 @@ export const r14: Plant = {
   judge: "durability",
 };
 
-export const r14Old: Plant = {
+const r14Old: Plant = {
   name: "R14 old",
   what: "while views are joint, writes count in the old one only",
   variant: [

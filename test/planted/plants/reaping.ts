@@ -22,7 +22,7 @@ const comingAndGoing = {
   writes: ["put", "delete", "delete"],
 } as const;
 
-export const r10Epoch: Plant = {
+const r10Epoch: Plant = {
   name: "R10 epoch",
   what: "tombstones of the present epoch are reaped",
   variant: [
@@ -91,7 +91,7 @@ function deleteWithout(
   };
 }
 
-export const r10Away: Plant = {
+const r10Away: Plant = {
   name: "R10 away",
   what: "a tombstone is reaped while a member is away",
   variant: [
@@ -126,7 +126,7 @@ export const r10Away: Plant = {
   judge: "linearizability",
 };
 
-export const r10Exactly: Plant = {
+const r10Exactly: Plant = {
   name: "R10 exactly",
   what: "a tombstone is reaped although a member holds something else",
   variant: [
@@ -176,7 +176,7 @@ export const r10Exactly: Plant = {
   judge: "linearizability",
 };
 
-export const p21: Plant = {
+const p21: Plant = {
   name: "P21",
   what: "a follower that is not trusted keeps what its leader does not have",
   variant: [

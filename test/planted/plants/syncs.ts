@@ -10,7 +10,7 @@ type Steps = typeof import("#machines/exchange/steps");
 
 const seeds = firstSeeds(8);
 
-export const r16: Plant = {
+const r16: Plant = {
   name: "R16",
   what: "a new leader serves before it has synced",
   variant: [
@@ -41,7 +41,7 @@ export const r16: Plant = {
   judge: "linearizability",
 };
 
-export const r20: Plant = {
+const r20: Plant = {
   name: "R20",
   what: "a leader's sync counts peers that are not in its epoch",
   variant: [
@@ -101,7 +101,7 @@ function loseMemory(script: Script): (roles: Roles) => void {
   };
 }
 
-export const r21: Plant = {
+const r21: Plant = {
   name: "R21",
   what: "a new leader reads members that are not trusted",
   variant: [
@@ -124,7 +124,7 @@ export const r21: Plant = {
   judge: "linearizability",
 };
 
-export const r21Leads: Plant = {
+const r21Leads: Plant = {
   name: "R21 leads",
   what: "a member that is not trusted leads",
   variant: [

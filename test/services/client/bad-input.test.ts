@@ -201,16 +201,14 @@ const holders = (): Record<keyof typeof calls, object> => ({
   node,
 });
 
-async function endOf(call: () => unknown): Promise<unknown> {
-  let end: { readonly error: unknown } | undefined;
+function endOf(call: () => unknown): Promise<unknown> {
   // Some throw, the others reject.
   const made = async (): Promise<unknown> => call();
-  made().then(
-    () => (end = { error: "nothing was refused" }),
-    (error: unknown) => (end = { error }),
+  const ended = made().then(
+    () => "nothing was refused",
+    (error: unknown) => error,
   );
-  await cluster.until(() => end !== undefined, 20_000);
-  return end?.error;
+  return cluster.result(ended, 20_000);
 }
 
 describe.each(Object.entries(calls))("%s", (holder, all) => {

@@ -4,8 +4,18 @@ import type { PeerRecord } from "#machines/protocol/fact";
 import type { Message } from "#machines/protocol/messages";
 
 import type { StoredObject } from "#machines/protocol/object";
-import type { Bus, Channel, DamageReport, LeafResult, ReadResult, Storage, WriteBatch } from "#machines/protocol/ports";
+import type {
+  Bus,
+  Channel,
+  Clock,
+  DamageReport,
+  LeafResult,
+  ReadResult,
+  Storage,
+  WriteBatch,
+} from "#machines/protocol/ports";
 import type { TreeDamage } from "#machines/protocol/tree";
+import { Outbox } from "#services/runtime/outbox";
 import { contentHash } from "#services/storage/content-hash";
 import { MemoryPages } from "#services/tree/memory-pages";
 import { segmentOf } from "#services/tree/shape";
@@ -145,6 +155,12 @@ export class FakeStorage implements Storage {
     this.commits.shift()?.reject(error);
   }
   async close() {}
+}
+
+/** An outbox for tests that do not look at its failures and sent frames. */
+export function quietOutbox(storage: Storage, clock: Clock, bus: Bus = new FakeBus()): Outbox {
+  const ignore = (): void => undefined;
+  return new Outbox({ bus, clock, storage, onFailure: ignore, onRefused: ignore, onSent: ignore });
 }
 
 export function objectOf(key: string, epoch: number, seq: number, text: string | null = "v"): StoredObject {

@@ -12,29 +12,11 @@ import {
 import { Lease, readInstant } from "#services/lease/lease";
 import { RequestMemory } from "#services/node/request-memory";
 import { SentFrames } from "#services/runtime/sent-frames";
-
-/** Two clocks that a test sets apart. */
-class TwoClocks {
-  monotonicMs = 1000;
-  wallMs = 5_000_000;
-  now() {
-    return this.monotonicMs;
-  }
-  wall() {
-    return this.wallMs;
-  }
-  pass(ms: number) {
-    this.monotonicMs += ms;
-    this.wallMs += ms;
-  }
-  setTimer() {}
-  clearTimer() {}
-  defer() {}
-}
+import { ManualClock } from "#test/support/manual-clock";
 
 describe("the lease", () => {
   const make = () => {
-    const clock = new TwoClocks();
+    const clock = new ManualClock();
     return { clock, lease: new Lease(clock) };
   };
 
@@ -81,7 +63,7 @@ describe("the lease", () => {
     );
   });
 
-  it.each<[string, (clock: TwoClocks) => void]>([
+  it.each<[string, (clock: ManualClock) => void]>([
     ["the monotonic clock stood still while the machine slept", (clock) => void (clock.wallMs += 1000)],
     ["the wall clock was set back", (clock) => void ((clock.monotonicMs += 1000), (clock.wallMs -= 5000))],
   ])("is over when %s (P23)", (_, disturb) => {
@@ -105,7 +87,7 @@ describe("the lease", () => {
 describe("the request memory (R9, P20)", () => {
   const limits = { maxClients: 3, clientMemoryMs: 1000 };
   const make = () => {
-    const clock = new TwoClocks();
+    const clock = new ManualClock();
     return { clock, memory: new RequestMemory(clock, () => limits) };
   };
   const request = (id: number, floor = 0, nodeTime = 0) => ({ id, floor, nodeTime }) as ClientRequest;
@@ -169,7 +151,7 @@ describe("the request memory (R9, P20)", () => {
   });
 
   it("takes any number of clients, and never runs a write of one that it had to forget early", () => {
-    const clock = new TwoClocks();
+    const clock = new ManualClock();
     const memory = new RequestMemory(clock, () => ({ maxClients: 4, clientMemoryMs: 1_000_000 }));
     for (let n = 0; n < 100; n += 1) {
       expect(memory.admit(`c${n}`, request(1, 0, n)).kind).toBe("run");

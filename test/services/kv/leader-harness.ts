@@ -9,10 +9,9 @@ import { KvLeader } from "#services/kv/leader";
 import type { Tombstone } from "#services/kv/reaper";
 import type { ByteModifier } from "#services/kv/modifiers";
 import { Lease, readInstant } from "#services/lease/lease";
-import { Outbox } from "#services/runtime/outbox";
 import { PeerObjects } from "#services/peer/objects";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { FakeBus, FakeStorage } from "../core/fakes.ts";
+import { FakeBus, FakeStorage, quietOutbox } from "../core/fakes.ts";
 
 interface Sent {
   readonly kind: "put" | "check" | "fetch" | "reapCheck" | "reap";
@@ -56,14 +55,7 @@ export class LeaderHarness {
   constructor(settings: Partial<Settings> = {}, members: readonly PeerId[] = ["a", "b", "c"], lastSeq = 2 ** 31) {
     this.settings = makeSettings(settings);
     this.storage.instant = true;
-    const outbox = new Outbox({
-      bus: this.bus,
-      clock: this.clock,
-      storage: this.storage,
-      onFailure: () => undefined,
-      onRefused: () => undefined,
-      onSent: () => undefined,
-    });
+    const outbox = quietOutbox(this.storage, this.clock, this.bus);
     this.objects = new PeerObjects("demo", this.storage, outbox);
     this.leader = new KvLeader({
       pages: new PageCache(),

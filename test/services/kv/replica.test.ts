@@ -5,11 +5,10 @@ import type { StoredObject } from "#machines/protocol/object";
 import { treeHeight } from "#machines/protocol/tree";
 import type { Gate } from "#services/kv/gate";
 import { checkEpoch, checkReap, answerFetch, reap, replicate, showTree, type ReplicaPorts } from "#services/kv/replica";
-import { Outbox } from "#services/runtime/outbox";
 import { PeerObjects } from "#services/peer/objects";
 import { segmentOf } from "#services/tree/shape";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { FakeBus, FakeStorage, objectOf } from "../core/fakes.ts";
+import { FakeStorage, objectOf, quietOutbox } from "../core/fakes.ts";
 
 const header = { ensemble: "demo", from: "b", to: "a", req: 7 };
 const following: Gate = {
@@ -40,14 +39,7 @@ beforeEach(() => {
   replies = [];
   damage = [];
   maxReplyBytes = 100_000;
-  const outbox = new Outbox({
-    bus: new FakeBus(),
-    clock,
-    storage,
-    onFailure: () => undefined,
-    onRefused: () => undefined,
-    onSent: () => undefined,
-  });
+  const outbox = quietOutbox(storage, clock);
   ports = {
     objects: new PeerObjects("demo", storage, outbox),
     gate: () => gate,

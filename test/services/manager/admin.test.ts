@@ -1,8 +1,8 @@
 /** A client that changes a cluster of whole nodes. Source: riak_ensemble "Cluster membership". */
 import { beforeEach, describe, expect, it } from "vitest";
-import { QuorateError } from "#machines/protocol/errors";
 import type { QuorateClient } from "#services/client/public-types";
 import { TestCluster } from "../node/cluster.ts";
+import { codeOf } from "./formed.ts";
 
 let cluster: TestCluster;
 let client: QuorateClient;
@@ -17,15 +17,7 @@ beforeEach(async () => {
   await cluster.clock.advance(50);
 });
 
-async function endOf<T>(work: Promise<T>): Promise<T | string> {
-  let end: { readonly value: T | string } | undefined;
-  work.then(
-    (value) => (end = { value }),
-    (error: unknown) => (end = { value: error instanceof QuorateError ? error.code : String(error) }),
-  );
-  await cluster.until(() => end !== undefined, 90_000);
-  return end === undefined ? "" : end.value;
-}
+const endOf = <T>(work: Promise<T>): Promise<T | string> => cluster.result(work.catch(codeOf), 90_000);
 
 async function form(): Promise<void> {
   expect(await endOf(client.admin.enable("n1"))).toBeUndefined();

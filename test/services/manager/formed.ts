@@ -5,15 +5,12 @@ import type { PeerMembership } from "#services/manager/membership";
 import type { MembershipStatus } from "#services/client/public-types";
 import { TestCluster } from "../node/cluster.ts";
 
+export const codeOf = (error: unknown): string => (error instanceof QuorateError ? error.code : String(error));
+
 /** How a call ended: `ok` or the code. */
-export async function endOf(cluster: TestCluster, work: () => Promise<unknown>, ms = 90_000): Promise<string> {
-  let end = "";
-  work().then(
-    () => (end = "ok"),
-    (error: unknown) => (end = error instanceof QuorateError ? error.code : String(error)),
-  );
-  await cluster.until(() => end !== "", ms);
-  return end;
+export function endOf(cluster: TestCluster, work: () => Promise<unknown>, ms = 90_000): Promise<string> {
+  const ended = work().then(() => "ok", codeOf);
+  return cluster.result(ended, ms);
 }
 
 /** Nodes without any ensemble, of which the first is enabled and the others have joined. */

@@ -17,7 +17,7 @@ import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 /** A store whose next calls do what the test says. */
-export class TrickyStorage extends MemoryStorage {
+class TrickyStorage extends MemoryStorage {
   /** Commits that are rejected from now on. */
   failures = 0;
   /** Thrown by the next read of an object. */

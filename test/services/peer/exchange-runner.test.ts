@@ -4,7 +4,6 @@ import type { ExchangeAsk } from "#machines/exchange/types";
 import type { ExchangeParams } from "#machines/peer/types";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { treeHeight } from "#machines/protocol/tree";
-import { Outbox } from "#services/runtime/outbox";
 import { ExchangeRunner, firstReqOf } from "#services/peer/exchange-runner";
 import { PeerObjects } from "#services/peer/objects";
 import { segmentOf } from "#services/tree/shape";
@@ -12,7 +11,7 @@ import { MemoryPages } from "#services/tree/memory-pages";
 import { Tree } from "#services/tree/tree";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { FakeBus, FakeStorage, objectOf } from "../core/fakes.ts";
+import { FakeStorage, objectOf, quietOutbox } from "../core/fakes.ts";
 
 let clock: VirtualClock;
 let storage: FakeStorage;
@@ -27,14 +26,7 @@ beforeEach(() => {
   storage.instant = true;
   asks = [];
   ends = [];
-  const outbox = new Outbox({
-    bus: new FakeBus(),
-    clock,
-    storage,
-    onFailure: () => undefined,
-    onRefused: () => undefined,
-    onSent: () => undefined,
-  });
+  const outbox = quietOutbox(storage, clock);
   objects = new PeerObjects("demo", storage, outbox);
   runner = new ExchangeRunner(
     {

@@ -6,12 +6,12 @@ import { defaultSettings, restartWaitMs, type Settings } from "#machines/protoco
 import { PageCache } from "#services/kv/page-cache";
 import type { Answer } from "#services/kv/answers";
 import { Liveness } from "#services/liveness/beats";
-import { Outbox } from "#services/runtime/outbox";
+import type { Outbox } from "#services/runtime/outbox";
 import { ElectionQueue } from "#services/peer/election-queue";
 import { PeerHost } from "#services/peer/peer-host";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { FakeBus, FakeStorage, objectOf } from "../core/fakes.ts";
+import { FakeBus, FakeStorage, objectOf, quietOutbox } from "../core/fakes.ts";
 
 const members = ["a", "b", "c"];
 
@@ -45,14 +45,7 @@ class HostHarness {
       restartWaitMs: restartWaitMs(this.settings),
       ...record,
     });
-    this.outbox = new Outbox({
-      bus: this.bus,
-      clock: this.clock,
-      storage: this.storage,
-      onFailure: () => undefined,
-      onRefused: () => undefined,
-      onSent: () => undefined,
-    });
+    this.outbox = quietOutbox(this.storage, this.clock, this.bus);
     const tracer = new Tracer({ node: "a", boot: "1", clock: this.clock, publish: () => undefined });
     this.liveness = new Liveness({
       ...{ name: "a", boot: "1", clock: this.clock, tracer, settings: () => this.settings, outbox: () => this.outbox },

@@ -1,5 +1,6 @@
 /** One actor a request: its trace, its crash, and thousands of them. Source: riak_core, `tanodb_write_fsm_sup`. */
 import { describe, expect, it } from "vitest";
+import type { Clock } from "#machines/protocol/ports";
 import { claim } from "#machines/protocol/ring-claim";
 import type { RingRequest, VnodeCommand } from "#machines/protocol/ring-messages";
 import { emptyRing } from "#machines/protocol/ring";
@@ -7,6 +8,7 @@ import type { TraceRecord } from "#machines/protocol/trace";
 import { catalogue } from "#machines/catalogue";
 import { type RequestResult, RequestSupervisor } from "#services/ring/requests";
 import { Tracer } from "#services/runtime/tracer";
+import { ManualClock } from "#test/support/manual-clock";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { startRing } from "./ring-cluster.ts";
 
@@ -19,7 +21,7 @@ const input = { ring, first: 12, n: 3, required: 2, primaries: 2, down: [], time
 
 function make(
   send: (node: string, command: VnodeCommand) => void = () => undefined,
-  clock: VirtualClock = new VirtualClock(),
+  clock: Clock = new VirtualClock(),
 ) {
   const records: TraceRecord[] = [];
   const logs: string[] = [];
@@ -139,28 +141,9 @@ describe("an inspector", () => {
   });
 });
 
-/** Timers of one length fire in the order of their setting: enough here, and quick with thousands of them. */
-class QueueClock extends VirtualClock {
-  readonly timers = new Set<{ readonly callback: () => void }>();
-  override get armed(): number {
-    return this.timers.size;
-  }
-  override setTimer(callback: () => void): object {
-    const timer = { callback };
-    this.timers.add(timer);
-    return timer;
-  }
-  override clearTimer(timer: unknown): void {
-    this.timers.delete(timer as never);
-  }
-  fireAll(): void {
-    for (const timer of [...this.timers]) if (this.timers.delete(timer)) timer.callback();
-  }
-}
-
 describe("10,000 requests in flight", () => {
   it("each end by their own time, and leave nothing behind", () => {
-    const clock = new QueueClock();
+    const clock = new ManualClock();
     const { requests, results, begin } = make(() => undefined, clock);
     for (let n = 0; n < 10_000; n += 1) begin();
     expect([requests.size, clock.armed]).toEqual([10_000, 10_000]);
@@ -169,7 +152,7 @@ describe("10,000 requests in flight", () => {
       requests.receive("n3", { type: "vnodeReply", req, partition: 14, body: { kind: "ok" } });
     }
     expect([requests.size, clock.armed]).toEqual([7000, 7000]);
-    clock.fireAll();
+    clock.fireAfter(0);
     expect([requests.size, clock.armed, results.length]).toEqual([0, 0, 10_000]);
     expect(results.filter(({ end }) => end === "timeout").length).toBe(7000);
     expect(results.at(-1)?.missing).toEqual([12, 13, 14]);

@@ -7,9 +7,6 @@ import {
   type TreeAnswer,
   beginComparison,
   type Difference,
-  isDifferent,
-  isLocalOnly,
-  isRemoteOnly,
   nextQuestion,
   type Question,
 } from "#machines/exchange/comparison";
@@ -19,6 +16,10 @@ import { MemoryPages } from "#services/tree/memory-pages";
 import { segmentOf } from "#services/tree/shape";
 import { Tree } from "#services/tree/tree";
 import { entryOf } from "#test/suites/tree-pages";
+
+const isLocalOnly = ({ remote }: Difference): boolean => remote === null;
+const isRemoteOnly = ({ local }: Difference): boolean => local === null;
+const isDifferent = ({ local, remote }: Difference): boolean => local !== null && remote !== null;
 
 function treeOf(entries: Iterable<ReturnType<typeof entryOf>>): Tree {
   const tree = new Tree(new MemoryPages("demo"));

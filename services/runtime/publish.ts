@@ -1,0 +1,28 @@
+/** The outboxes of ensembles and of the ring both collect messages by destination, and publish each list at once. */
+import type { Message } from "#machines/protocol/messages";
+import type { Bus, Channel } from "#machines/protocol/ports";
+
+export type OnSent<M> = (frame: number, frames: number, messages: readonly M[]) => void;
+
+/** If the bus refuses the list, each message is published alone. So only the refused message is lost. */
+export function publishAll<M extends Message>(
+  bus: Bus,
+  channel: Channel,
+  messages: readonly M[],
+  onRefused: (channel: Channel, message: M, error: unknown) => void,
+  onSent?: OnSent<M>,
+): void {
+  try {
+    const { frame, frames } = bus.publish(channel, messages);
+    onSent?.(frame, frames, messages);
+  } catch (error) {
+    if (messages.length > 1) for (const message of messages) publishAll(bus, channel, [message], onRefused, onSent);
+    else for (const message of messages) onRefused(channel, message, error);
+  }
+}
+
+export function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [value]);
+  else list.push(value);
+}
