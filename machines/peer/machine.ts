@@ -5,11 +5,12 @@
  *            probe | pending | election -> prefollow -> following     a peer that follows one
  *            any -> repair -> exchange -> following                  a peer that has lost data: it copies a leader (decision 0015)
  *
- * Events, context, guards, changes and effects are in the files beside; this page is the chart. Effects are named actions
- * with plain data; without a host (`machine.provide`) they do nothing.
+ * This file is the chart; election.ts and leading.ts have its larger parts. The other files have events, guards, changes and effects.
+ * Effects are named actions with plain data. Without a host (`machine.provide`) they do nothing.
  */
 import * as change from "./context.ts";
 import * as effect from "./effects.ts";
+import { election, prefollow, prelead, prepare } from "./election.ts";
 import { leading } from "./leading.ts";
 import {
   acceptCommitActions,
@@ -137,55 +138,9 @@ export const peerMachine = peerSetup.createMachine({
       },
     },
 
-    /** Gives others a random while to come forward. Source: riak_ensemble "Election state". */
-    election: {
-      description: "waits a random while",
-      entry: ["drawJitter"],
-      after: {
-        electionTimeout: [
-          { guard: "mayPrepare", target: "prepare" },
-          { guard: "isUntrusted", target: "exchange" },
-          { target: "election", reenter: true },
-        ],
-      },
-      on: {
-        prepare: [
-          repeatPromise,
-          { guard: "mayPromise", target: "prefollow", actions: [...promiseActions] },
-          { actions: [refusePrepare] },
-        ],
-        commit: [
-          removal,
-          { guard: "mayAcceptCommit", target: "following", actions: [...acceptCommitActions] },
-          { actions: [refuseCommit] },
-        ],
-      },
-    },
-
-    /** Has promised: waits for the candidate's second phase. Source: riak_ensemble "Prefollow state". */
-    prefollow: {
-      description: "has promised, awaits the new epoch",
-      after: { prefollowTimeout: { target: "probe" } },
-      on: {
-        newEpoch: [
-          {
-            guard: "isPromisedEpoch",
-            target: "following",
-            actions: [
-              "acceptNewEpoch",
-              { type: "answer", params: on<"newEpoch", AnswerParams>(effect.answerNewEpoch) },
-            ],
-          },
-          { guard: "isStaleEpoch", actions: [refuseNewEpoch] },
-          { target: "probe", actions: [refuseNewEpoch] },
-        ],
-        prepare: [
-          repeatPromise,
-          { guard: "mayPromise", target: "prefollow", reenter: true, actions: [...promiseActions] },
-          { actions: [refusePrepare] },
-        ],
-      },
-    },
+    /** No leader is known. It waits, or promises to follow a candidate: see election.ts. */
+    election,
+    prefollow,
 
     /** Replicates for a leader. Source: riak_ensemble "Following state". */
     following: {
@@ -270,30 +225,9 @@ export const peerMachine = peerSetup.createMachine({
       },
     },
 
-    /** Phase one: asks for promises in a new epoch. Source: riak_ensemble "Prepare state". */
-    prepare: {
-      description: "asks for promises",
-      entry: ["becomeCandidate", "saveRecord", "askPrepare"],
-      exit: ["closeRound"],
-      after: { quorumTimeout: { actions: ["giveUpRound"] } },
-      on: {
-        quorumMet: [
-          { guard: "mayLead", target: "prelead", actions: ["adoptNewestFact", "saveRecord"] },
-          { guard: "hasPromises", target: "probe", actions: ["adoptNewestFact", "saveRecord"] },
-          { target: "probe", actions: ["noteProbedFacts"] },
-        ],
-        timeout: { target: "probe", actions: ["noteProbedFacts"] },
-      },
-    },
-
-    /** Phase two: tells them that the epoch has begun. Source: riak_ensemble "Prelead state". */
-    prelead: {
-      description: "announces the epoch",
-      entry: ["askNewEpoch"],
-      exit: ["closeRound"],
-      after: { quorumTimeout: { actions: ["giveUpRound"] } },
-      on: { quorumMet: { target: "leading" }, timeout: { target: "probe" } },
-    },
+    /** Stands for election: see election.ts. */
+    prepare,
+    prelead,
 
     /** Serves, and changes the members: see leading.ts. */
     leading,

@@ -135,7 +135,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     }
   }
 
-  /** R4, R15, R21: machines/peer/machine.ts `prepare`. The members in `voters` promise a new epoch to `a`. */
+  /** R4, R15, R21: machines/peer/election.ts `prepare`. The members in `voters` promise a new epoch to `a`. */
   #elect(state: State, a: number, candidate: Member): void {
     const epoch = Math.max(...state.members.map(({ promised }) => promised)) + 1;
     if (epoch > this.#options.epochs) return;
