@@ -349,7 +349,7 @@ export const adminCommands = [
 ] as const;
 export type AdminCommand = (typeof adminCommands)[number];
 
-/** To one node's admin channel. Answered by `adminDone`. What a command has no use for is empty. */
+/** To one node's admin channel. Answered by `adminDone`. `AdminParts` lists the fields of each command. */
 export interface AdminRequest {
   readonly type: "admin";
   readonly id: number;
@@ -365,8 +365,19 @@ export interface AdminRequest {
   readonly timeoutMs: number;
 }
 
-/** A command, and the fields that it uses. */
-export type AdminParts = Pick<AdminRequest, "command"> & Partial<Omit<AdminRequest, "type" | "id" | "timeoutMs">>;
+type AdminWith<Command extends AdminCommand, Field extends keyof AdminRequest = never> = {
+  readonly command: Command;
+} & Pick<AdminRequest, Field>;
+
+/** A command, and exactly the fields that it uses. */
+export type AdminParts =
+  | AdminWith<"enable">
+  | AdminWith<"join" | "remove", "node">
+  | AdminWith<"stepDown" | "deleteEnsemble" | "recover", "ensemble">
+  | AdminWith<"createEnsemble", "ensemble" | "add" | "options">
+  | AdminWith<"updateMembers", "ensemble" | "add" | "remove">
+  | AdminWith<"access", "options">
+  | AdminWith<"finalize", "add">;
 
 /** All commands have one shape on the wire. Unused fields are empty. */
 export function adminRequest(id: number, parts: AdminParts, timeoutMs: number): AdminRequest {

@@ -87,7 +87,8 @@ export class Admin {
         throw new QuorateError("INVALID_ARGUMENT", `${leader} leads ${ensemble}: there is nothing to recover`);
       await this.#ask(node, { command: "recover", ensemble }, timeoutMs, options);
     },
-    access: async (options) => rulesIn(await this.#askMember({ command: "access" }, this.#timeout(options), options)),
+    access: async (options) =>
+      rulesIn(await this.#askMember({ command: "access", options: "" }, this.#timeout(options), options)),
     setAccess: async (user, rights, options) => {
       checkName("the user", user);
       const parts = { command: "access", options: JSON.stringify({ user, rights: checkRights(rights) }) } as const;
