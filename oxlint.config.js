@@ -1,5 +1,5 @@
 /**
- * Linter settings. The room table is in .oxlint/rooms.js; test/gates proves that each rule here fires on a planted
+ * Linter settings. The layer table is in .oxlint/layers.js; test/gates proves that each rule here fires on a planted
  * violation, and that the run over the repository reads every source file.
  */
 
@@ -41,7 +41,7 @@ const bannedImports = [
   },
 ];
 
-/** Files that implement ports, and rooms that are not part of a node. Each entry has its reason. */
+/** Files that implement ports, and layers that are not part of a node. Each entry has its reason. */
 const portFiles = [
   "cli/**", // the composition root: holds the production ports
   "visualizer/page/**", // runs in a browser, for people
@@ -51,24 +51,24 @@ const portFiles = [
   "bench/**",
 ];
 
-const rooms = ["machines", "services", "transport", "visualizer", "coverage", "simulation", "cli", "test", "bench"];
+const layers = ["machines", "services", "transport", "visualizer", "coverage", "simulation", "cli", "test", "bench"];
 /** A planted file below test/fixtures/gates/ is judged as if it stood at the root. */
 const everywhere = (paths) => paths.flatMap((path) => [path, `test/fixtures/gates/${path}`]);
 
-/** Planted files are judged by the room they stand for, not as tests. */
-const planted = rooms
-  .filter((room) => !["cli", "test", "bench"].includes(room))
-  .map((room) => `test/fixtures/gates/${room}/**`);
+/** Planted files are judged by the layer they stand for, not as tests. */
+const planted = layers
+  .filter((layer) => !["cli", "test", "bench"].includes(layer))
+  .map((layer) => `test/fixtures/gates/${layer}/**`);
 
 export default {
   plugins: ["eslint", "typescript", "oxc", "import", "unicorn", "promise", "vitest"],
-  jsPlugins: ["./.oxlint/rooms.js"],
+  jsPlugins: ["./.oxlint/layers.js"],
   categories: { correctness: "error" },
   options: { typeAware: true, denyWarnings: true, reportUnusedDisableDirectives: "error" },
   env: { es2024: true, node: true },
   ignorePatterns: ["dist/**", "node_modules/**", "coverage-report/**"],
   rules: {
-    "rooms/imports": "error",
+    "layers/imports": "error",
     "import/no-cycle": ["error", { ignoreTypes: false }],
     "import/no-default-export": "error",
     "import/no-self-import": "error",

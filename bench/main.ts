@@ -57,11 +57,11 @@ async function runAll(tasks: readonly Task[], ms: number, progress: Bar): Promis
   for (const task of tasks) {
     if (isGivenUp) break;
     let left = stepsOf(task);
-    progress.say(`${task.part}: ${task.system} starts`);
+    progress.print(`${task.part}: ${task.system} starts`);
     // The others are measured all the same.
     await work(task, (reported) => {
       if (isStep(reported)) progress.step(`${task.part}: ${task.system} ${words(reported)}`);
-      else if (reported.kind === "says") progress.say(`${task.part}: ${task.system} ${reported.what}`);
+      else if (reported.kind === "says") progress.print(`${task.part}: ${task.system} ${reported.what}`);
       if (isStep(reported)) left -= 1;
       found.samples.push({ ...reported, system: task.system });
     }).catch((error: unknown) => found.failures.push(error instanceof Error ? error.message : String(error)));

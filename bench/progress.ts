@@ -1,6 +1,6 @@
 /** A bar on a terminal; lines where there is none. Written to standard error. */
 export interface Bar {
-  say(what: string): void;
+  print(what: string): void;
   step(what: string): void;
   /** So many steps will not be taken. */
   skip(steps: number): void;
@@ -18,7 +18,7 @@ export function bar(steps: number, out: NodeJS.WriteStream = process.stderr): Ba
     else out.write(`${line}\n`);
   };
   return {
-    say: show,
+    print: show,
     step: (what) => {
       done += 1;
       show(what);

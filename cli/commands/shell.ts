@@ -78,10 +78,10 @@ async function converse(
     timeoutMs: options.timeout,
     run: async (words) => {
       let text = "";
-      const say = (more: string): void => void (text += more);
+      const print = (more: string): void => void (text += more);
       // After the subcommand, so that what follows `--` stays a value.
       const args = [...words.slice(0, 2), ...target, ...words.slice(2)];
-      const code = await run(args, { ...terminal, out: say, err: say }, shared);
+      const code = await run(args, { ...terminal, out: print, err: print }, shared);
       return { text, ok: code === 0 };
     },
   });

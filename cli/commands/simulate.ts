@@ -157,25 +157,25 @@ async function reportFailure(
   terminal: Terminal,
 ): Promise<void> {
   const { seed, violations } = failing;
-  const say = (text: string): void => terminal.err(`${text}\n`);
-  for (const { judge, what, atMs } of violations) say(`seed ${seed}: ${judge} at ${atMs.toFixed(3)} ms: ${what}`);
+  const print = (text: string): void => terminal.err(`${text}\n`);
+  for (const { judge, what, atMs } of violations) print(`seed ${seed}: ${judge} at ${atMs.toFixed(3)} ms: ${what}`);
   const { members, fixed, theme, nemesis } = options;
   const about = `${members === undefined ? "" : ` --members ${members}`}${fixed === true ? " --fixed" : ""}${theme === undefined ? "" : ` --theme ${theme}`}`;
   const faults = `${about}${nemesis === undefined ? "" : ` --nemesis ${nemesis.join(",")}`}`;
-  say(
+  print(
     `replay: quorate simulate --seed ${seed} --nodes ${nodesOf(seed, options)} --minutes ${minutesOf(seed, options)}${faults}`,
   );
   let smallest = failing;
   if (options.shrink) {
     const shrunk = await shrink(wanted, failing, { runs: shrinkRuns });
     smallest = shrunk.result;
-    say(
+    print(
       `shrunk from ${eventsOf(failing.schedule)} faults and operations to ${eventsOf(smallest.schedule)} in ${shrunk.runs} runs:`,
     );
-    for (const line of linesOf(smallest.schedule)) say(`  ${line}`);
-    for (const { judge, what } of smallest.violations.slice(0, 1)) say(`  => ${judge}: ${what}`);
+    for (const line of linesOf(smallest.schedule)) print(`  ${line}`);
+    for (const { judge, what } of smallest.violations.slice(0, 1)) print(`  => ${judge}: ${what}`);
   }
-  if (options.out !== undefined) await writeFailure(options.out, wanted, smallest, say);
+  if (options.out !== undefined) await writeFailure(options.out, wanted, smallest, print);
 }
 
 /** Recording is slow, so it is done once, of the smallest failure. */
@@ -183,7 +183,7 @@ async function writeFailure(
   directory: string,
   wanted: SimulateOptions,
   smallest: SimulationResult,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<void> {
   const recorded = await simulate({ ...wanted, schedule: smallest.schedule, record: true });
   const { schedule, traceHash, recording, stats } = recorded;
@@ -195,7 +195,7 @@ async function writeFailure(
   const path = join(directory, `seed-${wanted.seed}`);
   await writeFile(`${path}.json`, `${JSON.stringify(facts, null, 2)}\n`);
   await writeFile(`${path}.ndjson`, recording.map((record) => `${JSON.stringify(record)}\n`).join(""));
-  say(`written: ${path}.json and the recording ${path}.ndjson`);
+  print(`written: ${path}.json and the recording ${path}.ndjson`);
 }
 
 async function readSchedule(path: string): Promise<Schedule> {

@@ -201,7 +201,7 @@ async function importFile(path: string, file: string, options: LoadOptions, isIn
   const isPlain = javascript.has(extname(path));
   const vite = isPlain ? null : await findVite(options.cwd);
   const direct = async (): Promise<Exports> =>
-    // oxlint-disable-next-line rooms/imports -- the user's file
+    // oxlint-disable-next-line layers/imports -- the user's file
     (await import(/* @vite-ignore */ `${pathToFileURL(path).href}${query === "" ? "" : `?${query}`}`)) as Exports;
   try {
     if (vite !== null) return await importBundled(vite, path, options);
@@ -292,7 +292,7 @@ async function findVite(cwd: string): Promise<Vite | null> {
   for (const way of ways) {
     try {
       const url = pathToFileURL(way().resolve("vite")).href;
-      // oxlint-disable-next-line rooms/imports -- the user's vite, if there is one
+      // oxlint-disable-next-line layers/imports -- the user's vite, if there is one
       return (await import(/* @vite-ignore */ url)) as Vite;
     } catch {
       continue;

@@ -30,28 +30,29 @@ export async function chooseNetwork(
   options: UpOptions,
   cluster: string,
   env: Terminal["env"],
-  say: UpReporter,
+  reporter: UpReporter,
 ): Promise<UpNetwork> {
-  if (options.embedded === true) return embedded(cluster, say, "as asked for: no other process can reach this cluster");
+  if (options.embedded === true)
+    return embedded(cluster, reporter, "as asked for: no other process can reach this cluster");
   const named = options.nats ?? (env["NATS_URL"] || readConfiguration(options.config, env).servers);
   if (named !== undefined) {
     const connection = { ...connectionOf(options), servers: named };
     const url = natsTarget(connection, env).servers.join(",");
-    say.nats(url, undefined, "as named");
+    reporter.nats(url, undefined, "as named");
     const environment = {
       NATS_URL: [named].flat().join(","),
       ...(options.config === undefined ? {} : { QUORATE_CONFIG: resolve(options.config) }),
     };
     return { ...unguarded, url, environment, makeBus: natsBus({ ...connection, cluster }, env) };
   }
-  const bin = await findNatsServer({ env, progress: say.progress });
-  if (bin !== null) return ownServer(bin, cluster, env, say);
-  say.progress(
+  const bin = await findNatsServer({ env, progress: reporter.progress });
+  if (bin !== null) return ownServer(bin, cluster, env, reporter);
+  reporter.progress(
     "No nats-server was found, and none could be fetched. All nodes run inside this one process: the data are on disk, but " +
       'other commands and programs cannot reach this cluster. Install nats-server (Debian: "apt-get install nats-server"), ' +
       "set NATS_SERVER_BIN, or name a server with --nats URL.",
   );
-  return embedded(cluster, say, "no nats-server: no other process can reach this cluster");
+  return embedded(cluster, reporter, "no nats-server: no other process can reach this cluster");
 }
 
 const unguarded = {
@@ -61,9 +62,9 @@ const unguarded = {
   close: async () => undefined,
 };
 
-function embedded(cluster: string, say: UpReporter, how: string): UpNetwork {
+function embedded(cluster: string, reporter: UpReporter, how: string): UpNetwork {
   const network = new MemoryNetwork({ cluster, defer: (deliver) => systemClock.defer(deliver) });
-  say.nats(null, undefined, how);
+  reporter.nats(null, undefined, how);
   return { ...unguarded, url: null, makeBus: async (name, boot, _log, user) => network.bus(name, boot, user) };
 }
 
@@ -78,7 +79,7 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-async function ownServer(bin: string, cluster: string, env: Environment, say: UpReporter): Promise<UpNetwork> {
+async function ownServer(bin: string, cluster: string, env: Environment, reporter: UpReporter): Promise<UpNetwork> {
   const isUsualFree = await isFree(usualPort);
   const server = await startNatsServer({ bin, ...(isUsualFree && { port: usualPort }) });
   let stopping = false;
@@ -93,9 +94,9 @@ async function ownServer(bin: string, cluster: string, env: Environment, say: Up
   guard.on("error", () => undefined);
   guard.stdin.on("error", () => undefined);
   void server.ended.then((how) => {
-    if (!stopping) say.natsEnded(how);
+    if (!stopping) reporter.natsEnded(how);
   });
-  say.nats(server.url, server.pid, bin);
+  reporter.nats(server.url, server.pid, bin);
   return {
     url: server.url,
     pid: server.pid,

@@ -11,7 +11,7 @@ import type { UpReporter } from "./reporter.ts";
 export interface NodeProcessesOptions {
   readonly plans: readonly NodePlan[];
   readonly network: UpNetwork;
-  readonly say: UpReporter;
+  readonly reporter: UpReporter;
   /** Called when a node has another pid. */
   readonly changed: (nodes: readonly UpNode[]) => void;
 }
@@ -113,7 +113,7 @@ export class NodeProcesses {
   }
 
   async #startAgain(name: string): Promise<void> {
-    const { plans, say, changed } = this.#options;
+    const { plans, reporter, changed } = this.#options;
     const plan = plans.find((each) => each.name === name);
     await this.#running.get(name)?.stop();
     if (plan === undefined || this.#stopping.signal.aborted) return;
@@ -123,7 +123,7 @@ export class NodeProcesses {
     this.#watch(node);
     changed(this.list);
     void node.ready.then(
-      () => say.nodeReady(node),
+      () => reporter.nodeReady(node),
       () => undefined,
     );
   }
@@ -143,7 +143,7 @@ export class NodeProcesses {
   }
 
   async #revive(node: NodeProcess, how: string): Promise<void> {
-    const { say, plans } = this.#options;
+    const { reporter, plans } = this.#options;
     const { name } = node;
     const plan = plans.find((each) => each.name === name);
     const isOurs = (): boolean =>
@@ -151,7 +151,7 @@ export class NodeProcesses {
     if (plan === undefined || !isOurs()) return;
     let error = node.failure();
     const isLast = (): boolean => this.#killed.has(node) || (error !== undefined && lastErrors.has(error.code));
-    if (!isLast()) say.nodeEnded(node, how);
+    if (!isLast()) reporter.nodeEnded(node, how);
     while (!isLast()) {
       await this.#pause(name);
       if (!isOurs()) return;
@@ -161,7 +161,7 @@ export class NodeProcesses {
         error = reason instanceof QuorateError ? reason : undefined;
       }
     }
-    if (isOurs()) say.nodeEnded(node, error?.message ?? how, commandFor(plan));
+    if (isOurs()) reporter.nodeEnded(node, error?.message ?? how, commandFor(plan));
   }
 }
 

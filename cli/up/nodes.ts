@@ -32,7 +32,7 @@ export interface StartNodesOptions {
   readonly network: UpNetwork;
   readonly settings: Partial<Settings>;
   readonly logLevel: NonNullable<NodeOptions["logLevel"]>;
-  readonly say: UpReporter;
+  readonly reporter: UpReporter;
   /** Called when a node has another pid. */
   readonly changed: (nodes: readonly UpNode[]) => void;
   /** Gets a step that stops whatever was started, even when this call fails. */
@@ -45,13 +45,13 @@ export function startNodes(options: StartNodesOptions): Promise<UpNodes> {
 }
 
 async function startProcesses(options: StartNodesOptions, url: string): Promise<UpNodes> {
-  const { network, say, plan, changed } = options;
+  const { network, reporter, plan, changed } = options;
   const plans = plan.nodes.map((name) => planNode(options, name, url));
-  const processes = new NodeProcesses({ plans, network, say, changed });
+  const processes = new NodeProcesses({ plans, network, reporter, changed });
   options.undo.push(() => processes.stop());
   const readies = await processes.start();
   return {
-    ...follow(processes.list, readies, say),
+    ...follow(processes.list, readies, reporter),
     logDirectory: join(options.directory, "logs"),
     watch: () => processes.watch(),
     controls: processes.controls,
@@ -85,7 +85,7 @@ async function startInside(options: StartNodesOptions): Promise<UpNodes> {
     await peersReady(node, [], options.stop);
   };
   return {
-    ...follow(list, started.map(ready), options.say),
+    ...follow(list, started.map(ready), options.reporter),
     logDirectory: "(this terminal)",
     watch: () => undefined,
     controls: null,
@@ -96,13 +96,13 @@ async function startInside(options: StartNodesOptions): Promise<UpNodes> {
 function follow(
   list: readonly UpNode[],
   readies: readonly Promise<void>[],
-  say: UpReporter,
+  reporter: UpReporter,
 ): Pick<UpNodes, "list" | "ready" | "unready"> {
   const left = new Set(list.map(({ name }) => name));
   const each = list.map(async (node, n) => {
     await readies[n];
     left.delete(node.name);
-    say.nodeReady(node);
+    reporter.nodeReady(node);
   });
   const ready = Promise.all(each).then(() => undefined);
   // It is awaited later, or never when starting fails elsewhere.

@@ -35,7 +35,7 @@ type Undo = (() => Promise<void> | void)[];
 
 /** @throws QuorateError LOCKED (with the pid), CONFIG, UNAVAILABLE; everything started is stopped then. */
 export async function up(options: UpOptions, terminal: Terminal): Promise<void> {
-  const say = upReporter(terminal, options.json === true);
+  const reporter = upReporter(terminal, options.json === true);
   const directory = resolve(options.data);
   const settings = (options.set ?? {}) as Partial<Settings>;
   makeSettings(settings);
@@ -44,9 +44,9 @@ export async function up(options: UpOptions, terminal: Terminal): Promise<void> 
   // Whatever else ends (every node, the server), this process stays until it is told to stop.
   const alive = setInterval(() => undefined, 2 ** 30);
   try {
-    await bringUp(options, { directory, settings, terminal, say, undo, stop });
+    await bringUp(options, { directory, settings, terminal, reporter, undo, stop });
     await whenAborted(stop);
-    say.stopping();
+    reporter.stopping();
   } catch (error) {
     // What fails because it was told to stop has not failed.
     if (!stop.aborted) throw error;
@@ -60,19 +60,19 @@ interface UpContext {
   readonly directory: string;
   readonly settings: Partial<Settings>;
   readonly terminal: Terminal;
-  readonly say: UpReporter;
+  readonly reporter: UpReporter;
   readonly undo: Undo;
   readonly stop: AbortSignal;
 }
 
 /** Each step leaves behind how it is undone, so that stopping half-way is like stopping at the end. */
 async function bringUp(options: UpOptions, around: UpContext): Promise<void> {
-  const { directory, say, undo, stop } = around;
+  const { directory, reporter, undo, stop } = around;
   if (options.fresh === true) removeData(directory);
   const plan = planCluster(directory, options);
   writeClusterFile(directory, plan);
 
-  const network = await chooseNetwork(options, plan.cluster, around.terminal.env, say);
+  const network = await chooseNetwork(options, plan.cluster, around.terminal.env, reporter);
   undo.push(() => network.close());
   stop.throwIfAborted();
   const client = await assembleClient({ cluster: plan.cluster }, network.makeBus);
@@ -89,10 +89,10 @@ async function bringUp(options: UpOptions, around: UpContext): Promise<void> {
   // Before its first node stops, so that nobody finds a cluster that is going away.
   undo.push(() => removeUpFile(directory));
   writeUpFile(directory, upFile(plan, network, nodes.list, inspector));
-  if (inspector !== undefined) say.inspector(inspector);
+  if (inspector !== undefined) reporter.inspector(inspector);
 
-  await untilReady(plan, nodes, client, say, stop);
-  say.ready(plan, ensemble, network.url, nodes.list);
+  await untilReady(plan, nodes, client, reporter, stop);
+  reporter.ready(plan, ensemble, network.url, nodes.list);
   nodes.watch();
 }
 
@@ -161,7 +161,7 @@ async function untilReady(
   plan: ClusterFile,
   nodes: UpNodes,
   client: QuorateClient,
-  say: UpReporter,
+  reporter: UpReporter,
   stop: AbortSignal,
 ): Promise<void> {
   // Not AbortSignal.any of AbortSignal.timeout: Node.js 20 may collect the timer's signal before it fires.
@@ -170,7 +170,7 @@ async function untilReady(
   stop.addEventListener("abort", endNow);
   const timer = setTimeout(endNow, readyTimeoutMs);
   const readySignal = end.signal;
-  const progress = setInterval(() => say.waiting(nodes.unready()), progressMs);
+  const progress = setInterval(() => reporter.waiting(nodes.unready()), progressMs);
   try {
     const served = nodes.ready.then(() => serves(client, plan.nodes, readySignal));
     served.catch(() => undefined);

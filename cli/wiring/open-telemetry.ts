@@ -9,7 +9,7 @@ type Api = typeof import("@opentelemetry/api");
 const packageName = "@opentelemetry/api";
 
 export async function findOpenTelemetry(cluster: string): Promise<Observe | undefined> {
-  // oxlint-disable-next-line rooms/imports -- see packageName
+  // oxlint-disable-next-line layers/imports -- see packageName
   const api = (await import(/* @vite-ignore */ packageName).catch(() => undefined)) as Api | undefined;
   if (api === undefined) return undefined;
   const [traced, timed] = [tracing(api, cluster), timing(api, cluster)];

@@ -14,7 +14,7 @@ import { checkName, checkOptions } from "./arguments.ts";
 import { checkChanges, checkNewEnsemble, checkRights } from "./cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
-import * as ends from "./call-errors.ts";
+import * as callErrors from "./call-errors.ts";
 import { commonFeatures, membershipIn, type Surveys } from "./surveys.ts";
 
 /** Moving data takes a while: `remove` and `updateMembers` wait this long unless they are told how long. */
@@ -172,7 +172,7 @@ export class Admin {
     const { bus, clock, deadlines } = this.#ports;
     const signal = options?.signal;
     return new Promise((resolve, reject) => {
-      if (this.#closed) throw ends.closed();
+      if (this.#closed) throw callErrors.closed();
       if (signal?.aborted === true)
         throw new QuorateError("CANCELLED", `${parts.command} was cancelled before it was sent`);
       const id = this.#nextId;

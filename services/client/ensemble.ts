@@ -7,7 +7,7 @@ import type { Clock, Log, Random } from "#machines/protocol/ports";
 import type { CallOptions, EnsembleClient, Entry, WriteOptions } from "./public-types.ts";
 import { encodeModification } from "../kv/modifiers.ts";
 import { checkKey, checkOptions, checkVersion, invalid, shown } from "./arguments.ts";
-import * as ends from "./call-errors.ts";
+import * as callErrors from "./call-errors.ts";
 import { listingOf } from "./list.ts";
 import { mirrorOf } from "./mirror.ts";
 import type { Watches } from "./open-watches.ts";
@@ -215,7 +215,7 @@ async function modify<T>(
       await pause(clock, waitMs);
       pauseMs = Math.min(maxContentionPauseMs, pauseMs * 2);
     }
-    if (signal?.aborted === true) throw ends.cancelled(commandOf(ensemble.name, "update", key), "not-sent");
+    if (signal?.aborted === true) throw callErrors.cancelled(commandOf(ensemble.name, "update", key), "not-sent");
   }
 }
 

@@ -24,7 +24,7 @@ import { type KnownLeader, type Locator, maxPauseMs, minPauseMs } from "./locato
 import type { Command } from "./command.ts";
 import type { Observers } from "./observers.ts";
 import { type RequestAttempt, ClientOperation, type Overseer, type PublishedRequests } from "./operation.ts";
-import * as ends from "./call-errors.ts";
+import * as callErrors from "./call-errors.ts";
 import { writeOptions } from "./expiry.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 
@@ -108,12 +108,12 @@ export class Requests {
     return new Promise<T>((resolve, reject) => {
       const timeoutMs = checkOptions(options, this.#ports.timeoutMs, optionsOf[command.op]);
       const signal = options?.signal;
-      if (this.#closed) throw ends.closed();
-      if (signal?.aborted === true) throw ends.cancelled(command, "not-sent");
+      if (this.#closed) throw callErrors.closed();
+      if (signal?.aborted === true) throw callErrors.cancelled(command, "not-sent");
       const refusal = this.#ports.refusal?.() ?? null;
       if (refusal !== null) throw refusal;
       const { maxMessageBytes } = this.#ports.bus;
-      if (sizeOf(command) > maxMessageBytes) throw invalid(ends.tooLarge(command, maxMessageBytes));
+      if (sizeOf(command) > maxMessageBytes) throw invalid(callErrors.tooLarge(command, maxMessageBytes));
       const observer = this.#ports.observers?.begin(command);
       const failed = (error: QuorateError): void => {
         reject(error);
@@ -148,7 +148,7 @@ export class Requests {
 
   #abort(operation: ClientOperation): void {
     const sent = operation.open.length > 0 ? "sent" : "not-sent";
-    this.#fail(operation, ends.cancelled(operation.command, sent));
+    this.#fail(operation, callErrors.cancelled(operation.command, sent));
   }
 
   // ---------------------------------------------------------------------------------------------------------- sending
@@ -297,7 +297,7 @@ export class Requests {
       const operation = load.operations[index] as ClientOperation;
       this.#open.delete(request.id);
       if (operation.isWrite && load.requests.length > 1)
-        this.#fail(operation, ends.unknown(operation.command, "sending it failed", error));
+        this.#fail(operation, callErrors.unknown(operation.command, "sending it failed", error));
       else if (error instanceof QuorateError) this.#fail(operation, error);
       else this.#fail(operation, new QuorateError("UNAVAILABLE", `sending failed: ${String(error)}`, { cause: error }));
     }
@@ -340,7 +340,7 @@ export class Requests {
       if (attempt.leader.epoch >= leader.epoch) continue;
       const what = `${attempt.leader.node} did not answer, and ${leader.node} has taken over`;
       operation.wake = deadlines.set(clock.now() + supersededGraceMs, () =>
-        this.#fail(operation, ends.unknown(operation.command, what)),
+        this.#fail(operation, callErrors.unknown(operation.command, what)),
       );
       return;
     }
@@ -354,7 +354,7 @@ export class Requests {
   }
 
   #expire(operation: ClientOperation): void {
-    this.#fail(operation, ends.expired(operation, this.#ports.locator.explain(operation.command.ensemble)));
+    this.#fail(operation, callErrors.expired(operation, this.#ports.locator.explain(operation.command.ensemble)));
   }
 
   // ---------------------------------------------------------------------------------------------------------- answers
@@ -384,7 +384,10 @@ export class Requests {
       case "TIMEOUT":
         this.#ports.locator.invalidateLeader(operation.command.ensemble, leader);
         if (operation.isWrite)
-          this.#fail(operation, ends.unknown(operation.command, response.message || `${leader.node} could not tell`));
+          this.#fail(
+            operation,
+            callErrors.unknown(operation.command, response.message || `${leader.node} could not tell`),
+          );
         else this.#refused(operation, leader, response.message);
         return;
       default:
@@ -482,7 +485,10 @@ export class Requests {
     this.#closed = true;
     for (const operation of [...this.#all.keys()]) {
       const isUnknown = operation.isWrite && operation.open.length > 0;
-      this.#fail(operation, isUnknown ? ends.unknown(operation.command, "the client was closed") : ends.closed());
+      this.#fail(
+        operation,
+        isUnknown ? callErrors.unknown(operation.command, "the client was closed") : callErrors.closed(),
+      );
     }
     this.#ready = [];
     this.#readyFrom = 0;

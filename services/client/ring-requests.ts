@@ -12,7 +12,7 @@ import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { QuorateError } from "#machines/protocol/errors";
 import { onAbort } from "./abort.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
-import * as ends from "./call-errors.ts";
+import * as callErrors from "./call-errors.ts";
 
 /** The pause between two `locate` requests, while no node is known. */
 const locateEveryMs = 100;
@@ -87,14 +87,14 @@ export class RingRequests {
   /** @throws (rejects) QuorateError SPLIT_CLUSTER, CLOSED, CANCELLED. */
   ask(question: RingQuestion, deadlineMs: number, signal?: AbortSignal): Promise<RingResult> {
     return new Promise((resolve, reject) => {
-      if (this.#closed) throw ends.closed();
+      if (this.#closed) throw callErrors.closed();
       const refusal = this.#ports.refusal();
       if (refusal !== null) throw refusal;
       this.#lastId += 1;
       const id = this.#lastId;
       const deadline = this.#ports.deadlines.set(deadlineMs, () => this.#expire(id));
       const abort = (): void => {
-        if (this.#forget(id) !== undefined) reject(ends.ringCancelled());
+        if (this.#forget(id) !== undefined) reject(callErrors.ringCancelled());
       };
       const settle = (result: RingResult): void => {
         forgetSignal();
@@ -176,7 +176,7 @@ export class RingRequests {
 
   close(): void {
     this.#closed = true;
-    for (const [id] of [...this.#open]) this.#forget(id)?.fail(ends.closed());
+    for (const [id] of [...this.#open]) this.#forget(id)?.fail(callErrors.closed());
     this.#ready = [];
   }
 

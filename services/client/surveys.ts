@@ -9,7 +9,7 @@ import type { Bus, Clock } from "#machines/protocol/ports";
 import type { CallOptions } from "./public-types.ts";
 import { checkOptions } from "./arguments.ts";
 import type { Deadlines } from "./deadlines.ts";
-import * as ends from "./call-errors.ts";
+import * as callErrors from "./call-errors.ts";
 
 /** How long answers are collected when not every node that should answer has. */
 export const surveyMs = 200;
@@ -77,7 +77,7 @@ export class Surveys {
     const { clock, cluster } = this.#ports;
     const deadlineMs = clock.now() + checkOptions(options, this.#ports.timeoutMs);
     for (;;) {
-      if (this.#closed) throw ends.closed();
+      if (this.#closed) throw callErrors.closed();
       if (options?.signal?.aborted === true) throw new QuorateError("CANCELLED", `${what} was cancelled`);
       const leftMs = deadlineMs - clock.now();
       if (leftMs <= 0) {

@@ -519,10 +519,10 @@ export class PeerHost {
   }
 
   /** Operators hear of every damage. Unless it mends by itself this peer distrusts all that it has until it has compared it. */
-  #foundDamage(reason: string, mendsItself = false): void {
+  #foundDamage(reason: string, repairsItself = false): void {
     this.#options.metrics.damages += 1;
     this.#options.log.write("warn", "damage found", { peer: this.label, what: reason });
-    if (!mendsItself) this.#send({ type: "treeCorrupted", reason });
+    if (!repairsItself) this.#send({ type: "treeCorrupted", reason });
   }
 
   #crash(error: unknown): void {

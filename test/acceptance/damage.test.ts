@@ -362,7 +362,7 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
         noticed === null ? "-" : excerpt(said, noticed),
         report.sound ? "-" : [...new Set(report.findings.map(({ part }) => part))].join(", "),
         servedBy,
-        isRefused === true ? "refused; put back" : mended(said),
+        isRefused === true ? "refused; put back" : howRepaired(said),
         tookMs.toFixed(0),
       ]);
       expect(cluster.crashed).toEqual([]);
@@ -424,7 +424,15 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
       // What a leader stamps anew is replaced at a follower before anybody has read it.
       const noticed = said.filter((text) => /damage found|"type":"(distrusted|salvaged)"/.test(text));
       expect(noticed.length).toBeGreaterThanOrEqual(1);
-      rows.push([`all three: ${name}`, "SIGTERM", "all", "all", "nobody", mended(said.join("\n")), tookMs.toFixed(0)]);
+      rows.push([
+        `all three: ${name}`,
+        "SIGTERM",
+        "all",
+        "all",
+        "nobody",
+        howRepaired(said.join("\n")),
+        tookMs.toFixed(0),
+      ]);
       expect(cluster.crashed).toEqual([]);
     },
   );
@@ -455,7 +463,7 @@ function excerpt(said: string, noticed: RegExp): string {
     .slice(0, 90);
 }
 
-function mended(said: string): string {
+function howRepaired(said: string): string {
   const dropped = /"objects":(\d+),"segments":(\d+),"msg":"repair dropped/.exec(said);
   const ways: string[] = [];
   if (said.includes('"type":"copyDamaged"')) ways.push("from the other copies");

@@ -32,7 +32,7 @@ test.skipIf(findNatsServer() === undefined)(
     cluster = await ProcessCluster.start();
     const ensemble = (await cluster.client()).ensemble<string>(cluster.ensemble);
     nats = await connect({ servers: cluster.url });
-    const heard = overhear(nats, cluster);
+    const captured = overhear(nats, cluster);
     const history = new History();
     const load = new Load({ history, ensemble, processes: 3, keys: 5, timeoutMs: 5000, pauseMs: 10 });
     await load.moreWrites(30);
@@ -44,10 +44,10 @@ test.skipIf(findNatsServer() === undefined)(
     let sent = 0;
     let early: readonly number[] | undefined;
     for (let passedMs = 0; passedMs < durationMs; passedMs = performance.now() - beganMs) {
-      for (const subject of heard.subjects) nats.publish(subject, garbage(random, heard.frames));
-      sent += heard.subjects.size;
+      for (const subject of captured.subjects) nats.publish(subject, garbage(random, captured.frames));
+      sent += captured.subjects.size;
       if (early === undefined && passedMs > durationMs / 4) early = memories(cluster);
-      if (sent % 50 < heard.subjects.size) load.nextKeys();
+      if (sent % 50 < captured.subjects.size) load.nextKeys();
       await nats.flush();
       await turn();
     }
@@ -58,14 +58,16 @@ test.skipIf(findNatsServer() === undefined)(
     await cluster.allInPlace();
     for (const key of history.perKey().keys()) await history.readBack(ensemble, key);
 
-    console.log(`${sent} frames on ${heard.subjects.size} subjects; ${load.written - writtenBefore} writes meanwhile`);
+    console.log(
+      `${sent} frames on ${captured.subjects.size} subjects; ${load.written - writtenBefore} writes meanwhile`,
+    );
     console.log(`p99 of calls, ms: ${quietMs} before, ${busyMs} meanwhile`);
     console.log("calls:", history.counts(), "memory, MB:", early?.map(megabytes), late.map(megabytes));
     expect(cluster.crashed).toEqual([]);
     expectLinearizable(history);
     // Three that all nodes share, four of each node, and at least the client's own: all were heard of and hit.
-    expect(heard.subjects.size).toBeGreaterThan(3 + nodeChannels.length * cluster.nodes.length);
-    expect(heard.frames.length).toBe(200);
+    expect(captured.subjects.size).toBeGreaterThan(3 + nodeChannels.length * cluster.nodes.length);
+    expect(captured.frames.length).toBe(200);
     for (const [index, bytes] of late.entries()) expect(bytes - (early?.[index] ?? 0)).toBeLessThan(allowedGrowthBytes);
   },
   durationMs + 180_000,

@@ -135,22 +135,22 @@ describe("faults on purpose", () => {
     let faults: NodeFaults = noFaults;
     const n1 = faultBus(network.bus("n1", "b1"), () => faults, clock, { below: () => 10 });
     const n2 = network.bus("n2", "b2");
-    const heard: string[] = [];
-    n2.subscribe({ kind: "peer", node: "n2" }, () => void heard.push("n2"));
-    n1.subscribe({ kind: "peer", node: "n1" }, () => void heard.push("n1"));
-    n2.subscribe({ kind: "reply", id: n2.address }, () => void heard.push("client"));
+    const received: string[] = [];
+    n2.subscribe({ kind: "peer", node: "n2" }, () => void received.push("n2"));
+    n1.subscribe({ kind: "peer", node: "n1" }, () => void received.push("n1"));
+    n2.subscribe({ kind: "reply", id: n2.address }, () => void received.push("client"));
     const probe = (from: string, to: string): Message => ({ type: "probe", ensemble: "demo", from, to, req: 1 });
     const both = async () => {
-      heard.length = 0;
+      received.length = 0;
       n1.publish({ kind: "peer", node: "n2" }, [probe("n1", "n2")]);
       n2.publish({ kind: "peer", node: "n1" }, [probe("n2", "n1")]);
       n1.publish({ kind: "reply", id: n2.address }, [
         { type: "located", id: 1, node: "n1", nodeTime: 0, peers: [], membership: null, versions: null },
       ]);
       await clock.advance(1);
-      return [...heard].sort();
+      return [...received].sort();
     };
-    return { clock, both, heard, set: (next: Partial<NodeFaults>) => (faults = { ...noFaults, ...next }) };
+    return { clock, both, received, set: (next: Partial<NodeFaults>) => (faults = { ...noFaults, ...next }) };
   }
 
   it("cut nodes off from each other, both ways, and from nobody else", async () => {
@@ -163,11 +163,11 @@ describe("faults on purpose", () => {
   });
 
   it("delay and lose what a node sends to others", async () => {
-    const { both, set, clock, heard } = pair();
+    const { both, set, clock, received } = pair();
     set({ delayMs: 50 });
     expect(await both()).toEqual(["client", "n1"]);
     await clock.advance(60);
-    expect(heard).toContain("n2");
+    expect(received).toContain("n2");
     set({ dropPercent: 11 });
     expect(await both()).toEqual(["client", "n1"]);
     set({ dropPercent: 10 });

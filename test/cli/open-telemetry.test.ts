@@ -85,9 +85,9 @@ test("an observer that throws does not touch the request", async () => {
 });
 
 test("a listener hears of the connection now, and not after it has ended its watch", async () => {
-  const heard: boolean[] = [];
-  const end = client.watchConnection(({ connected }) => heard.push(connected));
+  const received: boolean[] = [];
+  const end = client.watchConnection(({ connected }) => received.push(connected));
   await cluster.clock.advance(10);
   end();
-  expect(heard).toEqual([true]);
+  expect(received).toEqual([true]);
 });

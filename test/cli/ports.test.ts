@@ -36,14 +36,14 @@ describe("systemClock", () => {
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
-    const heard = new EventEmitter();
+    const received = new EventEmitter();
     const turns: number[] = [];
     let inTurn = 0;
     let isDeferred = false;
     let accepted = 0;
     server.on("connection", (socket) => {
       accepted += 1;
-      heard.emit("accepted");
+      received.emit("accepted");
       socket.on("data", () => {
         inTurn += 1;
         if (isDeferred) return;
@@ -52,7 +52,7 @@ describe("systemClock", () => {
           turns.push(inTurn);
           inTurn = 0;
           isDeferred = false;
-          heard.emit("turn");
+          received.emit("turn");
         });
       });
     });
@@ -63,10 +63,10 @@ describe("systemClock", () => {
         return socket;
       }),
     );
-    while (accepted < 3) await once(heard, "accepted");
+    while (accepted < 3) await once(received, "accepted");
     // Written before this turn ends, so all three are ready when the loop looks next.
     for (const client of clients) client.write("x");
-    await once(heard, "turn");
+    await once(received, "turn");
     expect(turns).toEqual([3]);
     for (const client of clients) client.destroy();
     server.close();

@@ -82,11 +82,21 @@ describe("linter", () => {
       ".",
     ]);
     const read = new Set(stdout.split("\n").map((line) => relative(root, join(root, line.trim()))));
-    const rooms = ["machines", "services", "transport", "visualizer", "coverage", "simulation", "cli", "test", "bench"];
-    const sources = rooms
-      .flatMap((room) => {
+    const layers = [
+      "machines",
+      "services",
+      "transport",
+      "visualizer",
+      "coverage",
+      "simulation",
+      "cli",
+      "test",
+      "bench",
+    ];
+    const sources = layers
+      .flatMap((layer) => {
         try {
-          return filesBelow(join(root, room), /\.tsx?$/);
+          return filesBelow(join(root, layer), /\.tsx?$/);
         } catch {
           return [];
         }
@@ -107,11 +117,11 @@ describe("compiler", () => {
     expect(new Set(codes)).toEqual(new Set(["TS1294", "TS2322", "TS2375"]));
   });
 
-  it("reads every source file of the rooms", { timeout: 600_000 }, async () => {
+  it("reads every source file of the layers", { timeout: 600_000 }, async () => {
     const { stdout } = await run("tsc", ["-p", "tsconfig.json", "--noEmit", "--listFilesOnly"]);
     const read = new Set(stdout.split("\n").map((line) => relative(root, line.trim())));
     const sources = ["machines", "services", "transport", "cli", "test"]
-      .flatMap((room) => filesBelow(join(root, room), /\.ts$/))
+      .flatMap((layer) => filesBelow(join(root, layer), /\.ts$/))
       .map((path) => relative(root, path))
       .filter((path) => !path.startsWith("test/fixtures/"));
     expect(sources.filter((path) => !read.has(path))).toEqual([]);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 
 const root = join(import.meta.dirname, "../..");
-const rooms = ["machines", "services", "transport", "simulation", "coverage", "visualizer", "cli", "test"];
+const layers = ["machines", "services", "transport", "simulation", "coverage", "visualizer", "cli", "test"];
 
 /** `R12-R14` and `P1-P3` name a whole range. */
 function numbersIn(line: string): string[] {
@@ -18,7 +18,7 @@ function numbersIn(line: string): string[] {
 it("every cited rule and fault is on the page, and every one on the page is cited", () => {
   const page = readFileSync(join(root, "docs/PROTOCOL.md"), "utf8");
   const listed = [...page.matchAll(/^\| ([RP]\d+) \|/gm)].map(([, number = ""]) => number);
-  const lines = execFileSync("git", ["grep", "-hE", "(PROTOCOL|HAZARDS) [RP][0-9]", "--", ...rooms], { cwd: root })
+  const lines = execFileSync("git", ["grep", "-hE", "(PROTOCOL|HAZARDS) [RP][0-9]", "--", ...layers], { cwd: root })
     .toString()
     .split("\n")
     .flatMap((line) => [...line.matchAll(/(?:PROTOCOL|HAZARDS) ([RP]\d[\dRP ,-]*)/g)].map(([, cited = ""]) => cited));

@@ -74,6 +74,8 @@ const replaced: Record<string, string> = {
   isNobodyThere: "hasNoNodes",
   isTending: "isSyncingRoot",
   isMendedEverywhere: "isRepairedEverywhere",
+  mendsItself: "repairsItself",
+  roomTable: "layerTable",
   makeRoom: "evict",
   mostRoom: "maxCapacity",
   [String.raw`\w+PatienceMs`]: "...TimeoutMs",

@@ -48,13 +48,13 @@ class Starts {
             for (const other of this.names)
               this.#send(other, () => {
                 const answer = this.#running.has(other) ? this.#answerOf(other) : null;
-                if (answer !== null) this.#send(name, () => this.#tell(name, { type: "clusterAnswered", answer }));
+                if (answer !== null) this.#send(name, () => this.#deliver(name, { type: "clusterAnswered", answer }));
               });
           },
           notifyMembers: () => {
             const answer = known();
             for (const other of this.names)
-              this.#send(other, () => this.#tell(other, { type: "clusterAnswered", answer }));
+              this.#send(other, () => this.#deliver(other, { type: "clusterAnswered", answer }));
           },
         },
       }),
@@ -94,7 +94,7 @@ class Starts {
     return { name, instance, members: this.names, state: record?.state ?? null };
   }
 
-  #tell(name: string, event: ManagerEvent): void {
+  #deliver(name: string, event: ManagerEvent): void {
     this.#running.get(name)?.send(event);
   }
 

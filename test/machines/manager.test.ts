@@ -73,7 +73,7 @@ function start(record: ManagerRecord | null = null, members: readonly string[] =
     known,
     send,
     /** What a node says of itself; it was started like this one unless told otherwise. */
-    hear: (name: string, state: ClusterState | null, parts: Partial<ClusterAnswer> = {}) =>
+    receive: (name: string, state: ClusterState | null, parts: Partial<ClusterAnswer> = {}) =>
       send({ type: "clusterAnswered", answer: { name, instance: theirs, members, state, ...parts } }),
     taken,
     state: () => {
@@ -94,7 +94,7 @@ describe("enable", () => {
     const x = start();
     x.enable();
     expect([x.state(), x.taken()]).toEqual(["enabling", ["ask "]]);
-    x.hear("n3", null);
+    x.receive("n3", null);
     await x.clock.advance(defaultSettings.quorumTimeoutMs);
     expect([x.state(), x.taken()]).toEqual(["enabled", ["save", "apply", "answer ok", "gossip"]]);
     expect(x.record()).toMatchObject({ phase: "member", state: { id: "c2", enabled: true } });
@@ -103,7 +103,7 @@ describe("enable", () => {
   it("is refused where a cluster of this name exists", () => {
     const x = start();
     x.enable();
-    x.hear("n1", alone);
+    x.receive("n1", alone);
     expect([x.state(), x.answers.at(-1)]).toMatchObject(["disabled", { req: 1, code: "ALREADY_ENABLED" }]);
   });
 
@@ -111,7 +111,7 @@ describe("enable", () => {
     const x = start();
     x.enable();
     x.taken();
-    x.hear("n1", after(alone, join("n2", "llllllll")));
+    x.receive("n1", after(alone, join("n2", "llllllll")));
     expect([x.at({ joining: "requesting" }), x.taken()]).toEqual([true, ["join c1"]]);
     x.send({ type: "joinAnswered", req: 1, code: "ok", message: "", state: joined });
     expect([x.state(), x.answers]).toMatchObject(["enabled", [{ req: 1, code: "ok" }]]);
@@ -139,9 +139,9 @@ describe("join", () => {
     });
     const [a, b] = [after(alone, create("a")), after(alone, create("b"))];
     const x = start(null, ["n1", "n2", "n3", "n4"]);
-    x.hear("n1", a);
-    x.hear("n3", b);
-    x.hear("n4", alone);
+    x.receive("n1", a);
+    x.receive("n3", b);
+    x.receive("n4", alone);
     await x.clock.advance(defaultSettings.quorumTimeoutMs);
     expect(x.known).toEqual([mergeStates(a, b)]);
   });
@@ -150,9 +150,9 @@ describe("join", () => {
     const x = start();
     x.join();
     expect(x.taken()).toEqual(["ask n1"]);
-    x.hear("n3", newCluster("c9", [{ name: "n3", instance: theirs }]));
+    x.receive("n3", newCluster("c9", [{ name: "n3", instance: theirs }]));
     expect(x.at({ joining: "asking" })).toBe(true);
-    x.hear("n1", alone);
+    x.receive("n1", alone);
     expect(x.taken()).toEqual(["join c1"]);
     x.send({ type: "joinAnswered", req: 2, code: "ok", message: "", state: joined });
     expect([x.state(), x.taken()]).toEqual(["enabled", ["save", "apply", "answer ok", "gossip"]]);
@@ -164,7 +164,7 @@ describe("join", () => {
     x.join("n2");
     expect(x.answers.at(-1)?.code).toBe("INVALID_ARGUMENT");
     x.join();
-    x.hear("n1", null);
+    x.receive("n1", null);
     expect([x.state(), x.answers.at(-1)?.code]).toEqual(["disabled", "NOT_ENABLED"]);
     x.join();
     await x.clock.advance(5000);
@@ -175,14 +175,14 @@ describe("join", () => {
     // n1 is joining n2 too: it answers that it is in no cluster.
     const x = start();
     x.join();
-    x.hear("n1", null);
+    x.receive("n1", null);
     expect([x.state(), x.answers.at(-1)?.code]).toEqual(["disabled", "NOT_ENABLED"]);
   });
 
   it("passes on what the root ensemble refuses", () => {
     const x = start();
     x.join();
-    x.hear("n1", alone);
+    x.receive("n1", alone);
     x.send({ type: "joinAnswered", req: 1, code: "ok", message: "", state: joined });
     expect(x.at({ joining: "requesting" })).toBe(true);
     x.send({ type: "joinAnswered", req: 2, code: "ALREADY_MEMBER", message: "taken", state: null });
@@ -192,7 +192,7 @@ describe("join", () => {
   it("in doubt waits for gossip, and never asks the root ensemble twice", async () => {
     const x = start();
     x.join();
-    x.hear("n1", alone);
+    x.receive("n1", alone);
     x.send({ type: "joinAnswered", req: 2, code: "UNKNOWN_OUTCOME", message: "", state: null });
     x.taken();
     x.send({ type: "gossiped", state: alone });
@@ -202,7 +202,7 @@ describe("join", () => {
 
     const y = start();
     y.join();
-    y.hear("n1", alone);
+    y.receive("n1", alone);
     y.send({ type: "joinAnswered", req: 2, code: "UNKNOWN_OUTCOME", message: "", state: null });
     await y.clock.advance(5000);
     expect([y.state(), y.answers.at(-1)?.code]).toEqual(["disabled", "UNKNOWN_OUTCOME"]);

@@ -162,7 +162,7 @@ describe("R3: the promise is the epoch, in every state", () => {
 });
 
 describe("R11: the promise to a leader's lease", () => {
-  const owing = () => {
+  const boundByLease = () => {
     const peer = new PeerHarness().toFollowing("b", 5);
     peer.commit("b", factOf(5, 1, "b"));
     return peer;
@@ -183,7 +183,7 @@ describe("R11: the promise to a leader's lease", () => {
   ];
 
   it.each(places)("is kept in %s: nobody but that leader gets a promise", (state, go) => {
-    const peer = owing();
+    const peer = boundByLease();
     go(peer);
     expect(peer.state).toBe(state);
     const promised = peer.context.promised;
@@ -194,13 +194,13 @@ describe("R11: the promise to a leader's lease", () => {
   });
 
   it("is kept in prefollow: a promise to that leader frees nobody else", () => {
-    const peer = owing();
+    const peer = boundByLease();
     peer.prepare("b", 9);
     expect(answersOf(peer.prepare("c", 10))[0]?.body).toEqual({ kind: "nack", reason: "lease" });
   });
 
   it("binds the peer as a candidate itself: it waits in election", async () => {
-    const peer = owing();
+    const peer = boundByLease();
     peer.send({ type: "leaderGone", leader: "b" });
     await peer.pass(100);
     peer.probed("c", "", 5);
@@ -212,7 +212,7 @@ describe("R11: the promise to a leader's lease", () => {
   });
 
   it("ends by the newest deadline only", () => {
-    const peer = owing();
+    const peer = boundByLease();
     const first = peer.context.leasePromise?.id ?? -1;
     const [promise] = peer.commit("b", factOf(5, 1, "b")).filter(({ type }) => type === "promiseLease");
     expect(promise?.params).toEqual({ id: peer.context.leasePromise?.id, ms: peer.context.settings.leaseMs });

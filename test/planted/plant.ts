@@ -11,7 +11,7 @@ import type { Script } from "./script.ts";
 export type Ran = () => void;
 
 export interface Replacement {
-  /** The module's alias, as importers outside its room name it; importers inside get the same variant. */
+  /** The module's alias, as importers outside its layer name it; importers inside get the same variant. */
   readonly module: string;
   readonly make: (original: never, ran: Ran) => object;
 }

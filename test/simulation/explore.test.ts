@@ -199,7 +199,11 @@ const plants: readonly Plant[] = [
   },
   {
     name: "R4: a candidate keeps to its own fact",
-    options: { epochs: 2, crashes: 0, machine: planted({ actions: { adoptNewestFact: assign({ heard: null }) } }) },
+    options: {
+      epochs: 2,
+      crashes: 0,
+      machine: planted({ actions: { adoptNewestFact: assign({ probedFact: null }) } }),
+    },
     first: "newestFact",
     consequence: "newestFact",
     steps: 16,

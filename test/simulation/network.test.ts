@@ -22,11 +22,11 @@ function makeNetwork(conditions: Partial<LinkConditions> = {}) {
     const options = { rate: 1, startMs: 0, wallOffsetMs: 0, timerSlackUs: 0, random, onError };
     const clock = new ProcessClock({ time, name, ...options });
     const bus = network.bus(name, boot, clock);
-    const heard: number[] = [];
+    const received: number[] = [];
     const undelivered: number[] = [];
-    bus.subscribe({ kind: "peer", node: name }, (batch) => void heard.push(batch.frame));
+    bus.subscribe({ kind: "peer", node: name }, (batch) => void received.push(batch.frame));
     bus.listen({ undelivered: (_, frame) => void undelivered.push(frame) });
-    return { clock, bus, heard, undelivered };
+    return { clock, bus, received, undelivered };
   };
   return { time, network, join };
 }
@@ -39,7 +39,7 @@ test("a calm network delivers everything, in order, within a millisecond or two"
   const [n1, n2] = [join("n1"), join("n2")];
   for (let count = 0; count < 100; count += 1) n1.bus.publish(toN2, [message]);
   await time.runUntil(3000);
-  expect(n2.heard).toEqual(Array.from({ length: 100 }, (_, index) => index + 1));
+  expect(n2.received).toEqual(Array.from({ length: 100 }, (_, index) => index + 1));
   expect(n1.undelivered).toEqual([]);
 });
 
@@ -48,12 +48,12 @@ test("a storm loses, repeats and reorders", async () => {
   const [n1, n2] = [join("n1"), join("n2")];
   for (let count = 0; count < 200; count += 1) n1.bus.publish(toN2, [message]);
   await time.runUntil(1_000_000);
-  const once = new Set(n2.heard);
+  const once = new Set(n2.received);
   expect(once.size).toBe(200 - network.counts.lost);
-  expect(n2.heard.length).toBe(once.size + network.counts.repeated);
+  expect(n2.received.length).toBe(once.size + network.counts.repeated);
   expect(network.counts.lost).toBeGreaterThan(10);
   expect(network.counts.repeated).toBeGreaterThan(10);
-  expect(n2.heard).not.toEqual([...n2.heard].sort((a, b) => a - b));
+  expect(n2.received).not.toEqual([...n2.received].sort((a, b) => a - b));
 });
 
 test("a cut is one way", async () => {
@@ -63,7 +63,7 @@ test("a cut is one way", async () => {
   n1.bus.publish(toN2, [message]);
   n2.bus.publish({ kind: "peer", node: "n1" }, [message]);
   await time.runUntil(10_000);
-  expect([n1.heard, n2.heard, n1.undelivered]).toEqual([[1], [], []]);
+  expect([n1.received, n2.received, n1.undelivered]).toEqual([[1], [], []]);
 });
 
 test("undelivered says that nobody got the frame: the receiver is gone, or it is a false report about a live one", async () => {
@@ -83,8 +83,8 @@ test("undelivered says that nobody got the frame: the receiver is gone, or it is
   for (let count = 0; count < 100; count += 1) n1.bus.publish(toN2, [message]);
   await time.runUntil(100_000);
   const reported = new Set(n1.undelivered);
-  expect(again.heard.filter((frame) => reported.has(frame))).toEqual([]);
-  expect(again.heard.length + reported.size).toBe(101);
+  expect(again.received.filter((frame) => reported.has(frame))).toEqual([]);
+  expect(again.received.length + reported.size).toBe(101);
   expect(network.counts.falseOffline).toBeGreaterThan(20);
 });
 
@@ -94,10 +94,10 @@ test("a frame to a paused process waits for it", async () => {
   n2.clock.pause();
   n1.bus.publish(toN2, [message]);
   await time.runUntil(1_000_000);
-  expect([n2.heard, n1.undelivered]).toEqual([[], []]);
+  expect([n2.received, n1.undelivered]).toEqual([[], []]);
   n2.clock.resume();
   await time.runUntil(1_000_000);
-  expect(n2.heard).toEqual([1]);
+  expect(n2.received).toEqual([1]);
 });
 
 const probe = { type: "probe", ensemble: "demo", from: "n1", to: "n2", req: 1 } as const;
@@ -113,12 +113,12 @@ test("frames of some kinds are lost, the others arrive; a reply is named by what
   n1.bus.publish(toN2, [{ ...commitReply, body: { kind: "ok" } }]);
   n3.bus.publish(toN2, [probe]);
   await time.runUntil(10_000);
-  expect(n2.heard.toSorted((a, b) => a - b)).toEqual([1, 1, 4]);
+  expect(n2.received.toSorted((a, b) => a - b)).toEqual([1, 1, 4]);
   expect(network.rules.counts.lost).toBe(2);
   end();
   n1.bus.publish(toN2, [probe]);
   await time.runUntil(20_000);
-  expect(n2.heard).toContain(5);
+  expect(n2.received).toContain(5);
 });
 
 test("all but some kinds are lost", async () => {
@@ -128,7 +128,7 @@ test("all but some kinds are lost", async () => {
   n1.bus.publish(toN2, [probe]);
   n1.bus.publish(toN2, [message]);
   await time.runUntil(10_000);
-  expect(n2.heard).toEqual([1]);
+  expect(n2.received).toEqual([1]);
 });
 
 test("held frames are let go in order, past a cut, to whoever is subscribed by then", async () => {
@@ -140,7 +140,7 @@ test("held frames are let go in order, past a cut, to whoever is subscribed by t
   n1.bus.publish(toN2, [probe]);
   n1.bus.publish(toN2, [probe]);
   await time.runUntil(10_000);
-  expect([before.heard, seen]).toEqual([[], ["n1>n2", "n1>n2"]]);
+  expect([before.received, seen]).toEqual([[], ["n1>n2", "n1>n2"]]);
   network.cut("n1", "n2");
   before.bus.dropSubscriptions();
   const after = join("n2", "n2-2");
@@ -149,7 +149,7 @@ test("held frames are let go in order, past a cut, to whoever is subscribed by t
   release();
   release();
   await time.runUntil(20_000);
-  expect([before.heard, after.heard]).toEqual([[], [1, 2]]);
+  expect([before.received, after.received]).toEqual([[], [1, 2]]);
 });
 
 test("frames may come again later; what a cleared rule has kept is lost", async () => {
@@ -158,15 +158,15 @@ test("frames may come again later; what a cleared rule has kept is lost", async 
   const again = network.rules.add({ pick: { to: ["n2"] }, act: "again" });
   n1.bus.publish(toN2, [message]);
   await time.runUntil(10_000);
-  expect(n2.heard).toEqual([1]);
+  expect(n2.received).toEqual([1]);
   again()();
   await time.runUntil(20_000);
-  expect(n2.heard).toEqual([1, 1]);
+  expect(n2.received).toEqual([1, 1]);
   network.rules.add({ pick: { to: ["n2"] }, act: "hold" });
   n1.bus.publish(toN2, [message]);
   network.heal();
   await time.runUntil(30_000);
-  expect(n2.heard).toEqual([1, 1]);
+  expect(n2.received).toEqual([1, 1]);
 });
 
 test("a frame that was reported undelivered does not come later", async () => {
@@ -179,7 +179,7 @@ test("a frame that was reported undelivered does not come later", async () => {
   n1.bus.publish(toN2, [message]);
   again()();
   await time.runUntil(20_000);
-  expect([n1.undelivered, n2.heard]).toEqual([[1], [2, 2]]);
+  expect([n1.undelivered, n2.received]).toEqual([[1], [2, 2]]);
 });
 
 test("what was sent cannot be changed by whoever got it", async () => {
@@ -188,6 +188,6 @@ test("what was sent cannot be changed by whoever got it", async () => {
   const sent: Locate = { type: "locate", id: 1, ensemble: "demo" };
   n1.bus.publish(toN2, [sent]);
   await time.runUntil(10_000);
-  expect(n2.heard).toEqual([1]);
+  expect(n2.received).toEqual([1]);
   expect(() => Object.assign(sent, { id: 2 })).toThrow(TypeError);
 });

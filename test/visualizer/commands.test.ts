@@ -8,7 +8,7 @@ import type { Delta, DoneFrame, HelloFrame, ServerFrame, Window } from "#visuali
 import { doorMachine } from "./fixture-machine.ts";
 import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 
-const patience = { timeout: 600_000 };
+const longWait = { timeout: 600_000 };
 let inspector: Inspector | null = null;
 let socket: WebSocket | null = null;
 const bus = new ScriptedBus();
@@ -57,7 +57,7 @@ async function open(options: { readonly controls?: boolean; readonly showValues?
   const frames: ServerFrame[] = [];
   opened.on("message", (data: Buffer) => frames.push(JSON.parse(data.toString()) as ServerFrame));
   const closed = new Promise<number>((resolve) => opened.on("close", resolve));
-  await vi.waitFor(() => expect(frames.some(({ type }) => type === "snapshot")).toBe(true), patience);
+  await vi.waitFor(() => expect(frames.some(({ type }) => type === "snapshot")).toBe(true), longWait);
   let id = 0;
   const ask = async <T extends ServerFrame>(question: object): Promise<T> => {
     id += 1;
@@ -67,7 +67,7 @@ async function open(options: { readonly controls?: boolean; readonly showValues?
       const answer = frames.find((frame) => "id" in frame && frame.id === mine);
       expect(answer).toBeDefined();
       return answer as T;
-    }, patience);
+    }, longWait);
   };
   const run = (name: string, args: object) => ask<DoneFrame>({ type: "command", name, args });
   return { frames, ask, run, closed, hello: frames[0] as HelloFrame, opened };
@@ -92,7 +92,7 @@ describe("commands", () => {
         expect(frames.flatMap((frame) => (frame.type === "delta" ? (frame as Delta).entries : []))).toMatchObject([
           { what: "note", kind: "command", text: "a was put" },
         ]),
-      patience,
+      longWait,
     );
   });
 
@@ -134,7 +134,7 @@ describe("questions about the past", () => {
       const answer = await ask<Window>({ type: "window", at: { node: "n1", boot: "n1-boot", n: 1 } });
       expect(answer.serial).toBeGreaterThan(0);
       return answer;
-    }, patience);
+    }, longWait);
     expect(window.entries.find(({ serial }) => serial === window.serial)).toMatchObject({
       record: { transitions: ["closed|open|0"] },
     });

@@ -7,7 +7,7 @@ import { valueOf } from "#visualizer/stately";
 import { doorMachine } from "./fixture-machine.ts";
 import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 
-const patience = { timeout: 600_000 };
+const longWait = { timeout: 600_000 };
 let bus: ScriptedBus;
 let inspector: Inspector;
 
@@ -40,14 +40,14 @@ describe("a receiver of @statelyai/inspect", () => {
     await vi.waitFor(() => {
       node.snapshot();
       expect(events.some(({ type }) => type === "@xstate.actor")).toBe(true);
-    }, patience);
+    }, longWait);
     const actor = events.find((event) => event.type === "@xstate.actor")!;
     expect(actor).toMatchObject({ sessionId: "peer:demo/n1", name: "peer:demo/n1", snapshot: { value: "closed" } });
     expect(Object.keys((JSON.parse(actor.definition ?? "") as { states: object }).states)).toEqual(
       Object.keys(doorMachine.states),
     );
     node.step("closed|open|0", ["open.light.on", "open.bell.silent"]);
-    await vi.waitFor(() => expect(events.at(-1)).toMatchObject({ event: { type: "open" } }), patience);
+    await vi.waitFor(() => expect(events.at(-1)).toMatchObject({ event: { type: "open" } }), longWait);
     expect(events.at(-2)).toMatchObject({ type: "@xstate.event", sessionId: "peer:demo/n1", event: { type: "open" } });
     expect(events.at(-1)).toMatchObject({
       type: "@xstate.snapshot",
@@ -62,18 +62,18 @@ describe("a receiver of @statelyai/inspect", () => {
     await vi.waitFor(() => {
       node.snapshot();
       expect(first.length).toBeGreaterThan(0);
-    }, patience);
+    }, longWait);
     node.step("closed|open|0", ["open.light.on", "open.bell.silent"]);
-    await vi.waitFor(() => expect(first.some(({ type }) => type === "@xstate.event")).toBe(true), patience);
+    await vi.waitFor(() => expect(first.some(({ type }) => type === "@xstate.event")).toBe(true), longWait);
     const late = receive(inspector.statelyUrl);
-    await vi.waitFor(() => expect(late.some(({ type }) => type === "@xstate.snapshot")).toBe(true), patience);
+    await vi.waitFor(() => expect(late.some(({ type }) => type === "@xstate.snapshot")).toBe(true), longWait);
     expect(late[0]).toMatchObject({ type: "@xstate.actor", sessionId: "peer:demo/n1" });
   });
 
   it("asks nodes for their stream while it is connected", async () => {
     expect(bus.published).toEqual([]);
     receive(inspector.statelyUrl);
-    await vi.waitFor(() => expect(bus.published.some(({ channel }) => channel.kind === "watch")).toBe(true), patience);
+    await vi.waitFor(() => expect(bus.published.some(({ channel }) => channel.kind === "watch")).toBe(true), longWait);
   });
 
   it("gets nothing without the key, nor from a page of another site", async () => {

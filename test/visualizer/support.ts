@@ -55,7 +55,7 @@ export class ScriptedBus implements Bus {
     return this.#traces.size + this.#listeners.size > 0;
   }
 
-  hear(trace: TraceBatch, sender = trace.node): void {
+  receive(trace: TraceBatch, sender = trace.node): void {
     this.#frame += 1;
     const batch: Batch = {
       cluster: "",
@@ -120,7 +120,7 @@ export class TracingNode {
   }
 
   send(records: readonly TraceRecord[], gap = 0): void {
-    this.#bus.hear({ type: "trace", node: this.name, boot: this.boot, records, gap });
+    this.#bus.receive({ type: "trace", node: this.name, boot: this.boot, records, gap });
   }
 
   snapshot(): void {

@@ -49,7 +49,7 @@ const orders = (seq: number): EnsembleInfo => ({
 const idOf = ({ record }: ManagerContext): string => record?.state.id ?? "cluster2";
 
 /** What another manager says of the cluster that this node is in, or asks to be in. */
-function heard(change: (state: ClusterState) => Partial<ClusterState>, leaving = false) {
+function gossipWith(change: (state: ClusterState) => Partial<ClusterState>, leaving = false) {
   return ({ context }: At) => {
     const state = clusterOf2(idOf(context), instance, leaving);
     return { state: { ...state, ...change(state) } };
@@ -112,14 +112,14 @@ export const managerModel = defineModel(managerMachine, {
       earlier: answered("ok", () => null, 1),
     },
     gossiped: {
-      named: heard(() => ({})),
+      named: gossipWith(() => ({})),
       foreign: { state: clusterOf2("cluster9", null) },
       nothingNew,
-      ensemble: heard(() => ({ ensembles: [orders(1)] })),
-      leaving: heard(() => ({}), true),
-      removal: heard(() => ({ removed: [{ name: self, incarnation: 1 }] })),
+      ensemble: gossipWith(() => ({ ensembles: [orders(1)] })),
+      leaving: gossipWith(() => ({}), true),
+      removal: gossipWith(() => ({ removed: [{ name: self, incarnation: 1 }] })),
     },
-    reported: { nothingNew, ensemble: heard(() => ({ ensembles: [orders(2)] })) },
+    reported: { nothingNew, ensemble: gossipWith(() => ({ ensembles: [orders(2)] })) },
   },
   abstract: ({ record: known, change, members, answers }) => ({
     phase: known?.phase ?? "none",

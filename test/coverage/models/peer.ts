@@ -133,7 +133,7 @@ function vote(context: PeerContext): ReplyBody {
 }
 
 /** Knows a fact of `b`, newer than the peer's own. */
-function tells(make: (fact: Fact) => Fact, leader: string): (context: PeerContext) => ReplyBody {
+function probeReplyWith(make: (fact: Fact) => Fact, leader: string): (context: PeerContext) => ReplyBody {
   return (context) => ({
     kind: "probed",
     fact: newestFact(context.fact, [make(factFrom(context, "b", epochOf(context), context.fact.seq + 1))]),
@@ -289,19 +289,19 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
       "b",
       ifAwaits(
         "probed",
-        tells((fact) => fact, "b"),
+        probeReplyWith((fact) => fact, "b"),
       ),
     ),
-    elsewhere: answer("b", ifAwaits("probed", tells(elsewhere, ""))),
-    addedAgain: answer("b", ifAwaits("probed", tells(addedAgain, ""))),
+    elsewhere: answer("b", ifAwaits("probed", probeReplyWith(elsewhere, ""))),
+    addedAgain: answer("b", ifAwaits("probed", probeReplyWith(addedAgain, ""))),
     takingBack: answer(
       "b",
       ifAwaits(
         "probed",
-        tells((fact) => takingIn(elsewhere(fact)), ""),
+        probeReplyWith((fact) => takingIn(elsewhere(fact)), ""),
       ),
     ),
-    takingIn: answer("b", ifOutside(ifAwaits("probed", tells(takingIn, "")))),
+    takingIn: answer("b", ifOutside(ifAwaits("probed", probeReplyWith(takingIn, "")))),
     promiseAddedAgain: answer(
       "b",
       ifAwaits("promise", (context) => ({

@@ -193,9 +193,9 @@ const r8: Plant = {
     replace<Leader>("#services/kv/leader", (original, ran) => ({
       KvLeader: class extends original.KvLeader {
         override submit(operation: Operation): void {
-          const answer = (told: Answer): void => {
-            if (told.code === "UNKNOWN_OUTCOME") ran();
-            operation.answer(told.code === "UNKNOWN_OUTCOME" ? { ...told, code: "UNAVAILABLE" } : told);
+          const answer = (given: Answer): void => {
+            if (given.code === "UNKNOWN_OUTCOME") ran();
+            operation.answer(given.code === "UNKNOWN_OUTCOME" ? { ...given, code: "UNAVAILABLE" } : given);
           };
           super.submit({ ...operation, answer });
         }
@@ -344,9 +344,9 @@ const p11: Plant = {
           };
           const { key } = operation.request;
           if (key !== "" && this.#ports.objects.read(key).kind === "damaged") stepDown();
-          const answer = (told: Answer): void => {
-            operation.answer(told);
-            if (told.code === "UNKNOWN_OUTCOME") stepDown();
+          const answer = (given: Answer): void => {
+            operation.answer(given);
+            if (given.code === "UNKNOWN_OUTCOME") stepDown();
           };
           super.submit({ ...operation, answer });
         }

@@ -162,11 +162,11 @@ const p6: Plant = {
         }
         override submit(operation: Operation): void {
           const { op, key } = operation.request;
-          const answer = (told: Answer): void => {
+          const answer = (given: Answer): void => {
             const compares = op === "create" || op === "update";
-            const isLost = compares && told.code === "ok" && this.#ports.objects.read(key).kind === "damaged";
+            const isLost = compares && given.code === "ok" && this.#ports.objects.read(key).kind === "damaged";
             if (isLost) ran();
-            operation.answer(isLost ? { ...told, code: "PRECONDITION_FAILED", version: "" } : told);
+            operation.answer(isLost ? { ...given, code: "PRECONDITION_FAILED", version: "" } : given);
           };
           super.submit({ ...operation, answer });
         }

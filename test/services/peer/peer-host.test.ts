@@ -87,7 +87,7 @@ class HostHarness {
     return this.bus.published.splice(0).flatMap(({ messages }) => messages as readonly PeerMessage[]);
   }
 
-  async hear(
+  async receive(
     ...messages: (Record<string, unknown> & { readonly type: PeerMessage["type"] })[]
   ): Promise<PeerMessage[]> {
     for (const message of messages)
@@ -106,7 +106,7 @@ class HostHarness {
 
   async following(epoch = 5): Promise<this> {
     await this.clock.settle();
-    await this.hear(this.commit(epoch));
+    await this.receive(this.commit(epoch));
     if (this.state !== "following") throw new Error(`it is ${this.state}, not following`);
     return this;
   }
@@ -172,12 +172,12 @@ beforeEach(() => {
 });
 
 describe("R11: the promise to a lease", () => {
-  const prepare = (from: string, epoch: number) => x.hear({ type: "prepare", from, epoch });
+  const prepare = (from: string, epoch: number) => x.receive({ type: "prepare", from, epoch });
 
   it("holds from the last grant for its whole time, then not any more", async () => {
     await x.following();
     await x.clock.advance(400);
-    await x.hear(x.commit(5));
+    await x.receive(x.commit(5));
     await x.clock.advance(x.settings.leaseMs - 1);
     expect(x.bodies(await prepare("c", 9))).toEqual([{ kind: "nack", reason: "lease" }]);
     await x.clock.advance(1);
@@ -196,10 +196,10 @@ describe("R11: the promise to a lease", () => {
   it("is not shortened by a smaller setting that comes after the grant", async () => {
     await x.following();
     await x.clock.advance(400);
-    await x.hear(x.commit(5));
+    await x.receive(x.commit(5));
     x.settings = { ...x.settings, leaseMs: 200, tickMs: 50 };
     x.host.settingsChanged(x.settings);
-    await x.hear(x.commit(5));
+    await x.receive(x.commit(5));
     await x.clock.advance(250);
     expect(x.bodies(await prepare("c", 9))).toEqual([{ kind: "nack", reason: "lease" }]);
   });
@@ -210,7 +210,7 @@ describe("R15, R7: durable before it is answered", () => {
     await x.clock.advance(400);
     x.sent();
     x.storage.instant = false;
-    expect(await x.hear({ type: "prepare", epoch: 9 })).toEqual([]);
+    expect(await x.receive({ type: "prepare", epoch: 9 })).toEqual([]);
     expect(x.storage.commits[0]?.batch.records.get("demo/a")?.promised).toEqual({ epoch: 9, candidate: "b" });
     x.storage.land();
     await x.clock.settle();
@@ -221,9 +221,9 @@ describe("R15, R7: durable before it is answered", () => {
     await x.following();
     x.sent();
     x.storage.instant = false;
-    expect(await x.hear({ type: "put", epoch: 5, object: objectOf("k", 5, 1) })).toEqual([]);
+    expect(await x.receive({ type: "put", epoch: 5, object: objectOf("k", 5, 1) })).toEqual([]);
     // The same again while it is being written: known, but not durable.
-    expect(await x.hear({ type: "put", epoch: 5, object: objectOf("k", 5, 1) })).toEqual([]);
+    expect(await x.receive({ type: "put", epoch: 5, object: objectOf("k", 5, 1) })).toEqual([]);
     x.storage.land();
     await x.clock.settle();
     expect(x.bodies(x.sent())).toEqual([
@@ -234,9 +234,9 @@ describe("R15, R7: durable before it is answered", () => {
 
   it("nothing is written when nothing has changed: heartbeats cost no disk", async () => {
     await x.following();
-    await x.hear(x.commit(5));
+    await x.receive(x.commit(5));
     x.storage.instant = false;
-    for (let beat = 0; beat < 5; beat += 1) expect(x.bodies(await x.hear(x.commit(5)))).toHaveLength(1);
+    for (let beat = 0; beat < 5; beat += 1) expect(x.bodies(await x.receive(x.commit(5)))).toHaveLength(1);
     expect(x.storage.commits).toEqual([]);
   });
 });
@@ -253,7 +253,7 @@ describe("R19, P4: a leader's lease", () => {
     }
     await x.clock.advance(250);
     const { req, fact } = commit as Extract<PeerMessage, { type: "commit" }>;
-    await x.hear({
+    await x.receive({
       type: "reply",
       req,
       epoch: fact.epoch,
@@ -282,7 +282,7 @@ describe("R19, P4: a leader's lease", () => {
   it("is void at once when it promises another (R6), and its requests end", async () => {
     await x.leading();
     x.ask("put");
-    await x.hear({ type: "prepare", from: "c", epoch: 99 });
+    await x.receive({ type: "prepare", from: "c", epoch: 99 });
     expect(x.state).toBe("prefollow");
     expect(x.ask("get")).toMatchObject([{ code: "redirect" }]);
     expect(x.host.status().serving).toBe(false);
@@ -292,7 +292,7 @@ describe("R19, P4: a leader's lease", () => {
 describe("effects of a state that was left", () => {
   it("an exchange is not begun when its state is left in the same turn", async () => {
     await x.clock.advance(400);
-    await x.hear({ type: "prepare", epoch: 9 });
+    await x.receive({ type: "prepare", epoch: 9 });
     x.host.receive({ type: "newEpoch", ensemble: "demo", from: "b", to: "a", req: 2, epoch: 9 });
     expect(x.state).toBe("following");
     x.host.undelivered({ type: "probe", ensemble: "demo", from: "a", to: "b", req: 1 });
@@ -307,7 +307,7 @@ describe("effects of a state that was left", () => {
     await x.clock.settle();
     x.host.stop();
     x.sent();
-    expect(await x.hear({ type: "prepare", epoch: 99 })).toEqual([]);
+    expect(await x.receive({ type: "prepare", epoch: 99 })).toEqual([]);
     await x.clock.advance(5000);
     expect([x.sent(), x.clock.armed]).toEqual([[], 0]);
   });
@@ -318,7 +318,7 @@ describe("a damaged object (P9, P11)", () => {
     await x.following();
     x.storage.objects.set("k", objectOf("k", 4, 1));
     x.storage.damaged.add("k");
-    const sent = await x.hear({ type: "fetch", epoch: 5, keys: ["k"] });
+    const sent = await x.receive({ type: "fetch", epoch: 5, keys: ["k"] });
     expect(x.bodies(sent)).toMatchObject([{ missing: ["k"] }]);
     expect(sent.filter(({ type }) => type === "exchange").map(({ to }) => to)).toEqual(["b"]);
     expect([x.state, x.host.status().trusted]).toEqual(["following", true]);
@@ -347,12 +347,12 @@ describe("a damaged object (P9, P11)", () => {
     await x.leading();
     const { epoch } = x.host.gate;
     x.storage.damaged.add("k");
-    const sent = await x.hear({ type: "fetch", epoch, keys: ["k"] });
+    const sent = await x.receive({ type: "fetch", epoch, keys: ["k"] });
     expect(x.state).toBe("leading");
     const fetches = sent.filter(({ type }) => type === "fetch") as Extract<PeerMessage, { type: "fetch" }>[];
     expect(fetches.map(({ to }) => to)).toEqual(["b", "c"]);
     for (const from of ["b", "c"])
-      await x.hear({
+      await x.receive({
         type: "reply",
         from,
         req: fetches[0]?.req,
@@ -370,8 +370,8 @@ describe("a throw", () => {
     x.storage.read = () => {
       throw new Error("planted");
     };
-    await x.hear({ type: "put", epoch: 5, object: objectOf("k", 5, 1) });
-    await x.hear({ type: "put", epoch: 5, object: objectOf("k", 5, 1) });
+    await x.receive({ type: "put", epoch: 5, object: objectOf("k", 5, 1) });
+    await x.receive({ type: "put", epoch: 5, object: objectOf("k", 5, 1) });
     expect(x.crashes).toEqual([new Error("planted")]);
     expect(x.clock.armed).toBe(0);
     let durable = false;

@@ -16,7 +16,7 @@ export type Line =
   | { readonly type: "end"; readonly flip: number; readonly end: End }
   | { readonly type: "fault"; readonly flip: number; readonly what: string };
 
-export function tell(line: Line): void {
+export function printLine(line: Line): void {
   process.stdout.write(`${JSON.stringify(line)}\n`);
 }
 

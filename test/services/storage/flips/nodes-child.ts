@@ -20,13 +20,13 @@ import { markerKey } from "#services/storage/clean-marker";
 import { openLevel } from "#services/storage/level-db";
 import { openStorage } from "#services/storage/open";
 import { MemoryNetwork } from "#transport/memory-bus";
-import { type End, flip, type Kind, tell } from "./flip.ts";
+import { type End, flip, type Kind, printLine } from "./flip.ts";
 
 const members = ["n1", "n2", "n3"];
 /** A leader that steps down names the first other member: these two can be made to lead. */
 const victims = ["n1", "n2"];
 const keys = Array.from({ length: 60 }, (_, index) => `key ${index}`);
-const patienceMs = 60_000;
+const waitTimeoutMs = 60_000;
 
 /** Twice as fast as usual: nothing travels, but three nodes share what one process gets of a machine. */
 const settings = makeSettings({
@@ -42,9 +42,9 @@ interface Running {
 }
 
 async function until(what: string, look: () => Promise<boolean> | boolean): Promise<void> {
-  const endMs = performance.now() + patienceMs;
+  const endMs = performance.now() + waitTimeoutMs;
   while (!(await look())) {
-    if (performance.now() > endMs) throw new Error(`not within ${patienceMs} ms: ${what}`);
+    if (performance.now() > endMs) throw new Error(`not within ${waitTimeoutMs} ms: ${what}`);
     await delay(3);
   }
 }
@@ -218,9 +218,9 @@ export async function flipNodes(kind: string, work: string, from: string, to: st
   for (const name of members) await until(`${name} is trusted`, () => nodes.isTrusted(name));
   for (let number = Number(from); number < Number(to); number += 1) {
     try {
-      tell({ type: "end", flip: number, end: await flipOne(nodes, kind as Kind, number, join(work, "saved")) });
+      printLine({ type: "end", flip: number, end: await flipOne(nodes, kind as Kind, number, join(work, "saved")) });
     } catch (error) {
-      tell({ type: "fault", flip: number, what: `${String(error)}; ${nodes.describe()}` });
+      printLine({ type: "fault", flip: number, what: `${String(error)}; ${nodes.describe()}` });
       break;
     }
   }
@@ -234,7 +234,7 @@ async function flipOne(nodes: Nodes, kind: Kind, number: number, saved: string):
   if (number % 4 < 2) await unmarkClean(dir);
   rmSync(saved, { recursive: true, force: true });
   cpSync(dir, saved, { recursive: true });
-  tell({ type: "begin", flip: number, where: `${name}: ${await flip(kind, dir, number)}` });
+  printLine({ type: "begin", flip: number, where: `${name}: ${await flip(kind, dir, number)}` });
   await nodes.write(keys.slice(number % 50, (number % 50) + 3));
   const { said, refused } = await startOrRefuse(nodes, name, saved);
   await until(`${name} is trusted`, () => nodes.isTrusted(name));

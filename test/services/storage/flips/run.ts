@@ -7,7 +7,7 @@ import type { SourceChild } from "#test/support/source-child";
 import type { Line } from "./flip.ts";
 
 /** A flip that takes longer hangs. */
-const patienceMs = 120_000;
+const flipTimeoutMs = 120_000;
 
 export interface Outcome {
   readonly ends: ReadonlyMap<string, number>;
@@ -92,7 +92,7 @@ async function runBatch({ from, to }: Batch, spawn: Spawn): Promise<Outcome> {
       if (line.type === "fault") faults.push(`${where}: ${line.what}`);
       if (line.type === "end") ends.set(line.end, (ends.get(line.end) ?? 0) + 1);
     });
-    const watch = setTimeout(() => child.process.kill("SIGKILL"), patienceMs);
+    const watch = setTimeout(() => child.process.kill("SIGKILL"), flipTimeoutMs);
     const how = await child.ended;
     clearTimeout(watch);
     if (how !== 0) {

@@ -5,7 +5,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { Storage } from "#machines/protocol/ports";
 import { openStorage } from "#services/storage/open";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
-import { type End, flip, type Kind, tell } from "./flip.ts";
+import { type End, flip, type Kind, printLine } from "./flip.ts";
 
 const label = "demo/n1";
 const keys = Array.from({ length: 120 }, (_, index) => `key ${index}`);
@@ -49,11 +49,11 @@ export async function flipStores(
   for (let number = Number(from); number < Number(to); number += 1) {
     rmSync(dir, { recursive: true, force: true });
     cpSync(original, dir, { recursive: true });
-    tell({ type: "begin", flip: number, where: await flip(kind as Kind, dir, number) });
+    printLine({ type: "begin", flip: number, where: await flip(kind as Kind, dir, number) });
     try {
-      tell({ type: "end", flip: number, end: await look(dir) });
+      printLine({ type: "end", flip: number, end: await look(dir) });
     } catch (error) {
-      tell({ type: "fault", flip: number, what: String(error) });
+      printLine({ type: "fault", flip: number, what: String(error) });
     }
   }
 }

@@ -1,21 +1,21 @@
 /**
- * The rooms of docs/ARCHITECTURE.md as one table: who may import what. The rule below reads every static import, export,
+ * The layers of docs/ARCHITECTURE.md as one table: who may import what. The rule below reads every static import, export,
  * dynamic import and type import; oxlint's own `no-restricted-imports` sees neither dynamic imports nor import types, and
  * takes no lookahead, so a list of what is allowed cannot be written with it.
  *
- * `rooms`: other rooms, as the start of a `#room/path` specifier. `packages`: npm packages and `node:` modules, exact or
+ * `layers`: other layers, as the start of a `#layer/path` specifier. `packages`: npm packages and `node:` modules, exact or
  * with a `/` prefix. The first entry whose path matches a file decides.
  */
 const files = ["node:fs", "node:fs/promises"];
 
-/** @type {readonly { path: RegExp, name: string, rooms: readonly string[], packages: readonly string[] | "any", up?: false }[]} */
-export const roomTable = [
-  { name: "machines/protocol", path: /^machines\/protocol\//, rooms: [], packages: [], up: false },
-  { name: "machines", path: /^machines\//, rooms: ["#machines/protocol/"], packages: ["xstate"] },
+/** @type {readonly { path: RegExp, name: string, layers: readonly string[], packages: readonly string[] | "any", up?: false }[]} */
+export const layerTable = [
+  { name: "machines/protocol", path: /^machines\/protocol\//, layers: [], packages: [], up: false },
+  { name: "machines", path: /^machines\//, layers: ["#machines/protocol/"], packages: ["xstate"] },
   {
     name: "services/storage",
     path: /^services\/storage\//,
-    rooms: ["#machines/"],
+    layers: ["#machines/"],
     packages: [
       "level",
       "abstract-level",
@@ -33,31 +33,31 @@ export const roomTable = [
   {
     name: "services/tree",
     path: /^services\/tree\//,
-    rooms: ["#machines/"],
+    layers: ["#machines/"],
     packages: ["node:crypto", "node:zlib", "node:buffer"],
   },
   {
     name: "services",
     path: /^services\//,
-    rooms: ["#machines/"],
+    layers: ["#machines/"],
     packages: ["xstate", "msgpackr", "abstract-level", "node:crypto", "node:zlib", "node:path", "node:buffer"],
   },
   {
     name: "transport",
     path: /^transport\//,
-    rooms: ["#machines/protocol/"],
+    layers: ["#machines/protocol/"],
     packages: ["@nats-io/nats-core", "@nats-io/transport-node", "msgpackr", "node:buffer", "node:diagnostics_channel"],
   },
   {
     name: "visualizer/page",
     path: /^visualizer\/page\//,
-    rooms: ["#machines/", "#visualizer/"],
+    layers: ["#machines/", "#visualizer/"],
     packages: ["xstate", "@statelyai/inspect", "preact", "@preact/signals", "elkjs", "vite"],
   },
   {
     name: "visualizer",
     path: /^visualizer\//,
-    rooms: ["#machines/", "#transport/"],
+    layers: ["#machines/", "#transport/"],
     packages: [
       "xstate",
       "@statelyai/inspect",
@@ -78,46 +78,46 @@ export const roomTable = [
   {
     name: "coverage",
     path: /^coverage\//,
-    rooms: ["#machines/protocol/trace"],
+    layers: ["#machines/protocol/trace"],
     packages: ["xstate", "node:assert", "node:module", "node:path", ...files],
   },
   {
     name: "simulation",
     path: /^simulation\//,
-    rooms: ["#machines/", "#services/", "#transport/memory-bus"],
+    layers: ["#machines/", "#services/", "#transport/memory-bus"],
     packages: ["xstate", "msgpackr", "node:crypto", "node:path", "node:buffer"],
   },
   {
     name: "cli",
     path: /^cli\//,
-    rooms: ["#machines/", "#services/", "#transport/", "#visualizer/", "#coverage/", "#simulation/"],
+    layers: ["#machines/", "#services/", "#transport/", "#visualizer/", "#coverage/", "#simulation/"],
     packages: "any",
   },
-  { name: "test", path: /^(test|bench)\//, rooms: ["#"], packages: "any" },
+  { name: "test", path: /^(test|bench)\//, layers: ["#"], packages: "any" },
 ];
 
 /** What is wrong with importing `specifier` in the file `path` (relative to the root), or undefined. */
 export function judgeImport(path, specifier) {
-  const room = roomTable.find((entry) => entry.path.test(path));
-  if (room === undefined) return undefined;
-  if (specifier.startsWith(".")) return judgeRelative(path, specifier, room);
+  const layer = layerTable.find((entry) => entry.path.test(path));
+  if (layer === undefined) return undefined;
+  if (specifier.startsWith(".")) return judgeRelative(path, specifier, layer);
   if (specifier.startsWith("#")) {
-    if (room.rooms.some((allowed) => specifier.startsWith(allowed))) return undefined;
+    if (layer.layers.some((allowed) => specifier.startsWith(allowed))) return undefined;
     if (specifier.startsWith(`#${path.slice(0, path.indexOf("/"))}/`))
-      return `${specifier}: inside a room imports are relative`;
-    return `${room.name} may not import ${specifier}`;
+      return `${specifier}: inside a layer imports are relative`;
+    return `${layer.name} may not import ${specifier}`;
   }
-  if (room.packages === "any") return undefined;
-  if (room.packages.some((allowed) => specifier === allowed || specifier.startsWith(`${allowed}/`))) return undefined;
-  return `${room.name} may not import the package ${specifier}`;
+  if (layer.packages === "any") return undefined;
+  if (layer.packages.some((allowed) => specifier === allowed || specifier.startsWith(`${allowed}/`))) return undefined;
+  return `${layer.name} may not import the package ${specifier}`;
 }
 
-function judgeRelative(path, specifier, room) {
-  if (room.name === "test") return undefined;
-  if (room.up === false && specifier.startsWith("../")) return `${room.name} imports nothing from outside itself`;
+function judgeRelative(path, specifier, layer) {
+  if (layer.name === "test") return undefined;
+  if (layer.up === false && specifier.startsWith("../")) return `${layer.name} imports nothing from outside itself`;
   const depth = path.split("/").length - 1;
   const ups = specifier.split("/").filter((part) => part === "..").length;
-  if (ups >= depth) return `${specifier} leaves the room: write #room/... instead`;
+  if (ups >= depth) return `${specifier} leaves the layer: write #layer/... instead`;
   if (!/\.(ts|tsx|css|svg|json)$/.test(specifier))
     return `${specifier}: a relative import names the file with its extension`;
   return undefined;
@@ -125,8 +125,8 @@ function judgeRelative(path, specifier, room) {
 
 const marker = "/test/fixtures/gates/";
 
-/** The path that decides a file's room: planted fixtures below test/fixtures/gates/ count as if they stood at the root. */
-function roomPath(filename, cwd) {
+/** The path that decides a file's layer: planted fixtures below test/fixtures/gates/ count as if they stood at the root. */
+function layerPath(filename, cwd) {
   const path = filename.replaceAll("\\", "/");
   const at = path.indexOf(marker);
   if (at !== -1) return path.slice(at + marker.length);
@@ -136,7 +136,7 @@ function roomPath(filename, cwd) {
 
 const imports = {
   create(context) {
-    const path = roomPath(context.filename, context.cwd);
+    const path = layerPath(context.filename, context.cwd);
     const check = (node) => {
       if (node === null || node === undefined) return;
       // Tests may compute what they load.
@@ -160,4 +160,4 @@ const imports = {
   },
 };
 
-export default { meta: { name: "rooms" }, rules: { imports } };
+export default { meta: { name: "layers" }, rules: { imports } };
