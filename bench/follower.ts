@@ -74,7 +74,7 @@ async function main(): Promise<void> {
     ...{ epoch: 1, leader: "n1", trusted: true },
   };
   const ports: ReplicaPorts = {
-    objects: new PeerObjects("bench", storage, outbox),
+    objects: new PeerObjects("bench", storage, outbox, systemClock),
     gate: () => gate,
     reply: (to, req, body) => outbox.send({ type: "reply", ensemble: "bench", from: "n2", to, req, epoch: 1, body }),
     damaged: fail,

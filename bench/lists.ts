@@ -39,6 +39,7 @@ interface Listed {
   readonly title: string;
   readonly running: Running;
   readonly times: number[];
+  readonly afterWrites: number[];
   readonly megabytes: number[];
 }
 
@@ -55,27 +56,39 @@ async function list(
   }
   return withSystem(system.start, async (running) => {
     await fill(running, keys);
-    await list(others, [...started, { title: system.title, running, times: [], megabytes: [] }]);
+    await list(others, [...started, { title: system.title, running, times: [], afterWrites: [], megabytes: [] }]);
   });
 }
 
 async function listInTurns(all: readonly Listed[]): Promise<void> {
-  for (let trial = 0; trial < 11; trial += 1)
-    for (const { running, times, megabytes } of all) {
-      megabytes.push(await leaderMegabytes(running));
-      const listAll = async () => {
-        if ((await running.store.list?.("list.")) !== keys) throw new Error("the list is incomplete");
-      };
-      // No system pays for the garbage of the one before.
-      globalThis.gc?.();
-      await delay(200);
-      times.push(await timed(listAll));
+  for (let trial = 0; trial < 11; trial += 1) for (const one of all) one.times.push(await timeList(one));
+  // A write in each page makes caches useless.
+  for (let trial = 0; trial < 7; trial += 1)
+    for (const one of all) {
+      await forEachOf(0, keys / 100, 64, async (n) => one.running.store.put?.(keyOf(100 * n + trial)));
+      one.afterWrites.push(await timeList(one));
     }
-  for (const { title, times, megabytes } of all) {
-    console.log(`${title} lists ${keys} keys in ${times.join(", ")} ms`);
-    console.log(`  median: ${round(median(times) / median(all[0]?.times ?? []))} times Quorate's`);
+  for (const { title, megabytes, ...lists } of all) {
+    console.log(`${title} lists ${keys} keys`);
+    for (const [kind, name] of [
+      ["times", "one after the other"],
+      ["afterWrites", "each after 1,000 writes"],
+    ] as const) {
+      const ratio = round(median(lists[kind]) / median(all[0]?.[kind] ?? []));
+      console.log(`  ${name}: ${lists[kind].join(", ")} ms; median: ${ratio} times Quorate's`);
+    }
     console.log(`  before each, its leader has ${megabytes.join(", ")} MB`);
   }
+}
+
+async function timeList({ running, megabytes }: Listed): Promise<number> {
+  megabytes.push(await leaderMegabytes(running));
+  // No system pays for the garbage of the one before.
+  globalThis.gc?.();
+  await delay(200);
+  return timed(async () => {
+    if ((await running.store.list?.("list.")) !== keys) throw new Error("the list is incomplete");
+  });
 }
 
 /** The leader is killed and started again. Then each key is read twice. */
@@ -147,7 +160,10 @@ async function writeInTurns(
 ): Promise<Record<string, number>> {
   const [watched, other] = [client.ensemble(names[0] ?? ""), client.ensemble(names[1] ?? "")];
   const load = (store: typeof other) => measure(writers, ms, (n) => store.put(`list.load${n % 10}`, value));
-  const without = await load(other);
+  // Their renewals cost time too, so the watches stand still meanwhile.
+  child.kill("SIGSTOP");
+  const without = await load(other).finally(() => child.kill("SIGCONT"));
+  await delay(1500);
   const [{ p99Ms, perSecond }, share] = await Promise.all([load(watched), restOf([child.pid ?? 0], ms)]);
   await watched.put(keyOf(0), value);
   return {
@@ -199,7 +215,11 @@ const parts = new Map(
         [1, "lowest"],
         [8, "lowest"],
       ]),
-    clients: () => watchers(1000, [[1, "equal"]]),
+    clients: () =>
+      watchers(1000, [
+        [1, "equal"],
+        [1, "lowest"],
+      ]),
     absence,
   }),
 );

@@ -3,9 +3,20 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/object";
-import type { DamageReport, LeafResult, OpenReport, ReadResult, Storage, WriteBatch } from "#machines/protocol/ports";
+import type {
+  DamageReport,
+  Kept,
+  KeyScan,
+  LeafResult,
+  OpenReport,
+  ReadResult,
+  ScannedKey,
+  Storage,
+  WriteBatch,
+} from "#machines/protocol/ports";
 import { type InnerPage, type SegmentPage, treeHeight, type TreeDamage, type TreeRead } from "#machines/protocol/tree";
 import { sameHash } from "#services/storage/content-hash";
+import { inScanOrder } from "#services/storage/memory-storage";
 import { damagedTree, isNamedBy } from "#services/storage/object-codec";
 import { Forest } from "#services/tree/forest";
 import type { ProcessClock } from "./clock.ts";
@@ -76,9 +87,14 @@ export class SimulatedStorage implements Storage {
   }
 
   /** All that the disk holds, however old it is. */
-  async scan(ensemble: EnsembleName): Promise<StoredObject[]> {
+  async scan(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void> {
     const { objects, damaged } = this.#disk.dataOf(ensemble);
-    return [...objects.values()].filter(({ key }) => !damaged.has(key));
+    for (const [key, object] of inScanOrder(objects, keys))
+      if (!damaged.has(key) && !visit({ key, ballot: object.ballot, isDeleted: object.value === null, object })) return;
+  }
+
+  keep(bytes: Uint8Array): Kept {
+    return () => bytes;
   }
 
   leaf(ensemble: EnsembleName, key: string): LeafResult {

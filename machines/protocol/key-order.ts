@@ -15,3 +15,16 @@ function rank(unit: number): number {
   if (unit < 0xd800) return unit;
   return unit >= 0xe000 ? unit - 0x800 : unit + 0x2000;
 }
+
+/** No key is as high. Behind a prefix, it is higher than each key with that prefix. */
+export const afterAllKeys = "\u{10ffff}".repeat(257);
+
+/** The lowest text that is higher than this key. */
+export function keyAfter(key: string): string {
+  return `${key}\u0000`;
+}
+
+/** From `start` up to, but without, `end`. */
+export function isBetween(key: string, start: string, end: string): boolean {
+  return compareKeys(key, start) >= 0 && compareKeys(key, end) < 0;
+}

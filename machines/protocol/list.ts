@@ -1,4 +1,5 @@
 /** Lists of keys: what a client asks for, and the bytes of a page. Clients and leaders share it. */
+import { compareKeys } from "./key-order.ts";
 import { fromJsonBytes, toJsonBytes } from "./lock.ts";
 import { maxKeyBytes } from "./object.ts";
 
@@ -14,9 +15,14 @@ export interface ListRequest {
   readonly values: boolean;
   /** A digest of keys and versions. If the page has the same, its entries are not sent. */
   readonly unless?: string;
+  /** Asks instead which of these spans differ. The page then has `isSame`, and the last key of each span that may differ. */
+  readonly spans?: readonly SpanSum[];
   /** The client can read a joined head. Older clients cannot, and older leaders send none. */
   readonly joined?: boolean;
 }
+
+/** The keys behind `after` up to `last` that have a value: their number, and the two halves of their checksum. */
+export type SpanSum = readonly [after: string, last: string, count: number, low: number, high: number];
 
 export interface ListedEntry {
   readonly key: string;
@@ -44,11 +50,23 @@ export function isBound(text: unknown): boolean {
 
 export function readListRequest(bytes: Uint8Array | null): ListRequest | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { start, end, after, reverse, limit, values, unless = "" } = found;
+  const { start, end, after, reverse, limit, values, unless = "", spans = [] } = found;
   if (![start, end, after, unless].every(isBound)) return null;
   if (typeof reverse !== "boolean" || typeof values !== "boolean") return null;
   if (!Number.isInteger(limit) || (limit as number) < 1 || (limit as number) > mostListed) return null;
-  return found as unknown as ListRequest;
+  if (!Array.isArray(spans) || spans.length > mostListed || !spans.every(isSpan)) return null;
+  // In order and disjoint, so that a leader adds up each of its ranges once at most.
+  const bounds = spans.flatMap(([from, last]) => [from, last]);
+  const isInOrder = bounds.every((bound, at) => compareKeys(bounds[at - 1] ?? "", bound) <= 0);
+  return isInOrder ? (found as unknown as ListRequest) : null;
+}
+
+function isSpan(span: unknown): span is SpanSum {
+  return (
+    Array.isArray(span) &&
+    span.length === 5 &&
+    span.every((part, at) => (at < 2 ? isBound(part) : Number.isInteger(part)))
+  );
 }
 
 type Row = [key: string, version: string, length: number];
@@ -81,6 +99,36 @@ export function encodePage(page: ListPage, isJoined = false): Uint8Array {
     if (value === null) continue;
     bytes.set(value, at);
     at += value.length;
+  }
+  return bytes;
+}
+
+const comma = Uint8Array.of(0x2c);
+const closingBracket = 0x5d;
+
+/**
+ * Makes one page of several, without decoding them.
+ * @param pages with joined heads, an empty `next`, and at least one entry each. Such a head is `["",[LENGTHS],false,"TEXT"]`.
+ */
+export function joinPages(pages: readonly Uint8Array[], next: string): Uint8Array {
+  const [lengths, texts, values]: [Uint8Array[], Uint8Array[], Uint8Array[]] = [[], [], []];
+  for (const page of pages) {
+    const valuesAt = 4 + new DataView(page.buffer, page.byteOffset).getUint32(0);
+    const lengthsEnd = page.indexOf(closingBracket, 4);
+    if (lengths.length > 0) lengths.push(comma);
+    lengths.push(page.subarray(4 + '["",['.length, lengthsEnd));
+    texts.push(page.subarray(lengthsEnd + '],false,"'.length, valuesAt - '"]'.length));
+    values.push(page.subarray(valuesAt));
+  }
+  const text = (part: string): Uint8Array => new TextEncoder().encode(part);
+  const head = [text(`[${JSON.stringify(next)},[`), ...lengths, text('],false,"'), ...texts, text('"]')];
+  const sizeOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, { length }) => sum + length, 0);
+  const bytes = new Uint8Array(4 + sizeOf(head) + sizeOf(values));
+  new DataView(bytes.buffer).setUint32(0, sizeOf(head));
+  let at = 4;
+  for (const part of [...head, ...values]) {
+    bytes.set(part, at);
+    at += part.length;
   }
   return bytes;
 }

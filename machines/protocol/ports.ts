@@ -2,6 +2,7 @@
  * Ports: everything that a node needs from outside is handed in through these. Production and simulation wire the same
  * services to different ports; no other code touches time, randomness, files or the network.
  */
+import type { Ballot } from "./ballot.ts";
 import type { NodeName, EnsembleName } from "./identifiers.ts";
 import type { LeafEntry, StoredObject } from "./object.ts";
 import type { PeerRecord } from "./fact.ts";
@@ -170,6 +171,25 @@ export type ReadResult =
 export type LeafResult =
   { readonly kind: "found"; readonly entry: LeafEntry } | Exclude<ReadResult, { readonly kind: "found" }>;
 
+/** The keys from `start` up to, but without, `end`. */
+export interface KeyScan {
+  readonly start: string;
+  readonly end: string;
+  readonly reverse: boolean;
+}
+
+export interface ScannedKey {
+  readonly key: string;
+  /** Zero if the record is damaged. */
+  readonly ballot: Ballot;
+  readonly isDeleted: boolean;
+  /** Absent if it was not read, as for a value in the value log. */
+  readonly object?: StoredObject;
+}
+
+/** Reads bytes that a store has kept; null if they are gone. */
+export type Kept = () => Uint8Array | null;
+
 export interface DamageReport {
   /** Keys whose object is missing or damaged, in sound segments: the tree says which object it was. */
   readonly keys: readonly string[];
@@ -193,10 +213,12 @@ export interface Storage {
   /** As `read`, but for the object itself, which is not looked at. */
   leaf(ensemble: EnsembleName, key: string): LeafResult;
   /**
-   * The first objects from the key `from` to the key `to`, about 256 KiB of them. It is faster than `read`, but the tree is not asked: an object can
-   * be old or missing. A store that is no faster this way need not offer it.
+   * Visits the durable records of these keys in their order, until `visit` returns false. The tree is not asked: a record can be old or missing.
+   * Without it, each page of a list reads the whole tree.
    */
-  scan?(ensemble: EnsembleName, from: string, to: string, limit: number): Promise<StoredObject[]>;
+  scan?(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void>;
+  /** Keeps a copy of these bytes for a while, outside the memory of the process. Null if it cannot. */
+  keep?(bytes: Uint8Array): Kept | null;
   /** Whether `open` has found damaged objects in a correct tree. `verify` names them. */
   hasDamage?(ensemble: EnsembleName): boolean;
   /** Of the whole tree; zero bytes when it is empty. */

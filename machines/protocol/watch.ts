@@ -11,6 +11,8 @@ export interface WatchRequest {
   readonly start: string;
   readonly end: string;
   readonly values: boolean;
+  /** The newest change of a key is enough. Otherwise the leader sends each one. */
+  readonly latest?: boolean;
   /** Nobody watches any more. */
   readonly isOver: boolean;
   /** The leader may collect changes for so long, and send them together. At most `mostLingerMs`. */
@@ -75,10 +77,10 @@ export interface Change {
 
 export function readWatchRequest(bytes: Uint8Array | null): WatchRequest | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { id, start, end, values, isOver, since = 0, lingerMs = 0 } = found;
+  const { id, start, end, values, isOver, latest = false, since = 0, lingerMs = 0 } = found;
   const { inherit = { epoch: 0, frontier: 0, newest: 0 } } = found as { readonly inherit?: Partial<Progress> | null };
   if (![since, lingerMs, inherit?.epoch, inherit?.frontier, inherit?.newest].every(Number.isSafeInteger)) return null;
-  const areFlags = [values, isOver].every((flag) => typeof flag === "boolean");
+  const areFlags = [values, isOver, latest].every((flag) => typeof flag === "boolean");
   return isName(id) && [start, end].every(isBound) && areFlags ? (found as unknown as WatchRequest) : null;
 }
 

@@ -110,6 +110,9 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
   return ensemble;
 }
 
+/** So many deletes of `clear` share their messages and their write to disk. */
+const deletesAtOnce = 200;
+
 type ManyCalls = "snapshot" | "getMany" | "list" | "clear" | "watch" | "mirror";
 
 /** The calls for many keys. */
@@ -132,10 +135,20 @@ function manyCalls<T>(
       if (Object.values<unknown>(selector ?? {}).includes(undefined))
         throw invalid("a field of the selector is undefined: for an open range, leave it out");
       let count = 0;
-      for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false })) {
-        await remove(key, options);
-        count += 1;
-      }
+      const keys: string[] = [];
+      // All deletes of a batch end before an error is thrown, so none of them starts afterwards.
+      const removeKeys = async (): Promise<void> => {
+        const results = await Promise.allSettled(keys.splice(0).map((key) => remove(key, options)));
+        const errors = results.flatMap((result) =>
+          result.status === "rejected" ? [result.reason as QuorateError] : [],
+        );
+        const error = errors.find(({ code }) => code === "UNKNOWN_OUTCOME") ?? errors[0];
+        if (error !== undefined) throw error;
+        count += results.length;
+      };
+      for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false }))
+        if (keys.push(key) === deletesAtOnce) await removeKeys();
+      await removeKeys();
       return count;
     },
     watch: (selector, options = {}) => new OpenWatch<T>(name, selector, options, ports),

@@ -1,6 +1,13 @@
 /** Lists of keys, page by page, and what a selection of keys is. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { decodePage, type ListPage, mostListed, openPage, type PageReader } from "#machines/protocol/list";
+import {
+  decodePage,
+  type ListPage,
+  mostListed,
+  openPage,
+  type PageReader,
+  type SpanSum,
+} from "#machines/protocol/list";
 import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
 import { QuorateError } from "#machines/protocol/errors";
 import { compareKeys } from "#machines/protocol/key-order";
@@ -72,6 +79,7 @@ export interface PageOptions {
   readonly limit: number;
   readonly values: boolean;
   readonly unless?: string;
+  readonly spans?: readonly SpanSum[];
 }
 
 export async function readPage(...asked: Parameters<typeof askForPage>): Promise<ListPage> {

@@ -1,7 +1,7 @@
 /** The open watches of a client. Watches of the same keys share an id, so the leader sends each change once. */
 import type { Clock } from "#machines/protocol/ports";
-import { type Change, compareVersions, type WatchAnswer } from "#machines/protocol/watch";
-import { Pacer } from "./pacer.ts";
+import { type Change, compareVersions, mostLingerMs, type WatchAnswer } from "#machines/protocol/watch";
+import { Pacer } from "../runtime/pacer.ts";
 import { closed } from "./call-errors.ts";
 
 export type Renewal = WatchAnswer & { readonly epoch: number };
@@ -10,6 +10,8 @@ interface Watcher {
   readonly id: string;
   /** Equal for watches that can share an id. */
   readonly selection?: string;
+  /** Many events wait for its reader. */
+  readonly isReaderBehind?: boolean;
   /** @param isReplaced a newer change of the key follows in this turn, and none is missing in between. */
   heard(change: Change, isReplaced?: boolean): void;
   fail(error: Error): void;
@@ -34,7 +36,7 @@ interface Group {
 
 /** If more watches share an id, they get their changes at this pace. The program's other work runs between them. */
 const fewWatches = 4;
-const pace = { perMs: 2, atOnce: 64 };
+const pace = { perMs: 2, atOnce: 64, saved: 1000 };
 /** `lastByKey` begins anew after so many changes: it keeps them all in memory. */
 const mostLinks = 256;
 
@@ -102,9 +104,11 @@ export class Watches {
     }
   }
 
-  /** How long the leader may collect changes: a tenth of the time that they take to reach all watches of this id. */
+  /** How long the leader may collect changes: a tenth of the time that they take to reach all watches of this id. Slow readers can wait longer. */
   lingerMs(id: string): number {
-    return Math.floor((this.#byId.get(id)?.all.size ?? 0) / pace.perMs / 10);
+    const all = this.#byId.get(id)?.all ?? new Set();
+    for (const watch of all) if (watch.isReaderBehind !== true) return Math.floor(all.size / pace.perMs / 10);
+    return mostLingerMs;
   }
 
   hasBacklog(watch: Watcher): boolean {

@@ -126,7 +126,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#known = new KnownVersions(isCursor);
     this.#isSilent = from === "now";
     this.#cursor = this.#nextCursor();
-    this.selection = JSON.stringify([ensemble, this.#range, values]);
+    this.selection = JSON.stringify([ensemble, this.#range, values, changes]);
     this.id = ports.watches.idOf(this.selection) ?? drawId(ports.random, 16);
     this.#forget = onAbort(signal, () => void this.close());
     ports.watches.add(this);
@@ -135,6 +135,10 @@ export class OpenWatch<T> implements Watch<T> {
 
   get cursor(): string {
     return this.#cursor;
+  }
+
+  get isReaderBehind(): boolean {
+    return this.#queue.size > mostQueued / 10;
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchEvent<T>, void> {
@@ -483,8 +487,17 @@ export class OpenWatch<T> implements Watch<T> {
     const { requests, watches, clock } = this.#ports;
     const renewal = await watches.share(this.id + JSON.stringify(more), () => {
       const { prefix, start, end } = this.#range;
-      const lingerMs = watches.lingerMs(this.id);
-      const value = toJsonBytes({ id: this.id, start, end, values: this.#values, lingerMs, isOver: false, ...more });
+      const [lingerMs, latest] = [watches.lingerMs(this.id), !this.#isEvery];
+      const value = toJsonBytes({
+        id: this.id,
+        start,
+        end,
+        values: this.#values,
+        latest,
+        lingerMs,
+        isOver: false,
+        ...more,
+      });
       const command = commandOf(this.#ensemble, "watch", prefix, { value });
       return requests.call(command, { timeoutMs: more.isOver === true ? goodbyeMs : timeoutMs }, (response) => {
         throwFailure(response, command);

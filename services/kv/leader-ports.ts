@@ -8,7 +8,7 @@ import type { PeerObjects } from "../peer/objects.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { Lease } from "../lease/lease.ts";
 import type { ModifierTable } from "./modifiers.ts";
-import type { PageCache } from "./page-cache.ts";
+import type { PageCache } from "../list/page-cache.ts";
 import type { Tombstone } from "./reaper.ts";
 
 export interface LeaderPorts {

@@ -42,9 +42,9 @@ import { fetchNewest } from "./fetch-newest.ts";
 import { type Lane, Lanes } from "./lanes.ts";
 import type { LeaderPorts } from "./leader-ports.ts";
 import type { Operation } from "./operation.ts";
-import { Lists } from "./lists.ts";
+import { Lists } from "../list/lists.ts";
 import { LockOperations } from "./lock-operations.ts";
-import { Watches } from "./watches.ts";
+import { Watches } from "../watch/watches.ts";
 import { checkQuorum, countQuorum } from "./quorum-questions.ts";
 import { Reaper } from "./reaper.ts";
 import { repairDivergent } from "./read-repair.ts";
@@ -134,6 +134,7 @@ export class KvLeader {
     });
     this.#expiries.start();
     const reading = {
+      unsettled: this.#unsettled,
       shown: this.#expiries.shown.bind(this.#expiries),
       hold: this.#hold.bind(this),
       answer: (operation: Operation, answer: Answer) => this.#withAuthority(answer, (sure) => operation.answer(sure)),
@@ -144,7 +145,6 @@ export class KvLeader {
       isSettled: (object) => this.#settlementOf(object) === "settled" && !this.#expiries.isOver(object),
     });
     this.#watches = new Watches({
-      unsettled: this.#unsettled,
       seq: () => this.#seq,
       settle: (key) => this.mend(key),
       whenLoaded: (operation, then) => this.#lists.whenLoaded(operation, then),
@@ -495,17 +495,18 @@ export class KvLeader {
 
   #replicate(object: StoredObject, deadline: number, purpose: Purpose, then: (end: ReplicationEnd) => void): void {
     const { key } = object;
-    if (purpose !== "resend" && !this.#ports.objects.write(object)) {
+    const present = purpose === "resend" ? null : this.#ports.objects.leaf(key);
+    if (present !== null && !this.#ports.objects.write(object, present)) {
       then("damaged");
       return this.#ports.treeDamaged(`the segment of key ${JSON.stringify(key)}`);
     }
     this.#unsettled.set(key, object.ballot.seq);
-    this.#lists.written(object);
+    if (present?.kind === "absent") this.#lists.created(key);
     this.#watches.written(object);
     const ended = (end: RoundEnd): void => {
       if (end === "met") {
         this.#unsettled.delete(key);
-        this.#lists.settled(object);
+        this.#lists.settled(key);
         if (purpose !== "restamp") this.#watches.settled(object, purpose === "expiry");
       } else this.#watches.doubted(key);
       then(end === "met" ? "met" : "doubt");

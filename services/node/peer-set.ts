@@ -14,9 +14,11 @@ import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { PeerHostOptions } from "../peer/host-options.ts";
 import { leaderLog } from "../peer/leader-log.ts";
-import { PageCache } from "../kv/page-cache.ts";
+import { backgroundWork } from "../list/key-index.ts";
+import { PageCache } from "../list/page-cache.ts";
 import { ElectionQueue, mostElections } from "../peer/election-queue.ts";
 import { PeerHost } from "../peer/peer-host.ts";
+import type { Pacer } from "../runtime/pacer.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 
@@ -57,10 +59,12 @@ export class PeerSet {
   readonly #running = new Map<EnsembleName, SupervisedPeer>();
   readonly #hosts = new Map<EnsembleName, PeerHost>();
   readonly #pages = new PageCache();
+  readonly #background: Pacer<() => void>;
   readonly #elections: ElectionQueue;
 
   constructor(options: PeerSetOptions) {
     this.#elections = new ElectionQueue(options.clock, options.random);
+    this.#background = backgroundWork(options.clock);
     this.#options = options;
   }
 
@@ -204,6 +208,7 @@ export class PeerSet {
       liveness,
       elections: this.#elections,
       pages: this.#pages,
+      background: this.#background,
       log,
       metrics,
       distrusted: this.#options.report().distrusted.get(label) ?? null,

@@ -4,10 +4,11 @@ import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { Clock, Log, Storage } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { ModifierTable } from "../kv/modifiers.ts";
-import type { PageCache } from "../kv/page-cache.ts";
+import type { PageCache } from "../list/page-cache.ts";
 import type { Liveness } from "../liveness/beats.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
+import type { Pacer } from "../runtime/pacer.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import type { ElectionQueue } from "./election-queue.ts";
 
@@ -22,6 +23,8 @@ export interface PeerHostOptions {
   readonly liveness: Liveness;
   readonly elections: ElectionQueue;
   readonly pages: PageCache;
+  /** Runs the work of key indexes that nobody waits for. */
+  readonly background?: Pacer<() => void>;
   readonly storage: Storage;
   readonly tracer: Tracer;
   readonly log: Log;

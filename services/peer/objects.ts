@@ -3,9 +3,10 @@ import { compareBallots } from "#machines/protocol/ballot";
 import { invariant } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { LeafEntry, StoredObject } from "#machines/protocol/object";
-import type { DamageReport, LeafResult, ReadResult, Storage } from "#machines/protocol/ports";
+import type { Clock, DamageReport, LeafResult, ReadResult, Storage } from "#machines/protocol/ports";
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/tree";
-import { RecentWrites, watchedKey } from "../kv/recent-writes.ts";
+import { RecentWrites, watchedKey } from "../watch/recent-writes.ts";
+import { backgroundWork, KeyIndex } from "../list/key-index.ts";
 import { isTombstoneHash } from "../storage/content-hash.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import { listEntries } from "../tree/listing.ts";
@@ -20,10 +21,29 @@ export class PeerObjects {
     return leaf.kind === "found" && !isTombstoneHash(leaf.entry.hash);
   });
 
-  constructor(ensemble: EnsembleName, storage: Storage, outbox: Outbox) {
+  readonly index: KeyIndex;
+
+  /** @param background runs the index's work that nobody waits for. */
+  constructor(
+    ensemble: EnsembleName,
+    storage: Storage,
+    outbox: Outbox,
+    clock: Clock,
+    background = backgroundWork(clock),
+  ) {
     this.#ensemble = ensemble;
     this.#storage = storage;
     this.#outbox = outbox;
+    this.index = new KeyIndex({
+      clock,
+      background,
+      leaf: (key) => this.leaf(key),
+      read: (key) => this.read(key),
+      keep: (bytes) => storage.keep?.(bytes) ?? null,
+      leaves: (after, limit) => this.leaves(after, limit),
+      scan: (keys, visit) => this.#durably(() => storage.scan?.(ensemble, keys, visit)),
+      found: (ballot) => this.recent.see(ballot),
+    });
   }
 
   read(key: string): ReadResult {
@@ -52,21 +72,24 @@ export class PeerObjects {
    */
   write(object: StoredObject, present = this.leaf(object.key)): boolean {
     if (present.kind === "damaged") return false;
-    if (present.kind === "found") {
+    if (present.kind === "found")
       invariant(compareBallots(object.ballot, present.entry.ballot) > 0, "a replica's ballots rise");
-      this.recent.see(present.entry.ballot);
-    }
-    this.replace(object);
+    this.replace(object, present);
     return true;
   }
 
   /** Stores a fetched object, whatever ballot the key has here: the exchange has decided. */
-  replace(object: StoredObject): void {
+  replace(object: StoredObject, present = this.leaf(object.key)): void {
+    if (present.kind === "found") this.recent.replace(present.entry, object);
     this.recent.add(object);
+    this.index.change(object.key, present, object);
     this.#outbox.writeObject(this.#ensemble, object);
   }
 
   remove(key: string): void {
+    const present = this.leaf(key);
+    if (present.kind === "found") this.recent.replace(present.entry, null);
+    this.index.change(key, present, null);
     this.#outbox.removeObject(this.#ensemble, key);
   }
 
@@ -84,6 +107,7 @@ export class PeerObjects {
   replaceSegment(segment: number, objects: readonly StoredObject[]): void {
     this.#outbox.dropSegment(this.#ensemble, segment);
     for (const object of objects) this.#outbox.writeObject(this.#ensemble, object);
+    this.index.rebuild();
   }
 
   /** A page of leaves, in the order of services/tree/listing, that includes every write collected before the call. */
@@ -93,16 +117,7 @@ export class PeerObjects {
       readPages: (level: number, indices: readonly number[]) => storage.pages(ensemble, level, indices),
       readSegments: (indices: readonly number[]) => storage.segments(ensemble, indices),
     };
-    return this.#durably(() => {
-      const entries = listEntries(tree, after, limit);
-      for (const { ballot } of entries) this.recent.see(ballot);
-      return entries;
-    });
-  }
-
-  /** `Storage.scan`. If it fails, reads of single keys say why. */
-  scan(from: string, to: string, limit: number): Promise<StoredObject[]> {
-    return attempt(() => this.#storage.scan?.(this.#ensemble, from, to, limit) ?? []).catch(() => []);
+    return this.#durably(() => listEntries(tree, after, limit));
   }
 
   /** Inner pages that include every write collected before the call; for another peer's question, or to compare with its answer. */
@@ -121,7 +136,8 @@ export class PeerObjects {
 
   /** What does not verify, once everything collected before the call is durable. */
   verify(): Promise<DamageReport> {
-    return this.#durably(() => this.#storage.verify(this.#ensemble));
+    // The check may rebuild the tree from older segments.
+    return this.#durably(() => this.#storage.verify(this.#ensemble).finally(() => this.index.rebuild()));
   }
 
   /** A store that throws rejects: whoever runs durable callbacks must not see it. */

@@ -92,7 +92,7 @@ export class PeerHost {
     this.self = self;
     this.label = peerLabel(ensemble, self);
     this.#nextKvReq = options.firstReq + kvReqs;
-    this.#objects = new PeerObjects(ensemble, storage, outbox);
+    this.#objects = new PeerObjects(ensemble, storage, outbox, clock, options.background);
     this.#lease = new Lease(clock, () => this.#beats.renew(this.#lease));
     this.#beats = new PeerBeats({
       liveness: options.liveness,
@@ -347,6 +347,7 @@ export class PeerHost {
     const found = storage.record(this.label);
     // A new peer has acknowledged nothing. So it holds all that it should, unless it found somebody else's data here.
     const isEmpty = storage.topHash(this.ensemble).every((byte) => byte === 0);
+    this.#objects.index.rebuild(isEmpty);
     const promised = members.includes(this.self) ? { ...noPromise, epoch: firstEpoch } : noPromise;
     const record = found ?? { promised, fact: initialFact(members), trusted: isEmpty, restartWaitMs: 0 };
     this.#saved = record;
@@ -369,8 +370,7 @@ export class PeerHost {
   }
 
   #ask({ req, to, ask }: AskParams): void {
-    this.#sentAt.push({ req, at: readInstant(this.#options.clock), ask });
-    if (this.#sentAt.length > sentRounds) this.#sentAt.shift();
+    if (this.#sentAt.push({ req, at: readInstant(this.#options.clock), ask }) > sentRounds) this.#sentAt.shift();
     const { ensemble, self: from } = this;
     const { outbox } = this.#options;
     // The spread comes last: with fields after it, V8 makes a hidden class for each object, which takes 50 times as long.
@@ -536,6 +536,7 @@ export class PeerHost {
     this.#gate = closedGate;
     this.#cancelExchange();
     this.#resign();
+    this.#objects.index.close();
     this.#changes.close();
     this.#leaseActor.stop();
     this.#actor.stop();

@@ -12,6 +12,7 @@
  *   objects/           LevelDB: o objects, s segments, n inner tree pages, t turns, c clean marker; its lock is the lock of the whole directory, held before the facts are read
  *   objects.damaged/   a LevelDB that could not be opened, set aside
  *   values/            the value log: large values
+ *   scratch            blocks for lists; it is unlinked as soon as it is open
  *   high-water         how far both had come
  *   owner              the process that holds the lock, for people
  */
@@ -19,7 +20,17 @@ import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { LeafEntry, StoredObject } from "#machines/protocol/object";
-import type { DamageReport, LeafResult, OpenReport, ReadResult, Storage, WriteBatch } from "#machines/protocol/ports";
+import type {
+  DamageReport,
+  Kept,
+  KeyScan,
+  LeafResult,
+  OpenReport,
+  ReadResult,
+  ScannedKey,
+  Storage,
+  WriteBatch,
+} from "#machines/protocol/ports";
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/tree";
 import type { Applied } from "../tree/forest.ts";
 import { segmentOf } from "../tree/shape.ts";
@@ -44,6 +55,7 @@ import { PeerRecords } from "./peer-records.ts";
 import { RecentObjects } from "./recent-objects.ts";
 import { orUndo, runAll } from "./run-all.ts";
 import { SaveFile, saveFileNames } from "./save-file.ts";
+import { ScratchFile } from "./scratch-file.ts";
 import type { StorageOptions } from "./storage-options.ts";
 import { checkTurns, encodeTurn, isFull, isTurnKey, type Turn, type TurnReport } from "./turn-log.ts";
 import { ValueLog } from "./value-log.ts";
@@ -86,6 +98,7 @@ export class LevelStorage implements Storage {
   readonly #overlay = new Overlay();
   #recent = new RecentObjects();
   readonly #peers: PeerRecords;
+  readonly #scratch: ScratchFile;
   #opened: Opened | undefined;
   #turn: Turn = { turn: -1, chain: 0 };
   /** The commit before; each waits for it. */
@@ -99,6 +112,7 @@ export class LevelStorage implements Storage {
 
   constructor(options: LevelStorageOptions) {
     this.#options = options;
+    this.#scratch = new ScratchFile(`${options.dir}/scratch`);
     this.#peers = new PeerRecords(options.cluster, options.node);
   }
 
@@ -176,8 +190,12 @@ export class LevelStorage implements Storage {
     return named.kind === "damaged" ? damagedTree(named) : named;
   }
 
-  scan(ensemble: EnsembleName, from: string, to: string, limit: number): Promise<StoredObject[]> {
-    return scanObjects(this.#needOpen().db, ensemble, from, to, limit);
+  scan(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void> {
+    return scanObjects(this.#needOpen().db, ensemble, keys, visit);
+  }
+
+  keep(bytes: Uint8Array): Kept | null {
+    return this.#opened === undefined ? null : this.#scratch.keep(bytes);
   }
 
   hasDamage(ensemble: EnsembleName): boolean {
@@ -239,6 +257,7 @@ export class LevelStorage implements Storage {
     const opened = this.#opened;
     if (opened === undefined) return;
     this.#opened = undefined;
+    this.#scratch.close();
     await runAll([
       () => opened.large.stopCompaction(),
       () => Promise.all([this.#tail, this.#ahead]),

@@ -5,8 +5,19 @@
 import { QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
+import { compareKeys, isBetween } from "#machines/protocol/key-order";
 import type { StoredObject } from "#machines/protocol/object";
-import type { DamageReport, LeafResult, OpenReport, ReadResult, Storage, WriteBatch } from "#machines/protocol/ports";
+import type {
+  DamageReport,
+  Kept,
+  KeyScan,
+  LeafResult,
+  OpenReport,
+  ReadResult,
+  ScannedKey,
+  Storage,
+  WriteBatch,
+} from "#machines/protocol/ports";
 import { type InnerPage, type SegmentPage, treeHeight, type TreeDamage, type TreeRead } from "#machines/protocol/tree";
 import { type Applied, Forest } from "../tree/forest.ts";
 import { MemoryPages } from "../tree/memory-pages.ts";
@@ -14,7 +25,7 @@ import { segmentOf } from "../tree/shape.ts";
 import { Tree, type TreeState } from "../tree/tree.ts";
 import { sameHash } from "./content-hash.ts";
 import { restoreSegment } from "./level-trees.ts";
-import { damagedTree, encodeObject, judge, objectKeyOf, placeName, soundObject } from "./object-codec.ts";
+import { damagedTree, encodeObject, judge, objectKeyOf, placeName, scannedKey, soundObject } from "./object-codec.ts";
 import { Overlay } from "./overlay.ts";
 import { PeerRecords } from "./peer-records.ts";
 import type { StorageOptions } from "./storage-options.ts";
@@ -63,6 +74,12 @@ export interface MemoryStorageOptions extends Omit<StorageOptions, "dir"> {
 interface PendingCommit {
   readonly apply: () => void;
   readonly reject: (reason: unknown) => void;
+}
+
+/** The entries of a map that a scan visits. */
+export function inScanOrder<T>(byKey: ReadonlyMap<string, T>, { start, end, reverse }: KeyScan): [string, T][] {
+  const inside = [...byKey].filter(([key]) => isBetween(key, start, end));
+  return inside.sort(([a], [b]) => (reverse ? compareKeys(b, a) : compareKeys(a, b)));
 }
 
 export class MemoryStorage implements Storage {
@@ -158,6 +175,16 @@ export class MemoryStorage implements Storage {
   leaf(ensemble: EnsembleName, key: string): LeafResult {
     const named = this.#tree(ensemble).get(key);
     return named.kind === "damaged" ? damagedTree(named) : named;
+  }
+
+  async scan(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void> {
+    const { objects } = this.#options.disk.dataOf(ensemble);
+    for (const [key, record] of inScanOrder(objects, keys))
+      if (!visit(scannedKey(key, objectKeyOf(ensemble, key), record))) return;
+  }
+
+  keep(bytes: Uint8Array): Kept {
+    return () => bytes;
   }
 
   topHash(ensemble: EnsembleName): Uint8Array {

@@ -7,11 +7,11 @@
  * Record: format, CRC-32, 0 tombstone or 1 value, epoch, seq (doubles), content hash, length of version (16 bits),
  * version, value. Kind 2 has a place in the value log instead of the value: file, offset, length (32 bits each).
  */
-import { type Ballot, sameBallot } from "#machines/protocol/ballot";
+import { type Ballot, sameBallot, zeroBallot } from "#machines/protocol/ballot";
 import { invariant } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/object";
-import type { ReadResult } from "#machines/protocol/ports";
+import type { ReadResult, ScannedKey } from "#machines/protocol/ports";
 import { treeHeight, type TreeDamage } from "#machines/protocol/tree";
 import { crcOfBytes, crcOfText, writeText } from "./bytes.ts";
 import { hasContentHash, sameHash } from "./content-hash.ts";
@@ -175,6 +175,14 @@ export function soundObject(
   const { version, value, hash } = decoded.value;
   if (hasContentHash(key, version, value, hash)) return decoded;
   return { ok: false, what: "the object's content does not have its hash" };
+}
+
+/** What a scan learns from a record. It does not read the value log. */
+export function scannedKey(key: string, objectKey: Buffer | string, record: Buffer): ScannedKey {
+  const sound = soundObject(key, objectKey, record);
+  if (sound.ok) return { key, ballot: sound.value.ballot, isDeleted: sound.value.value === null, object: sound.value };
+  const isLarge = placeIn(objectKey, record) !== undefined;
+  return { key, ballot: isLarge ? readBallot(record, objectEpochAt) : zeroBallot, isDeleted: false };
 }
 
 const damaged = (what: string): ReadResult => ({ kind: "damaged", part: "object", what });

@@ -11,7 +11,7 @@ import { treeHeight } from "#machines/protocol/tree";
 import type { MemberChange } from "#machines/protocol/views";
 import type { AskParams, AnswerParams } from "#machines/peer/types";
 import type { Sut, Wanted, PlanStep } from "#coverage/coverage";
-import { PageCache } from "#services/kv/page-cache";
+import { PageCache } from "#services/list/page-cache";
 import { bucketOf, Buckets, textOf } from "#services/liveness/commit-sums";
 import { Liveness } from "#services/liveness/beats";
 import { Outbox } from "#services/runtime/outbox";

@@ -9,7 +9,6 @@ import type { Operation } from "#services/kv/operation";
 import type { Lane } from "#services/kv/lanes";
 import type { ReplicaPorts } from "#services/kv/replica";
 import type { RoundEnd, RoundTask } from "#services/kv/rounds";
-import type { Outbox } from "#services/runtime/outbox";
 import { replace, type Plant } from "../plant.ts";
 import { withoutRisingBallots } from "./rising-ballots.ts";
 import { firstSeeds, isOf, isReply, scripted, withCommits } from "../script.ts";
@@ -156,10 +155,9 @@ const r7Pending: Plant = {
       PeerObjects: class extends original.PeerObjects {
         readonly #ensemble: string;
         readonly #storage: Storage;
-        constructor(ensemble: string, storage: Storage, outbox: Outbox) {
-          super(ensemble, storage, outbox);
-          this.#ensemble = ensemble;
-          this.#storage = storage;
+        constructor(...parts: ConstructorParameters<Objects["PeerObjects"]>) {
+          super(...parts);
+          [this.#ensemble, this.#storage] = parts;
         }
         override read(key: string): ReturnType<Storage["read"]> {
           ran();

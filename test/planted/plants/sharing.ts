@@ -10,9 +10,9 @@ type LockOperations = typeof import("#services/kv/lock-operations");
 type Expiries = typeof import("#services/kv/expiries");
 type ExpiryPorts = import("#services/kv/expiries").ExpiryPorts;
 type Features = typeof import("#services/node/peer-messages");
-type KeyIndex = typeof import("#services/kv/key-index");
-type RecentWrites = typeof import("#services/kv/recent-writes");
-type Lists = typeof import("#services/kv/lists");
+type KeyIndex = typeof import("#services/list/key-index");
+type RecentWrites = typeof import("#services/watch/recent-writes");
+type Lists = typeof import("#services/list/lists");
 type WatchMessages = typeof import("#machines/protocol/watch");
 type ClientWatch = typeof import("#services/client/watch");
 
@@ -155,7 +155,7 @@ export const w5: Plant = {
   name: "W5",
   what: "a new leader says that a watch has missed nothing of the leader before",
   variant: [
-    replace<RecentWrites>("#services/kv/recent-writes", (original, ran) => ({
+    replace<RecentWrites>("#services/watch/recent-writes", (original, ran) => ({
       RecentWrites: class extends original.RecentWrites {
         override after(): [] {
           ran();
@@ -178,7 +178,7 @@ export const s1: Plant = {
   name: "S1",
   what: "a cached page is sent although one of its keys has changed",
   variant: [
-    replace<KeyIndex>("#services/kv/key-index", (original, ran) => ({
+    replace<KeyIndex>("#services/list/key-index", (original, ran) => ({
       KeyIndex: class extends original.KeyIndex {
         override mayHaveChanged(): boolean {
           ran();
@@ -194,11 +194,11 @@ export const s1: Plant = {
 
 export const s2: Plant = {
   name: "S2",
-  what: "a list does not know the keys that were written since the first list",
+  what: "a list leaves out keys that were created since the first list",
   variant: [
-    replace<Lists>("#services/kv/lists", (original, ran) => ({
+    replace<Lists>("#services/list/lists", (original, ran) => ({
       Lists: class extends original.Lists {
-        override written(): void {
+        override settled(): void {
           ran();
         }
       },

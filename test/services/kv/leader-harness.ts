@@ -3,7 +3,7 @@ import type { PeerId } from "#machines/protocol/identifiers";
 import type { ClientOp, ClientRequest, ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
-import { PageCache } from "#services/kv/page-cache";
+import { PageCache } from "#services/list/page-cache";
 import type { Answer } from "#services/kv/answers";
 import { KvLeader } from "#services/kv/leader";
 import type { Tombstone } from "#services/kv/reaper";
@@ -56,7 +56,7 @@ export class LeaderHarness {
     this.settings = makeSettings(settings);
     this.storage.instant = true;
     const outbox = quietOutbox(this.storage, this.clock, this.bus);
-    this.objects = new PeerObjects("demo", this.storage, outbox);
+    this.objects = new PeerObjects("demo", this.storage, outbox, this.clock);
     this.leader = new KvLeader({
       pages: new PageCache(),
       previousEpoch: leaderEpoch - 1,

@@ -1,5 +1,5 @@
 /** The leader's data plane. Source: PROTOCOL R1, R2, R6, R8, R17, R18, R19; HAZARDS P4, P6, P11, P14, P15, P16. */
-import { beforeEach, describe, expect, it, vi } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { objectOf } from "../core/fakes.ts";
 import { LeaderHarness, leaderEpoch } from "./leader-harness.ts";
 
@@ -419,22 +419,6 @@ describe("an epoch that is over", () => {
     x.submit("list", "", { value: new TextEncoder().encode(everything) });
     await x.clock.settle();
     expect([x.said(), x.treeDamages.length]).toEqual([["list:UNAVAILABLE"], 1]);
-  });
-
-  it("reads for a page what it contains: no other keys, and each tombstone once (S3)", async () => {
-    for (let seq = 1000; seq < 2000; seq += 1) {
-      const object = objectOf(`k${seq}`, leaderEpoch, seq);
-      x.storage.objects.set(object.key, seq % 10 === 0 ? object : { ...object, value: null });
-    }
-    const read = vi.spyOn(x.objects, "read");
-    const readsOf = async (prefix: string): Promise<number> => {
-      read.mockClear();
-      x.renew();
-      x.submit("list", prefix, { value: Buffer.from(JSON.stringify({ ...JSON.parse(everything), limit: 1000 })) });
-      await x.clock.settle();
-      return read.mock.calls.length;
-    };
-    expect([await readsOf("k15"), await readsOf("k150"), await readsOf("k150")]).toEqual([100, 1, 0]);
   });
 
   it("ends when its numbers are used up: fencing tokens have 32 bits for them", async () => {

@@ -41,7 +41,7 @@ beforeEach(() => {
   maxReplyBytes = 100_000;
   const outbox = quietOutbox(storage, clock);
   ports = {
-    objects: new PeerObjects("demo", storage, outbox),
+    objects: new PeerObjects("demo", storage, outbox, clock),
     gate: () => gate,
     reply: (_to, _req, body) => void replies.push(body),
     damaged: (reason) => void damage.push(reason),

@@ -2,9 +2,9 @@
 import { expect, it } from "vitest";
 import type { Answer } from "#services/kv/answers";
 import { nobodysGet } from "#services/kv/answers";
-import { RecentWrites } from "#services/kv/recent-writes";
+import { RecentWrites } from "#services/watch/recent-writes";
 import { Shares } from "#services/kv/shares";
-import { Watches } from "#services/kv/watches";
+import { Watches } from "#services/watch/watches";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { objectOf } from "../core/fakes.ts";
 

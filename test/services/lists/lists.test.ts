@@ -1,31 +1,7 @@
 /** Lists over whole nodes in virtual time. The rules S1 to S4 are those of docs/LISTS.md. */
 import { describe, expect, it } from "vitest";
 import { decodePage, encodePage, openPage, type PageReader } from "#machines/protocol/list";
-import { KeyIndex } from "#services/kv/key-index";
-import fc from "fast-check";
 import { clientOf, codeOf, ended, serving } from "../locks/clients.ts";
-
-const byBytes = (a: string, b: string): number => Buffer.from(a).compare(Buffer.from(b));
-
-it("the index keeps keys in the order of their UTF-8 bytes, and knows where they have changed", () => {
-  const short = fc.string({ unit: "binary", minLength: 1, maxLength: 4 });
-  const text = fc.tuple(short, fc.constantFrom(1, 1, 9, 64)).map(([part, times]) => part.repeat(times));
-  fc.assert(
-    fc.property(fc.array(text, { maxLength: 80, size: "max" }), text, text, (added, start, end) => {
-      const [index, model] = [new KeyIndex(), new Map<string, number>()];
-      for (const [seq, key] of [...added, ...added].entries()) {
-        const { revision } = index;
-        if (model.has(key) && seq % 2 === 0 && model.delete(key)) index.delete(key);
-        else if (model.set(key, seq).has(key)) index.set(key, { epoch: 1, seq });
-        expect([revision, index.revision].map((since) => index.mayHaveChanged(key, key, since))).toEqual([true, false]);
-      }
-      const keys = [...model.keys()].filter((key) => byBytes(key, start) >= 0 && byBytes(key, end) < 0).sort(byBytes);
-      const sorted = keys.map((key) => ({ key, epoch: 1, seq: model.get(key) }));
-      expect(index.range(start, end, 100, false)).toEqual(sorted);
-      expect(index.range(start, end, 7, true)).toEqual(sorted.toReversed().slice(0, 7));
-    }),
-  );
-});
 
 it.each([true, false])("a page comes back from its bytes; joined head: %s", (isJoined) => {
   const entries = [Uint8Array.of(1, 2), null].map((value, n) => ({ key: `😀${n}`, version: `1.${n}`, value }));

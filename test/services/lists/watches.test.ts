@@ -1,7 +1,7 @@
 /** Watches over whole nodes in virtual time. The rules W1 to W7 are those of docs/LISTS.md. */
 import { describe, expect, it } from "vitest";
 import type { Watch } from "#services/client/public-types";
-import { History, mostChanges } from "#services/kv/history";
+import { History, mostChanges } from "#services/watch/history";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 
 /** What a watch has told: `key=value`, `-key`, `synced` and `reset`. */

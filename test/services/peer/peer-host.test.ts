@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { ClientRequest, PeerMessage, Reply } from "#machines/protocol/messages";
 import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
-import { PageCache } from "#services/kv/page-cache";
+import { PageCache } from "#services/list/page-cache";
 import type { Answer } from "#services/kv/answers";
 import { Liveness } from "#services/liveness/beats";
 import type { Outbox } from "#services/runtime/outbox";

@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
+import type { ScannedKey } from "#machines/protocol/ports";
 import { checkStore } from "#services/storage/check/store-check";
 import type { Files } from "#services/storage/files";
 import { LargeValues } from "#services/storage/large-values";
@@ -116,9 +117,13 @@ it.each([
   expect((await store.verify("demo")).keys.toSorted()).toEqual(keys);
 });
 
-it("a scan reads about 256 KiB of them, in both directions", async () => {
+it("a scan gives their keys and ballots without reading them, in both directions", async () => {
   await Promise.all(Array.from("abcdefghi", (key) => put(key, key)));
-  const scan = async (from: string, to: string) =>
-    (await store.scan("demo", from, to, 100)).map(({ key }) => key).join("");
-  expect([await scan("a", "z"), await scan("d", "b")]).toEqual(["abcdefg", "dcb"]);
+  const scan = async (start: string, end: string, reverse: boolean) => {
+    const found: ScannedKey[] = [];
+    await store.scan("demo", { start, end, reverse }, (one) => found.push(one) < 7);
+    expect(found.filter(({ object, ballot }) => object !== undefined || ballot.epoch === 0)).toEqual([]);
+    return found.map(({ key }) => key).join("");
+  };
+  expect([await scan("a", "z", false), await scan("b", "e", true)]).toEqual(["abcdefg", "dcb"]);
 });

@@ -3,9 +3,10 @@
  * See docs/decisions/0023-watches.md.
  */
 import { type Ballot, compareBallots, zeroBallot } from "#machines/protocol/ballot";
-import type { StoredObject } from "#machines/protocol/object";
+import type { LeafEntry, StoredObject } from "#machines/protocol/object";
+import { isTombstoneHash } from "../storage/content-hash.ts";
 import { Recent } from "../tree/recent.ts";
-import { versionOf } from "./answers.ts";
+import { versionOf } from "../kv/answers.ts";
 
 /** While an ensemble has this key, somebody may watch, and its members keep their last writes. */
 export const watchedKey = "\u0000watched";
@@ -21,9 +22,9 @@ export class RecentWrites {
   #isWatched: boolean | undefined;
   /** By ballot. */
   #writes: Recent<string, Write> | null = null;
-  /** Of a leader: its epoch, and the newest ballot of an earlier one that it has seen in its store. */
-  #epoch = 0;
-  #newestOld = zeroBallot;
+  /** The newest ballot that the store has had, and the newest one of an earlier epoch. */
+  #newest = zeroBallot;
+  #newestBefore = zeroBallot;
 
   constructor(hasWatchedKey: () => boolean) {
     this.#hasWatchedKey = hasWatchedKey;
@@ -35,6 +36,7 @@ export class RecentWrites {
   }
 
   add({ key, value, version, ballot }: Write): void {
+    this.see(ballot);
     if (key === watchedKey) this.#isWatched = value !== null;
     this.#writes = this.isWatched ? (this.#writes ?? new Recent(generationBytes, generationBytes)) : null;
     // A copy: the value may be a small part of a large frame.
@@ -45,22 +47,32 @@ export class RecentWrites {
     );
   }
 
-  lead(epoch: number): void {
-    this.#epoch = epoch;
-    this.#newestOld = zeroBallot;
+  /** A write takes the place of this entry, or it is removed. */
+  replace({ ballot, hash }: LeafEntry, next: Write | null): void {
+    this.see(ballot);
+    const isGivenUp = next === null ? !isTombstoneHash(hash) : compareBallots(next.ballot, ballot) < 0;
+    if (isGivenUp) this.#writes?.delete(versionOf(ballot));
+  }
+
+  /** A new leader reads the key again: a repair may have changed it. */
+  lead(): void {
     this.#isWatched = undefined;
   }
 
   /** The store has an object of this ballot, or has had it until now. */
   see(ballot: Ballot): void {
-    if (ballot.epoch < this.#epoch && compareBallots(ballot, this.#newestOld) > 0) this.#newestOld = ballot;
+    if (ballot.epoch > this.#newest.epoch) this.#newestBefore = this.#newest;
+    if (compareBallots(ballot, this.#newest) > 0) this.#newest = ballot;
+    else if (ballot.epoch < this.#newest.epoch && compareBallots(ballot, this.#newestBefore) > 0)
+      this.#newestBefore = ballot;
   }
 
   /** All writes between this ballot and the leader's own epoch; null if one is missing. The leader must have seen each of its keys. */
-  after({ epoch, seq }: Ballot): Write[] | null {
-    if (this.#newestOld.epoch > epoch) return null;
+  after({ epoch, seq }: Ballot, ownEpoch: number): Write[] | null {
+    const newestOld = this.#newest.epoch < ownEpoch ? this.#newest : this.#newestBefore;
+    if (newestOld.epoch > epoch) return null;
     const writes: Write[] = [];
-    for (let next = seq + 1; compareBallots({ epoch, seq: next }, this.#newestOld) <= 0; next += 1) {
+    for (let next = seq + 1; compareBallots({ epoch, seq: next }, newestOld) <= 0; next += 1) {
       const write = this.#writes?.get(versionOf({ epoch, seq: next }));
       if (write === undefined) return null;
       writes.push(write);

@@ -3,18 +3,18 @@ import { Recent } from "../tree/recent.ts";
 
 export interface CachedPage {
   readonly bytes: Uint8Array;
-  /** It is good until a key from `first` to `last` changes after this revision of the index. */
-  readonly first: string;
-  readonly last: string;
+  /** It is good until a key from `start` up to `end` changes after this revision of the index. */
+  readonly start: string;
+  readonly end: string;
   readonly revision: number;
 }
 
 /** The cache holds up to twice as much. */
-const generationBytes = 16 * 2 ** 20;
+const generationBytes = 2 * 2 ** 20;
 const pageOverhead = 500;
 
 export class PageCache {
-  readonly #pages = new Recent<string, CachedPage>(generationBytes);
+  readonly #pages = new Recent<string, CachedPage>(generationBytes, generationBytes / 4);
   #owners = 0;
 
   /** A number that begins the names of one leader's pages. */

@@ -6,11 +6,11 @@ export interface Pace {
   readonly perMs: number;
   /** Most tasks between two pauses. */
   readonly atOnce: number;
+  /** Most tasks that a quiet time saves up. */
+  readonly saved: number;
 }
 
 const pauseMs = 2;
-/** Tokens are saved for so long. */
-const savedMs = 500;
 
 export class Pacer<T> {
   readonly #clock: Clock;
@@ -34,6 +34,10 @@ export class Pacer<T> {
     if (this.#timer === null) this.#work();
   }
 
+  delete(task: T): void {
+    if (this.#waiting.delete(task) && this.#waiting.size === 0) this.clear();
+  }
+
   /** Drops all waiting tasks, and leaves no timer. */
   clear(): void {
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
@@ -42,10 +46,10 @@ export class Pacer<T> {
   }
 
   #work(): void {
-    const { perMs, atOnce } = this.#pace;
+    const { perMs, atOnce, saved } = this.#pace;
     const now = this.#clock.now();
     if (this.#timer !== null || now - this.#filledAtMs >= pauseMs) {
-      this.#tokens = Math.min(perMs * savedMs, this.#tokens + perMs * (now - this.#filledAtMs));
+      this.#tokens = Math.min(saved, this.#tokens + perMs * (now - this.#filledAtMs));
       this.#leftUntilPause = atOnce;
       this.#filledAtMs = now;
     }
@@ -56,6 +60,7 @@ export class Pacer<T> {
       this.#waiting.delete(task);
       this.#run(task);
     }
-    this.#timer = this.#waiting.size === 0 ? null : this.#clock.setTimer(() => this.#work(), pauseMs);
+    const waitMs = Math.max(pauseMs, Math.ceil((1 - this.#tokens) / perMs));
+    this.#timer = this.#waiting.size === 0 ? null : this.#clock.setTimer(() => this.#work(), waitMs);
   }
 }

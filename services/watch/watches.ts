@@ -5,7 +5,6 @@
  * ask the history. If that does not have the changes, they compare all keys.
  */
 import {
-  type Change,
   frontierKey,
   type KeyChange,
   mostLingerMs,
@@ -14,17 +13,16 @@ import {
   type WatchAnswer,
   type WatchRequest,
 } from "#machines/protocol/watch";
-import { firstUserKey, isData, toJsonBytes } from "#machines/protocol/lock";
+import { isData, toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import { type Answer, unavailable, versionOf } from "./answers.ts";
-import { FanOut } from "./fan-out.ts";
+import { type Answer, unavailable, versionOf } from "../kv/answers.ts";
+import { FanOut, type Receiver, shownTo, type WatchFilter } from "./fan-out.ts";
 import { History } from "./history.ts";
-import type { Operation } from "./operation.ts";
+import type { Operation } from "../kv/operation.ts";
 import { inheritedChanges, type InheritedPorts } from "./inherited-changes.ts";
 import { watchedKey } from "./recent-writes.ts";
-import { Shares } from "./shares.ts";
-import { compareKeys } from "#machines/protocol/key-order";
+import { Shares } from "../kv/shares.ts";
 import type { InFlight } from "../runtime/in-flight.ts";
 
 /** In the place of a value: it was deleted since its time was over. */
@@ -32,7 +30,6 @@ const expired = Uint8Array.of(1);
 
 export interface WatchPorts extends InheritedPorts {
   readonly clock: Clock;
-  readonly epoch: number;
   /** The seq of the last write that was begun, and by key those that no quorum has yet. */
   seq(): number;
   readonly unsettled: Pick<InFlight<string, number>, "keys" | "values">;
@@ -46,17 +43,8 @@ export interface WatchPorts extends InheritedPorts {
   settle(key: string): void;
 }
 
-interface Watcher {
-  readonly id: string;
+interface Watcher extends Receiver {
   readonly user: string;
-  prefix: string;
-  start: string;
-  end: string;
-  values: boolean;
-  tell: (change: Omit<Change, "ensemble">) => void;
-  /** Changes that it was told of. */
-  count: number;
-  lingerMs: number;
   untilMs: number;
 }
 
@@ -76,8 +64,6 @@ export class Watches {
   readonly #shares = new Shares(mostWatchers);
   readonly #fanOut: FanOut;
   #timer: TimerHandle | null = null;
-  /** No watcher was told a higher one. */
-  #highestCount = 0;
   /** Null while nobody needs it. */
   #history: History | null = null;
   #bytesSinceFrontier = 0;
@@ -89,7 +75,7 @@ export class Watches {
   constructor(ports: WatchPorts) {
     this.#ports = ports;
     this.#fanOut = new FanOut(ports.clock, ports.epoch);
-    ports.objects.recent.lead(ports.epoch);
+    ports.objects.recent.lead();
     this.#historyUntilMs = ports.clock.now() + historyMs;
     this.#historyName = `${ports.epoch.toString(36)}-${Math.floor(ports.clock.wall()).toString(36)}`;
   }
@@ -113,39 +99,42 @@ export class Watches {
         version: "",
         message: "the watch is malformed",
       });
-    const { id, start, end, values, isOver } = wanted;
+    const { id, start, end, values, latest = false, isOver } = wanted;
+    const filter = { prefix: key, start, end, values, latest };
     if (isOver) this.#drop(id);
-    let watcher = this.#watchers.get(id);
-    // Now: this request may come from somebody else, and its answer counts these changes.
-    if (watcher !== undefined) this.#fanOut.send(watcher);
-    if (watcher === undefined && !isOver) {
-      if (!this.#shares.take(user)) return operation.answer(unavailable("there are too many watchers"));
-      // Who was forgotten meanwhile sees by the higher count that it has missed something.
-      this.#highestCount += 1;
-      const { tellChange: tell } = operation;
-      const count = this.#highestCount;
-      watcher = { id, user, prefix: key, start, end, values, tell, count, lingerMs: 0, untilMs: 0 };
-      this.#watchers.set(id, watcher);
-      // A write in doubt would hold the frontier back.
-      if (this.#watchers.size === 1) for (const open of this.#ports.unsettled.keys()) this.doubted(open);
+    else {
+      const watcher = this.#watchers.get(id) ?? this.#add(id, user, operation.tellChange);
+      if (watcher === null) return operation.answer(unavailable("there are too many watchers"));
+      // Now: this request may come from somebody else, and its answer counts these changes.
+      this.#fanOut.send(watcher);
+      // This request is the one whose rights were checked.
+      this.#fanOut.subscribe(watcher, filter);
+      watcher.send = operation.tellChange;
+      watcher.lingerMs = Math.min(wanted.lingerMs ?? 0, mostLingerMs);
+      watcher.untilMs = this.#ports.clock.now() + keptMs;
+      this.#keepHistory();
     }
-    // The selection too: this request is the one whose rights were checked.
-    if (watcher !== undefined)
-      Object.assign(watcher, {
-        ...{ prefix: key, start, end, values, tell: operation.tellChange },
-        lingerMs: Math.min(wanted.lingerMs ?? 0, mostLingerMs),
-        untilMs: this.#ports.clock.now() + keptMs,
-      });
-    if (!isOver) this.#keepHistory();
-    return this.#answer(operation, wanted);
+    return this.#answer(operation, wanted, filter);
   }
 
-  #answer(operation: Operation, { id, start, end, values, since, inherit }: WatchRequest): void {
-    const show = (change: KeyChange) => shownTo({ prefix: operation.request.key, start, end, values }, change);
+  /** Null if the user has too many. */
+  #add(id: string, user: string, send: Watcher["send"]): Watcher | null {
+    if (!this.#shares.take(user)) return null;
+    const watcher = { id, user, send, count: this.#fanOut.nextCount(), lingerMs: 0, untilMs: 0 };
+    this.#watchers.set(id, watcher);
+    // A write in doubt would hold the frontier back.
+    if (this.#watchers.size === 1) for (const open of this.#ports.unsettled.keys()) this.doubted(open);
+    return watcher;
+  }
+
+  #answer(operation: Operation, { id, since, inherit }: WatchRequest, filter: WatchFilter): void {
+    const show = (change: KeyChange) => shownTo(filter, change);
     const answer = (missed?: Pick<WatchAnswer, "missed" | "position"> | null): void => {
-      const count = this.#watchers.get(id)?.count ?? 0;
+      const watcher = this.#watchers.get(id);
+      // The count must include all changes up to the position. Some may have come while the inherited ones were settled.
+      if (watcher !== undefined) this.#fanOut.send(watcher);
       const told: WatchAnswer = {
-        count,
+        count: watcher?.count ?? 0,
         history: this.#historyName,
         position: this.#position,
         progress: this.#progress(),
@@ -184,7 +173,7 @@ export class Watches {
     const change = { key, version, isDeleted, value, position: this.#position };
     this.#history.add(change);
     this.#forgetLater();
-    for (const watcher of this.#watchers.values()) this.#tell(watcher, shownTo(watcher, change));
+    this.#fanOut.add(change);
   }
 
   /** Answers at once, unless it is a client's write and many changes wait to be sent. */
@@ -221,14 +210,7 @@ export class Watches {
       value,
       position: this.#position,
     };
-    for (const watcher of this.#watchers.values()) this.#tell(watcher, change);
-  }
-
-  #tell(watcher: Watcher, change: KeyChange | null): void {
-    if (change === null) return;
-    watcher.count += 1;
-    this.#highestCount = Math.max(this.#highestCount, watcher.count);
-    this.#fanOut.add(watcher, change);
+    this.#fanOut.add(change);
   }
 
   doubted(key: string): void {
@@ -238,7 +220,7 @@ export class Watches {
   #drop(id: string): void {
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return;
-    this.#fanOut.send(watcher);
+    this.#fanOut.unsubscribe(watcher);
     this.#shares.give(watcher.user);
     this.#watchers.delete(id);
   }
@@ -255,17 +237,4 @@ export class Watches {
   #forgetLater(): void {
     this.#timer ??= this.#ports.clock.setTimer(() => this.#forget(), keptMs);
   }
-}
-
-type Selection = Pick<Watcher, "prefix" | "start" | "end" | "values">;
-
-function shownTo(selection: Selection, change: KeyChange): KeyChange | null {
-  if (!isWatched(selection, change.key)) return null;
-  return selection.values || change.isDeleted ? change : { ...change, value: null };
-}
-
-function isWatched({ prefix, start, end }: Selection, key: string): boolean {
-  return (
-    key.startsWith(prefix) && compareKeys(key, start || firstUserKey) >= 0 && (end === "" || compareKeys(key, end) < 0)
-  );
 }

@@ -2,13 +2,14 @@
 import { isData } from "#machines/protocol/lock";
 import { compareVersions, type KeyChange, type MissedChange, type Progress } from "#machines/protocol/watch";
 import type { PeerObjects } from "../peer/objects.ts";
-import { type Answer, versionOf } from "./answers.ts";
+import { type Answer, versionOf } from "../kv/answers.ts";
 import { firstOf } from "./history.ts";
-import { type Hold, holdAll } from "./operation.ts";
+import { type Hold, holdAll } from "../kv/operation.ts";
 import type { Write } from "./recent-writes.ts";
 
 export interface InheritedPorts {
   readonly objects: Pick<PeerObjects, "recent">;
+  readonly epoch: number;
   /** The last epoch before this one in which a quorum can have stored a write. */
   readonly previousEpoch: number;
   readonly hold: Hold;
@@ -29,7 +30,7 @@ export function inheritedChanges(
   deadline: number,
   then: (inherited: Inherited) => void,
 ): void {
-  const all = epoch === ports.previousEpoch ? ports.objects.recent.after({ epoch, seq: frontier }) : null;
+  const all = epoch === ports.previousEpoch ? ports.objects.recent.after({ epoch, seq: frontier }, ports.epoch) : null;
   if (all === null) return then(null);
   // An object that has only got a new ballot is no change.
   const writes = all.filter(({ key, version, ballot }) => isData(key) && version === versionOf(ballot));

@@ -1,0 +1,69 @@
+/**
+ * Keeps bytes outside the process's memory, for as long as there is room: `Storage.keep`. The file is a ring, so new bytes overwrite the oldest.
+ * It has no name and is never synced. Nothing of it outlives the process.
+ */
+import { closeSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
+import { crc32 } from "node:zlib";
+import type { Kept } from "#machines/protocol/ports";
+
+const defaultBytes = 256 * 2 ** 20;
+
+export class ScratchFile {
+  readonly #path: string;
+  readonly #size: number;
+  /** Null until the first write. */
+  #descriptor: number | null = null;
+  /** Bytes that were ever written, with the gaps at the end of the ring. */
+  #written = 0;
+
+  constructor(path: string, size = defaultBytes) {
+    this.#path = path;
+    this.#size = size;
+  }
+
+  /** Null if the disk refuses. Then the whole file is given up, because the store needs the space more. */
+  keep(bytes: Uint8Array): Kept | null {
+    const { length } = bytes;
+    if ((this.#written % this.#size) + length > this.#size) this.#written = this.#nextRound();
+    const [position, checksum] = [this.#written, crc32(bytes)];
+    this.#written += length;
+    try {
+      if (this.#descriptor === null) {
+        this.#descriptor = openSync(this.#path, "w+", 0o600);
+        unlinkSync(this.#path);
+      }
+      if (writeSync(this.#descriptor, bytes, 0, length, position % this.#size) === length)
+        return this.#read.bind(this, position, length, checksum);
+    } catch {
+      // As for a short write.
+    }
+    this.close();
+    return null;
+  }
+
+  close(): void {
+    const descriptor = this.#descriptor;
+    this.#descriptor = null;
+    this.#written = this.#nextRound() + this.#size;
+    try {
+      if (descriptor !== null) closeSync(descriptor);
+    } catch {
+      // It holds nothing that is needed.
+    }
+  }
+
+  #nextRound(): number {
+    return Math.ceil(this.#written / this.#size) * this.#size;
+  }
+
+  #read(position: number, length: number, checksum: number): Uint8Array | null {
+    if (this.#descriptor === null || this.#written - position > this.#size) return null;
+    const bytes = Buffer.allocUnsafe(length);
+    try {
+      const read = readSync(this.#descriptor, bytes, 0, length, position % this.#size);
+      return read === length && crc32(bytes) === checksum ? bytes : null;
+    } catch {
+      return null;
+    }
+  }
+}

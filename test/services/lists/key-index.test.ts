@@ -1,0 +1,181 @@
+/** The key index over a real LevelDB, against a Map. Writes go on while it builds, reads and splits. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { systemClock } from "#cli/wiring/system-ports";
+import { afterAllKeys, compareKeys, isBetween } from "#machines/protocol/key-order";
+import type { SpanSum } from "#machines/protocol/list";
+import type { StoredObject } from "#machines/protocol/object";
+import type { KeySlice } from "#services/list/key-slice";
+import { isBoundary, KeySum } from "#services/list/key-sum";
+import { PeerObjects } from "#services/peer/objects";
+import type { Outbox } from "#services/runtime/outbox";
+import { openLevel } from "#services/storage/level-db";
+import { LevelStorage } from "#services/storage/level-storage";
+import { nodeFiles } from "#services/storage/node-files";
+import { encodeObject, objectKeyOf } from "#services/storage/object-codec";
+import { objectOf, quietOutbox } from "../core/fakes.ts";
+import { seededRandom } from "../node/cluster.ts";
+
+const model = new Map<string, StoredObject>();
+let dir: string;
+let storage: LevelStorage;
+let outbox: Outbox;
+let objects: PeerObjects;
+let seq = 0;
+
+async function open(): Promise<void> {
+  storage = new LevelStorage({ dir, cluster: "c", node: "n1", files: nodeFiles, processId: 1 });
+  await storage.open();
+  outbox = quietOutbox(storage, systemClock);
+  objects = new PeerObjects("demo", storage, outbox, systemClock);
+  objects.index.rebuild(model.size === 0);
+}
+
+async function close(): Promise<void> {
+  objects.index.close();
+  await outbox.drained();
+  await storage.close();
+}
+
+beforeEach(async () => {
+  dir = mkdtempSync(join(tmpdir(), "quorate-index-"));
+  model.clear();
+  await open();
+});
+
+afterEach(async () => {
+  await close();
+  rmSync(dir, { recursive: true });
+});
+
+function write(key: string, text: string | null = "v"): void {
+  const object = objectOf(key, 1, (seq += 1), text);
+  model.set(key, object);
+  objects.write(object);
+}
+
+/** Reads a slice, and checks it in the turn in which it arrives. */
+function read(start: string, end: string, reverse = false): Promise<KeySlice> {
+  const request = { start, end, reverse, limit: 1000, maxBytes: 2000, unsettled: () => [], settledEpoch: () => 0 };
+  return new Promise<{ slice: KeySlice; found: string[]; stored: string[] }>((resolve, reject) => {
+    const use = (slice: KeySlice): void => {
+      objects.index.release(slice);
+      const inside = [...model.values()].filter(({ key }) => isBetween(key, slice.start, slice.end));
+      inside.sort((a, b) => compareKeys(a.key, b.key));
+      resolve({
+        slice,
+        found: slice.keys().map(({ key, ballot, isDeleted }) => `${key} ${ballot.seq} ${isDeleted}`),
+        stored: inside.map(({ key, ballot, value }) => `${key} ${ballot.seq} ${value === null}`),
+      });
+    };
+    objects.index.read(request, use, reject);
+  }).then(({ slice, found, stored }) => {
+    expect(found).toEqual(stored);
+    return slice;
+  });
+}
+
+async function readAll(reverse = false): Promise<void> {
+  for (let [start, end] = ["", afterAllKeys]; start !== end;) {
+    const slice = await read(start, end, reverse);
+    expect(reverse ? slice.end : slice.start).toBe(reverse ? end : start);
+    [start, end] = reverse ? [start, slice.start] : [slice.end, end];
+  }
+}
+
+const keys = Array.from({ length: 3000 }, (_, n) => `${["a", "\uffee", "\u{1f600}"][n % 3]}${n}`);
+
+it.each([1, 2, 3])("has each key while others are written, without the tree's help (S2); seed %i", async (seed) => {
+  const random = seededRandom(seed * 7919);
+  for (const key of keys) if (random.below(4) > 0) write(key);
+  let isOver = false;
+  const writing = (async () => {
+    while (!isOver) {
+      for (let n = 0; n < 10; n += 1) {
+        const key = keys[random.below(keys.length)] ?? "";
+        if (random.below(3) > 0) write(key, random.below(4) > 0 ? "value" : null);
+        else if (model.delete(key)) objects.remove(key);
+      }
+      await new Promise(setImmediate);
+    }
+  })();
+  const leaves = vi.spyOn(objects, "leaves");
+  try {
+    for (const reverse of [false, true, false]) {
+      await new Promise<void>((resolve, reject) => objects.index.whenReady(resolve, reject));
+      leaves.mockClear();
+      await readAll(reverse);
+      expect(leaves).not.toHaveBeenCalled();
+      objects.index.rebuild();
+    }
+  } finally {
+    isOver = true;
+    await writing;
+  }
+});
+
+it.each(["lost", "flipped", "old", "left over"])("is not misled by a record that is %s (S4)", async (damage) => {
+  for (const key of keys) write(key);
+  const old = model.get("a1500") as StoredObject;
+  write("a1500", "newer");
+  await close();
+  const db = await openLevel(join(dir, "objects"), false);
+  const recordKey = objectKeyOf("demo", damage === "left over" ? "a1500x" : "a1500");
+  const record = encodeObject(recordKey, damage === "left over" ? objectOf("a1500x", 1, 1) : old);
+  if (damage === "lost") await db.del(recordKey);
+  else await db.put(recordKey, damage === "flipped" ? record.fill(7, 10, 11) : record);
+  await db.close();
+  await open();
+  await readAll();
+});
+
+it("cuts large ranges in the background, also if no key is a boundary (S3)", async () => {
+  const plain = keys.filter((key) => !isBoundary(key));
+  const scan = vi.spyOn(storage, "scan");
+  for (const key of plain) write(key);
+  await vi.waitFor(() => expect(scan).toHaveBeenCalled(), 60_000);
+  expect((await read("a1500", "a1501")).keys().length).toBeLessThanOrEqual(512);
+});
+
+it("says which spans have the sums of a client, and which pages have changed", async () => {
+  for (const key of keys) write(key);
+  await readAll();
+  const sorted = keys.toSorted(compareKeys);
+  const boundaries = sorted.filter((key) => isBoundary(key));
+  const spans = boundaries.slice(1).map((last, at): SpanSum => {
+    const [after = "", sum] = [boundaries[at], new KeySum()];
+    for (const key of sorted.slice(sorted.indexOf(after) + 1, sorted.indexOf(last) + 1))
+      sum.add(key, (model.get(key) as StoredObject).ballot);
+    return [after, last, sum.count, sum.low, sum.high];
+  });
+  const { revision } = objects.index;
+  const [changed = "", deleted = "", added = ""] = [boundaries[5], boundaries[10], boundaries[20]];
+  write(changed, "newer");
+  write(deleted, null);
+  write(`${added}!`);
+  write(`${boundaries[30]}!`, null);
+  expect(objects.index.matches(spans).flatMap((isSame, at) => (isSame ? [] : at))).toEqual([4, 9, 20]);
+  const hasChanged = ([after, last]: SpanSum) => objects.index.mayHaveChanged(`${after}\0`, `${last}\0`, revision);
+  expect(spans.flatMap((span, at) => (hasChanged(span) ? at : []))).toEqual([4, 9, 20, 30]);
+});
+
+it("does not vouch for a page that was read during a build", async () => {
+  for (const key of keys) write(key);
+  objects.index.rebuild();
+  const { revision } = objects.index;
+  write("a0", "newer");
+  await readAll();
+  expect(objects.index.mayHaveChanged("a0", "a0\0", revision)).toBe(true);
+});
+
+it("a sum changes with each key and ballot", () => {
+  const sums = new Set<string>();
+  for (let n = 0; n < 200_000; n += 1) {
+    const sum = new KeySum();
+    sum.add(`k${n % 500}`, { epoch: 1 + (Math.floor(n / 500) % 20), seq: Math.floor(n / 10_000) });
+    sums.add(`${sum.low} ${sum.high}`);
+  }
+  expect(sums.size).toBe(200_000);
+});
