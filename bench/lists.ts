@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { forEachOf, measure, median, round } from "#cli/commands/bench-load";
 import type { WatcherTask } from "./list-watcher.ts";
-import { lowerPriority, residentOf, restOf, untilQuiet } from "./processes.ts";
+import { keepApart, residentOf, untilQuiet } from "./processes.ts";
 import { systems } from "./systems/all.ts";
 import { type RunningQuorate, startQuorate } from "./systems/quorate.ts";
 import { type Running, type System, untilItWorks, value, withSystem } from "./systems/system.ts";
@@ -112,9 +112,7 @@ async function failover(): Promise<void> {
 
 /** Starts list-watcher.ts. It ends with this process. */
 async function startWatcher({ url, names }: RunningQuorate, clients: number): Promise<ChildProcess> {
-  const child = fork(`${import.meta.dirname}/list-watcher.js`, [url, names[0] ?? "", String(clients)], {
-    detached: true,
-  });
+  const child = fork(`${import.meta.dirname}/list-watcher.js`, [url, names[0] ?? "", String(clients)], {});
   await once(child, "message");
   return child;
 }
@@ -128,49 +126,57 @@ async function ask(
 }
 
 /** Writers take turns between two ensembles. The first has 1,000 watches, and one that is never read. The second has none. */
-async function watchers(
-  clients: number,
-  cases: readonly (readonly [writers: number, priority: "equal" | "lowest"])[],
-): Promise<void> {
+async function watchers(clients: number, writerCounts: readonly number[]): Promise<void> {
   await withQuorate(async (running) => {
     const child = await startWatcher(running, clients);
     await ask(child, { watches: 1000 });
-    await writeInTurns(running, child, 1, 5000);
-    for (const [writers, priority] of cases) {
+    await writeInTurns(running, child, 8, 2);
+    for (const place of ["the same cores", "a core of its own"]) {
       // This is the nearest thing to watchers on another machine.
-      if (priority === "lowest") await lowerPriority(child.pid ?? 0);
-      const turns = [];
-      while (turns.length < 7) turns.push(await writeInTurns(running, child, writers, 3000));
-      console.log(`1,000 watches; connections: ${clients}; writers: ${writers}; priority of the watches: ${priority}`);
-      for (const name of Object.keys(turns[0] ?? {})) {
-        const figures = turns.map((turn) => round(turn[name] ?? Number.NaN));
-        console.log(`  ${name}: ${figures.join(", ")}; median ${median(figures)}`);
+      const unpin = place === "the same cores" ? null : keepApart([child.pid ?? 0], [process.pid, ...running.pids()]);
+      for (const writers of writerCounts) {
+        const figures = await writeInTurns(running, child, writers, 12);
+        console.log(`1,000 watches; connections: ${clients}; writers: ${writers}; the watching process has ${place}`);
+        for (const [name, figure] of Object.entries(figures)) console.log(`  ${name}: ${round(figure)}`);
       }
+      unpin?.();
     }
     child.disconnect();
     await once(child, "exit");
   }, 2);
 }
 
+/** The percentiles are of all turns together. */
 async function writeInTurns(
   { client, names }: RunningQuorate,
   child: ChildProcess,
   writers: number,
-  ms: number,
+  turns: number,
 ): Promise<Record<string, number>> {
   const [watched, other] = [client.ensemble(names[0] ?? ""), client.ensemble(names[1] ?? "")];
-  const load = (store: typeof other) => measure(writers, ms, (n) => store.put(`list.load${n % 10}`, value));
-  // Their renewals cost time too, so the watches stand still meanwhile.
-  child.kill("SIGSTOP");
-  const without = await load(other).finally(() => child.kill("SIGCONT"));
-  await delay(1500);
-  const [{ p99Ms, perSecond }, share] = await Promise.all([load(watched), restOf([child.pid ?? 0], ms)]);
+  const [plain, loaded]: [number[], number[]] = [[], []];
+  const load = async (store: typeof other, latencies: number[]): Promise<void> => {
+    let counted: number[] = [];
+    const put = async (n: number): Promise<void> => {
+      const began = performance.now();
+      await store.put(`list.load${n % 10}`, value);
+      counted.push(performance.now() - began);
+    };
+    await measure(writers, 1200, put, { begins: () => void (counted = latencies) });
+  };
+  for (let turn = 0; turn < turns; turn += 1) {
+    // Their renewals cost time too, so the watches stand still meanwhile.
+    child.kill("SIGSTOP");
+    await load(other, plain).finally(() => child.kill("SIGCONT"));
+    await delay(300);
+    await load(watched, loaded);
+  }
   await watched.put(keyOf(0), value);
+  const p99 = (all: number[]): number => all.toSorted((a, b) => a - b)[Math.floor(0.99 * all.length)] ?? Number.NaN;
   return {
-    "p99 without watches, ms": without.p99Ms,
-    "p99 with them, times that": p99Ms / without.p99Ms,
-    "puts a second with them": perSecond,
-    "the watching process, share of a core": share,
+    "p99 without watches, ms": p99(plain),
+    "p99 with them, times that": p99(loaded) / p99(plain),
+    "median with them, times that without": median(loaded) / median(plain),
     "until all have read the last change, ms": (await ask(child, { changes: 1000 })).ms,
   };
 }
@@ -208,18 +214,8 @@ const parts = new Map(
   Object.entries({
     list,
     failover,
-    watchers: () =>
-      watchers(1, [
-        [1, "equal"],
-        [8, "equal"],
-        [1, "lowest"],
-        [8, "lowest"],
-      ]),
-    clients: () =>
-      watchers(1000, [
-        [1, "equal"],
-        [1, "lowest"],
-      ]),
+    watchers: () => watchers(1, [1, 8]),
+    clients: () => watchers(1000, [1]),
     absence,
   }),
 );

@@ -1,6 +1,7 @@
 /** What processes cost, as Linux counts it; nothing elsewhere. */
-import { readdir, readFile, writeFile } from "node:fs/promises";
-import { setPriority } from "node:os";
+import { execFileSync } from "node:child_process";
+import { readdir, readFile } from "node:fs/promises";
+import { availableParallelism } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Resident } from "./tasks.ts";
 
@@ -84,8 +85,13 @@ export function ownPeakMegabytes(): number {
   return process.resourceUsage().maxRSS / 1024;
 }
 
-/** Gives all threads of a detached process the lowest priority. Linux may also weigh its session as a whole. */
-export async function lowerPriority(pid: number): Promise<void> {
-  for (const thread of await readdir(`/proc/${pid}/task`)) setPriority(Number(thread), 19);
-  await writeFile(`/proc/${pid}/autogroup`, "19").catch(() => undefined);
+/** Gives some processes the last core, and the others the rest. It needs `taskset` of util-linux. @returns undoes it. */
+export function keepApart(some: readonly number[], others: readonly number[]): () => void {
+  const last = availableParallelism() - 1;
+  const pin = (pids: readonly number[], cores: string): void => {
+    for (const pid of pids) execFileSync("taskset", ["--all-tasks", "--pid", "--cpu-list", cores, String(pid)]);
+  };
+  pin(some, String(last));
+  pin(others, `0-${Math.max(0, last - 1)}`);
+  return () => pin([...some, ...others], `0-${last}`);
 }

@@ -35,8 +35,9 @@ export interface SharersOptions {
   readonly withinMs: number;
 }
 
-/** More than there are keys, so that a watch gets beyond `synced`. */
+/** A watch is left after so many events at least. It must get beyond `synced`. */
 const eventsOfWatch = 150;
+const manyKeys = 500;
 /** Of each client. Such a run takes several times as long. */
 const crowdChance = 0.01;
 
@@ -177,7 +178,8 @@ export class Sharers {
   async #list(client: SimulatedClient, random: SeededRandom): Promise<void> {
     for (;;) {
       await pause(client, 100 + random.below(600));
-      const limit = random.pick([2, 5, 1000]);
+      // With many keys, each call is to read several pages, so that some begin with a whole range.
+      const limit = random.pick(this.#keys.length > manyKeys ? [100, 5000, 5000] : [2, 5, 1000]);
       const reverse = random.chance(0.3);
       const options = { limit, reverse, timeoutMs: random.pick([500, 3000]) };
       const isBefore = (a: string, b: string): boolean => (reverse ? a > b : a < b);
@@ -253,7 +255,7 @@ export class Sharers {
     const changes = isEvery ? "every" : "latest";
     // Now and then the reader is away, and goes on at its cursor.
     for (let from: "all" | { cursor: string } = "all"; ; await pause(client, 300)) {
-      let left = eventsOfWatch;
+      let left = Math.max(eventsOfWatch, 2 * this.#keys.length);
       for await (const event of client.ensemble.watch({ prefix }, { changes, from })) {
         judge.take(event);
         from = { cursor: event.cursor };

@@ -1,5 +1,6 @@
 /** Clients that use locks, lists, watches and expiry in random runs: docs/RELIABILITY.md. */
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { Block } from "#services/list/blocks";
 import { simulate } from "#simulation/run";
 
 const seeds = Number(process.env["QUORATE_SEEDS"] ?? 4);
@@ -10,6 +11,15 @@ it(`${seeds} seeds: locks, lists, watches and expiry keep their promises`, { tim
     expect(violations, `seed ${seed}`).toEqual([]);
     expect(Math.min(...Object.values(stats.sharing)), `seed ${seed}`).toBeGreaterThan(0);
   }
+});
+
+it("with thousands of keys, lists from blocks keep their promises", async () => {
+  const blocks = vi.spyOn(Block.prototype, "read");
+  const sizes = { keys: 2500, clients: 12, operationsPerSecond: 700 };
+  expect((await simulate({ seed: 4, minutes: 0.1, nodes: 3, sharers: 3, fixed: true, ...sizes })).violations).toEqual(
+    [],
+  );
+  expect(blocks).toHaveBeenCalled();
 });
 
 it("a run with them is the same every time", { timeout: 600_000 }, async () => {
