@@ -151,7 +151,7 @@ class MemoryBus implements Bus {
     this.#frame += openers.length;
     if (this.#isClosed) return { frame: first, frames: openers.length };
     for (const [index, open] of openers.entries()) {
-      const frame = { open, lost: () => this.#tellLost(channel, first + index) };
+      const frame = { open, lost: () => this.#reportLost(channel, first + index) };
       const delaysMs = intercept?.(this.#sender, channel, open() ?? this.#partOf(channel, first + index));
       this.#network.send(channel, frame, delaysMs);
     }
@@ -214,7 +214,7 @@ class MemoryBus implements Bus {
     return isAnswerable(channel) ? this.#user : "";
   }
 
-  #tellLost(channel: Channel, frame: number): void {
+  #reportLost(channel: Channel, frame: number): void {
     if (this.#isClosed || !isReported(channel)) return;
     for (const listener of this.#listeners) listener.undelivered?.(channel, frame);
   }

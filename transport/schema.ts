@@ -52,13 +52,13 @@ import {
   type Start,
   type TraceBatch,
   type TreeRequest,
-  type Watch,
+  type TraceRequest,
 } from "#machines/protocol/messages";
 import type { LockGranted } from "#machines/protocol/lock";
 import { maxMembers } from "#machines/protocol/quorum";
 import { maxPartitions } from "#machines/protocol/ring";
 import type { Versions } from "#machines/protocol/features";
-import type { MemberChange } from "#machines/protocol/views";
+import type { ViewChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
 import * as f from "./fields.ts";
 import { ringShapes } from "./ring-fields.ts";
@@ -247,7 +247,7 @@ const shapes = {
     message: f.explanation,
     result: f.text(4 * maxAccessLength),
   } satisfies f.MessageFields<AdminDone>,
-  watch: { id: f.name, ms: f.ms } satisfies f.MessageFields<Watch>,
+  watch: { id: f.name, ms: f.ms } satisfies f.MessageFields<TraceRequest>,
   trace: {
     node: f.name,
     boot: f.name,
@@ -278,7 +278,7 @@ const shapes = {
   members: {
     id: f.uint,
     ensemble: f.name,
-    changes: f.list(f.tuple<MemberChange>({ op: f.oneOf(["add", "remove"] as const), peer: f.peer }), maxMembers),
+    changes: f.list(f.tuple<ViewChange>({ op: f.oneOf(["add", "remove"] as const), peer: f.peer }), maxMembers),
   } satisfies f.MessageFields<MembersRequest>,
   membersDone: {
     id: f.uint,

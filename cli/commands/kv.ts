@@ -205,7 +205,7 @@ function addOne(kv: Command, one: KvCommand, terminal: Terminal, connect: Connec
     const option = new Option("--ttl <ms>", "the entry expires after this time");
     command.addOption(option.argParser(wholeNumber(1, maxTtlMs)).makeOptionMandatory(one.name === "touch"));
   }
-  if (one.name === "get") command.option("--read-repair", "ask a quorum of replicas, and mend those that differ");
+  if (one.name === "get") command.option("--read-repair", "ask a quorum of replicas, and repair those that differ");
   withTargetOptions(command);
   command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
   command.action(async (ensemble: string, key: string, ...rest: unknown[]) => {

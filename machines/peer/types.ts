@@ -5,7 +5,7 @@ import type { MembersCode, NackReason, ReplyBody } from "#machines/protocol/mess
 import type { QuorumReply, Round } from "#machines/protocol/quorum";
 import type { QuorumEnd } from "#machines/protocol/quorum-messaging";
 import type { Settings } from "#machines/protocol/settings";
-import type { MemberChange } from "#machines/protocol/views";
+import type { ViewChange } from "#machines/protocol/views";
 
 export type PeerReply = QuorumReply<ReplyBody>;
 
@@ -112,7 +112,7 @@ export type PeerEvent =
   | { readonly type: "drained" }
   | { readonly type: "stepDown"; readonly reason: string; readonly successor: PeerId | "" }
   /** `id` is named in the answer. Source: riak_ensemble `update_members`. */
-  | { readonly type: "updateMembers"; readonly id: number; readonly changes: readonly MemberChange[] }
+  | { readonly type: "updateMembers"; readonly id: number; readonly changes: readonly ViewChange[] }
   | { readonly type: "stop" }
   // from other peers
   /** `contactAt`: when a beat last stood for a commit of this peer's leader; 0 for never. */

@@ -17,7 +17,7 @@ export const errorCatalogue = {
   ENSEMBLE_EXISTS: "An ensemble of that name exists already.",
   CHANGE_IN_PROGRESS: "Another membership change has not finished.",
   N_VAL_VIOLATION: "More replies are asked for than there are replicas.",
-  CORRUPT: "Stored data failed its checks and could not be mended from other replicas.",
+  CORRUPT: "Stored data failed its checks and could not be repaired from other replicas.",
   SPLIT_CLUSTER: "Nodes of two clusters answer under one name.",
   LOCKED: "Another process uses the data directory.",
   DUPLICATE_NODE: "Another process runs under the name of this node.",

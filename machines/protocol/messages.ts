@@ -19,7 +19,7 @@ import type { TraceRecord } from "./trace.ts";
 import type { InnerPage, SegmentPage } from "./tree.ts";
 import type { Versions } from "./features.ts";
 import type { Change } from "./watch.ts";
-import type { MemberChange } from "./views.ts";
+import type { ViewChange } from "./views.ts";
 
 /** Between peers of one ensemble. */
 interface PeerHeader {
@@ -76,7 +76,7 @@ export interface TreeRequest extends PeerHeader {
   readonly level: number;
   readonly indices: readonly number[];
 }
-/** Objects by key: exchange pulls with it, a leader mends with it. */
+/** Objects by key: exchange pulls with it, a leader repairs with it. */
 export interface Fetch extends PeerHeader {
   readonly type: "fetch";
   readonly req: number;
@@ -487,7 +487,7 @@ export interface MembersRequest {
   readonly type: "members";
   readonly id: number;
   readonly ensemble: EnsembleName;
-  readonly changes: readonly MemberChange[];
+  readonly changes: readonly ViewChange[];
 }
 
 export const membersCodes = [
@@ -519,7 +519,7 @@ export interface MembersDone {
 // ------------------------------------------------------------------------------------------------------------- tracing
 
 /** An inspector asks every node to stream its trace for `ms`; it asks again before that ends. */
-export interface Watch {
+export interface TraceRequest {
   readonly type: "watch";
   readonly id: string;
   readonly ms: number;
@@ -548,7 +548,7 @@ export type Message =
   | Located
   | AdminRequest
   | AdminDone
-  | Watch
+  | TraceRequest
   | TraceBatch
   | RingMessage
   | Hello

@@ -6,7 +6,7 @@
  *
  *   a new ring   blocks of all nodes in order, some of them shorter (never shorter than the spacing), so that it closes
  *   a change     what the lost nodes owned, and what the new ones are short of, moves; where that breaks the spacing, a
- *                search mends it, and as a last resort the new ring that lies closest to the old one is taken
+ *                search repairs it, and as a last resort the new ring that lies closest to the old one is taken
  *
  * Deterministic: the same ring and members give the same result on every node.
  */

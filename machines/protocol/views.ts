@@ -102,7 +102,7 @@ export function clearPending(fact: Fact): Fact {
 // ---------------------------------------------------------------------------------------------------------- validation
 
 /** One change of a view. */
-export interface MemberChange {
+export interface ViewChange {
   readonly op: "add" | "remove";
   readonly peer: PeerId;
 }
@@ -119,7 +119,7 @@ export type ChangedView =
  * HAZARDS P12: never empty, nobody twice, one peer a node, never more than a round can count. A node may replace its peer by that of a
  * later data directory: the earlier one does not run any more.
  */
-export function changeView(view: View, changes: readonly MemberChange[]): ChangedView {
+export function changeView(view: View, changes: readonly ViewChange[]): ChangedView {
   const invalid = (message: string): ChangedView => ({ ok: false, code: "INVALID_ARGUMENT", message });
   if (changes.length === 0) return invalid("there is nothing to change: name at least one peer to add or remove");
   if (new Set(changes.map(({ peer }) => peer)).size < changes.length)

@@ -20,12 +20,12 @@ import { type Observe, Observers } from "./observers.ts";
 import { quorumCalls } from "./quorum-calls.ts";
 import { Requests } from "./requests.ts";
 import { OneCluster } from "./one-cluster.ts";
-import { Permissions } from "./permissions.ts";
+import { MissingPermissions } from "./permissions.ts";
 import { makeRings } from "./ring.ts";
 import type { RingRequests } from "./ring-requests.ts";
 import { Surveys } from "./surveys.ts";
 import type { QuorateClient } from "./public-types.ts";
-import { Watches } from "./open-watches.ts";
+import { OpenWatches } from "./open-watches.ts";
 
 export interface ClientPorts {
   readonly cluster: string;
@@ -56,7 +56,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   let lastId = 0;
   const nextId = (): number => (lastId += 1);
   const one = new OneCluster({ cluster, bus, clock, nextId });
-  const permissions = new Permissions(clock);
+  const permissions = new MissingPermissions(clock);
   const refusal = (): QuorateError | null => one.refusal() ?? permissions.refusal();
   const locator = new Locator({ cluster, bus, clock, random, deadlines, nextId });
   const surveys = new Surveys({ cluster, bus, clock, deadlines, timeoutMs, nextId, refusal });
@@ -67,7 +67,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const admin = new Admin({ bus, clock, deadlines, surveys, timeoutMs });
   const watch = new LeaderWatch({ clock, deadlines, surveys, log });
   const locks = new LockAccess({ requests, clock, random });
-  const watches = new Watches(clock);
+  const watches = new OpenWatches(clock);
   const ports: EnsemblePorts = {
     ...{ log, locks, watches, requests, clock, random, timeoutMs },
     maxValueBytes: options.maxValueBytes ?? defaultMaxValueBytes,
@@ -135,7 +135,7 @@ interface ReplyHandlers {
   readonly admin: Admin;
   readonly ringRequests: RingRequests;
   readonly locks: LockAccess;
-  readonly watches: Watches;
+  readonly watches: OpenWatches;
 }
 
 function dispatch(
@@ -161,7 +161,7 @@ function dispatch(
         locks.receive(message);
         break;
       case "change":
-        watches.heard(message);
+        watches.receive(message);
         break;
       case "adminDone":
         admin.receive(batch, message);

@@ -10,7 +10,7 @@ import { checkKey, checkOptions, checkVersion, invalid, shown } from "./argument
 import * as callErrors from "./call-errors.ts";
 import { listingOf } from "./list.ts";
 import { mirrorOf } from "./mirror.ts";
-import type { Watches } from "./open-watches.ts";
+import type { OpenWatches } from "./open-watches.ts";
 import { OpenWatch } from "./watch.ts";
 import { lockCalls, type LockAccess } from "./locks/calls.ts";
 import { guardOf } from "./locks/guarded-write.ts";
@@ -35,7 +35,7 @@ export interface EnsemblePorts {
   readonly timeoutMs: number;
   readonly maxValueBytes: number;
   readonly locks: LockAccess;
-  readonly watches: Watches;
+  readonly watches: OpenWatches;
   readonly log?: Log | undefined;
 }
 

@@ -17,7 +17,7 @@ export async function mirrorOf<T>(
   const listeners = new Set<(entry: Entry<T> | undefined, key: string) => void>();
   /** After a `reset`: keys that the watch has not told again. */
   let unconfirmed = new Set<string>();
-  let heardAtMs = clock.now();
+  let contactAtMs = clock.now();
   const events = watch[Symbol.asyncIterator]();
   const set = (key: string, entry: Entry<T> | undefined): void => {
     unconfirmed.delete(key);
@@ -33,7 +33,7 @@ export async function mirrorOf<T>(
     }
   };
   const take = (event: WatchEvent<T>): void => {
-    heardAtMs = clock.now();
+    contactAtMs = clock.now();
     if (event.type === "put") set(event.entry.key, event.entry);
     else if (event.type === "delete") set(event.key, undefined);
     else if (event.type === "reset") unconfirmed = new Set(entries.keys());
@@ -64,7 +64,7 @@ export async function mirrorOf<T>(
       return entries.size;
     },
     get staleMs() {
-      return clock.now() - Math.max(heardAtMs, watch.heardAtMs);
+      return clock.now() - Math.max(contactAtMs, watch.contactAtMs);
     },
     onChange: (listener) => {
       if (typeof listener !== "function") throw invalid("onChange takes a function");

@@ -13,7 +13,7 @@ interface Watcher {
   /** Many events wait for its reader. */
   readonly isReaderBehind?: boolean;
   /** @param isReplaced a newer change of the key follows in this turn, and none is missing in between. */
-  heard(change: Change, isReplaced?: boolean): void;
+  receive(change: Change, isReplaced?: boolean): void;
   fail(error: Error): void;
 }
 
@@ -40,7 +40,7 @@ const pace = { perMs: 2, atOnce: 64, saved: 1000 };
 /** `lastByKey` begins anew after so many changes: it keeps them all in memory. */
 const mostLinks = 256;
 
-export class Watches {
+export class OpenWatches {
   readonly #clock: Clock;
   readonly #pacer: Pacer<Watcher>;
   readonly #byId = new Map<string, Group>();
@@ -91,12 +91,12 @@ export class Watches {
     if (watch.selection !== undefined) this.#idBySelection.delete(watch.selection);
   }
 
-  heard(change: Change): void {
+  receive(change: Change): void {
     const group = this.#byId.get(change.id);
     if (group === undefined) return;
     const { all, upToDate } = group;
     const link = append(group, change);
-    if (all.size <= fewWatches) return upToDate.forEach((watch) => watch.heard(change));
+    if (all.size <= fewWatches) return upToDate.forEach((watch) => watch.receive(change));
     group.upToDate = new Set();
     for (const watch of upToDate) {
       this.#backlogs.set(watch, link);
@@ -121,7 +121,7 @@ export class Watches {
     if (first === undefined) return;
     this.#backlogs.delete(watch);
     this.#byId.get(watch.id)?.upToDate.add(watch);
-    for (let link: Link | null = first; link !== null; link = link.next) watch.heard(link.change, link.isReplaced);
+    for (let link: Link | null = first; link !== null; link = link.next) watch.receive(link.change, link.isReplaced);
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 /**
- * Permissions that this client lacks on the NATS server. The server reports them apart from any call, so calls that wait end when it does.
+ * MissingPermissions that this client lacks on the NATS server. The server reports them apart from any call, so calls that wait end when it does.
  * For a while after that calls are refused at once; then they are tried again, since permissions may have been changed.
  */
 import { QuorateError } from "#machines/protocol/errors";
@@ -11,7 +11,7 @@ interface Calls {
   refused(error: QuorateError): void;
 }
 
-export class Permissions {
+export class MissingPermissions {
   readonly #clock: Clock;
   #error: QuorateError | null = null;
   #untilMs = 0;

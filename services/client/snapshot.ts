@@ -19,13 +19,13 @@ import { entryOf } from "./expiry.ts";
 import { readPage } from "./list.ts";
 import type { CallOptions, Snapshot } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
-import type { Watches } from "./open-watches.ts";
+import type { OpenWatches } from "./open-watches.ts";
 
 export interface SnapshotPorts {
   readonly requests: Requests;
   readonly clock: Clock;
   readonly random: Random;
-  readonly watches: Watches;
+  readonly watches: OpenWatches;
 }
 
 /** How far a leader has told a watch of changes. */
@@ -100,7 +100,7 @@ class Attempt {
     this.#call = call;
   }
 
-  heard(change: Change): void {
+  receive(change: Change): void {
     this.#changes.set(change.count, change);
     this.#wake();
   }

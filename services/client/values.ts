@@ -84,7 +84,7 @@ export function bufferHeadBytes(bytes: Uint8Array, start: number, length: number
 }
 
 function corrupt(key: string, what: string, cause?: unknown): QuorateError {
-  const message = `the stored value of ${shown(key)} is no value that a client writes (${what}): put or delete the key to mend it`;
+  const message = `the stored value of ${shown(key)} is no value that a client writes (${what}): put or delete the key to repair it`;
   return new QuorateError("CORRUPT", message, { cause });
 }
 

@@ -24,7 +24,7 @@ import { checkOptions, invalid } from "./arguments.ts";
 import { onAbort } from "./abort.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import { type PageOptions, type Range, rangeOf, readPage } from "./list.ts";
-import type { Renewal, Watches } from "./open-watches.ts";
+import type { Renewal, OpenWatches } from "./open-watches.ts";
 import type { Selector, Watch, WatchEvent, WatchOptions } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
 import { differencesTo } from "./watch-comparison.ts";
@@ -32,11 +32,11 @@ import { type HistoryPlace, WatchCursors } from "./watch-cursor.ts";
 import { eventOf, type QueuedEvent, WatchQueue } from "./watch-queue.ts";
 import { KnownVersions } from "./watch-versions.ts";
 
-export interface WatchPorts {
+export interface ClientWatchPorts {
   readonly requests: Requests;
   readonly clock: Clock;
   readonly random: Random;
-  readonly watches: Watches;
+  readonly watches: OpenWatches;
 }
 
 /** How often a watch is renewed, and what it has missed is looked for. */
@@ -61,7 +61,7 @@ type Gone = Pick<KeyChange, "key" | "version">;
 export class OpenWatch<T> implements Watch<T> {
   readonly id: string;
   readonly selection: string;
-  readonly #ports: WatchPorts;
+  readonly #ports: ClientWatchPorts;
   readonly #ensemble: EnsembleName;
   readonly #range: Range;
   readonly #values: boolean;
@@ -88,11 +88,11 @@ export class OpenWatch<T> implements Watch<T> {
   /** Of the leader of that epoch. */
   #history: string | undefined;
   /** The newest change that has arrived. */
-  #heard: Pick<Change, "epoch" | "position"> = { epoch: 0, position: 0 };
+  #newestArrived: Pick<Change, "epoch" | "position"> = { epoch: 0, position: 0 };
   /** When the leader last answered. */
   #answeredAtMs = 0;
   /** When it last answered while nothing was missing. */
-  heardAtMs = 0;
+  contactAtMs = 0;
   #cursor: string;
   readonly #cursors: WatchCursors;
   /** Up to where the queue has the changes; null while keys are compared. */
@@ -108,7 +108,7 @@ export class OpenWatch<T> implements Watch<T> {
   #endPause: () => void = () => undefined;
   readonly #forget: () => void;
 
-  constructor(ensemble: EnsembleName, selector: Selector | undefined, options: WatchOptions, ports: WatchPorts) {
+  constructor(ensemble: EnsembleName, selector: Selector | undefined, options: WatchOptions, ports: ClientWatchPorts) {
     checkOptions(options, 1, ["from", "values", "changes"]);
     const { from = "all", values = true, changes = "latest", signal } = options;
     const isCursor = typeof from === "object" && from !== null && typeof from.cursor === "string";
@@ -176,7 +176,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#leave();
   }
 
-  heard(change: Change, isReplaced = false): void {
+  receive(change: Change, isReplaced = false): void {
     const { epoch, count } = change;
     const isKnownEpoch = epoch === this.#epoch;
     // It came twice, or the keys were compared since then.
@@ -186,7 +186,8 @@ export class OpenWatch<T> implements Watch<T> {
     // It would only replace a waiting event, and be replaced itself.
     if (isReplaced && this.#later === null && this.#queue.size < mostQueued / 2 && this.#queue.replaces(change.key))
       return;
-    if ((epoch - this.#heard.epoch || change.position - this.#heard.position) > 0) this.#heard = change;
+    if ((epoch - this.#newestArrived.epoch || change.position - this.#newestArrived.position) > 0)
+      this.#newestArrived = change;
     if (this.#later === null) this.#take(change);
     else if (this.#later.length < mostQueued) this.#later.push(change);
     else this.#miss();
@@ -226,7 +227,7 @@ export class OpenWatch<T> implements Watch<T> {
     while (!this.#isOver) {
       try {
         await this.#check(await this.#renew());
-        if (this.#later === null) this.heardAtMs = this.#answeredAtMs;
+        if (this.#later === null) this.contactAtMs = this.#answeredAtMs;
         if (this.#queue.size === 0 && !this.#isOver) this.#cursor = this.#nextCursor();
         const versions = (after: string) =>
           this.#readPage({}, { after, reverse: false, limit: mostListed, values: false });
@@ -299,7 +300,7 @@ export class OpenWatch<T> implements Watch<T> {
   async #inherit({ epoch, history }: Renewal): Promise<void> {
     while (this.#progress !== null && this.#progress.epoch < epoch && this.#known.isComplete && history !== undefined) {
       this.#place = null;
-      await this.#room();
+      await this.#waitForReader();
       const newest = Math.max(
         this.#progress.newest,
         this.#newest.epoch === this.#progress.epoch ? this.#newest.seq : 0,
@@ -355,7 +356,7 @@ export class OpenWatch<T> implements Watch<T> {
   /** A new ensemble has taken the name. It uses the same counts and versions for other writes. */
   #forgetEnsemble(): void {
     [this.#epoch, this.#place, this.#progress, this.#later] = [-1, null, null, []];
-    [this.#heard, this.#newest] = [{ epoch: 0, position: 0 }, zeroBallot];
+    [this.#newestArrived, this.#newest] = [{ epoch: 0, position: 0 }, zeroBallot];
     this.#reset();
   }
 
@@ -369,9 +370,9 @@ export class OpenWatch<T> implements Watch<T> {
   /** Reads the leader's history up to the last change that was heard of. @returns false if it does not have all that was missed. */
   async #replay({ history, position = 0 }: Renewal): Promise<boolean> {
     if (this.#place === null || this.#place.history !== history) return false;
-    const last = Math.max(position, this.#heard.epoch === this.#epoch ? this.#heard.position : 0);
+    const last = Math.max(position, this.#newestArrived.epoch === this.#epoch ? this.#newestArrived.position : 0);
     do {
-      await this.#room();
+      await this.#waitForReader();
       const answer = await this.#renew({ since: this.#place.position });
       if (answer.history !== history || answer.missed === undefined) return false;
       if (!answer.missed.every((change) => this.#take(decoded(change)))) return true;
@@ -386,7 +387,7 @@ export class OpenWatch<T> implements Watch<T> {
     const allGone: Gone[] = [];
     const isSilent = this.#isSilent;
     if (isSilent) this.#known.clear();
-    await this.#room();
+    await this.#waitForReader();
     for await (const { changed, gone } of differencesTo(this.#known.byKey, this.#values && !isSilent, this.#readPage)) {
       for (const { key, version, value } of changed) {
         if (!isWanted(version)) continue;
@@ -397,7 +398,7 @@ export class OpenWatch<T> implements Watch<T> {
           return null;
       }
       for (const key of gone) allGone.push({ key, version: this.#known.byKey.get(key) ?? "" });
-      await this.#room();
+      await this.#waitForReader();
       if (this.#isOver) return null;
     }
     return allGone;
@@ -412,14 +413,14 @@ export class OpenWatch<T> implements Watch<T> {
     const written = new Set(this.#later?.map(({ key }) => key));
     for (const { key, version } of gone) {
       if (written.has(key) || this.#known.byKey.get(key) !== version) continue;
-      if (this.#queue.size >= mostQueued) await this.#room();
+      if (this.#queue.size >= mostQueued) await this.#waitForReader();
       if (!this.#take({ key, version: "", value: null, isDeleted: true, position: 0 })) return false;
     }
     return true;
   }
 
   /** Waits until the reader has read enough, and lets the leader know meanwhile that this watch is still there. */
-  async #room(): Promise<void> {
+  async #waitForReader(): Promise<void> {
     do {
       if (this.#ports.clock.now() - this.#answeredAtMs >= renewMs) await this.#renew();
       if (this.#queue.size <= mostQueued / 2) return;
@@ -443,7 +444,7 @@ export class OpenWatch<T> implements Watch<T> {
       this.#miss();
       return false;
     }
-    const isOld = this.#isTold(key, version, isDeleted);
+    const isOld = this.#isKnown(key, version, isDeleted);
     this.#reach(position);
     if (compareBallots(ballot, this.#newest) > 0) this.#newest = ballot;
     if (isOld) return true;
@@ -453,7 +454,7 @@ export class OpenWatch<T> implements Watch<T> {
   }
 
   /** Also when a new leader has only written it again. @param version empty if a comparison has not found the key. */
-  #isTold(key: string, version: string, isDeleted: boolean): boolean {
+  #isKnown(key: string, version: string, isDeleted: boolean): boolean {
     const known = this.#known.byKey.get(key);
     if (known !== undefined) return version !== "" && compareVersions(version, known) <= 0;
     // Who has a cursor of this epoch has seen all entries of earlier ones.

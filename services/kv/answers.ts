@@ -28,11 +28,11 @@ export const lockLost = without("LOCK_LOST")("the lock is not held any more: the
 export const damagedForGood = corrupt(
   "the only copy is damaged, and there is no other member to fetch it from; write or delete the key to go on without it",
 );
-export const notMended =
+export const notRepaired =
   "the leader's copy is damaged and not enough replicas hold a verified one; bring them back and ask again";
 
-/** What mends a key that no client asks for. */
-export const nobodysGet: ClientRequest = {
+/** What repairs a key that no client asks for. */
+export const internalGet: ClientRequest = {
   type: "request",
   id: 0,
   floor: 0,

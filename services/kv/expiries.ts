@@ -220,7 +220,7 @@ export class Expiries {
         }
         clock.setTimer(() => this.#find(last.key), readPauseMs);
       },
-      // Whoever reads a damaged tree notices it, and mends it.
+      // Whoever reads a damaged tree notices it, and repairs it.
       () => undefined,
     );
   }

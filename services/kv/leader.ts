@@ -24,8 +24,8 @@ import {
   corrupt,
   damagedForGood,
   inDoubt,
-  nobodysGet,
-  notMended,
+  internalGet,
+  notRepaired,
   readAnswer,
   refused,
   steppedDown,
@@ -75,8 +75,8 @@ export class KvLeader {
   readonly #reaper: Reaper;
   /** Keys whose last ballot of this epoch has not been acknowledged by a quorum, with its seq. */
   readonly #unsettled = new InFlight<string, number>();
-  /** Keys that are being mended without a client asking. */
-  readonly #mending = new Set<string>();
+  /** Keys that are being repaired without a client asking. */
+  readonly #repairing = new Set<string>();
   #seq = 0;
   /** Rounds whose own write becomes durable with what is being collected. */
   #voting: { readonly number: number; readonly reqs: number[] } | null = null;
@@ -146,7 +146,7 @@ export class KvLeader {
     });
     this.#watches = new Watches({
       seq: () => this.#seq,
-      settle: (key) => this.mend(key),
+      settle: (key) => this.repairKey(key),
       whenLoaded: (operation, then) => this.#lists.whenLoaded(operation, then),
       write: (op, key) => this.#submitOwn({ op, key, value: new Uint8Array() }, () => undefined),
       ...reading,
@@ -204,11 +204,11 @@ export class KvLeader {
     return undefined;
   }
 
-  /** This leader's copy of a key was found damaged: mended as by a read, for nobody in particular. */
-  mend(key: string): void {
-    if (this.#mending.has(key)) return;
-    this.#mending.add(key);
-    this.#submitOwn({ key }, () => void this.#mending.delete(key));
+  /** This leader's copy of a key was found damaged: repaired as by a read, for nobody in particular. */
+  repairKey(key: string): void {
+    if (this.#repairing.has(key)) return;
+    this.#repairing.add(key);
+    this.#submitOwn({ key }, () => void this.#repairing.delete(key));
   }
 
   /** An operation that no client has asked for; a read unless it says otherwise. */
@@ -218,7 +218,7 @@ export class KvLeader {
     // Not for long: requests for the key wait behind it.
     const { quorumTimeoutMs, tickMs, maxQueuedPerKey } = settings();
     const timeoutMs = quorumTimeoutMs + tickMs;
-    const request = { ...nobodysGet, epoch, timeoutMs, ...parts };
+    const request = { ...internalGet, epoch, timeoutMs, ...parts };
     const operation: Operation = { request, deadline: clock.now() + timeoutMs, answer };
     if (!this.#lanes.add(request.key, operation, maxQueuedPerKey)) answer(unavailable("too many requests wait"));
     return undefined;
@@ -246,7 +246,7 @@ export class KvLeader {
       hold({ failed: steppedDown }, () => undefined);
       return true;
     }
-    const request = { ...nobodysGet, epoch: this.#ports.epoch, key };
+    const request = { ...internalGet, epoch: this.#ports.epoch, key };
     const answer = (failed: Answer): void => hold({ failed }, () => undefined);
     return this.#lanes.add(key, { request, deadline, answer, hold }, this.#ports.settings().maxQueuedPerKey);
   }
@@ -337,7 +337,7 @@ export class KvLeader {
     });
   }
 
-  /** The read goes on when the divergent are mended, whether they could be or not. */
+  /** The read goes on when the divergent are repaired, whether they could be or not. */
   #repair(object: StoredObject, operation: Operation, then: () => void, finish: (answer: Answer) => void): void {
     const { self, sendFetch, sendPut } = this.#ports;
     const ports = {
@@ -453,7 +453,7 @@ export class KvLeader {
     }
     if (result.kind === "damaged") {
       this.#ports.objectDamaged(key, result.what);
-      return this.#mend(key, deadline, then);
+      return this.#fetchAndSettle(key, deadline, then);
     }
     const { object } = result;
     if (this.#expiries.isOver(object)) return this.#expire(key, deadline, then);
@@ -477,19 +477,19 @@ export class KvLeader {
   }
 
   /** A damaged local object is fetched from others (PROTOCOL R21). */
-  #mend(key: string, deadline: number, then: (settled: Settled) => void): void {
+  #fetchAndSettle(key: string, deadline: number, then: (settled: Settled) => void): void {
     // While views are joint, the old view alone has everything (PROTOCOL R14). What it has of this key stays so: nobody
-    // writes it while it is mended.
+    // writes it while it is repaired.
     const electorate = makeElectorate(this.#ports.self, exchangeViews(this.#views), "other");
     // Of an ensemble of one nobody else has a copy: no answer will ever come.
     if (targetsOf(electorate).length === 0) return then({ kind: "failed", answer: damagedForGood });
     return fetchNewest(this.#ports, this.#rounds, electorate, key, deadline, (end, newest) => {
       if (end !== "met" || newest === null)
-        return then({ kind: "failed", answer: (end === "stopped" ? unavailable : corrupt)(notMended) });
+        return then({ kind: "failed", answer: (end === "stopped" ? unavailable : corrupt)(notRepaired) });
       this.#ports.repaired?.();
       if (this.#expiries.isOver(newest)) return this.#expire(key, deadline, then);
-      const mended: StoredObject = { ...newest, ballot: this.#nextBallot() };
-      return this.#settleWith(mended, deadline, "write", then);
+      const repaired: StoredObject = { ...newest, ballot: this.#nextBallot() };
+      return this.#settleWith(repaired, deadline, "write", then);
     });
   }
 

@@ -64,12 +64,12 @@ export class LockOperations {
     return this.#made?.report();
   }
 
-  renew({ request, tell = () => undefined, user = "" }: Operation): Answer {
+  renew({ request, sendGrant = () => undefined, user = "" }: Operation): Answer {
     const { key, value } = request;
     const renewal = readRenewal(value);
     const session = nameOfLock(key);
     if (renewal === null || kindOfLock(key) !== "session" || !isName(session)) return malformed;
-    const renewed = this.#locks.renew(session, renewal, tell, user);
+    const renewed = this.#locks.renew(session, renewal, sendGrant, user);
     return renewed === null ? unavailable("there are too many sessions; ask again later") : ok(renewed);
   }
 

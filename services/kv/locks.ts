@@ -113,8 +113,8 @@ export class Locks {
     this.#sessions.close();
   }
 
-  renew(session: string, renewal: SessionRenewal, tell: LockSession["notify"], user: string): Renewed | null {
-    const renewed = this.#sessions.renew(session, renewal, tell, user);
+  renew(session: string, renewal: SessionRenewal, sendGrant: LockSession["notify"], user: string): Renewed | null {
+    const renewed = this.#sessions.renew(session, renewal, sendGrant, user);
     if (renewal.ttlMs === 0) this.#sweepQueues();
     return renewed;
   }

@@ -8,13 +8,13 @@ import { type Answer, unavailable } from "./answers.ts";
 /** What a key holds while nothing is written to it; or why that is not known. */
 export type Held = { readonly object: StoredObject | null } | { readonly failed: Answer };
 
-/** Tells whoever asked of a lock that it waited for. */
-export type TellGrant = (grant: Omit<LockGranted, "ensemble">) => void;
-/** Tells whoever asked of a change that it watches. */
-export type TellChange = (change: Omit<Change, "ensemble">) => void;
+/** Notifies a client that it has the lock that it waited for. */
+export type SendGrant = (grant: Omit<LockGranted, "ensemble">) => void;
+/** Sends a client a change of a key that it watches. */
+export type SendChange = (change: Omit<Change, "ensemble">) => void;
 
-/** Who asks, and what may be told later. */
-export type Tells = Pick<Operation, "tell" | "tellChange" | "user">;
+/** Who asks, and how later messages reach it. */
+export type Requester = Pick<Operation, "sendGrant" | "sendChange" | "user">;
 
 export interface Operation {
   readonly request: ClientRequest;
@@ -23,9 +23,8 @@ export interface Operation {
   answer(answer: Answer): void;
   /** Who asked. */
   readonly user?: string;
-  /** To whoever asked, later. */
-  readonly tell?: TellGrant | undefined;
-  readonly tellChange?: TellChange | undefined;
+  readonly sendGrant?: SendGrant | undefined;
+  readonly sendChange?: SendChange | undefined;
   /** Instead of an operation: has the key for itself until `release`. */
   readonly hold?: (held: Held, release: () => void) => void;
   /** Why it may not be written any more, or null: asked in the turn in which it gets its ballot. */

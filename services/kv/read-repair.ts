@@ -1,5 +1,5 @@
 /**
- * A read that mends on its way: every member shows its copy, and those whose copy is missing or older get the settled object.
+ * A read that repairs on its way: every member shows its copy, and those whose copy is missing or older get the settled object.
  * Nobody else is written to. Source: riak_ensemble "Get path" (`read_repair`), with its note that only the divergent should be.
  */
 import { compareBallots } from "#machines/protocol/ballot";

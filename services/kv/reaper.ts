@@ -73,7 +73,7 @@ export class Reaper {
     if (this.#ports.electorate() === null) return this.#later();
     this.#ports.objects.leaves(this.#after, pageEntries).then(
       (entries) => this.#walked(entries),
-      // A damaged tree is noticed, and mended, by those that read it.
+      // A damaged tree is noticed, and repaired, by those that read it.
       () => this.stop(),
     );
     return undefined;

@@ -41,7 +41,7 @@ export function replicate(ports: ReplicaPorts, message: Put): void {
   // One ballot names one object for ever (PROTOCOL R5): an ack of this one would vote for content that is not stored.
   if (order === 0 && present.kind === "found" && !sameHash(object.hash, present.entry.hash))
     return ports.reply(from, req, { kind: "nack", reason: "foreign" });
-  // A newer one mends a damaged copy by taking its place; the same one is stored only when it can be read (HAZARDS P15).
+  // A newer one repairs a damaged copy by taking its place; the same one is stored only when it can be read (HAZARDS P15).
   const stored = order === 0 ? ports.objects.read(object.key) : null;
   if (stored?.kind === "damaged") return refuseDamaged(ports, message, stored);
   if (order > 0) ports.objects.write(object, present);

@@ -7,7 +7,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { nodeOf, type EnsembleName, type NodeName } from "#machines/protocol/identifiers";
 import type { MembersDone } from "#machines/protocol/messages";
 import type { Bus, Clock, Subscription } from "#machines/protocol/ports";
-import type { MemberChange } from "#machines/protocol/views";
+import type { ViewChange } from "#machines/protocol/views";
 import type { MembersOutcome } from "../peer/member-changes.ts";
 import type { CallOptions } from "../client/public-types.ts";
 import type { Manager } from "./manager.ts";
@@ -19,7 +19,7 @@ export interface MembersPorts {
   readonly clock: Clock;
   manager(): Manager | undefined;
   timeoutMs(): number;
-  local(ensemble: EnsembleName, changes: readonly MemberChange[], answer: (outcome: MembersOutcome) => void): void;
+  local(ensemble: EnsembleName, changes: readonly ViewChange[], answer: (outcome: MembersOutcome) => void): void;
 }
 
 type MembersResult = Omit<MembersOutcome, "leader"> & { readonly leader: NodeName | "" };
@@ -47,7 +47,7 @@ export class MembersClient implements PeerMembership {
     this.#subscription.close();
   }
 
-  async updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options: CallOptions): Promise<void> {
+  async updateMembers(ensemble: EnsembleName, changes: readonly ViewChange[], options: CallOptions): Promise<void> {
     const { clock } = this.#ports;
     const deadline = clock.now() + (options.timeoutMs ?? this.#ports.timeoutMs());
     let asked: NodeName | "" = "";
@@ -82,7 +82,7 @@ export class MembersClient implements PeerMembership {
   #ask(
     node: NodeName,
     ensemble: EnsembleName,
-    changes: readonly MemberChange[],
+    changes: readonly ViewChange[],
     deadline: number,
   ): Promise<MembersResult> {
     const { self, local } = this.#ports;
@@ -97,7 +97,7 @@ export class MembersClient implements PeerMembership {
   #askRemote(
     node: NodeName,
     ensemble: EnsembleName,
-    changes: readonly MemberChange[],
+    changes: readonly ViewChange[],
     deadline: number,
     settle: (outcome: MembersResult) => void,
   ): void {

@@ -20,10 +20,10 @@ import {
 import { QuorateError } from "#machines/protocol/errors";
 import { membersOf, type Fact } from "#machines/protocol/fact";
 import { incarnationOf, nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
-import type { MemberChange as ProtocolChange } from "#machines/protocol/views";
+import type { ViewChange } from "#machines/protocol/views";
 import type { CallOptions, MemberChange } from "../client/public-types.ts";
 
-export type PeerChange = ProtocolChange;
+export type PeerChange = ViewChange;
 
 /** What the manager asks of an ensemble's peers, wherever they run. */
 export interface PeerMembership {

@@ -3,7 +3,7 @@ import { isMember } from "#machines/protocol/fact";
 import { notedOf, type PeerId } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
-import { type MemberChange, seqSince } from "#machines/protocol/views";
+import { type ViewChange, seqSince } from "#machines/protocol/views";
 import type { MembersOutcome } from "../peer/member-changes.ts";
 import type { PeerHost } from "../peer/peer-host.ts";
 
@@ -16,7 +16,7 @@ export interface NewMembersPorts {
 
 /** Calls `answer` when each of the added peers has copied the leader, or answers it no more; at once if nothing was changed. */
 export function answerWhenCopied(
-  changes: readonly MemberChange[],
+  changes: readonly ViewChange[],
   ports: NewMembersPorts,
   outcome: MembersOutcome,
   answer: (outcome: MembersOutcome) => void,

@@ -45,7 +45,7 @@ import type { NodeDeps, RunningNode, PeerToRun } from "./types.ts";
 import { answerWhenCopied } from "./new-members.ts";
 import { modifierTable } from "./user-modifiers.ts";
 
-/** Errors that no restart can mend: the node's start fails with them. */
+/** Errors that no restart can repair: the node's start fails with them. */
 const finalErrors = new Set([
   ...["LOCKED", "CORRUPT", "CONFIG"],
   ...["NOT_A_MEMBER", "DUPLICATE_NODE", "STALE_DATA", "SPLIT_CLUSTER"],
@@ -327,7 +327,7 @@ class Node implements RunningNode {
         }),
     });
     this.#hasOpened = true;
-    this.#router.hearNodes();
+    this.#router.listenToNodes();
     this.#identity.announce();
   }
 

@@ -22,13 +22,13 @@ import {
   type MembersDone,
   type MembersRequest,
   type PeerMessage,
-  type Watch,
+  type TraceRequest,
 } from "#machines/protocol/messages";
 import { isLockKey, nameOfLock, type LockGranted } from "#machines/protocol/lock";
 import type { Batch, Bus, Channel, Clock, Inbox, Subscription } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { Versions } from "#machines/protocol/features";
-import type { MemberChange } from "#machines/protocol/views";
+import type { ViewChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
 import { type Answer, unavailable } from "../kv/answers.ts";
 import { faultOf, heldBack, isInvitation, isPeerMessage, isSender, responseTo } from "./peer-messages.ts";
@@ -75,7 +75,7 @@ export interface RouterPorts {
   invited(ensemble: EnsembleName, peer: PeerId): void;
   changeMembers(
     ensemble: EnsembleName,
-    changes: readonly MemberChange[],
+    changes: readonly ViewChange[],
     answer: (outcome: MembersOutcome) => void,
   ): void;
   settings(): Settings;
@@ -128,7 +128,7 @@ export class Router {
     this.#subscriptions = [
       ...this.#requests,
       on({ kind: "gossip" }, (batch) => this.#fromManagers(batch)),
-      on({ kind: "discover" }, (batch) => this.#fromSeeker(batch)),
+      on({ kind: "discover" }, (batch) => this.#fromLocator(batch)),
       on({ kind: "watch" }, (batch) => this.#fromInspector(batch)),
       bus.listen({
         undelivered: (channel, frame) => this.#undelivered(channel, frame),
@@ -138,7 +138,7 @@ export class Router {
   }
 
   /** Once it is known that no other process has this node's name. */
-  hearNodes(): void {
+  listenToNodes(): void {
     const { bus, name } = this.#ports;
     this.#nodes ??= bus.subscribe({ kind: "peer", node: name }, (batch) => this.#fromNodes(batch));
   }
@@ -337,14 +337,18 @@ export class Router {
     const end = this.#ports.quota.begin(peer, asker.user, request.value);
     if (end === null) return answer(unavailable(tooMuch(asker.user)));
     tracer.requested(asker.name, request);
-    const tell = (news: Omit<LockGranted, "ensemble">): void =>
+    const sendGrant = (news: Omit<LockGranted, "ensemble">): void =>
       void this.#ports.outbox()?.reply(asker.address, { ensemble: request.ensemble, ...news });
     // A change that is too much now is left out: the watcher notices, and reads what it has missed.
-    const tellChange = (change: Omit<Change, "ensemble">): void => {
+    const sendChange = (change: Omit<Change, "ensemble">): void => {
       if (this.#ports.quota.mayAnswer(asker.user, change.value))
         this.#ports.outbox()?.replyEarly(asker.address, { ensemble: request.ensemble, ...change });
     };
-    peer.request(request, end === undefined ? answer : endingWith(end, answer), { tell, tellChange, user: asker.user });
+    peer.request(request, end === undefined ? answer : endingWith(end, answer), {
+      sendGrant,
+      sendChange,
+      user: asker.user,
+    });
     return tracer.causedBy("");
   }
 
@@ -353,7 +357,7 @@ export class Router {
     this.#ports.outbox()?.replyEarly(asker.address, response);
   }
 
-  #fromSeeker(batch: Batch): void {
+  #fromLocator(batch: Batch): void {
     if (batch.replyTo === "") return;
     // Who is not answered asks again.
     for (const message of batch.messages)
@@ -388,7 +392,7 @@ export class Router {
 
   #fromInspector(batch: Batch): void {
     for (const message of batch.messages)
-      if (message.type === "watch") this.#ports.tracer.watch(batch, message satisfies Watch);
+      if (message.type === "watch") this.#ports.tracer.watch(batch, message satisfies TraceRequest);
   }
 
   // -------------------------------------------------------------------------------------------------------- operators

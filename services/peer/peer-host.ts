@@ -25,14 +25,14 @@ import type { Clock, DamageReport } from "#machines/protocol/ports";
 import type { ExchangeAsk } from "#machines/exchange/types";
 import { castAll } from "#machines/protocol/quorum-messaging";
 import type { Settings } from "#machines/protocol/settings";
-import { dataViews, newestView, stageOf, type MemberChange } from "#machines/protocol/views";
+import { dataViews, newestView, stageOf, type ViewChange } from "#machines/protocol/views";
 import { hosted, makeChart } from "../runtime/actors.ts";
 import { closedGate, gateOf, hasMoved, type Gate } from "../kv/gate.ts";
 import { redirected, type Answer } from "../kv/answers.ts";
 import { KvLeader } from "../kv/leader.ts";
 import { leaderMessages } from "../kv/leader-ports.ts";
 import { checkEpoch, checkReap, answerFetch, reap, replicate, showTree, type ReplicaPorts } from "../kv/replica.ts";
-import type { Tells } from "../kv/operation.ts";
+import type { Requester } from "../kv/operation.ts";
 import { Lease, readInstant, type Instant } from "../lease/lease.ts";
 import { ExchangeRunner } from "./exchange-runner.ts";
 import type { PeerHostOptions } from "./host-options.ts";
@@ -175,7 +175,7 @@ export class PeerHost {
    * Adds and removes members. Source: riak_ensemble `update_members`. `answer` is called once: `ok` when the new view stands
    * alone, by a quorum; it goes on when nobody waits any more.
    */
-  updateMembers(changes: readonly MemberChange[], answer: (outcome: MembersOutcome) => void): void {
+  updateMembers(changes: readonly ViewChange[], answer: (outcome: MembersOutcome) => void): void {
     if (this.#gate.state !== "leading") {
       const message = `${this.label} does not lead: it is ${this.#gate.state}`;
       return answer({ code: "redirect", message, leader: this.#gate.leader });
@@ -232,14 +232,18 @@ export class PeerHost {
   }
 
   /** A client's request. `answer` is called once, unless this peer crashes. */
-  request(request: ClientRequest, answer: (answer: Answer) => void, { user = "", tell, tellChange }: Tells = {}): void {
+  request(
+    request: ClientRequest,
+    answer: (answer: Answer) => void,
+    { user = "", sendGrant, sendChange }: Requester = {},
+  ): void {
     const kv = this.#kv;
     if (kv === null) this.asked();
     if (kv === null || !this.#gate.serving || (request.epoch !== kv.epoch && request.op !== "get"))
       return answer(redirected(`${this.label} does not serve this request: it is ${this.#gate.state}`));
     try {
       const deadline = this.#options.clock.now() + request.timeoutMs;
-      return kv.submit({ request, deadline, answer, user, tell, tellChange });
+      return kv.submit({ request, deadline, answer, user, sendGrant, sendChange });
     } catch (error) {
       return this.#crash(error);
     }
@@ -512,13 +516,13 @@ export class PeerHost {
 
   /** An object is damaged here. A leader fetches it from others without stepping down (HAZARDS P11), a follower from its leader. */
   #damagedKey(key: string, what: string): void {
-    if (this.#kv !== null && this.#gate.serving) return this.#kv.mend(key);
+    if (this.#kv !== null && this.#gate.serving) return this.#kv.repairKey(key);
     this.#foundDamage(`object ${JSON.stringify(key)}: ${what}`, true);
     this.#damagedKeys.add(key);
     return this.#send({ type: "objectsDamaged" });
   }
 
-  /** Operators hear of every damage. Unless it mends by itself this peer distrusts all that it has until it has compared it. */
+  /** Operators hear of every damage. Unless it repairs by itself this peer distrusts all that it has until it has compared it. */
   #foundDamage(reason: string, repairsItself = false): void {
     this.#options.metrics.damages += 1;
     this.#options.log.write("warn", "damage found", { peer: this.label, what: reason });

@@ -4,7 +4,7 @@
  */
 import type { AnyActorRef, AnyTransitionDefinition, InspectionEvent } from "xstate";
 import type { Batch, Clock, TimerHandle } from "#machines/protocol/ports";
-import type { ClientRequest, ClientResponse, PeerMessage, TraceBatch, Watch } from "#machines/protocol/messages";
+import type { ClientRequest, ClientResponse, PeerMessage, TraceBatch, TraceRequest } from "#machines/protocol/messages";
 import type { Json, TraceRecord } from "#machines/protocol/trace";
 import { transitionId } from "#machines/transition-id";
 
@@ -160,7 +160,7 @@ export class Tracer {
   }
 
   /** An inspector asks for the stream. Each asking begins with where every chart is. */
-  watch(batch: Batch, message: Watch): void {
+  watch(batch: Batch, message: TraceRequest): void {
     const { clock } = this.#options;
     this.#until = Math.max(this.#until, clock.now() + Math.min(message.ms, longestWatchMs));
     for (const [id, watched] of this.#watched) {

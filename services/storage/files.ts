@@ -17,7 +17,7 @@ export interface OpenFile {
 }
 
 /** Memory to read into; it grows with what is read. */
-export interface Room {
+export interface ReadBuffer {
   bytes: Uint8Array;
 }
 
@@ -28,9 +28,9 @@ export interface Files {
   list(path: string): Promise<string[]>;
   /**
    * A whole file, or undefined when there is no such file.
-   * @param room where its bytes may lie, until the next file is read into it: for many large ones, one after the other.
+   * @param buffer where its bytes may lie, until the next file is read into it: for many large ones, one after the other.
    */
-  read(path: string, room?: Room): Promise<Uint8Array | undefined>;
+  read(path: string, buffer?: ReadBuffer): Promise<Uint8Array | undefined>;
   /** Opens for reading and writing; made empty when missing. */
   open(path: string): Promise<OpenFile>;
   /** Replaces `to`. Durable after `syncDirectory`. */

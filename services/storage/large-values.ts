@@ -2,7 +2,7 @@
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { WriteBatch } from "#machines/protocol/ports";
-import { type Batch, records } from "../tree/level-pages.ts";
+import { type LevelBatch, records } from "../tree/level-pages.ts";
 import type { Db } from "./level-db.ts";
 import { encodeObject, movedTo, objectKeyOf, objectKind, placeIn, soundObject } from "./object-codec.ts";
 import type { ValueLog, ValuePlace } from "./value-log.ts";
@@ -78,7 +78,7 @@ export class LargeValues {
   }
 
   /** Makes the large values durable. Then it adds the records of all objects to `writes`. */
-  async write(objects: Objects, writes: Batch): Promise<void> {
+  async write(objects: Objects, writes: LevelBatch): Promise<void> {
     const places = (await this.#ports.log.append(objects.map(({ object }) => object.value).filter(isLarge))).values();
     for (const { ensemble, object } of objects) {
       const key = objectKeyOf(ensemble, object.key);

@@ -227,8 +227,8 @@ export class LevelStorage implements Storage {
       this.#recent.forget(ensemble, segmentOf(key));
       return this.read(ensemble, key);
     };
-    const { report, strays, orphans } = await checkEnsemble(db, forest, ensemble, read);
-    this.#unreferencedKeys.push(...strays);
+    const { report, unreferenced, orphans } = await checkEnsemble(db, forest, ensemble, read);
+    this.#unreferencedKeys.push(...unreferenced);
     this.#orphans.set(ensemble, orphans);
     return report;
   }
@@ -294,7 +294,7 @@ export class LevelStorage implements Storage {
       return { writes: undefined, applied: [] };
     const writes = startBatch(db);
     let seal = 0;
-    for (const stray of this.#unreferencedKeys.splice(0)) writes.del(stray);
+    for (const record of this.#unreferencedKeys.splice(0)) writes.del(record);
     for (const { ensemble, segment } of dropped)
       for (const orphan of this.#orphans.get(ensemble)?.get(segment) ?? []) writes.del(orphan);
     for (const { ensemble, key } of removed) {
@@ -358,7 +358,7 @@ export class LevelStorage implements Storage {
       problem === undefined && !isSalvaged ? marker.trees : undefined,
       problem === undefined && known ? turns.sums : undefined,
     );
-    this.#unreferencedKeys.push(...trees.strays);
+    this.#unreferencedKeys.push(...trees.unreferenced);
     const saveFile = new SaveFile(files, dir);
     const load = async (): Promise<OpenReport> => {
       const { blob, generation, damaged } = await saveFile.load();
@@ -452,7 +452,7 @@ export class LevelStorage implements Storage {
       const before = { turn: Math.max(turns.turn, mark?.turn ?? -1, this.#peers.highestTurn()), chain: 0 };
       const start = encodeTurn(before, 0, true, trees.forest.sums());
       const batch = startBatch(db);
-      for (const stray of turns.strays) batch.del(stray);
+      for (const record of turns.unreferenced) batch.del(record);
       batch.put(start.key, start.record);
       await batch.write({ sync: true });
       this.#turn = start.after;

@@ -33,7 +33,7 @@ export interface OpenedTrees {
   /** Whether the sums in the turn log are no longer those of the trees. */
   readonly isOff: boolean;
   /** Keys of records that no tree can have. */
-  readonly strays: readonly Buffer[];
+  readonly unreferenced: readonly Buffer[];
 }
 
 /**
@@ -50,9 +50,9 @@ export async function openTrees(
   if (trees !== undefined) {
     for (const [ensemble, state] of trees)
       forest.plant(ensemble, new Tree(new LevelPages(db, ensemble, memories), state));
-    return { forest, problem: undefined, problems: new Map(), restored: new Map(), isOff: false, strays: [] };
+    return { forest, problem: undefined, problems: new Map(), restored: new Map(), isOff: false, unreferenced: [] };
   }
-  const { builders, strays, problem } = await scanSegments(db, memories);
+  const { builders, unreferenced, problem } = await scanSegments(db, memories);
   const problems = new Map<EnsembleName, string>();
   const restored = new Map<EnsembleName, string>();
   for (const [ensemble, { tree, builder }] of builders) {
@@ -82,7 +82,7 @@ export async function openTrees(
         "segments of the tree are missing from the object store, or are older than what was written",
       );
   }
-  return { forest, problem, problems, restored, isOff, strays };
+  return { forest, problem, problems, restored, isOff, unreferenced };
 }
 
 /** Writes the segments that an open has made again. An idle ensemble has no next commit that would take them. */
@@ -111,7 +111,7 @@ async function restoreMissing(db: Db, tree: Tree, ensemble: EnsembleName, expect
 
 async function scanSegments(db: Db, memories: SegmentMemories) {
   const builders = new Map<EnsembleName, { readonly tree: Tree; readonly builder: TreeBuilder }>();
-  const strays: Buffer[] = [];
+  const unreferenced: Buffer[] = [];
   let problem: string | undefined;
   try {
     for await (const [key, record] of records(db, {
@@ -120,7 +120,7 @@ async function scanSegments(db: Db, memories: SegmentMemories) {
     })) {
       const place = segmentPlace(key);
       if (place === undefined) {
-        strays.push(key);
+        unreferenced.push(key);
         continue;
       }
       let found = builders.get(place.ensemble);
@@ -134,7 +134,7 @@ async function scanSegments(db: Db, memories: SegmentMemories) {
     if (!(error instanceof QuorateError)) throw error;
     problem = error.message;
   }
-  return { builders, strays, problem };
+  return { builders, unreferenced, problem };
 }
 
 /**
@@ -162,7 +162,7 @@ export async function closeTrees(db: Db, forest: LevelForest, turn: Turn): Promi
 export interface Checked {
   readonly report: DamageReport;
   /** Objects that nothing names: of no key, or of one that the tree says is absent. */
-  readonly strays: readonly Buffer[];
+  readonly unreferenced: readonly Buffer[];
   /** Objects in damaged segments, by segment: they go when it is dropped. */
   readonly orphans: ReadonlyMap<number, readonly Buffer[]>;
 }
@@ -186,10 +186,10 @@ export async function checkEnsemble(
     if (what !== undefined) damaged.add(index);
     else keys.push(...damagedKeys(tree, index, read));
   }
-  const { strays, orphans, salvaged } = await checkObjects(db, tree, ensemble, damaged);
+  const { unreferenced, orphans, salvaged } = await checkObjects(db, tree, ensemble, damaged);
   const segments = [...damaged].map((segment) => ({ segment, objects: salvaged.get(segment) ?? [] }));
   const isWhole = sameHash(tree.sumWith(segments.map((one) => [one.segment, one.objects])), sum);
-  return { report: { keys, segments, isWhole }, strays, orphans };
+  return { report: { keys, segments, isWhole }, unreferenced, orphans };
 }
 
 /** Gives a damaged segment the entries of these objects; the next write to the tree makes it durable. */
@@ -207,7 +207,7 @@ function damagedKeys(tree: Tree, segment: number, read: (key: string) => ReadRes
 
 /** From the objects' side: those that the tree does not name, and those whose segment cannot say. */
 async function checkObjects(db: Db, tree: Tree, ensemble: EnsembleName, damaged: ReadonlySet<number>) {
-  const strays: Buffer[] = [];
+  const unreferenced: Buffer[] = [];
   const orphans = new Map<number, Buffer[]>();
   const salvaged = new Map<number, StoredObject[]>();
   for await (const [key, objectKey, record] of objectRecords(db, ensemble)) {
@@ -217,9 +217,9 @@ async function checkObjects(db: Db, tree: Tree, ensemble: EnsembleName, damaged:
       push(orphans, segment, objectKey);
       const sound = soundObject(key, objectKey, record, db.readValue);
       if (sound.ok) push(salvaged, segment, sound.value);
-    } else if (!isKey || tree.get(key).kind === "absent") strays.push(objectKey);
+    } else if (!isKey || tree.get(key).kind === "absent") unreferenced.push(objectKey);
   }
-  return { strays, orphans, salvaged };
+  return { unreferenced, orphans, salvaged };
 }
 
 async function* objectRecords(db: Db, ensemble: EnsembleName) {

@@ -2,7 +2,7 @@
 import { close, fdatasync, fstat, fsync, open, read, write, writeSync } from "node:fs";
 import { chmod, mkdir, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { Files, OpenFile, Room } from "./files.ts";
+import type { Files, OpenFile, ReadBuffer } from "./files.ts";
 
 type Callback = (error: Error | null) => void;
 
@@ -100,15 +100,15 @@ async function makeOne(path: string): Promise<boolean> {
   }
 }
 
-async function readInto(room: Room, path: string): Promise<Uint8Array> {
+async function readInto(buffer: ReadBuffer, path: string): Promise<Uint8Array> {
   const descriptor = await openDescriptor(path, "r");
   try {
     const size = await sizeOf(descriptor);
-    if (size > room.bytes.length) room.bytes = new Uint8Array(size);
+    if (size > buffer.bytes.length) buffer.bytes = new Uint8Array(size);
     let length = 0;
     for (let more = 1; more > 0 && length < size; length += more)
-      more = await readSome(descriptor, room.bytes, length, size);
-    return room.bytes.subarray(0, length);
+      more = await readSome(descriptor, buffer.bytes, length, size);
+    return buffer.bytes.subarray(0, length);
   } finally {
     await called((done) => close(descriptor, done));
   }
@@ -145,8 +145,8 @@ export const nodeFiles: Files = {
 
   list: (path) => unlessMissing(readdir(path), []),
 
-  read: (path, room) =>
-    unlessMissing<Uint8Array | undefined>(room === undefined ? readFile(path) : readInto(room, path), undefined),
+  read: (path, buffer) =>
+    unlessMissing<Uint8Array | undefined>(buffer === undefined ? readFile(path) : readInto(buffer, path), undefined),
 
   async open(path) {
     const known = await unlessMissing(

@@ -38,7 +38,7 @@ class Writer {
   #bytes = Buffer.allocUnsafe(1024);
   #end = 0;
 
-  #room(length: number): number {
+  #reserve(length: number): number {
     const at = this.#end;
     this.#end += length;
     if (this.#end > this.#bytes.length) {
@@ -50,12 +50,12 @@ class Writer {
   }
 
   count(value: number, bytes: 1 | 2 | 4): void {
-    const at = this.#room(bytes);
+    const at = this.#reserve(bytes);
     this.#bytes.writeUIntBE(value, at, bytes);
   }
 
   number(value: number): void {
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     this.#bytes.writeDoubleBE(value, at);
   }
 
@@ -63,7 +63,7 @@ class Writer {
     const length = Buffer.byteLength(value);
     invariant(length < 65_536, "a name has less than 65,536 bytes");
     this.count(length, 2);
-    const at = this.#room(length);
+    const at = this.#reserve(length);
     this.#bytes.write(value, at);
   }
 
@@ -106,7 +106,7 @@ class Writer {
   }
 
   raw(value: Uint8Array): void {
-    const at = this.#room(value.length);
+    const at = this.#reserve(value.length);
     this.#bytes.set(value, at);
   }
 

@@ -30,7 +30,7 @@ export interface Loaded {
   readonly blob: Uint8Array | undefined;
   /** How often the blob was saved; 0 when neither file exists. */
   readonly generation: number;
-  /** What did not verify, for people; all of it mended. */
+  /** What did not verify, for people; all of it repaired. */
   readonly damaged: readonly string[];
 }
 
@@ -93,7 +93,7 @@ async function readSide(files: Files, path: string): Promise<Side> {
   return { path, missing: false, copies: [decodeCopy(bytes, 0), decodeCopy(bytes, half)], slotBytes: half };
 }
 
-/** What both files say, of which nothing is mended. */
+/** What both files say, of which nothing is repaired. */
 export interface SaveFileReport {
   /** The newest copy that verifies; undefined when none does. */
   readonly newest: Copy | undefined;
@@ -150,7 +150,7 @@ export class SaveFile {
   }
 
   /**
-   * Reads both files, takes the newest copy that verifies and mends the others. Called once, before `save`.
+   * Reads both files, takes the newest copy that verifies and repairs the others. Called once, before `save`.
    * @throws QuorateError CORRUPT when there are files but no copy verifies.
    */
   async load(): Promise<Loaded> {
@@ -168,7 +168,7 @@ export class SaveFile {
     const damaged = describeDamage(sides, newest.generation);
     this.#generation = newest.generation;
     this.#slotBytes = slotBytesFor(newest.blob.length, minSlotBytes);
-    await this.#mend(sides, newest);
+    await this.#repair(sides, newest);
     this.#durable = newest.generation;
     await this.#openBoth();
     return { blob: newest.blob, generation: newest.generation, damaged };
@@ -259,7 +259,7 @@ export class SaveFile {
     }
   }
 
-  async #mend(sides: readonly Side[], newest: Copy): Promise<void> {
+  async #repair(sides: readonly Side[], newest: Copy): Promise<void> {
     const isWhole = (side: Side) => side.copies.every((copy) => copy?.generation === newest.generation);
     const bytes = encodeFile(newest.generation, newest.blob, this.#slotBytes);
     for (const side of sides) {

@@ -3,7 +3,7 @@ import type { NodeName } from "#machines/protocol/identifiers";
 /** What a store noticed, for logs. `what` is for people. */
 export interface StorageEvent {
   /**
-   * `copyDamaged`: a copy of the save file did not verify and was mended. `segmentRestored`: a damaged segment of
+   * `copyDamaged`: a copy of the save file did not verify and was repaired. `segmentRestored`: a damaged segment of
    * a tree was made again from its objects. `distrusted`: a peer's objects may be incomplete.
    * `markFailed`: the high-water mark could not be written; later loss may go unnoticed. `notClean`: what a clean stop leaves
    * could not be written; the next open reads all segments. `valueDamaged`: the value log lacks a value of this ensemble.

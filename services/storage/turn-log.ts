@@ -40,7 +40,7 @@ export interface TurnReport extends Turn {
   /** The sum of every tree that is not empty, as of the last turn; of use only when there is no problem. */
   readonly sums: Sums;
   /** Keys of records that do not verify. They must go with the problem, or it would be found again at each start. */
-  readonly strays: readonly Buffer[];
+  readonly unreferenced: readonly Buffer[];
 }
 
 export type Sums = ReadonlyMap<EnsembleName, Uint8Array>;
@@ -111,7 +111,7 @@ interface Ring {
   /** By slot: the turn, or -1. */
   readonly turns: Float64Array;
   readonly records: Map<number, Buffer>;
-  readonly strays: Buffer[];
+  readonly unreferenced: Buffer[];
   problem: string | undefined;
 }
 
@@ -119,7 +119,7 @@ async function readRing(db: Db): Promise<Ring> {
   const ring: Ring = {
     turns: new Float64Array(ringTurns).fill(-1),
     records: new Map(),
-    strays: [],
+    unreferenced: [],
     problem: undefined,
   };
   const iterator = db.iterator({
@@ -137,7 +137,7 @@ async function readRing(db: Db): Promise<Ring> {
           record.readUInt32BE(0) !== crc32(record.subarray(coveredAt), crc32(key))
         ) {
           ring.problem = "a turn's record fails its checksum";
-          ring.strays.push(key);
+          ring.unreferenced.push(key);
           continue;
         }
         ring.turns[slot] = record.readDoubleBE(5);
@@ -167,7 +167,7 @@ export async function checkTurns(db: Db, mark: Turn | undefined): Promise<TurnRe
       chain: 0,
       problem: ring.problem ?? "the object store is empty",
       sums: new Map(),
-      strays: ring.strays,
+      unreferenced: ring.unreferenced,
     };
   }
   const at = (turn: number): Buffer | undefined => {
@@ -176,7 +176,7 @@ export async function checkTurns(db: Db, mark: Turn | undefined): Promise<TurnRe
   };
   const chain = at(last)?.readUInt32BE(chainAt) ?? 0;
   const problem = ring.problem ?? findGap(at, last) ?? compareMark(at, last, mark);
-  return { turn: last, chain, problem, sums: collectSums(at, last), strays: ring.strays };
+  return { turn: last, chain, problem, sums: collectSums(at, last), unreferenced: ring.unreferenced };
 }
 
 /** Back to the last turn that carries all of them: the newest one counts. */

@@ -1,7 +1,7 @@
 /**
  * Vnodes in a LevelDB of their own (`ring/` below the data directory): one synced batch a turn. A damaged store is set aside
  * and a new one made of what verifies: the vnodes then hold less, as replicas of a ring may; what fails its checksum is
- * reported as damaged and mended by the next write.
+ * reported as damaged and repaired by the next write.
  */
 import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { VnodeRead, VnodeStore, VnodeWrite } from "#machines/protocol/vnode-store";

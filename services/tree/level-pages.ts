@@ -30,7 +30,7 @@ const pageEntries = 1000;
 const iteration = { highWaterMarkBytes: 262_144, fillCache: false };
 
 /** What a batch of LevelDB offers. */
-export interface Batch {
+export interface LevelBatch {
   put(key: Buffer, value: Buffer): unknown;
   del(key: Buffer): unknown;
 }
@@ -152,7 +152,7 @@ export class LevelPages implements TreePages {
   }
 
   /** Returns the record that was put, for the turn's seal. */
-  addSegment(batch: Batch, { index, content }: SegmentWrite): Buffer {
+  addSegment(batch: LevelBatch, { index, content }: SegmentWrite): Buffer {
     const key = segmentKey(this.#segmentPrefix, index);
     if (content === undefined) {
       batch.del(key);
@@ -163,7 +163,7 @@ export class LevelPages implements TreePages {
     return record;
   }
 
-  addNode(batch: Batch, { level, index, page }: NodeWrite): void {
+  addNode(batch: LevelBatch, { level, index, page }: NodeWrite): void {
     const key = nodeKey(this.#nodePrefix, level, index);
     if (page === undefined) batch.del(key);
     else batch.put(key, encodeRecord(key, page));

@@ -81,7 +81,7 @@ export class Watches {
   }
 
   close(): void {
-    this.#tellFrontier(true);
+    this.#sendFrontier(true);
     this.#fanOut.flush();
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
     this.#watchers.clear();
@@ -92,7 +92,7 @@ export class Watches {
     const { request, user = "" } = operation;
     const { key, value } = request;
     const wanted = readWatchRequest(value);
-    if (wanted === null || operation.tellChange === undefined)
+    if (wanted === null || operation.sendChange === undefined)
       return operation.answer({
         code: "INVALID_ARGUMENT",
         value: null,
@@ -103,13 +103,13 @@ export class Watches {
     const filter = { prefix: key, start, end, values, latest };
     if (isOver) this.#drop(id);
     else {
-      const watcher = this.#watchers.get(id) ?? this.#add(id, user, operation.tellChange);
+      const watcher = this.#watchers.get(id) ?? this.#add(id, user, operation.sendChange);
       if (watcher === null) return operation.answer(unavailable("there are too many watchers"));
       // Now: this request may come from somebody else, and its answer counts these changes.
       this.#fanOut.send(watcher);
       // This request is the one whose rights were checked.
       this.#fanOut.subscribe(watcher, filter);
-      watcher.send = operation.tellChange;
+      watcher.send = operation.sendChange;
       watcher.lingerMs = Math.min(wanted.lingerMs ?? 0, mostLingerMs);
       watcher.untilMs = this.#ports.clock.now() + keptMs;
       this.#keepHistory();
@@ -187,7 +187,7 @@ export class Watches {
   /** The leader begins to send this object. */
   written({ key, value }: StoredObject): void {
     this.#bytesSinceFrontier += writeOverhead + key.length + (value?.length ?? 0);
-    if (this.#bytesSinceFrontier > frontierBytes) this.#tellFrontier(false);
+    if (this.#bytesSinceFrontier > frontierBytes) this.#sendFrontier(false);
   }
 
   /** Of a watch that has all changes so far. */
@@ -198,7 +198,7 @@ export class Watches {
     return { epoch, frontier, newest: seq() };
   }
 
-  #tellFrontier(isLast: boolean): void {
+  #sendFrontier(isLast: boolean): void {
     this.#bytesSinceFrontier = 0;
     if (this.#watchers.size === 0) return;
     const { epoch, frontier: seq } = this.#progress();

@@ -8,7 +8,7 @@ import type { Message, PeerMessage, Reply, TreeRequest } from "#machines/protoco
 import type { Bus, Storage } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { treeHeight } from "#machines/protocol/tree";
-import type { MemberChange } from "#machines/protocol/views";
+import type { ViewChange } from "#machines/protocol/views";
 import type { AskParams, AnswerParams } from "#machines/peer/types";
 import type { Sut, Wanted, PlanStep } from "#coverage/coverage";
 import { PageCache } from "#services/list/page-cache";
@@ -312,7 +312,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
           host.stepDown(payload["reason"] as string);
           break;
         case "updateMembers":
-          host.updateMembers(payload["changes"] as readonly MemberChange[], () => undefined);
+          host.updateMembers(payload["changes"] as readonly ViewChange[], () => undefined);
           break;
         case "stop":
           host.stop();

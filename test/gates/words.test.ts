@@ -83,14 +83,17 @@ const replaced: Record<string, string> = {
   Wish: "ContextTarget",
   planStrangers: "planFreshClients",
   keptOffice: "keptLeadership",
+  nobodysGet: "internalGet",
+  notMended: "notRepaired",
+  tellChange: "sendChange",
+  TellGrant: "SendGrant",
+  heardAtMs: "contactAtMs",
+  hearNodes: "listenToNodes",
   "a first whole": "version 0.1",
 };
 
-/** Two entry points of the package offer the first two. The others wait for a better name. */
-const exportedTwice = [
-  ...["ActorInspection", "InspectActorOptions"],
-  ...["Batch", "MemberChange", "Permissions", "Watch", "WatchPorts", "Watches"],
-];
+/** Two entry points of the package offer these. */
+const exportedTwice = ["ActorInspection", "InspectActorOptions"];
 
 it("an exported type has a name of its own", () => {
   const places = ["machines", "services", "transport", "visualizer", "coverage", "simulation", "cli"];

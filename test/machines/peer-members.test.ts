@@ -12,7 +12,7 @@ import { answersOf, asksOf, factOf, members, namesOf, PeerHarness, type Effect }
 const add = (...peers: readonly string[]) => peers.map((peer) => ({ op: "add" as const, peer }));
 const remove = (...peers: readonly string[]) => peers.map((peer) => ({ op: "remove" as const, peer }));
 
-function update(peer: PeerHarness, changes: readonly views.MemberChange[], id = 7): Effect[] {
+function update(peer: PeerHarness, changes: readonly views.ViewChange[], id = 7): Effect[] {
   return peer.send({ type: "updateMembers", id, changes });
 }
 

@@ -3,7 +3,7 @@ import { onTestFinished } from "vitest";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { MembersCode } from "#machines/protocol/messages";
 import type { Settings } from "#machines/protocol/settings";
-import type { MemberChange } from "#machines/protocol/views";
+import type { ViewChange } from "#machines/protocol/views";
 import type { EnsembleClient, Entry } from "#services/client/public-types";
 import { Cluster, ensembleName, type LogLine, type SimulatedClient } from "#simulation/cluster";
 
@@ -126,7 +126,7 @@ export class Story {
   }
 }
 
-function asChange(change: string): MemberChange {
+function asChange(change: string): ViewChange {
   return { op: change.startsWith("+") ? "add" : "remove", peer: change.slice(1) };
 }
 

@@ -39,7 +39,7 @@ export async function checkTrees(
   const scanned = await openTrees(db, undefined, last.problem === undefined ? last.sums : undefined);
   if (scanned.problem !== undefined) damage("all segments", scanned.problem);
   for (const [ensemble, what] of [...scanned.problems, ...scanned.restored]) damage(ensemble, what);
-  for (const key of scanned.strays) damage(key.toString("latin1"), "no segment has such a key");
+  for (const key of scanned.unreferenced) damage(key.toString("latin1"), "no segment has such a key");
   const isClean = marker.trees !== undefined && last.problem === undefined;
   if (marker.present && marker.trees === undefined && last.problem === undefined)
     damage("clean marker", "it does not verify: the next start reads all segments");
@@ -93,12 +93,12 @@ async function checkObjectsOf(
     else if (found.kind === "found" && found.object.value === null) counts.tombstones += 1;
     return found;
   };
-  const { strays } = await checkEnsemble(db, forest, ensemble, read);
-  for (const stray of strays)
+  const { unreferenced } = await checkEnsemble(db, forest, ensemble, read);
+  for (const record of unreferenced)
     note({
       part: "object",
       severity: "note",
-      where: `${ensemble}: record ${JSON.stringify(stray.toString("latin1"))}`,
+      where: `${ensemble}: record ${JSON.stringify(record.toString("latin1"))}`,
       what: "an object that the tree does not name, left over by damage; the next repair removes it",
     });
   progress(1);

@@ -1,5 +1,5 @@
 /** Looks through a LevelDB directory that nobody has open, and saves what can be saved of a damaged one. */
-import type { Files, Room } from "../files.ts";
+import type { Files, ReadBuffer } from "../files.ts";
 import { checkLog, hasDamagedBatch, type LogReport, readLog, unreachableWrites } from "./log-file.ts";
 import { liveTables } from "./manifest-file.ts";
 import { readTable, type LevelEntry } from "./table-file.ts";
@@ -20,10 +20,10 @@ export async function* checkTables(
   dir: string,
 ): AsyncGenerator<CheckedFile & { readonly isReadable: boolean }> {
   const live = await readLiveTables(files, dir);
-  const room: Room = { bytes: new Uint8Array(0) };
+  const buffer: ReadBuffer = { bytes: new Uint8Array(0) };
   for (const name of live === undefined ? [] : await files.list(dir)) {
     if (!tableName.test(name) || !live?.has(Number.parseInt(name, 10))) continue;
-    const bytes = await files.read(`${dir}/${name}`, room);
+    const bytes = await files.read(`${dir}/${name}`, buffer);
     if (bytes === undefined) continue;
     const { damages, isReadable } = readTable(bytes);
     yield { name, bytes: bytes.length, damages, isReadable };

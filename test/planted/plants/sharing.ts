@@ -129,14 +129,14 @@ export const w2: Plant = {
     replace<ClientWatch>("#services/client/watch", (original, ran) => ({
       OpenWatch: class<T> extends original.OpenWatch<T> {
         #last: Change | null = null;
-        override heard(change: Change): void {
+        override receive(change: Change): void {
           const first = this.#last?.epoch === change.epoch ? this.#last.count + 1 : change.count;
           for (let count = first; count < change.count; count += 1) {
             ran();
-            super.heard({ ...change, count, key: "nothing", isDeleted: true, value: null, position: 0 });
+            super.receive({ ...change, count, key: "nothing", isDeleted: true, value: null, position: 0 });
           }
           this.#last = change;
-          super.heard(change);
+          super.receive(change);
         }
       },
     })),

@@ -98,7 +98,7 @@ describe("a damaged object", () => {
 
   it("that somebody else found is mended without a client, once at a time", async () => {
     x.storage.damaged.add("k");
-    for (let time = 0; time < 3; time += 1) x.leader.mend("k");
+    for (let time = 0; time < 3; time += 1) x.leader.repairKey("k");
     await x.clock.settle();
     expect(x.sent.filter(({ kind }) => kind === "fetch")).toHaveLength(2);
     answer("b");

@@ -1,7 +1,7 @@
 /** The leader's list of watchers. */
 import { expect, it } from "vitest";
 import type { Answer } from "#services/kv/answers";
-import { nobodysGet } from "#services/kv/answers";
+import { internalGet } from "#services/kv/answers";
 import { RecentWrites } from "#services/watch/recent-writes";
 import { Shares } from "#services/kv/shares";
 import { Watches } from "#services/watch/watches";
@@ -38,13 +38,13 @@ it.each([0, 50])(
     const watch = (prefix: string): void =>
       watches.watch({
         request: {
-          ...nobodysGet,
+          ...internalGet,
           key: prefix,
           value: Buffer.from(JSON.stringify({ id: "w", start: "", end: "", values: true, isOver: false, lingerMs })),
         },
         deadline: 1000,
         answer: (answer) => void answers.push(answer),
-        tellChange: ({ key }) => void told.push(`${prefix} gets ${key}`),
+        sendChange: ({ key }) => void told.push(`${prefix} gets ${key}`),
       });
     watch("secret/");
     watches.settled(objectOf("secret/1", 1, 1), false);

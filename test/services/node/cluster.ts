@@ -4,7 +4,7 @@ import type { ClientRequest, ClientResponse, MembersDone, Message } from "#machi
 import type { Batch, Bus, Channel, Clock, Random, Storage, WriteBatch } from "#machines/protocol/ports";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { ownVersions, type Versions } from "#machines/protocol/features";
-import type { MemberChange } from "#machines/protocol/views";
+import type { ViewChange } from "#machines/protocol/views";
 import type { TraceRecord } from "#machines/protocol/trace";
 import type { VnodeStore } from "#machines/protocol/vnode-store";
 import { createClient } from "#services/client/client";
@@ -217,7 +217,7 @@ export class TestCluster {
   }
 
   /** An operator's request to a node's admin channel; its answer. */
-  async changeMembers(target: Member, changes: readonly MemberChange[], ensemble = "demo"): Promise<MembersDone> {
+  async changeMembers(target: Member, changes: readonly ViewChange[], ensemble = "demo"): Promise<MembersDone> {
     this.#id += 1;
     const id = this.#id;
     this.#client.publish({ kind: "admin", node: target.name }, [{ type: "members", id, ensemble, changes }]);
