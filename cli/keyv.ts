@@ -16,6 +16,8 @@ export class KeyvQuorate extends EventEmitter {
 
   constructor(ensemble: EnsembleClient) {
     super();
+    if (typeof (ensemble as Partial<typeof ensemble> | undefined)?.put !== "function")
+      throw new QuorateError("INVALID_ARGUMENT", 'KeyvQuorate takes an ensemble, such as client.ensemble("cache")');
     this.#ensemble = ensemble;
   }
 

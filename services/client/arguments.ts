@@ -22,6 +22,15 @@ export function shown(value: unknown): string {
   return JSON.stringify(value.length > 60 ? `${value.slice(0, 60)}…` : value);
 }
 
+/** As `shown`, for an argument that should be a number. */
+export function shownNumber(value: unknown): string {
+  return typeof value === "number"
+    ? String(value)
+    : typeof value === "string"
+      ? `the text ${shown(value)}`
+      : shown(value);
+}
+
 export function isWellFormed(text: string): boolean {
   return !loneSurrogate.test(text);
 }

@@ -124,7 +124,7 @@ function manyCalls<T>(
 ): Pick<EnsembleClient<T>, ManyCalls> {
   return {
     getMany: async (keys, options) => {
-      if (!Array.isArray(keys)) throw invalid("getMany takes a list of keys");
+      if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
       return Promise.all(keys.map((key: string) => get(key, options)));
     },
     list: (selector, options) => listingOf<T>(ports, name, selector, options),

@@ -2,7 +2,7 @@
 import { QuorateError } from "#machines/protocol/errors";
 import { expiryIn, type Expiry, maxTtlMs, valueIn, withExpiry } from "#machines/protocol/expiry";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { checkOptions, invalid } from "./arguments.ts";
+import { checkOptions, invalid, shownNumber } from "./arguments.ts";
 import type { Entry, Session, WriteOptions } from "./public-types.ts";
 import { decodeValue } from "./values.ts";
 
@@ -21,7 +21,7 @@ export function entryOf<T>(key: string, bytes: Uint8Array, version: string, isOw
 /** @throws QuorateError INVALID_ARGUMENT */
 function checkTtl(ttlMs: unknown): number {
   if (Number.isInteger(ttlMs) && (ttlMs as number) >= 1 && (ttlMs as number) <= maxTtlMs) return ttlMs as number;
-  throw invalid(`ttlMs takes whole milliseconds from 1 to ${maxTtlMs}, not ${String(ttlMs)}`);
+  throw invalid(`ttlMs takes whole milliseconds from 1 to ${maxTtlMs}, not ${shownNumber(ttlMs)}`);
 }
 
 /** The value with what the options say of its expiry. @throws QuorateError INVALID_ARGUMENT, LOCK_LOST */

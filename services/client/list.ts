@@ -12,7 +12,7 @@ import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
 import { QuorateError } from "#machines/protocol/errors";
 import { compareKeys } from "#machines/protocol/key-order";
 import type { Clock } from "#machines/protocol/ports";
-import { checkKey, checkOptions, invalid, shown } from "./arguments.ts";
+import { checkKey, checkOptions, invalid, shown, shownNumber } from "./arguments.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import type { CallOptions, Entry, Listing, ListOptions, Selector } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
@@ -68,7 +68,7 @@ function placeIn(cursor: string, range: Range, reverse: boolean): string {
   const after = Array.isArray(place) ? (place as unknown as Place)[1] : undefined;
   if (typeof after !== "string" || cursorOf(after, range, reverse) !== cursor)
     throw invalid(
-      "the cursor is damaged, or belongs to another selection: pass on what listing.cursor was, with the same selector",
+      "the cursor is damaged, or belongs to another selection: pass on what listing.cursor was, with the same selector and direction",
     );
   return after;
 }
@@ -113,7 +113,7 @@ export function listingOf<T>(
   const range = rangeOf(selector);
   const { limit = Infinity, reverse = false, values = true, cursor, timeoutMs, signal } = options;
   if (limit !== Infinity && !(Number.isInteger(limit) && limit >= 0))
-    throw invalid(`limit takes a whole number, not ${String(limit)}`);
+    throw invalid(`limit takes a whole number, not ${shownNumber(limit)}`);
   if (typeof reverse !== "boolean" || typeof values !== "boolean")
     throw invalid("reverse and values take true or false");
   const call = { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal === undefined ? {} : { signal }) };

@@ -112,7 +112,8 @@ export class OpenWatch<T> implements Watch<T> {
     checkOptions(options, 1, ["from", "values", "changes"]);
     const { from = "all", values = true, changes = "latest", signal } = options;
     const isCursor = typeof from === "object" && from !== null && typeof from.cursor === "string";
-    if (from !== "all" && from !== "now" && !isCursor) throw invalid('from takes "all", "now" or { cursor }');
+    if (from !== "all" && from !== "now" && !isCursor)
+      throw invalid('from takes "all", "now" or { cursor } with a text; if you have no cursor yet, use "all"');
     if (changes !== "latest" && changes !== "every") throw invalid('changes takes "latest" or "every"');
     if (typeof values !== "boolean") throw invalid("values takes true or false");
     this.#ports = ports;

@@ -344,11 +344,7 @@ export class Router {
       if (this.#ports.quota.mayAnswer(asker.user, change.value))
         this.#ports.outbox()?.replyEarly(asker.address, { ensemble: request.ensemble, ...change });
     };
-    peer.request(request, end === undefined ? answer : endingWith(end, answer), {
-      sendGrant,
-      sendChange,
-      user: asker.user,
-    });
+    peer.request(request, endingWith(end, answer), { sendGrant, sendChange, user: asker.user });
     return tracer.causedBy("");
   }
 
@@ -495,7 +491,8 @@ export class Router {
   }
 }
 
-function endingWith(end: () => void, answer: (answer: Answer) => void): (answer: Answer) => void {
+function endingWith(end: (() => void) | undefined, answer: (answer: Answer) => void): (answer: Answer) => void {
+  if (end === undefined) return answer;
   return (given) => {
     end();
     answer(given);
@@ -506,9 +503,7 @@ function tooMuch(user: string): string {
   return `too much is under way for the user ${user}; ask again later`;
 }
 
-function askerIn({ sender, user, replyTo }: Batch): Asker {
-  return { name: sender, user, address: replyTo };
-}
+const askerIn = ({ sender, user, replyTo }: Batch): Asker => ({ name: sender, user, address: replyTo });
 
 function isAdminCode(code: string): code is AdminCode {
   return (adminCodes as readonly string[]).includes(code);

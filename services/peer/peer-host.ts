@@ -18,14 +18,14 @@ import type {
   PeerContext,
   PeerEvent,
 } from "#machines/peer/types";
-import { initialFact, noPromise, type Fact, type PeerRecord, type View } from "#machines/protocol/fact";
+import { initialFact, noPromise, type Fact, type PeerRecord } from "#machines/protocol/fact";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { ClientRequest, PeerMessage, PeerStatus, Reply, ReplyBody } from "#machines/protocol/messages";
 import type { Clock, DamageReport } from "#machines/protocol/ports";
 import type { ExchangeAsk } from "#machines/exchange/types";
 import { castAll } from "#machines/protocol/quorum-messaging";
 import type { Settings } from "#machines/protocol/settings";
-import { dataViews, newestView, stageOf, type ViewChange } from "#machines/protocol/views";
+import { dataViews, type ViewChange } from "#machines/protocol/views";
 import { hosted, makeChart } from "../runtime/actors.ts";
 import { closedGate, gateOf, hasMoved, type Gate } from "../kv/gate.ts";
 import { redirected, type Answer } from "../kv/answers.ts";
@@ -183,12 +183,6 @@ export class PeerHost {
     return this.#guard(() => this.#send({ type: "updateMembers", id: this.#changes.open(answer), changes }));
   }
 
-  /** The one view in force and settled, or null while a change is under way. Source: riak_ensemble `stable_views`. */
-  stableViews(): View | null {
-    const { fact } = this.context;
-    return stageOf(fact) === "stable" ? newestView(fact) : null;
-  }
-
   settingsChanged(settings: Settings): void {
     this.#send({ type: "settingsChanged", settings });
   }
@@ -232,16 +226,13 @@ export class PeerHost {
   }
 
   /** A client's request. `answer` is called once, unless this peer crashes. */
-  request(
-    request: ClientRequest,
-    answer: (answer: Answer) => void,
-    { user = "", sendGrant, sendChange }: Requester = {},
-  ): void {
+  request(request: ClientRequest, answer: (answer: Answer) => void, requester: Requester = {}): void {
     const kv = this.#kv;
     if (kv === null) this.asked();
     if (kv === null || !this.#gate.serving || (request.epoch !== kv.epoch && request.op !== "get"))
       return answer(redirected(`${this.label} does not serve this request: it is ${this.#gate.state}`));
     try {
+      const { user = "", sendGrant, sendChange } = requester;
       const deadline = this.#options.clock.now() + request.timeoutMs;
       return kv.submit({ request, deadline, answer, user, sendGrant, sendChange });
     } catch (error) {

@@ -31,3 +31,7 @@ vitest.test("entries expire in the ensemble, too", async () => {
   await cluster.clock.advance(1500);
   vitest.expect(await ended(cluster, other.get("codes:alice"))).toBeUndefined();
 });
+
+vitest.test("a client in the place of an ensemble is refused", () => {
+  vitest.expect(() => new KeyvQuorate({ ensemble: () => store } as never)).toThrow("takes an ensemble");
+});

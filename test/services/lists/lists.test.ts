@@ -38,6 +38,13 @@ it("clear deletes nothing if its selector lacks its value by mistake", async () 
   expect(await ended(cluster, store.get("k"))).toMatchObject({ value: 1 });
 });
 
+it("an error says that a number was given as text", async () => {
+  const cluster = await serving();
+  const { store } = clientOf(cluster, "a");
+  expect(() => store.list({}, { limit: "5" as never })).toThrow('not the text "5"');
+  await expect(ended(cluster, store.put("k", 1, { ttlMs: "1000" as never }))).rejects.toThrow('not the text "1000"');
+});
+
 describe("a list", () => {
   it("gives Buffers of each size, and other values between them", async () => {
     const cluster = await serving();
