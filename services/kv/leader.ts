@@ -137,6 +137,7 @@ export class KvLeader {
       unsettled: this.#unsettled,
       shown: this.#expiries.shown.bind(this.#expiries),
       hold: this.#hold.bind(this),
+      repairKey: this.repairKey.bind(this),
       answer: (operation: Operation, answer: Answer) => this.#withAuthority(answer, (sure) => operation.answer(sure)),
       ...ports,
     };
@@ -146,7 +147,6 @@ export class KvLeader {
     });
     this.#watches = new Watches({
       seq: () => this.#seq,
-      settle: (key) => this.repairKey(key),
       whenLoaded: (operation, then) => this.#lists.whenLoaded(operation, then),
       write: (op, key) => this.#submitOwn({ op, key, value: new Uint8Array() }, () => undefined),
       ...reading,

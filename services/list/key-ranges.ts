@@ -93,6 +93,7 @@ export class KeyRanges {
     if (next === undefined) return;
     next.revision = this.revisionOf(index, index + 1);
     next.start = this.at(index).start;
+    next.block = null;
     this.#all.splice(index, 1);
   }
 
@@ -115,11 +116,11 @@ export class KeyRanges {
     const isSame = (kind: "live" | "deleted"): boolean => sumOf(old, kind).equals(sumOf(cut, kind));
     const isConfirmed = isSame("live") && isSame("deleted");
     if (!isFromTree && !isConfirmed) return false;
-    const unchanged = new Map(isConfirmed ? old.map((one) => [one.start, one]) : []);
-    for (const one of cut) {
-      const before = unchanged.get(one.start);
-      if (before?.live.equals(one.live) === true) one.block = before.block;
-    }
+    // A block is good for one start and one end only: it may have noted a write of any key between them.
+    const boundsAt = (ranges: readonly KeyRange[], at: number): string =>
+      JSON.stringify([ranges[at]?.start, ranges[at + 1]?.start ?? end]);
+    const blocks = new Map(isConfirmed ? old.map(({ block }, at) => [boundsAt(old, at), block]) : []);
+    for (const [at, one] of cut.entries()) one.block = blocks.get(boundsAt(cut, at)) ?? null;
     this.#all.splice(first, old.length, ...cut);
     return true;
   }

@@ -8,6 +8,8 @@ export class KeySlice {
   end: string;
   /** The index was given up meanwhile, so changes may be missing. */
   isStale = false;
+  /** Some keys that the tree has, and whose record the store has lost. */
+  lost: readonly string[] = [];
   /** The last write of each key; null for a removal. */
   readonly #written = new Map<string, ScannedKey | null>();
   #read: readonly ScannedKey[] = [];

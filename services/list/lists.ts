@@ -51,6 +51,7 @@ export interface ListPorts {
   shown(object: StoredObject): Uint8Array | null;
   /** Answers with the authority of a read. */
   answer(operation: Operation, answer: Answer): void;
+  repairKey(key: string): void;
   /** This peer cannot say which keys there are. */
   treeDamaged(what: string): void;
 }
@@ -141,6 +142,8 @@ export class Lists {
       this.#sliceFor(wanted, wanted.values ? mostBytes : mostReadBytes),
       (slice) => {
         goOn();
+        // Otherwise each scan of their range would read the whole tree.
+        for (const key of slice.lost) this.#ports.repairKey(key);
         this.#collect(wanted, slice, mostTries, () => objects.index.release(slice));
       },
       (error) => {
@@ -226,6 +229,7 @@ export class Lists {
     let slowKeys = 0;
     let readBytes = 0;
     let taken = 0;
+    let withValue = 0;
     for (const found of candidates) {
       const { key } = found;
       const isCreated = this.#created?.has(key) === true;
@@ -240,11 +244,12 @@ export class Lists {
       readBytes += value?.length ?? 0;
       if (found.object === undefined) slowKeys += 1;
       const isFull = page.keys.length > 0 && (bytesLeft < 0 || readBytes > mostReadBytes);
-      if (slowKeys > keysAtOnce || isFull || (isListed && page.keys.length === wanted.limit)) break;
+      if (slowKeys > keysAtOnce || isFull || (isListed && withValue === wanted.limit)) break;
       // Each key that is held is read once more.
       if (page.keys.length >= keysAtOnce && !(page.isWhole && isSettled)) break;
       taken += 1;
       if (isListed) page.keys.push(key);
+      if (value !== null || object === undefined) withValue += 1;
       page.isWhole &&= isSettled;
       if (!page.isWhole) continue;
       page.next = key;

@@ -71,6 +71,9 @@ export function scanRanges(
     const take = (keys: readonly ScannedKey[], after: string | null): void => {
       all.push(...keys.filter(isInside));
       if (after !== null) return readLeaves(source, { after, limit: keysAtOnce }, take, onDamage);
+      const scannedKeys = new Set(found.map(({ key }) => key));
+      const missing = all.flatMap(({ key }) => (scannedKeys.has(key) ? [] : key)).slice(0, keysAtOnce);
+      slice.lost = missing.filter((key) => source.read(key).kind === "damaged");
       accept(all.sort(byKey), true);
       return done();
     };

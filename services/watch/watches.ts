@@ -40,7 +40,7 @@ export interface WatchPorts extends InheritedPorts {
   /** Answers with the authority of a read. */
   answer(operation: Operation, answer: Answer): void;
   /** Finds out what became of a write in doubt. */
-  settle(key: string): void;
+  repairKey(key: string): void;
 }
 
 interface Watcher extends Receiver {
@@ -214,7 +214,7 @@ export class Watches {
   }
 
   doubted(key: string): void {
-    if (this.#watchers.size > 0) this.#ports.clock.defer(() => this.#ports.settle(key));
+    if (this.#watchers.size > 0) this.#ports.clock.defer(() => this.#ports.repairKey(key));
   }
 
   #drop(id: string): void {

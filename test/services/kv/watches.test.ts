@@ -30,7 +30,7 @@ it.each([0, 50])(
       write: () => undefined,
       whenLoaded: () => undefined,
       answer: (operation, answer) => operation.answer(answer),
-      settle: () => undefined,
+      repairKey: () => undefined,
       shown: ({ value }) => value,
     });
     const told: string[] = [];

@@ -4,11 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { systemClock } from "#cli/wiring/system-ports";
-import { afterAllKeys, compareKeys, isBetween } from "#machines/protocol/key-order";
-import type { SpanSum } from "#machines/protocol/list";
+import { afterAllKeys, compareKeys, isBetween, keyAfter } from "#machines/protocol/key-order";
+import { decodePage, joinPages, openPage, type PageReader, type SpanSum } from "#machines/protocol/list";
+import { isData } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { KeySlice } from "#services/list/key-slice";
 import { isBoundary, KeySum } from "#services/list/key-sum";
+import { guardedClock } from "#services/peer/guarded-clock";
 import { PeerObjects } from "#services/peer/objects";
 import type { Outbox } from "#services/runtime/outbox";
 import { openLevel } from "#services/storage/level-db";
@@ -19,6 +21,7 @@ import { objectOf, quietOutbox } from "../core/fakes.ts";
 import { seededRandom } from "../node/cluster.ts";
 
 const model = new Map<string, StoredObject>();
+const closed = new WeakSet<LevelStorage>();
 let dir: string;
 let storage: LevelStorage;
 let outbox: Outbox;
@@ -29,11 +32,15 @@ async function open(): Promise<void> {
   storage = new LevelStorage({ dir, cluster: "c", node: "n1", files: nodeFiles, processId: 1 });
   await storage.open();
   outbox = quietOutbox(storage, systemClock);
-  objects = new PeerObjects("demo", storage, outbox, systemClock);
+  // As in a peer, nothing runs after the stop.
+  const own = storage;
+  const clock = guardedClock(systemClock, (run) => void (closed.has(own) || run()));
+  objects = new PeerObjects("demo", storage, outbox, clock);
   objects.index.rebuild(model.size === 0);
 }
 
 async function close(): Promise<void> {
+  closed.add(storage);
   objects.index.close();
   await outbox.drained();
   await storage.close();
@@ -58,7 +65,7 @@ function write(key: string, text: string | null = "v"): void {
 
 /** Reads a slice, and checks it in the turn in which it arrives. */
 function read(start: string, end: string, reverse = false): Promise<KeySlice> {
-  const request = { start, end, reverse, limit: 1000, maxBytes: 2000, unsettled: () => [], settledEpoch: () => 0 };
+  const request = { start, end, reverse, limit: 1000, maxBytes: 2000, unsettled: () => [], settledEpoch: () => 2 };
   return new Promise<{ slice: KeySlice; found: string[]; stored: string[] }>((resolve, reject) => {
     const use = (slice: KeySlice): void => {
       objects.index.release(slice);
@@ -178,4 +185,48 @@ it("a sum changes with each key and ballot", () => {
     sums.add(`${sum.low} ${sum.high}`);
   }
   expect(sums.size).toBe(200_000);
+});
+
+it.each([1, 2, 3])(
+  "a block has exactly the entries of its range, however ranges are cut and joined; seed %i",
+  async (seed) => {
+    const random = seededRandom(seed * 104_729);
+    const candidates = [...keys, ...keys.map((key) => `\0lock/${key}`)];
+    const some = candidates.filter((key, at) => at % 3000 < (isBoundary(key) ? 600 : 10));
+    const request = { end: afterAllKeys, reverse: false, limit: 1000, maxBytes: Infinity };
+    const settled = { unsettled: () => [], settledEpoch: () => 0 };
+    let checked = 0;
+    for (let turn = 0; turn < 200; turn += 1) {
+      for (let n = random.below(6); n > 0; n -= 1) {
+        const key = some[random.below(some.length)] ?? "";
+        if (random.below(2) > 0) write(key, random.below(2) > 0 ? `value ${seq}` : null);
+        else if (model.delete(key)) objects.remove(key);
+      }
+      if (random.below(2) === 0) await readAll();
+      for (const start of random.below(3) === 0 ? some.map(keyAfter) : []) {
+        const found = objects.index.readBlocks({ start, ...request, ...settled });
+        if (found === null) continue;
+        const { entries } = decodePage(openPage(joinPages(found.blocks, "")) as PageReader);
+        const stored = [...model.values()].filter(
+          ({ key, value }) => value !== null && isData(key) && isBetween(key, start, found.end),
+        );
+        stored.sort((a, b) => compareKeys(a.key, b.key));
+        expect(entries).toEqual(stored.map(({ key, version, value }) => ({ key, version, value })));
+        checked += 1;
+      }
+    }
+    expect(checked).toBeGreaterThan(10);
+  },
+);
+
+it("a range that takes over keys of locks gives up its block", async () => {
+  const [lock = "", first = "", second = ""] = ["\0lock/", "a", "b"].map((prefix) =>
+    keys.map((key) => prefix + key).find((key) => isBoundary(key)),
+  );
+  for (const key of [lock, first, second, "z"]) write(key);
+  await readAll();
+  objects.remove(first);
+  write("\0session/secret");
+  const request = { start: keyAfter(lock), end: afterAllKeys, reverse: false, limit: 1000, maxBytes: Infinity };
+  expect(objects.index.readBlocks({ ...request, unsettled: () => [], settledEpoch: () => 0 })).toBeNull();
 });

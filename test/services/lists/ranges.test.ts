@@ -174,3 +174,39 @@ it("no page ends with the key of a lock", async () => {
     expect(found.toSorted()).toEqual([`${countersStart}c`, "k"]);
   }
 });
+
+/** A key with this prefix that ends a range, or does not. */
+function keyLike(prefix: string, endsRange: boolean): string {
+  for (let n = 0; ; n += 1) if (isBoundary(prefix + n) === endsRange) return prefix + n;
+}
+
+it("a range that is cut gives up its block, which may have noted a key of the other part (S2)", async () => {
+  const { cluster, store } = await filled();
+  const named = async () => (await ended(cluster, store.list().toArray())).map(({ key }) => key).slice(keys.length);
+  const [boundary, behind] = [keyLike("t/", true), keyLike("u/", false)];
+  await cluster.clock.advance(1000);
+  await named();
+  await ended(cluster, Promise.all([store.put(boundary, 1), store.put(behind, 1), store.delete(behind)]));
+  await named();
+  await ended(cluster, store.put(behind, 2));
+  expect(await named()).toEqual([boundary, behind]);
+});
+
+it("a page of one entry settles many old tombstones at a time (S3)", async () => {
+  const { cluster, store } = await filled();
+  await ended(cluster, store.clear({ end: "s/1000" }));
+  cluster.kill((await cluster.serving()).name);
+  await ended(cluster, store.get("other"));
+  const before = cluster.counts.get("response") ?? 0;
+  expect(await ended(cluster, store.list({}, { limit: 1 }).toArray())).toMatchObject([{ key: "s/1000" }]);
+  expect((cluster.counts.get("response") ?? 0) - before).toBeLessThan(20);
+});
+
+it("a list repairs a lost object beside its selection, so the next one need not read the tree (S3)", async () => {
+  const { cluster, store } = await filled();
+  const { objects } = cluster.disks.get((await cluster.serving()).name)?.dataOf("demo") ?? {};
+  objects?.delete("s/1229");
+  await ended(cluster, store.list({ prefix: "s/123" }).toArray());
+  await cluster.clock.advance(100);
+  expect(objects?.has("s/1229")).toBe(true);
+});
