@@ -51,6 +51,7 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
     .option("--minutes <list>", "simulated minutes of faults; of a list, seeds take turns", minutesFrom, [0.5])
     .option("--nodes <list>", "nodes of the cluster; of a list, seeds take turns", nodeCounts, [5])
     .option("--members <n>", "how many nodes hold a member of the ensemble at first", wholeNumber(1, 9))
+    .option("--sharers <n>", "how many clients use locks, lists, watches and expiry", wholeNumber(0, 9))
     .option("--fixed", "nobody changes the cluster: such seeds take half the time")
     .addOption(new Option("--theme <name>", "what all seeds are about").choices(themes.map(({ name }) => name)))
     .addOption(
@@ -139,11 +140,12 @@ async function runMany(options: SimulateFlags, terminal: Terminal, version: stri
   return progress.failed;
 }
 
-function flagsOf({ minutes, nodes, members, fixed, theme, nemesis }: SimulateFlags): SeedFlags {
+function flagsOf({ minutes, nodes, members, sharers, fixed, theme, nemesis }: SimulateFlags): SeedFlags {
   return {
     minutes,
     nodes,
     ...(members === undefined ? {} : { members }),
+    ...(sharers === undefined ? {} : { sharers }),
     ...(fixed === undefined ? {} : { fixed }),
     ...(theme === undefined ? {} : { theme }),
     ...(nemesis === undefined ? {} : { nemesis }),
@@ -159,8 +161,8 @@ async function reportFailure(
   const { seed, violations } = failing;
   const print = (text: string): void => terminal.err(`${text}\n`);
   for (const { judge, what, atMs } of violations) print(`seed ${seed}: ${judge} at ${atMs.toFixed(3)} ms: ${what}`);
-  const { members, fixed, theme, nemesis } = options;
-  const about = `${members === undefined ? "" : ` --members ${members}`}${fixed === true ? " --fixed" : ""}${theme === undefined ? "" : ` --theme ${theme}`}`;
+  const { members, sharers, fixed, theme, nemesis } = options;
+  const about = `${members === undefined ? "" : ` --members ${members}`}${sharers === undefined ? "" : ` --sharers ${sharers}`}${fixed === true ? " --fixed" : ""}${theme === undefined ? "" : ` --theme ${theme}`}`;
   const faults = `${about}${nemesis === undefined ? "" : ` --nemesis ${nemesis.join(",")}`}`;
   print(
     `replay: quorate simulate --seed ${seed} --nodes ${nodesOf(seed, options)} --minutes ${minutesOf(seed, options)}${faults}`,

@@ -16,6 +16,7 @@ export interface SeedFlags {
   readonly nodes: readonly number[];
   /** How many nodes hold a member at first. */
   readonly members?: number;
+  readonly sharers?: number;
   /** Nobody changes the cluster. */
   readonly fixed?: true;
   /** What all seeds are about; each draws its own unless given. */
@@ -62,7 +63,7 @@ function turnOf(seed: Seed, list: readonly number[]): number | undefined {
 
 /** What a seed stands for, together with the flags: the same every time. */
 export function optionsOf(seed: Seed, flags: SeedFlags): SimulateOptions {
-  const { members, fixed, nemesis } = flags;
+  const { members, sharers, fixed, nemesis } = flags;
   const theme = themes.find(({ name }) => name === flags.theme);
   const nodes = nodesOf(seed, flags);
   const isRecoded = Number.isInteger(Number(seed)) && Number(seed) % recodeEvery === 0;
@@ -70,6 +71,7 @@ export function optionsOf(seed: Seed, flags: SeedFlags): SimulateOptions {
     seed,
     minutes: minutesOf(seed, flags),
     nodes,
+    ...(sharers === undefined ? {} : { sharers }),
     ...(members === undefined ? {} : { members: Math.min(members, nodes) }),
     ...(fixed === undefined ? {} : { fixed }),
     ...(nemesis === undefined ? {} : { nemesis }),

@@ -151,3 +151,20 @@ describe("wrong command lines", () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 });
+
+it("--sharers gives each seed clients that list and watch", async () => {
+  const { runs } = await runJson(
+    "--seeds",
+    "3",
+    "--minutes",
+    "0.02",
+    "--nodes",
+    "3",
+    "--fixed",
+    "--sharers",
+    "2",
+    "--jobs",
+    "1",
+  );
+  expect(runs.map((one) => /"pages":[1-9]/.test(JSON.stringify(one)))).toEqual([true, true, true]);
+});
