@@ -136,7 +136,8 @@ export function listingOf<T>(
       // The request leaves at the end of this turn. Then the leader works while this page is decoded.
       if (ahead !== undefined) await new Promise<void>((resolve) => clock.defer(resolve));
       yield page;
-      if (page.next === "") return;
+      // At the limit, the cursor stays at the last entry. The page may have gone on over deleted keys.
+      if (page.next === "" || left <= 0) return;
       after = page.next;
     }
   }

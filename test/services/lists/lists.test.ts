@@ -90,6 +90,16 @@ describe("a list", () => {
     );
   });
 
+  it("goes on right behind its last entry, also if deleted keys followed that (seed 9100080)", async () => {
+    const cluster = await serving();
+    const { store } = clientOf(cluster, "a");
+    await ended(cluster, Promise.all([store.put("a", 1), store.delete("b"), store.put("c", 1)]));
+    const first = store.list({}, { limit: 1 });
+    await ended(cluster, first.toArray());
+    await ended(cluster, store.put("b", 1));
+    expect(await ended(cluster, store.list({}, { cursor: first.cursor }).toArray())).toHaveLength(2);
+  });
+
   it("shows one moment: pairs that are written together are never crossed (S1)", async () => {
     const cluster = await serving();
     const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b").store];
