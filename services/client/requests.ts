@@ -207,7 +207,7 @@ export class Requests {
     for (const [node, load] of batches) this.#publish(node, load);
   }
 
-  /** Undefined too when the leader's time was told long ago: the client asks for it again. */
+  /** Also undefined if the client got the leader's time long ago. Then it asks again. */
   #leaderOf(ensemble: EnsembleName, now: Instant): KnownLeader | undefined {
     const leader = this.#ports.locator.leaderOf(ensemble);
     if (leader === undefined || elapsedBetween(leader.time.receivedAt, now) <= nodeTimeMs) return leader;
@@ -395,7 +395,7 @@ export class Requests {
     }
   }
 
-  /** Nobody subscribes to where that frame went: its requests were not executed, and never will be. */
+  /** That frame had no subscriber. Its requests were not executed, and never will be. */
   undelivered(channel: Channel, frame: number): void {
     if (channel.kind !== this.#inbox) return;
     const sent = this.#frames.get(frame);

@@ -56,7 +56,7 @@ import { InFlight } from "../runtime/in-flight.ts";
 /** How a write of the leader's went. `damaged`: it was not begun. */
 type ReplicationEnd = "met" | "doubt" | "damaged";
 
-/** Why a leader sends an object. A `resend` is stored here already. Watchers are not told of a `restamp`: they compare old objects. */
+/** Why a leader sends an object. A `resend` is stored here already. Watchers get no `restamp`: they compare old objects. */
 type Purpose = "write" | "expiry" | "restamp" | "resend";
 
 /** What a key holds, once it may be answered from. */
@@ -181,8 +181,8 @@ export class KvLeader {
   }
 
   /**
-   * From now on nothing more is begun: whoever asks, or waits, is told to ask again. `drained` is called later, when what was begun
-   * has ended, or takes too long; not when this leader is stopped before.
+   * Begins no more operations. New and waiting requests are refused, so their clients ask again.
+   * @param drained called when the running operations have ended, or take too long. Not called if this leader stops before.
    */
   drain(drained: () => void): void {
     this.#reaper.stop();
@@ -204,7 +204,7 @@ export class KvLeader {
     return undefined;
   }
 
-  /** This leader's copy of a key was found damaged: repaired as by a read, for nobody in particular. */
+  /** Reads a key without a client. That repairs a damaged copy, and settles a write in doubt. */
   repairKey(key: string): void {
     if (this.#repairing.has(key)) return;
     this.#repairing.add(key);
@@ -337,7 +337,7 @@ export class KvLeader {
     });
   }
 
-  /** The read goes on when the divergent are repaired, whether they could be or not. */
+  /** Repairs the members whose copy differs. The read goes on even if that fails. */
   #repair(object: StoredObject, operation: Operation, then: () => void, finish: (answer: Answer) => void): void {
     const { self, sendFetch, sendPut } = this.#ports;
     const ports = {
@@ -481,7 +481,7 @@ export class KvLeader {
     // While views are joint, the old view alone has everything (PROTOCOL R14). What it has of this key stays so: nobody
     // writes it while it is repaired.
     const electorate = makeElectorate(this.#ports.self, exchangeViews(this.#views), "other");
-    // Of an ensemble of one nobody else has a copy: no answer will ever come.
+    // An ensemble with one member has no other copy.
     if (targetsOf(electorate).length === 0) return then({ kind: "failed", answer: damagedForGood });
     return fetchNewest(this.#ports, this.#rounds, electorate, key, deadline, (end, newest) => {
       if (end !== "met" || newest === null)

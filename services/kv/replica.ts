@@ -1,4 +1,4 @@
-/** The follower's side of the data plane: stores what its leader sends, shows its tree to whoever may compare. */
+/** The follower's side of the data plane: it stores what its leader sends, and shows its tree in an exchange. */
 import { compareBallots } from "#machines/protocol/ballot";
 import type { CheckEpoch, Fetch, Put, Reap, ReapCheck, ReplyBody, TreeRequest } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
@@ -17,7 +17,7 @@ export interface ReplicaPorts {
   /** Leaves when everything collected so far is durable (PROTOCOL R7, R15). */
   reply(to: string, req: number, body: ReplyBody): void;
   damaged(reason: string): void;
-  /** One object, which somebody asked for, does not verify. */
+  /** A requested object does not verify. */
   damagedKey(key: string, what: string): void;
   /** Most bytes of values in one answer. */
   maxReplyBytes(): number;
@@ -134,7 +134,7 @@ export function checkReap(ports: ReplicaPorts, message: ReapCheck): void {
   return ports.reply(from, req, { kind: "holding", keys: heldOf(ports.objects, tombstones) });
 }
 
-/** PROTOCOL R10: exactly that tombstone, and not while an exchange runs. Whoever does not take part keeps it. */
+/** PROTOCOL R10: exactly that tombstone, and not while an exchange runs. A member that misses the message keeps its tombstone. */
 export function reap(ports: ReplicaPorts, message: Reap): void {
   const gate = ports.gate();
   if (refusalOfLeader(gate, message.from, message.epoch) !== null || gate.exchanging) return;

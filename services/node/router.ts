@@ -1,7 +1,7 @@
 /**
  * The router: takes frames off the bus and hands each message to its peer, to the manager, or to the calls of an operator.
  * Source: riak_ensemble "Message routing". Nothing here waits: a node that does not lead answers with a redirect
- * (HAZARDS P17), and answers go straight back to whoever asked.
+ * (HAZARDS P17), and answers go straight back to the sender.
  *
  * One long file: each message that reaches a node is sorted here, and who may ask for what is decided on the way.
  */
@@ -84,7 +84,7 @@ export interface RouterPorts {
 
 /** Answers to changes of members that are remembered. */
 const mostChanges = 256;
-/** Who asked for a leader when there was none is told of it when it comes, for so long; so many at a time. */
+/** A client that has found no leader is notified of a new one within this time. So many can wait at once. */
 const leaderWaitMs = 1000;
 const mostLeaderWaiters = 4096;
 
@@ -152,12 +152,12 @@ export class Router {
     this.#leaderWaiters.clear();
   }
 
-  /** Resolves when no request reaches this node any more: those before were handed over, their senders hear of later ones. */
+  /** Resolves when no request reaches this node any more. NATS reports later ones to their senders as undelivered. */
   async refuseRequests(): Promise<void> {
     await Promise.all(this.#requests.map((inbox) => inbox.drain()));
   }
 
-  /** A peer's state changed: whoever waits for a leader may have one. */
+  /** A peer's state has changed. Notifies the clients that wait for its leader. */
   peersChanged(): void {
     const now = this.#ports.clock.now();
     for (const [key, { address, question, untilMs }] of this.#leaderWaiters) {
@@ -211,7 +211,7 @@ export class Router {
     }
   }
 
-  /** A removed node may still lead by what it knows: nobody follows it by its beats. */
+  /** A removed node may still think that it leads. Its beats are ignored. */
   #beat(batch: Batch, message: Beat | BeatReply): void {
     const { liveness } = this.#ports;
     const manager = this.#ports.manager();

@@ -140,7 +140,7 @@ export class PeerObjects {
     return this.#durably(() => this.#storage.verify(this.#ensemble).finally(() => this.index.rebuild()));
   }
 
-  /** A store that throws rejects: whoever runs durable callbacks must not see it. */
+  /** An error of the store rejects the promise. It must not reach the outbox, which runs the callback. */
   #durably<T>(run: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#outbox.whenDurable(() => {

@@ -129,7 +129,7 @@ export class PeerHost {
     this.#stepped();
   }
 
-  /** Ends at once: what is in flight ends as it would by a crash, but clients are told. */
+  /** Stops at once. Running operations end as in a crash, but their clients get an answer. */
   stop(): void {
     if (this.#stopped) return;
     this.#send({ type: "stop" });
@@ -353,7 +353,7 @@ export class PeerHost {
       this.#send({ type: "treeCorrupted", reason: distrusted ?? "checked at the start" });
   }
 
-  /** The chart asks for it whenever one of them may have changed; the disk hears of it when one has. */
+  /** The chart calls it whenever the record may have changed. It writes only if the record has changed. */
   #saveRecord(context: PeerContext): void {
     const { promised, fact, trusted, restartWaitMs } = context;
     const saved = this.#saved;
@@ -513,7 +513,7 @@ export class PeerHost {
     return this.#send({ type: "objectsDamaged" });
   }
 
-  /** Operators hear of every damage. Unless it repairs by itself this peer distrusts all that it has until it has compared it. */
+  /** Logs and counts damage. Unless a read repairs it, this peer distrusts its data until it has compared it. */
   #foundDamage(reason: string, repairsItself = false): void {
     this.#options.metrics.damages += 1;
     this.#options.log.write("warn", "damage found", { peer: this.label, what: reason });

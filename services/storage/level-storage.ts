@@ -320,14 +320,14 @@ export class LevelStorage implements Storage {
     return { writes, applied };
   }
 
-  /** What nobody has read lately is not worth remembering. */
+  /** Caches a written object only if its segment was read lately. */
   #keepIfRead(ensemble: EnsembleName, object: StoredObject, record: Buffer): void {
     if (this.#recent.isEmpty) return;
     const segment = segmentOf(object.key);
     if (this.#recent.has(ensemble, segment)) this.#recent.keep(ensemble, segment, inRecord(object, record));
   }
 
-  /** One write after the other. After a failed one nobody knows what the disk holds, so no later one may build on it. */
+  /** Runs writes one after the other. After a failure the disk's content is unknown, so all later writes fail too. */
   #inTurn<T>(write: () => Promise<T>): Promise<T> {
     const done = this.#tail.then(() => {
       if (this.#failure !== undefined) throw this.#failure.error;

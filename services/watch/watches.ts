@@ -1,7 +1,7 @@
 /**
  * Who watches which keys. A leader tells watchers of a change once a quorum has it, in the order of the writes of each key.
  *
- * A change can be lost on its way. Watchers count what they hear, and compare with the count in the answer to each renewal. If they differ, they
+ * A change can be lost on its way. Watchers count what they receive, and compare with the count in the answer to each renewal. If they differ, they
  * ask the history. If that does not have the changes, they compare all keys.
  */
 import {
@@ -52,9 +52,9 @@ interface Watcher extends Receiver {
 const keptMs = 10_000;
 /** Of one user. */
 const mostWatchers = 10_000;
-/** The history goes on for so long after the last watcher was heard: it may come back with a cursor. */
+/** The history goes on for so long after the last renewal: a watcher may come back with a cursor. */
 const historyMs = 600_000;
-/** Watchers hear the frontier after so many bytes of writes, so that the next leader still has all writes behind it. */
+/** Watchers get the frontier after so many bytes of writes, so that the next leader still has all writes behind it. */
 const frontierBytes = 512 * 1024;
 const writeOverhead = 250;
 
@@ -133,14 +133,14 @@ export class Watches {
       const watcher = this.#watchers.get(id);
       // The count must include all changes up to the position. Some may have come while the inherited ones were settled.
       if (watcher !== undefined) this.#fanOut.send(watcher);
-      const told: WatchAnswer = {
+      const body: WatchAnswer = {
         count: watcher?.count ?? 0,
         history: this.#historyName,
         position: this.#position,
         progress: this.#progress(),
         ...missed,
       };
-      this.#ports.answer(operation, { code: "ok", value: toJsonBytes(told), version: "", message: "" });
+      this.#ports.answer(operation, { code: "ok", value: toJsonBytes(body), version: "", message: "" });
     };
     if (inherit === undefined)
       return answer(since === undefined ? null : this.#history?.after(since, show, this.#ports.maxReplyBytes()));
