@@ -52,6 +52,8 @@ export interface RequestPorts {
   readonly timeoutMs: number;
   /** Which of a node's channels takes the requests; `client` unless given. */
   readonly inbox?: "client" | "admin";
+  /** The nodes' setting of this name, if the caller knows it. */
+  clientMemoryMs?(): number;
   /** Why nothing may be asked now. */
   refusal?(): QuorateError | null;
   /** Nobody watches unless given. */
@@ -210,7 +212,8 @@ export class Requests {
   /** Also undefined if the client got the leader's time long ago. Then it asks again. */
   #leaderOf(ensemble: EnsembleName, now: Instant): KnownLeader | undefined {
     const leader = this.#ports.locator.leaderOf(ensemble);
-    if (leader === undefined || elapsedBetween(leader.time.receivedAt, now) <= nodeTimeMs) return leader;
+    const mostAgeMs = Math.min(nodeTimeMs, (this.#ports.clientMemoryMs?.() ?? Infinity) / 3);
+    if (leader === undefined || elapsedBetween(leader.time.receivedAt, now) <= mostAgeMs) return leader;
     this.#ports.locator.invalidateLeader(ensemble, leader);
     return undefined;
   }

@@ -56,6 +56,7 @@ export interface RootPorts {
   readonly clock: Clock;
   readonly random: Random;
   timeoutMs(): number;
+  clientMemoryMs(): number;
 }
 
 /** A client of the root ensemble, inside a node. It speaks on the admin channel: clients cannot change the cluster. */
@@ -81,6 +82,7 @@ export class RootClient {
       locator: this.#locator,
       timeoutMs: ports.timeoutMs(),
       inbox: "admin",
+      clientMemoryMs: () => ports.clientMemoryMs(),
     });
     this.#subscriptions = [
       bus.subscribe({ kind: "reply", id: bus.address }, (batch) => this.#receive(batch)),

@@ -127,6 +127,7 @@ class Node implements RunningNode {
     this.#root = new RootClient({
       ...{ cluster, bus, clock, random },
       timeoutMs: () => this.#settings.requestTimeoutMs,
+      clientMemoryMs: () => this.#settings.clientMemoryMs,
     });
     this.#members = new MembersClient({
       ...{ self: name, bus, clock, manager },

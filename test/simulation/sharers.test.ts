@@ -31,3 +31,7 @@ it("a leader that was replaced does not say LOCK_LOST of a grant of its successo
   const { violations } = await simulate({ seed: 8_000_340, nodes: 3, minutes: 0.15, fixed: true });
   expect(violations).toEqual([]);
 });
+
+it("with a short clientMemoryMs, a node joins although its attempts are seconds apart", async () => {
+  expect((await simulate({ seed: 9_101_146, nodes: 3, minutes: 0.15, sharers: 3 })).violations).toEqual([]);
+});
