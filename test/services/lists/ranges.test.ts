@@ -1,7 +1,7 @@
 /** Lists and watches over whole nodes with thousands of keys, so that the key index has many ranges. */
 import { expect, it, vi } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
-import { compareKeys } from "#machines/protocol/key-order";
+import { compareKeys, keyAfter } from "#machines/protocol/key-order";
 import { decodePage, openPage, type PageReader } from "#machines/protocol/list";
 import { countersStart, toJsonBytes } from "#machines/protocol/lock";
 import type { EnsembleClient } from "#services/client/public-types";
@@ -102,8 +102,10 @@ it("a new leader writes old objects again before it lists them from a block (R17
   cluster.kill((await cluster.serving()).name);
   await cluster.serving();
   const before = cluster.counts.get("put") ?? 0;
-  expect(await ended(cluster, store.list().toArray())).toHaveLength(keys.length);
-  expect((cluster.counts.get("put") ?? 0) - before).toBeGreaterThanOrEqual(keys.length);
+  // Only a page that begins with a whole range can come from blocks.
+  const start = keyAfter(keys.find((key) => isBoundary(key)) ?? "");
+  expect(await ended(cluster, store.list({ start }, { limit: 1000 }).toArray())).toHaveLength(1000);
+  expect((cluster.counts.get("put") ?? 0) - before).toBeGreaterThanOrEqual(1000);
 });
 
 it("a lost object is fetched for a list, and is an error if nobody has it (S4)", async () => {
