@@ -7,6 +7,7 @@ import type { Fact, Joined, Views } from "#machines/protocol/fact";
 import { isName, isPeerId } from "#machines/protocol/identifiers";
 import { hashBytes, maxKeyBytes, type LeafEntry, type StoredObject } from "#machines/protocol/object";
 import { maxMembers } from "#machines/protocol/quorum";
+import { isEscapedKey, maxStoredKeyBytes } from "#machines/protocol/stored-key";
 import { isInnerPage, segmentCount, treeHeight, type InnerPage, type SegmentPage } from "#machines/protocol/tree";
 
 /** Thrown by fields, caught by the codec: never leaves transport. */
@@ -113,13 +114,9 @@ export function oneOf<T extends string>(values: readonly T[]): Field<T> {
 }
 
 export function isKey(wire: unknown): wire is string {
-  return (
-    typeof wire === "string" &&
-    wire.length > 0 &&
-    wire.length <= maxKeyBytes &&
-    (wire.length * 3 <= maxKeyBytes || Buffer.byteLength(wire) <= maxKeyBytes) &&
-    isWhole(wire)
-  );
+  if (typeof wire !== "string" || wire.length === 0 || wire.length > maxStoredKeyBytes || !isWhole(wire)) return false;
+  if (wire.length * 3 <= maxKeyBytes) return true;
+  return Buffer.byteLength(wire) <= (isEscapedKey(wire) ? maxStoredKeyBytes : maxKeyBytes);
 }
 export const key = checked<string>("a key", isKey);
 /** Requests that concern no key carry an empty one. */

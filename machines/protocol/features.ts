@@ -16,10 +16,11 @@ export interface Versions {
  *
  * `expiry`: entries that expire, alone or with a session. `parts`: messages larger than a frame. `exact-copies`: a follower that
  * copies its leader gives up writes of earlier epochs that the leader has not found. `value-log`: large values lie in files of their own.
+ * `nul-keys`: keys of users that begin with U+0000 (stored-key.ts).
  */
 export const ownVersions: Versions = {
   oldest: 3,
   newest: 3,
-  features: ["exact-copies", "expiry", "parts", "value-log"],
+  features: ["exact-copies", "expiry", "nul-keys", "parts", "value-log"],
   release: "0.1.0",
 };

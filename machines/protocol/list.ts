@@ -1,7 +1,7 @@
 /** Lists of keys: what a client asks for, and the bytes of a page. Clients and leaders share it. */
 import { compareKeys } from "./key-order.ts";
 import { fromJsonBytes, toJsonBytes } from "./lock.ts";
-import { maxKeyBytes } from "./object.ts";
+import { maxStoredKeyBytes } from "./stored-key.ts";
 
 /** One page of the keys that begin with the request's key. Empty texts mean that there is no such bound. */
 export interface ListRequest {
@@ -45,7 +45,7 @@ export const keysAtOnce = 200;
 
 /** Whether it can bound a selection: a key, or the place behind the longest one. */
 export function isBound(text: unknown): boolean {
-  return typeof text === "string" && text.length <= maxKeyBytes + 1;
+  return typeof text === "string" && text.length <= maxStoredKeyBytes + 1;
 }
 
 export function readListRequest(bytes: Uint8Array | null): ListRequest | null {

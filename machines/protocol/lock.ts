@@ -4,8 +4,9 @@
  */
 import type { Token } from "./fencing-token.ts";
 import { isName, type EnsembleName } from "./identifiers.ts";
+import { isInternalKey } from "./stored-key.ts";
 
-/** Begins the keys of these objects. Keys of users begin with another character. */
+/** Begins the keys of these objects. stored-key.ts keeps the keys of users apart from them. */
 const reserved = "\u0000";
 const lockKinds = ["lock", "election", "semaphore", "counter", "session"] as const;
 export type LockKind = (typeof lockKinds)[number];
@@ -14,12 +15,8 @@ export function lockKey(kind: LockKind, name: string): string {
   return `${reserved}${kind}/${name}`;
 }
 
-/**
- * Where counters begin, and where keys of users do. Lists and watches leave out counters unless they begin with them: a backup needs both at
- * one moment.
- */
+/** Where counters begin. Lists and watches leave out counters unless they start here: a backup needs counters and entries at one moment. */
 export const countersStart = lockKey("counter", "");
-export const firstUserKey = "\u0001";
 
 /** Whether users have stored something there: an entry, or a count. */
 export function isData(key: string): boolean {
@@ -27,7 +24,7 @@ export function isData(key: string): boolean {
 }
 
 export function isLockKey(key: string): boolean {
-  return key.startsWith(reserved);
+  return isInternalKey(key);
 }
 
 /** Null for a key that is none of these. */

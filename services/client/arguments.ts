@@ -2,6 +2,7 @@
 import { QuorateError } from "#machines/protocol/errors";
 import { isName, maxNameLength } from "#machines/protocol/identifiers";
 import { maxKeyBytes } from "#machines/protocol/object";
+import { storedKey } from "#machines/protocol/stored-key";
 import type { CallOptions } from "./public-types.ts";
 
 /** The longest version token a caller may hand in, in characters. */
@@ -46,13 +47,18 @@ export function checkName(what: string, value: unknown): asserts value is string
 export function checkKey(key: unknown): asserts key is string {
   if (typeof key !== "string") throw invalid(`the key must be a string, not ${shown(key)}`);
   if (key.length === 0) throw invalid("the key is empty: use a string of at least one character");
-  if (key.startsWith("\u0000")) throw invalid("a key cannot begin with the character U+0000");
   // A UTF-16 code unit takes at most three bytes, so short keys need no count.
   if (key.length * 3 > maxKeyBytes) {
     const bytes = key.length > maxKeyBytes ? key.length : Buffer.byteLength(key);
     if (bytes > maxKeyBytes) throw invalid(`the key ${shown(key)} is longer than ${maxKeyBytes} bytes of UTF-8`);
   }
   if (!isWellFormed(key)) throw invalid(`the key ${shown(key)} holds half a surrogate pair, which UTF-8 cannot carry`);
+}
+
+/** The key as nodes know it. @throws QuorateError INVALID_ARGUMENT */
+export function checkedStoredKey(key: unknown): string {
+  checkKey(key);
+  return storedKey(key);
 }
 
 export function checkVersion(version: unknown): asserts version is string {

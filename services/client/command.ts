@@ -3,12 +3,14 @@ import { answerError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { isLockKey } from "#machines/protocol/lock";
 import type { ClientOp, ClientResponse } from "#machines/protocol/messages";
+import { userKeyOf } from "#machines/protocol/stored-key";
 import { shown } from "./arguments.ts";
 
 /** What the node is asked. */
 export interface Command {
   readonly ensemble: EnsembleName;
   readonly op: ClientOp;
+  /** In its stored form. */
   readonly key: string;
   readonly value: Uint8Array | null;
   readonly version: string;
@@ -23,7 +25,9 @@ export function commandOf(ensemble: EnsembleName, op: ClientOp, key: string, res
 /** The call as its caller knows it: `create "alice" in ensemble demo`. */
 export function nameOf({ key, op, ensemble }: Command): string {
   if (key === "") return `${op} in ensemble ${ensemble}`;
-  return isLockKey(key) ? `${key.slice(1)} in ensemble ${ensemble}` : `${op} ${shown(key)} in ensemble ${ensemble}`;
+  return isLockKey(key)
+    ? `${key.slice(1)} in ensemble ${ensemble}`
+    : `${op} ${shown(userKeyOf(key))} in ensemble ${ensemble}`;
 }
 
 /** @throws QuorateError what the node answered, when it is not `ok`, with the name of the command if that is given. */

@@ -4,9 +4,10 @@ import { type EnsembleName, isName } from "#machines/protocol/identifiers";
 import { encodeGuarded, type Guarded } from "#machines/protocol/lock";
 import type { ClientResponse } from "#machines/protocol/messages";
 import type { Clock, Log, Random } from "#machines/protocol/ports";
+import { storedKey, userKeyOf } from "#machines/protocol/stored-key";
 import type { CallOptions, EnsembleClient, Entry, WriteOptions } from "./public-types.ts";
 import { encodeModification } from "../kv/modifiers.ts";
-import { checkKey, checkOptions, checkVersion, invalid, shown } from "./arguments.ts";
+import { checkedStoredKey, checkOptions, checkVersion, invalid, shown } from "./arguments.ts";
 import * as callErrors from "./call-errors.ts";
 import { listingOf } from "./list.ts";
 import { mirrorOf } from "./mirror.ts";
@@ -50,20 +51,20 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     version: string,
     options?: WriteOptions,
   ): Promise<Entry<T>> => {
-    checkKey(key);
+    const stored = checkedStoredKey(key);
     const bytes = withOptions(encodeValue(value, maxValueBytes), name, options);
-    const command = guarded(commandOf(name, op, key, { value: bytes, version }), options);
+    const command = guarded(commandOf(name, op, stored, { value: bytes, version }), options);
     return requests.call(command, options, (response) => written(response, command, value, options?.ttlMs));
   };
   const remove = async (op: Guarded["op"], key: string, version: string, options?: WriteOptions): Promise<void> => {
-    checkKey(key);
+    const stored = checkedStoredKey(key);
     checkOptions(options, 1, op === "delete" ? ["guard"] : []);
-    const command = guarded(commandOf(name, op, key, { version }), options);
+    const command = guarded(commandOf(name, op, stored, { version }), options);
     return requests.call(command, options, (response) => removed(response, command));
   };
   const get: EnsembleClient<T>["get"] = async (key, options) => {
-    checkKey(key);
-    const command = commandOf(name, "get", key, { readRepair: options?.readRepair === true });
+    const stored = checkedStoredKey(key);
+    const command = commandOf(name, "get", stored, { readRepair: options?.readRepair === true });
     return requests.call(command, options, (response) => read<T>(response, command));
   };
 
@@ -71,8 +72,8 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     name,
     get,
     settle: async (key, options) => {
-      checkKey(key);
-      const command = commandOf(name, "settle", key);
+      const stored = checkedStoredKey(key);
+      const command = commandOf(name, "settle", stored);
       return requests.call(command, options, (response) => read<T>(response, command));
     },
     put: (key, value, options) => write("put", key, value, "", options),
@@ -83,7 +84,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     },
     modify: (key, change, options) => modify(ensemble, ports, key, change, options),
     modifyWith: async (key, modifier, parts, options) => {
-      checkKey(key);
+      const stored = checkedStoredKey(key);
       if (!isName(modifier)) throw invalid(`the modifier ${shown(modifier)} is no name`);
       const { argument = null, initial = null } = parts ?? {};
       const value = encodeModification({
@@ -91,12 +92,12 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
         argument: encodeValue(argument, maxValueBytes),
         initial: encodeValue(initial, maxValueBytes),
       });
-      const command = commandOf(name, "modify", key, { value });
+      const command = commandOf(name, "modify", stored, { value });
       return requests.call(command, options, (response) => modified<T>(response, command));
     },
     touch: async (key, ttlMs, options) => {
-      checkKey(key);
-      const command = commandOf(name, "touch", key, { value: ttlBytes(ttlMs) });
+      const stored = checkedStoredKey(key);
+      const command = commandOf(name, "touch", stored, { value: ttlBytes(ttlMs) });
       return requests.call(command, options, (response) => throwFailure(response, command));
     },
     delete: (key, options) => remove("delete", key, "", options),
@@ -172,9 +173,8 @@ function guarded(command: Command, options: WriteOptions | undefined): Command {
 function read<T>(response: ClientResponse, command: Command): Entry<T> | undefined {
   if (response.code === "absent") return undefined;
   throwFailure(response, command);
-  const { key } = command;
   if (response.value === null) throw new QuorateError("CORRUPT", `${nameOf(command)}: the answer holds no value`);
-  return entryOf(key, response.value, response.version, true);
+  return entryOf(userKeyOf(command.key), response.value, response.version, true);
 }
 
 function modified<T>(response: ClientResponse, command: Command): Entry<T> {
@@ -185,7 +185,7 @@ function modified<T>(response: ClientResponse, command: Command): Entry<T> {
 
 function written<T>(response: ClientResponse, command: Command, value: T, ttlMs: number | undefined): Entry<T> {
   throwFailure(response, command);
-  const entry = { key: command.key, value, version: response.version };
+  const entry = { key: userKeyOf(command.key), value, version: response.version };
   return ttlMs === undefined ? entry : { expiresInMs: ttlMs, ...entry };
 }
 
@@ -228,7 +228,8 @@ async function modify<T>(
       await pause(clock, waitMs);
       pauseMs = Math.min(maxContentionPauseMs, pauseMs * 2);
     }
-    if (signal?.aborted === true) throw callErrors.cancelled(commandOf(ensemble.name, "update", key), "not-sent");
+    if (signal?.aborted === true)
+      throw callErrors.cancelled(commandOf(ensemble.name, "update", storedKey(key)), "not-sent");
   }
 }
 

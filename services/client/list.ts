@@ -10,8 +10,9 @@ import {
 } from "#machines/protocol/list";
 import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
 import { QuorateError } from "#machines/protocol/errors";
-import { compareKeys } from "#machines/protocol/key-order";
+import { compareKeys, keyAfter } from "#machines/protocol/key-order";
 import type { Clock } from "#machines/protocol/ports";
+import { firstUserKey, isEscapedKey, storedKey, userKeyOf } from "#machines/protocol/stored-key";
 import { checkKey, checkOptions, invalid, shown, shownNumber } from "./arguments.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import type { CallOptions, Entry, Listing, ListOptions, Selector } from "./public-types.ts";
@@ -19,7 +20,7 @@ import type { Requests } from "./requests.ts";
 import { entryOf } from "./expiry.ts";
 import { bufferHeadBytes } from "./values.ts";
 
-/** As nodes know it: keys that begin with `prefix`, from `start` up to, but without, `end`. Empty texts are no bounds. */
+/** As nodes know it: stored keys that begin with `prefix`, from `start` up to, but without, `end`. Empty texts are no bounds. */
 export interface Range {
   readonly prefix: string;
   readonly start: string;
@@ -51,8 +52,13 @@ export function rangeOf(selector: Selector = {}): Range {
     if (text !== "" || key !== undefined) checkKey(text === "" ? (key ?? "k") : text);
   if (end !== "" && compareKeys(start, end) > 0)
     throw invalid(`the range is reversed: it begins at ${shown(start)} and ends at ${shown(end)}`);
-  // No key comes between one and the same with U+0000 behind it.
-  return key === undefined ? { prefix, start, end } : { prefix: key, start: "", end: `${key}\u0000` };
+  if (key !== undefined) return { prefix: storedKey(key), start: "", end: keyAfter(storedKey(key)) };
+  return { prefix: storedKey(prefix), start: storedKey(start), end: storedKey(end) };
+}
+
+/** The `start` of a request. Without one, a leader leaves out escaped keys, because clients of 0.1.0 would misread them. */
+export function startOf({ prefix, start }: Range): string {
+  return start === "" && (prefix === "" || isEscapedKey(prefix)) ? firstUserKey : start;
 }
 
 type Place = readonly [format: 1, after: string, prefix: string, start: string, end: string, reverse: boolean];
@@ -89,12 +95,12 @@ export async function readPage(...asked: Parameters<typeof askForPage>): Promise
 async function askForPage(
   requests: Requests,
   ensemble: EnsembleName,
-  { prefix, start, end }: Range,
+  range: Range,
   options: PageOptions,
   call: CallOptions,
 ): Promise<PageReader> {
-  const value = toJsonBytes({ start, end, joined: true, ...options });
-  const command = commandOf(ensemble, "list", prefix, { value });
+  const value = toJsonBytes({ start: startOf(range), end: range.end, joined: true, ...options });
+  const command = commandOf(ensemble, "list", range.prefix, { value });
   return requests.call(command, call, (response) => {
     throwFailure(response, command);
     const page = openPage(response.value);
@@ -148,8 +154,9 @@ export function listingOf<T>(
     },
     async *[Symbol.asyncIterator]() {
       for await (const page of pages(false))
-        for (const { key, version, value } of decodePage(page).entries) {
-          after = key;
+        for (const { key: stored, version, value } of decodePage(page).entries) {
+          after = stored;
+          const key = userKeyOf(stored);
           yield value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
         }
     },
@@ -157,7 +164,8 @@ export function listingOf<T>(
       const all: Entry<T>[] = [];
       for await (const page of pages(true)) {
         addEntries(page, all);
-        after = all.at(-1)?.key ?? after;
+        const last = all.at(-1);
+        if (last !== undefined) after = storedKey(last.key);
       }
       return all;
     },
@@ -167,7 +175,8 @@ export function listingOf<T>(
 /** Values that are Buffers share the memory of their page. */
 function addEntries<T>({ bytes, forEach }: PageReader, entries: Entry<T>[]): void {
   const { buffer, byteOffset } = bytes;
-  forEach((key, version, start, length) => {
+  forEach((stored, version, start, length) => {
+    const key = userKeyOf(stored);
     const head = bufferHeadBytes(bytes, start, length);
     if (length < 0) entries.push({ key, value: undefined as T, version });
     else if (head === 0) entries.push(entryOf(key, Buffer.from(buffer, byteOffset + start, length), version));

@@ -10,6 +10,7 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type ListedEntry, mostListed } from "#machines/protocol/list";
 import { countersStart, fromJsonBytes, isLockKey, nameOfLock, toJsonBytes } from "#machines/protocol/lock";
 import type { Clock, Random } from "#machines/protocol/ports";
+import { userKeyOf } from "#machines/protocol/stored-key";
 import type { Change } from "#machines/protocol/watch";
 import { drawId } from "../identity/draw-id.ts";
 import { compareKeys } from "#machines/protocol/key-order";
@@ -71,7 +72,7 @@ export async function snapshotOf<T>(
       entries: entries
         .slice(counters.length)
         .filter(({ value }) => (expiryIn(value)?.session ?? "") === "")
-        .map(({ key, version, value }) => entryOf<T>(key, value ?? nothing, version)),
+        .map(({ key, version, value }) => entryOf<T>(userKeyOf(key), value ?? nothing, version)),
     };
   }
   throw failure;

@@ -1,4 +1,5 @@
 /** The events that wait for the reader of a watch. A value is decoded only if it is read. */
+import { userKeyOf } from "#machines/protocol/stored-key";
 import type { KeyChange } from "#machines/protocol/watch";
 import { entryOf } from "./expiry.ts";
 import type { WatchEvent } from "./public-types.ts";
@@ -59,7 +60,8 @@ export class WatchQueue {
 /** @throws QuorateError CORRUPT if the value cannot be decoded. */
 export function eventOf<T>({ what }: QueuedEvent, cursor: string): WatchEvent<T> {
   if (typeof what === "string") return { type: what, cursor };
-  const { key, version, value, isDeleted } = what;
+  const { version, value, isDeleted } = what;
+  const key = userKeyOf(what.key);
   if (isDeleted) return { type: "delete", key, reason: value === null ? "deleted" : "expired", cursor };
   const entry = value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
   return { type: "put", entry, cursor };

@@ -23,7 +23,7 @@ import { drawId } from "../identity/draw-id.ts";
 import { checkOptions, invalid } from "./arguments.ts";
 import { onAbort } from "./abort.ts";
 import { commandOf, throwFailure } from "./command.ts";
-import { type PageOptions, type Range, rangeOf, readPage } from "./list.ts";
+import { type PageOptions, type Range, rangeOf, readPage, startOf } from "./list.ts";
 import type { Renewal, OpenWatches } from "./open-watches.ts";
 import type { Selector, Watch, WatchEvent, WatchOptions } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
@@ -488,11 +488,11 @@ export class OpenWatch<T> implements Watch<T> {
   async #renew(more: Partial<Pick<WatchRequest, "isOver" | "since" | "inherit">> = {}): Promise<Renewal> {
     const { requests, watches, clock } = this.#ports;
     const renewal = await watches.share(this.id + JSON.stringify(more), () => {
-      const { prefix, start, end } = this.#range;
+      const { prefix, end } = this.#range;
       const [lingerMs, latest] = [watches.lingerMs(this.id), !this.#isEvery];
       const value = toJsonBytes({
         id: this.id,
-        start,
+        start: startOf(this.#range),
         end,
         values: this.#values,
         latest,

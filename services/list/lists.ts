@@ -14,9 +14,10 @@ import {
   type ListedEntry,
   type SpanSum,
 } from "#machines/protocol/list";
-import { countersStart, firstUserKey, isData } from "#machines/protocol/lock";
+import { countersStart, isData } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, ScannedKey } from "#machines/protocol/ports";
+import { afterInternalKeys, firstPlainKey } from "#machines/protocol/stored-key";
 import { type Answer, steppedDown, treeDamaged, unavailable } from "../kv/answers.ts";
 import { type Hold, holdAll, type Operation } from "../kv/operation.ts";
 import type { PeerObjects } from "../peer/objects.ts";
@@ -299,13 +300,13 @@ function behind(slice: KeySlice, { start, end, reverse }: PageRequest): string {
   const edge = reverse ? slice.start : slice.end.slice(0, -1);
   if (isData(edge)) return edge;
   // Keys of locks and sessions are secret. They lie between those of counters and those of users.
-  return (reverse ? countersStart : "\u0000") + afterAllKeys;
+  return reverse ? countersStart + afterAllKeys : afterInternalKeys;
 }
 
 /** The first key that the page may have, and the first one that it may not have. */
 function boundsOf(prefix: string, { start, end, after, reverse }: ListRequest): [start: string, end: string] {
   const starts = [
-    start || prefix || firstUserKey,
+    start || prefix || firstPlainKey,
     countersStart,
     prefix,
     reverse || after === "" ? "" : keyAfter(after),

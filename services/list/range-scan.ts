@@ -1,7 +1,7 @@
 /** Reads whole ranges from the store, and checks them against their sums. On the way it cuts them anew, and makes their blocks. */
 import { compareKeys, isBetween } from "#machines/protocol/key-order";
 import { keysAtOnce, mostListed } from "#machines/protocol/list";
-import { firstUserKey } from "#machines/protocol/lock";
+import { firstUserKey } from "#machines/protocol/stored-key";
 import type { KeyScan, ScannedKey } from "#machines/protocol/ports";
 import { Block } from "./blocks.ts";
 import type { KeyRanges } from "./key-ranges.ts";

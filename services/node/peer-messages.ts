@@ -5,7 +5,9 @@ import { nodeOf } from "#machines/protocol/identifiers";
 import { decodeGuarded, isLockKey } from "#machines/protocol/lock";
 import type { ClientRequest, ClientResponse, PeerMessage } from "#machines/protocol/messages";
 import type { Batch } from "#machines/protocol/ports";
+import { isEscapedKey } from "#machines/protocol/stored-key";
 import { includesPeer } from "#machines/protocol/views";
+import { isWriteOp } from "../client/write-ops.ts";
 import type { Answer } from "../kv/answers.ts";
 import { closedGate } from "../kv/gate.ts";
 import type { PeerHost } from "../peer/peer-host.ts";
@@ -22,7 +24,7 @@ export function faultOf(request: ClientRequest, maxValueBytes: number, maxMessag
   // Their keys are what others begin with.
   if (request.op === "list" || request.op === "watch") return null;
   if (request.key === "") return "a key has at least one character";
-  if (isLockKey(request.key) !== isAboutLocks(request.op)) return "a key cannot begin with the character U+0000";
+  if (isLockKey(request.key) !== isAboutLocks(request.op)) return "the operation does not fit this kind of key";
   const bytes = request.value?.length ?? 0;
   // A modification carries an argument beside the value that it begins from.
   const expiryBytes = isExpiring(request.value) ? maxExpiryBytes : 0;
@@ -41,13 +43,17 @@ export function heldBack(
   maxFrameBytes: number,
   uses: (feature: string) => boolean,
 ): string | null {
+  if (isEscapedKey(key) && isWriteOp(op) && !uses("nul-keys")) return untilFinalized("keys cannot begin with U+0000");
   const bytes = (value?.length ?? 0) + 3 * key.length + messageOverheadBytes;
   const expires = op === "touch" || isExpiring(op === "guarded" ? (decodeGuarded(value)?.value ?? null) : value);
   if (!expires && bytes <= maxFrameBytes) return null;
   const [feature, what] = expires
     ? ["expiry", "entries cannot expire"]
     : ["parts", `values cannot have more than some ${maxFrameBytes} bytes`];
-  if (uses(feature)) return null;
+  return uses(feature) ? null : untilFinalized(what);
+}
+
+function untilFinalized(what: string): string {
   return `${what} until every node runs this version. Then call: quorate cluster finalize`;
 }
 

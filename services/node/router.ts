@@ -27,6 +27,7 @@ import {
 import { isLockKey, nameOfLock, type LockGranted } from "#machines/protocol/lock";
 import type { Batch, Bus, Channel, Clock, Inbox, Subscription } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
+import { userKeyOf } from "#machines/protocol/stored-key";
 import type { Versions } from "#machines/protocol/features";
 import type { ViewChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
@@ -323,7 +324,7 @@ export class Router {
     // A write that is refused here is remembered like any other, so that it does not run later, should it come twice.
     const rules = this.#rules();
     if (rules !== null && !isAboutQuorum(request)) {
-      const name = isLockKey(request.key) ? nameOfLock(request.key) : request.key;
+      const name = isLockKey(request.key) ? nameOfLock(request.key) : userKeyOf(request.key);
       const right = reading.has(request.op) ? "read" : "write";
       const scope = keyScope(request.ensemble, name);
       // A session alone does nothing.

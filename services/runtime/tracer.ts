@@ -5,6 +5,7 @@
 import type { AnyActorRef, AnyTransitionDefinition, InspectionEvent } from "xstate";
 import type { Batch, Clock, TimerHandle } from "#machines/protocol/ports";
 import type { ClientRequest, ClientResponse, PeerMessage, TraceBatch, TraceRequest } from "#machines/protocol/messages";
+import { userKeyOf } from "#machines/protocol/stored-key";
 import type { Json, TraceRecord } from "#machines/protocol/trace";
 import { transitionId } from "#machines/transition-id";
 
@@ -135,7 +136,7 @@ export class Tracer {
     const isReply = type === "reply";
     if (isReply ? !dataPlaneReplies.has(message.body.kind) : !dataPlane.has(type)) return;
     if (!this.#mayTraceMessage()) return;
-    const key = type === "put" ? { key: message.object.key } : {};
+    const key = type === "put" ? { key: userKeyOf(message.object.key) } : {};
     const kind = isReply ? { body: message.body.kind } : {};
     if ("req" in message) this.#traceMessage(type, { from, to, req: message.req, ensemble, ...key, ...kind });
   }
@@ -144,7 +145,14 @@ export class Tracer {
   requested(client: string, { id, ensemble, op, key }: ClientRequest): void {
     this.#setCause(client, id);
     if (this.#mayTraceMessage())
-      this.#traceMessage("request", { from: client, to: this.#options.node, req: id, ensemble, op, key });
+      this.#traceMessage("request", {
+        from: client,
+        to: this.#options.node,
+        req: id,
+        ensemble,
+        op,
+        key: userKeyOf(key),
+      });
   }
 
   /** Traces a message that vnodes handle without a chart. `data` is called only while an inspector watches. */

@@ -8,7 +8,7 @@
  * | megabytes | Writers wait for their answers. |
  */
 import { compareKeys } from "#machines/protocol/key-order";
-import { firstUserKey } from "#machines/protocol/lock";
+import { firstPlainKey } from "#machines/protocol/stored-key";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import { type Change, frontierKey, type KeyChange } from "#machines/protocol/watch";
 import { Pacer } from "../runtime/pacer.ts";
@@ -234,7 +234,7 @@ export class FanOut {
 /** What a watcher sees of a change; null if it does not watch the key. */
 export function shownTo({ prefix, start, end, values }: WatchFilter, change: KeyChange): KeyChange | null {
   const { key } = change;
-  if (!key.startsWith(prefix) || compareKeys(key, start || firstUserKey) < 0) return null;
+  if (!key.startsWith(prefix) || compareKeys(key, start || firstPlainKey) < 0) return null;
   if (end !== "" && compareKeys(key, end) >= 0) return null;
   return values || change.isDeleted ? change : { ...change, value: null };
 }

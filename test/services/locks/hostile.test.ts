@@ -16,7 +16,6 @@ it("bad arguments are refused, each with the reason", async () => {
     () => a.counter("visits").add(0.5),
     () => a.counter("visits").add(1, { once: 7 as never }),
     () => a.put("k", 1, { guard: {} as never }),
-    () => a.put("\u0000lock/job", 1),
     () => a.acquire("j".repeat(1020)),
     () => a.counter("c".repeat(1020)).add(),
   ];
@@ -40,6 +39,7 @@ it("hostile commands about locks get a coded answer, and the leader goes on", as
     { op: "lock", key: "\u0000lock/c", value: bytes({ do: "acquire", ...claim }) },
     { op: "renew", key: "\u0000lock/s", value: bytes({ ttlMs: 5000, heard: [] }) },
     { op: "renew", key: `\u0000session/${"s".repeat(900)}`, value: bytes({ ttlMs: 5000, heard: [] }) },
+    { op: "put", key: "\u0000lock/job", value: bytes(1) },
     { op: "guarded", key: "k", value: guarded },
     { op: "renew", key: "\u0000session/s", value: bytes({ ttlMs: 1, heard: [] }) },
     { op: "watch", key: "", value: bytes({}) },

@@ -36,21 +36,22 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   cluster.versions = ownVersions;
   for (const name of ["n1", "n2"]) await replace(name);
   expect(await end(client.status())).toMatchObject({
-    heldBack: ["exact-copies", "expiry", "parts", "value-log"],
+    heldBack: ["exact-copies", "expiry", "nul-keys", "parts", "value-log"],
     versions: { n3: olderVersions },
   });
   expect(await end(client.admin.finalize())).toMatch(
-    /node n3 runs an older version, without exact-copies, expiry, parts/,
+    /node n3 runs an older version, without exact-copies, expiry, nul-keys, parts/,
   );
   await replace("n3");
   expect(await put()).toMatch(/entries cannot expire until every node runs this version/);
   const kv = client.ensemble("kv");
+  expect(await end(kv.put("\u0000a", 1))).toMatch(/keys cannot begin with U\+0000 until every node runs this version/);
   expect(await end(kv.lock("job", (guard) => kv.put("k", 1, { guard, ttlMs: 60_000 })))).toMatch(/cannot expire/);
 
   // The version before the list of features refuses a directory by this number alone.
   const format = () => /"format":\d+/.exec(new TextDecoder().decode(cluster.member("n2").storage.manager()))?.[0];
   const before = format();
-  expect(await end(client.admin.finalize())).toEqual(["exact-copies", "expiry", "parts", "value-log"]);
+  expect(await end(client.admin.finalize())).toEqual(["exact-copies", "expiry", "nul-keys", "parts", "value-log"]);
   await cluster.clock.advance(2000);
   expect(await end(client.status())).toMatchObject({ heldBack: [] });
   expect(await put()).toMatchObject({ value: 1 });
@@ -68,5 +69,7 @@ it("a new cluster uses everything from the beginning", async () => {
   cluster.start();
   await cluster.until(() => nodes.every((name) => cluster.member(name).node.status().membership.id !== null));
   const stored = cluster.member("n2").storage.manager() ?? new Uint8Array();
-  expect(new TextDecoder().decode(stored)).toContain('"features":["exact-copies","expiry","parts","value-log"]');
+  expect(new TextDecoder().decode(stored)).toContain(
+    '"features":["exact-copies","expiry","nul-keys","parts","value-log"]',
+  );
 });
