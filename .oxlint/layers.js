@@ -21,6 +21,7 @@ export const layerTable = [
       "abstract-level",
       "msgpackr",
       "node:crypto",
+      "node:net",
       "node:readline",
       "node:worker_threads",
       "node:zlib",

@@ -98,6 +98,18 @@ export function lockDirectory(directory: string): () => void {
   throw new QuorateError("LOCKED", `${directory} is being locked and unlocked by others; try again`);
 }
 
+/** Whether `up.lock` is there. Unless its process still runs, that one was killed. */
+export function wasLeftLocked(directory: string): boolean {
+  return readText(join(directory, lockName)) !== undefined;
+}
+
+/** The error for a directory that somebody else holds, with the pid if `up.lock` has one. */
+export function lockedByOther(directory: string): QuorateError {
+  const holder = holderOf(readText(join(directory, lockName)) ?? "");
+  if (holder !== undefined) return locked(directory, holder);
+  return new QuorateError("LOCKED", `${directory} is in use by another process; name another directory with --data`);
+}
+
 function locked(directory: string, pid: number): QuorateError {
   return new QuorateError(
     "LOCKED",

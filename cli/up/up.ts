@@ -11,7 +11,6 @@ import type { Terminal } from "../output.ts";
 import type { UpOptions } from "../commands/up.ts";
 import {
   type ClusterFile,
-  lockDirectory,
   readClusterFile,
   removeUpFile,
   type UpFile,
@@ -19,6 +18,7 @@ import {
   writeClusterFile,
   writeUpFile,
 } from "./up-file.ts";
+import { ownUpDirectory } from "./up-lock.ts";
 import { chooseNetwork, type UpNetwork } from "./network.ts";
 import { startNodes, type UpNodes } from "./nodes.ts";
 import { upReporter, type UpReporter } from "./reporter.ts";
@@ -40,7 +40,7 @@ export async function up(options: UpOptions, terminal: Terminal): Promise<void> 
   const settings = (options.set ?? {}) as Partial<Settings>;
   makeSettings(settings);
   const stop = stopSignal();
-  const undo: Undo = [lockDirectory(directory)];
+  const undo: Undo = [await ownUpDirectory(directory)];
   // Whatever else ends (every node, the server), this process stays until it is told to stop.
   const alive = setInterval(() => undefined, 2 ** 30);
   try {

@@ -5,6 +5,7 @@ import { makeSettings } from "#machines/protocol/settings";
 import { enterCluster } from "#services/node/join-cluster";
 import { createNode } from "#services/node/node";
 import type { NodeOptions, QuorateNode } from "#services/client/public-types";
+import { DirectoryLock } from "#services/storage/lock/directory-lock";
 import { openStorage } from "#services/storage/open";
 import { openVnodes } from "#services/storage/open-vnodes";
 import { logOf, type MakeBus } from "./client-wiring.ts";
@@ -20,9 +21,14 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
   const log =
     options.log === undefined ? makeLog(options.logLevel ?? "warn", { node: name, cluster }) : logOf(options.log);
   const bus = await makeBus(name, boot, log, nodesUser);
+  const lock = new DirectoryLock(dataDir);
+  let releaseDirectory: (() => Promise<void>) | undefined;
   try {
+    // The node owns its directory before it answers anybody, and also while it reopens a store after a disk error.
+    if (options.backend !== "memory") releaseDirectory = await lock.hold();
     const storage = openStorage({
       dir: dataDir,
+      lock,
       cluster,
       node: name,
       backend: options.backend ?? "level",
@@ -30,6 +36,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
     });
     const vnodes = openVnodes({
       dir: dataDir,
+      lock,
       backend: options.backend ?? "level",
       onLost: (what) => log.write("warn", what),
     });
@@ -47,6 +54,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       bus,
       storage,
       vnodes,
+      releaseDirectory,
       log,
     });
     await node.start();
@@ -58,7 +66,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       leaving.abort();
     });
   } catch (error) {
-    await bus.close();
+    await Promise.allSettled([releaseDirectory?.(), bus.close()]);
     throw error;
   }
 }

@@ -284,7 +284,7 @@ class Node implements RunningNode {
     this.#root.close();
     this.#members.close();
     this.#tracer.close();
-    await this.#deps.bus.flush();
+    await Promise.all([this.#deps.releaseDirectory?.(), this.#deps.bus.flush()]);
   }
 
   async #leave(): Promise<void> {

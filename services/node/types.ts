@@ -27,6 +27,8 @@ export interface NodeDeps {
   readonly storage: Storage;
   /** Where the node's vnodes keep what they hold; without it the node has no part in the ring. */
   readonly vnodes?: VnodeStore;
+  /** Gives up the data directory. Called once, when the node has stopped for whatever reason and its stores are closed. */
+  readonly releaseDirectory?: (() => Promise<void>) | undefined;
   readonly log: Log;
   /** What this node knows; all of it unless a test plays an older version. */
   readonly versions?: Versions;

@@ -57,7 +57,7 @@ export function explain(error: unknown): { readonly locked: boolean; readonly go
 /**
  * Opens the store at `path`. A known store that is missing or damaged is set aside (`<path>.damaged`, replacing an older
  * one) and a new one made of what verifies; the caller must then check it. Table files are checked before LevelDB sees
- * them: damage there would hide keys, or end the process.
+ * them: damage there would hide keys, or end the process. The caller holds the lock of the data directory.
  * @throws QuorateError LOCKED, or CONFIG when the system refuses.
  */
 export async function openDb(
@@ -173,7 +173,7 @@ async function refuseIfLocked(path: string, owner: () => Promise<string>): Promi
   }
 }
 
-export async function lockedError(path: string, cause: unknown, owner: () => Promise<string>): Promise<QuorateError> {
+async function lockedError(path: string, cause: unknown, owner: () => Promise<string>): Promise<QuorateError> {
   const holder = await owner();
   return new QuorateError(
     "LOCKED",

@@ -9,12 +9,12 @@
  *
  * A directory:
  *   facts.a, facts.b   the save file; that they exist makes a directory known
- *   objects/           LevelDB: o objects, s segments, n inner tree pages, t turns, c clean marker; its lock is the lock of the whole directory, held before the facts are read
+ *   objects/           LevelDB: o objects, s segments, n inner tree pages, t turns, c clean marker
  *   objects.damaged/   a LevelDB that could not be opened, set aside
  *   values/            the value log: large values
  *   scratch            blocks for lists; it is unlinked as soon as it is open
  *   high-water         how far both had come
- *   owner              the process that holds the lock, for people
+ *   owner.lock, owner  the directory's lock (lock/directory-lock.ts), and the process that holds it
  */
 import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
@@ -49,6 +49,8 @@ import {
   openTrees,
   saveRestored,
 } from "./level-trees.ts";
+import { DirectoryLock, orConfig, readOwner } from "./lock/directory-lock.ts";
+import type { Release } from "./lock/host-lock.ts";
 import { damagedTree, encodeObject, inRecord, judge, objectKeyOf } from "./object-codec.ts";
 import { Overlay } from "./overlay.ts";
 import { PeerRecords } from "./peer-records.ts";
@@ -89,6 +91,8 @@ export interface LevelStorageOptions extends StorageOptions {
   readonly files: Files;
   /** Written beside the lock, so that LOCKED can name it. */
   readonly processId: number;
+  /** The lock that the store shares with the rest of its node; one of its own unless given. */
+  readonly lock?: DirectoryLock | undefined;
   /** Size of a file of the value log; 16 MiB unless given. */
   readonly valueFileBytes?: number;
 }
@@ -99,6 +103,8 @@ export class LevelStorage implements Storage {
   #recent = new RecentObjects();
   readonly #peers: PeerRecords;
   readonly #scratch: ScratchFile;
+  readonly #lock: DirectoryLock;
+  #release: Release | undefined;
   #opened: Opened | undefined;
   #turn: Turn = { turn: -1, chain: 0 };
   /** The commit before; each waits for it. */
@@ -112,6 +118,7 @@ export class LevelStorage implements Storage {
 
   constructor(options: LevelStorageOptions) {
     this.#options = options;
+    this.#lock = options.lock ?? new DirectoryLock(options.dir, options.processId);
     this.#scratch = new ScratchFile(`${options.dir}/scratch`);
     this.#peers = new PeerRecords(options.cluster, options.node);
   }
@@ -119,15 +126,10 @@ export class LevelStorage implements Storage {
   /** @throws QuorateError LOCKED, CORRUPT, or CONFIG when the system refuses. */
   async open(): Promise<OpenReport> {
     invariant(this.#opened === undefined, "a store is opened once");
-    try {
-      return await this.#open();
-    } catch (error) {
-      if (error instanceof QuorateError) throw error;
-      const why = error instanceof Error ? error.message : String(error);
-      throw new QuorateError("CONFIG", `the data directory ${this.#options.dir} cannot be used: ${why}`, {
-        cause: error,
-      });
-    }
+    const release = await this.#lock.hold();
+    const report = await orUndo(() => orConfig(this.#options.dir, () => this.#open()), release);
+    this.#release = release;
+    return report;
   }
 
   async #open(): Promise<OpenReport> {
@@ -141,10 +143,9 @@ export class LevelStorage implements Storage {
     await files.makeDirectory(dir);
     const names = await files.list(dir);
     const known = saveFileNames.some((name) => names.includes(name));
-    const opened = await openDb(files, `${dir}/objects`, known, () => this.#readOwner(), isTurnKey);
+    const opened = await openDb(files, `${dir}/objects`, known, () => readOwner(dir), isTurnKey);
     const open = async (): Promise<OpenReport> => {
       await files.syncDirectory(dir);
-      await this.#writeOwner();
       return this.#openLocked(opened, known);
     };
     const report = await orUndo(open, () => opened.db.close());
@@ -256,6 +257,7 @@ export class LevelStorage implements Storage {
   async close(): Promise<void> {
     const opened = this.#opened;
     if (opened === undefined) return;
+    const release = this.#release;
     this.#opened = undefined;
     this.#scratch.close();
     await runAll([
@@ -265,9 +267,8 @@ export class LevelStorage implements Storage {
       () => this.#leaveClean(opened),
       () => opened.saveFile.close(),
       () => opened.highWater.close(),
-      () => this.#options.files.remove(this.#ownerPath),
-      // Last: it holds the lock.
       () => opened.db.close(),
+      async () => release?.(),
     ]);
   }
 
@@ -460,24 +461,5 @@ export class LevelStorage implements Storage {
       if (fresh) await saveFile.save(this.#peers.encode());
     } else if (distrusted.size > 0) await saveFile.save(this.#peers.encode());
     return distrusted;
-  }
-
-  get #ownerPath(): string {
-    return `${this.#options.dir}/owner`;
-  }
-
-  async #readOwner(): Promise<string> {
-    const text = Buffer.from((await this.#options.files.read(this.#ownerPath)) ?? []).toString();
-    return /^\d{1,10}$/.test(text.trim()) ? text.trim() : "";
-  }
-
-  async #writeOwner(): Promise<void> {
-    await this.#options.files.remove(this.#ownerPath);
-    const file = await this.#options.files.open(this.#ownerPath);
-    try {
-      await file.write(Buffer.from(`${this.#options.processId}\n`), 0);
-    } finally {
-      await file.close();
-    }
   }
 }

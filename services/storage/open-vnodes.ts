@@ -5,13 +5,13 @@ import type { OpenStorageOptions } from "./open.ts";
 import { LevelVnodeStore } from "./vnode-level.ts";
 import { MemoryVnodeStore } from "./vnode-memory.ts";
 
-export interface OpenVnodesOptions extends Pick<OpenStorageOptions, "backend" | "files"> {
+export interface OpenVnodesOptions extends Pick<OpenStorageOptions, "backend" | "files" | "lock"> {
   /** The node's data directory: `level` keeps the vnodes in `ring/` below it. */
   readonly dir: string;
   readonly onLost: (what: string) => void;
 }
 
-export function openVnodes({ backend, dir, files = nodeFiles, onLost }: OpenVnodesOptions): VnodeStore {
+export function openVnodes({ backend, dir, files = nodeFiles, lock, onLost }: OpenVnodesOptions): VnodeStore {
   if (backend === "memory") return new MemoryVnodeStore();
-  return new LevelVnodeStore({ dir: `${dir}/ring`, files, onLost });
+  return new LevelVnodeStore({ dir: `${dir}/ring`, files, lock, onLost });
 }

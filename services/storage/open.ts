@@ -1,6 +1,7 @@
 /** Makes a node's store. The store itself is opened by its `open`. */
 import type { Storage } from "#machines/protocol/ports";
 import { LevelStorage } from "./level-storage.ts";
+import type { DirectoryLock } from "./lock/directory-lock.ts";
 import { MemoryDisk, MemoryStorage } from "./memory-storage.ts";
 import type { Files } from "./files.ts";
 import { nodeFiles } from "./node-files.ts";
@@ -11,6 +12,8 @@ export interface OpenStorageOptions extends StorageOptions {
   readonly backend: "level" | "memory";
   /** The file system, for `level`; the real one unless given. */
   readonly files?: Files;
+  /** For `level`: the lock of `dir`, if other parts of the node use the directory too. */
+  readonly lock?: DirectoryLock;
   /** For `memory`: what the store lies on, so that it can be opened again; and how a commit waits. */
   readonly memory?: { readonly disk?: MemoryDisk; readonly defer?: (callback: () => void) => void };
 }
@@ -29,5 +32,5 @@ export function openStorage(options: OpenStorageOptions): Storage {
     return new MemoryStorage({ cluster, node, onEvent, disk, defer });
   }
   const files = options.files ?? nodeFiles;
-  return new LevelStorage({ dir, cluster, node, onEvent, files, processId: process.pid });
+  return new LevelStorage({ dir, cluster, node, onEvent, files, lock: options.lock, processId: process.pid });
 }

@@ -3,17 +3,22 @@
  * and a new one made of what verifies: the vnodes then hold less, as replicas of a ring may; what fails its checksum is
  * reported as damaged and repaired by the next write.
  */
+import { dirname } from "node:path";
 import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { VnodeRead, VnodeStore, VnodeWrite } from "#machines/protocol/vnode-store";
 import type { Files } from "./files.ts";
 import { type Db, forgetDamage, isCorruption, openDb } from "./level-db.ts";
-import { orUndo } from "./run-all.ts";
+import { DirectoryLock } from "./lock/directory-lock.ts";
+import type { Release } from "./lock/host-lock.ts";
+import { orUndo, runAll } from "./run-all.ts";
 import { decodeEntry, encodeEntry, parseVnodeKey, vnodeKey } from "./vnode-codec.ts";
 import { PendingWrites } from "./vnode-pending.ts";
 
 export interface LevelVnodeOptions {
   readonly dir: string;
   readonly files: Files;
+  /** The lock of the data directory, which is the parent of `dir`; one of its own unless given. */
+  readonly lock?: DirectoryLock | undefined;
   /** Told, in words, when a store was given up. */
   readonly onLost: (what: string) => void;
 }
@@ -21,16 +26,25 @@ export interface LevelVnodeOptions {
 export class LevelVnodeStore implements VnodeStore {
   readonly #options: LevelVnodeOptions;
   readonly #pending = new PendingWrites();
+  readonly #lock: DirectoryLock;
+  #release: Release | undefined;
   #db: Db | undefined;
   #tail: Promise<void> = Promise.resolve();
   #failure: { readonly error: unknown } | undefined;
 
   constructor(options: LevelVnodeOptions) {
     this.#options = options;
+    this.#lock = options.lock ?? new DirectoryLock(dirname(options.dir));
   }
 
   async open(): Promise<void> {
     invariant(this.#db === undefined, "a store is opened once");
+    const release = await this.#lock.hold();
+    this.#db = await orUndo(() => this.#openLocked(), release);
+    this.#release = release;
+  }
+
+  async #openLocked(): Promise<Db> {
     this.#pending.clear();
     this.#failure = undefined;
     this.#tail = Promise.resolve();
@@ -45,7 +59,7 @@ export class LevelVnodeStore implements VnodeStore {
       );
     if (lost !== undefined)
       onLost(`the vnodes hold only what could be saved: ${lost}; what was there is in ${dir}.damaged`);
-    this.#db = db;
+    return db;
   }
 
   read(partition: number, key: string): VnodeRead {
@@ -85,8 +99,8 @@ export class LevelVnodeStore implements VnodeStore {
     const db = this.#db;
     if (db === undefined) return;
     this.#db = undefined;
-    await this.#tail;
-    await db.close();
+    const release = this.#release;
+    await runAll([() => this.#tail, () => db.close(), async () => release?.()]);
   }
 
   async #write(db: Db, writes: readonly VnodeWrite[]): Promise<void> {

@@ -10,7 +10,7 @@ import { objectRange, soundObject, userKeyBytes } from "../object-codec.ts";
 import type { Saved } from "../record-codec.ts";
 import { checkPromises } from "./promises.ts";
 import { openReadCopy, openWorkbench, type ReadCopy } from "./read-copy.ts";
-import { checkStore, findObjects, readOwner } from "./store-check.ts";
+import { checkStore, findObjects, isStore } from "./store-check.ts";
 
 export type Dumped =
   | { readonly ensemble: string; readonly members: readonly string[]; readonly epoch: number }
@@ -26,15 +26,12 @@ export interface Directory {
 
 /** @throws QuorateError LOCKED when a node uses the directory; CORRUPT when nothing says what it holds. */
 export async function readDirectory(dir: string): Promise<Directory> {
-  const objects = await findObjects(nodeFiles, dir);
-  const workbench = await openWorkbench(objects, () => readOwner(nodeFiles, dir));
+  if (!(await isStore(dir))) throw noFacts(dir);
+  const workbench = await openWorkbench(dir);
   try {
+    const objects = await findObjects(nodeFiles, dir);
     const { saved } = await checkPromises(nodeFiles, dir, () => undefined);
-    if (saved === undefined)
-      throw new QuorateError(
-        "CORRUPT",
-        `${dir} has no readable file facts.a or facts.b: is it the data directory of a node?`,
-      );
+    if (saved === undefined) throw noFacts(dir);
     let isDamaged = false;
     for await (const { damages } of checkTables(nodeFiles, objects)) isDamaged ||= damages.length > 0;
     const copy = await openReadCopy(nodeFiles, objects, workbench, isDamaged);
@@ -50,6 +47,13 @@ export async function readDirectory(dir: string): Promise<Directory> {
     await workbench.close();
     throw error;
   }
+}
+
+function noFacts(dir: string): QuorateError {
+  return new QuorateError(
+    "CORRUPT",
+    `${dir} has no readable file facts.a or facts.b: is it the data directory of a node?`,
+  );
 }
 
 /** A damaged or missing file can take keys with it, and `read` does not see those. Call it while the directory is closed. */

@@ -3,15 +3,16 @@
  * remove files. So it is given a directory of its own, in which table files, which it never writes to, are links to the real ones, and
  * the rest, some megabytes, is copied. Only a damaged store needs room for all of it: what can be saved is copied then.
  *
- * Meanwhile the store's lock is held, through a link as well: no node may begin to write what is being read.
+ * Meanwhile the directory's lock is held: no node may begin to write what is being read.
  */
-import { constants } from "node:fs";
-import { access, copyFile, mkdir, mkdtemp, rm, symlink } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, realpath, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "../files.ts";
-import { type Db, explain, lockedError, openLevel, saveInto } from "../level-db.ts";
+import { type Db, explain, openLevel, saveInto } from "../level-db.ts";
+import { lockForReading } from "../lock/directory-lock.ts";
+import { orUndo, runAll } from "../run-all.ts";
 
 export interface ReadCopy {
   readonly db: Db;
@@ -30,40 +31,11 @@ export interface Workbench {
 const tableName = /^\d{6,}\.(ldb|sst)$/;
 const copiedName = /^(CURRENT|MANIFEST-\d{6,}|\d{6,}\.log)$/;
 
-/** @throws QuorateError LOCKED when somebody has the store at `path` open. */
-export async function openWorkbench(path: string, owner: () => Promise<string>): Promise<Workbench> {
-  const dir = await mkdtemp(join(tmpdir(), "quorate-verify-"));
-  try {
-    const lock = await takeLock(path, join(dir, "lock"), owner);
-    const close = async (): Promise<void> => {
-      await lock?.close();
-      await rm(dir, { recursive: true, force: true });
-    };
-    return { dir, isLocked: lock !== undefined, close };
-  } catch (error) {
-    await rm(dir, { recursive: true, force: true });
-    throw error;
-  }
-}
-
-/** A store of nothing whose lock is that of the store at `path`. Undefined when there is none to take. */
-async function takeLock(path: string, dir: string, owner: () => Promise<string>): Promise<Db | undefined> {
-  const lock = resolve(path, "LOCK");
-  try {
-    await access(lock, constants.R_OK | constants.W_OK);
-  } catch {
-    // Missing: it would be made, and nothing may be changed.
-    return undefined;
-  }
-  await mkdir(dir);
-  await symlink(lock, join(dir, "LOCK"));
-  try {
-    return await openLevel(dir, true);
-  } catch (error) {
-    const { locked, text } = explain(error);
-    if (locked) throw await lockedError(path, error, owner);
-    throw new QuorateError("CONFIG", `the lock of ${path} cannot be taken: ${text}`, { cause: error });
-  }
+/** @throws QuorateError LOCKED when somebody uses the data directory `dataDir`. */
+export async function openWorkbench(dataDir: string): Promise<Workbench> {
+  const { isComplete, release } = await lockForReading(dataDir);
+  const dir = await orUndo(() => mkdtemp(join(tmpdir(), "quorate-verify-")), release);
+  return { dir, isLocked: isComplete, close: () => runAll([() => rm(dir, { recursive: true, force: true }), release]) };
 }
 
 /** `isDamaged`: LevelDB must not see the tables (leveldb/table-file.ts). */
@@ -77,8 +49,10 @@ export async function openReadCopy(
   const copy = join(workbench.dir, "objects");
   await mkdir(copy);
   for (const name of await files.list(path)) {
-    if (tableName.test(name)) await symlink(resolve(path, name), join(copy, name));
-    else if (copiedName.test(name)) await copyFile(join(path, name), join(copy, name));
+    const [from, to] = [`${path}/${name}`, join(copy, name)];
+    // Windows allows symbolic links only to privileged users.
+    if (tableName.test(name)) await symlink(await realpath(from), to).catch(() => copyFile(from, to));
+    else if (copiedName.test(name)) await copyFile(from, to);
   }
   try {
     return { db: await openLevel(copy, false, path), refused: undefined };

@@ -38,10 +38,10 @@ export async function isStore(dir: string, files: Files = nodeFiles): Promise<bo
 export async function checkStore(dir: string, options: CheckOptions = {}): Promise<StoreReport> {
   const { files = nodeFiles, onProgress = () => undefined } = options;
   const findings: Finding[] = [];
-  const objects = await findObjects(files, dir);
-  const workbench = await openWorkbench(objects, () => readOwner(files, dir));
+  const workbench = await openWorkbench(dir);
   const note = (finding: Finding): void => void findings.push(finding);
   try {
+    const objects = await findObjects(files, dir);
     const check: Check = { dir, files, onProgress, objects, workbench, note };
     const promises = await checkPromises(files, dir, note);
     const rest = await checkObjects(check, promises);
@@ -70,11 +70,6 @@ export async function findObjects(files: Files, dir: string): Promise<string> {
   const path = `${dir}/objects`;
   const isThere = async (at: string): Promise<boolean> => (await files.list(at)).length > 0;
   return !(await isThere(path)) && (await isThere(savedName(path))) ? savedName(path) : path;
-}
-
-export async function readOwner(files: Files, dir: string): Promise<string> {
-  const text = Buffer.from((await files.read(`${dir}/owner`)) ?? []).toString();
-  return /^\d{1,10}$/.test(text.trim()) ? text.trim() : "";
 }
 
 async function checkObjects(

@@ -71,7 +71,7 @@ describe("vnodes on disk", () => {
       await next.open();
       expect(next.read(3, "k")).toMatchObject({ kind: "found", entry: { stamp: write.entry.stamp } });
       expect(lost[0]).toContain("only what could be saved");
-      expect((await readdir(dir)).sort()).toEqual(["ring", "ring.damaged"]);
+      expect((await readdir(dir)).sort()).toEqual(["owner", "owner.lock", "ring", "ring.damaged"]);
       await next.close();
     } finally {
       await rm(dir, { recursive: true });
