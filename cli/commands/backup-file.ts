@@ -2,9 +2,13 @@
  * The file of a backup: lines of JSON, so that other programs can read it too. The last line has the hash of all others: what was cut off or
  * changed is found before anything is written to a cluster.
  */
-import { createHash } from "node:crypto";
-import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
+import { createHash, randomUUID } from "node:crypto";
+import { type FileHandle, open, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
+import { isStream, openInput } from "../wiring/input-files.ts";
+import { writeOutput, type WriteText } from "./output-file.ts";
 
 const format = 1;
 
@@ -45,34 +49,18 @@ export type BackupLine = EnsembleLine | DataLine;
 /** What is written at a time, characters. */
 const blockLength = 2 ** 20;
 
-/** Nothing has the name `path` before all is on disk. @returns how many lines there were. */
-export async function writeBackup(path: string, cluster: string, lines: AsyncIterable<BackupLine>): Promise<number> {
-  // Renaming would put a file in the place of a device, such as /dev/stdout.
-  const present = await stat(path).catch(() => undefined);
-  if (present?.isFile() === false) throw new QuorateError("CONFIG", `${path} is no regular file: name another`);
-  const unfinished = `${path}.unfinished`;
-  const file = await open(unfinished, "w", 0o600);
-  try {
-    const count = await writeLines(file, cluster, lines);
-    await file.sync();
-    await file.close();
-    await rename(unfinished, path);
-    return count;
-  } catch (error) {
-    await file.close().catch(() => undefined);
-    await rm(unfinished, { force: true });
-    throw error;
-  }
+/** A regular file gets the name `path` only when all of it is on disk. @returns how many lines there were. */
+export function writeBackup(path: string, cluster: string, lines: AsyncIterable<BackupLine>): Promise<number> {
+  return writeOutput(path, (write) => writeLines(write, cluster, lines));
 }
 
-async function writeLines(file: FileHandle, cluster: string, lines: AsyncIterable<BackupLine>): Promise<number> {
+async function writeLines(write: WriteText, cluster: string, lines: AsyncIterable<BackupLine>): Promise<number> {
   const hash = createHash("sha256");
   let count = 0;
   let block = "";
   const flush = async (): Promise<void> => {
     hash.update(block);
-    // Not `write`: on a full disk it writes a part, and reports no error.
-    await file.appendFile(block);
+    await write(block);
     block = "";
   };
   const head: BackupHeader = { quorate: "backup", format, cluster, time: new Date().toISOString() };
@@ -83,56 +71,125 @@ async function writeLines(file: FileHandle, cluster: string, lines: AsyncIterabl
     if (block.length >= blockLength) await flush();
   }
   await flush();
-  await file.appendFile(lineOf({ sha256: hash.digest("hex") }));
+  await write(lineOf({ sha256: hash.digest("hex") }));
   return count;
 }
 
 export interface CheckedBackup {
   readonly ensembles: readonly EnsembleLine[];
   readonly sha256: string;
+  /** Reads the backup again. @throws QuorateError CORRUPT, at the latest after the last line, if the file has changed since its check. */
+  lines(): AsyncGenerator<BackupLine>;
+  close(): Promise<void>;
 }
 
-/** Reads all of it. @throws QuorateError CORRUPT, CONFIG (another version has made it, or it is no backup). */
-export async function checkBackup(path: string): Promise<CheckedBackup> {
-  const ensembles: EnsembleLine[] = [];
+/**
+ * Reads and checks a whole backup. A stream can be read only once, so it is copied to a temporary file meanwhile.
+ * @throws QuorateError CORRUPT, CONFIG (another version has made it, or it is no backup).
+ */
+export async function openBackup(path: string): Promise<CheckedBackup> {
+  const name = path === "-" ? "standard input" : path;
+  const isCopied = isStream(path);
+  const file = isCopied ? await openTemporary() : await open(path, "r");
+  try {
+    const ensembles: EnsembleLine[] = [];
+    let sha256 = "";
+    const chunks = isCopied ? copying(name, openInput(path), file) : chunksOf(file);
+    for await (const line of checkedLines(name, chunks, (hash) => (sha256 = hash)))
+      if ("ensemble" in line) ensembles.push(line);
+    async function* lines(): AsyncGenerator<BackupLine> {
+      let again = "";
+      try {
+        yield* checkedLines(name, chunksOf(file), (hash) => (again = hash));
+      } catch (error) {
+        if (!(error instanceof QuorateError)) throw error;
+      }
+      if (again !== sha256)
+        throw new QuorateError("CORRUPT", `${name} has changed during the restore, which is not complete`);
+    }
+    return { ensembles, sha256, lines, close: () => file.close() };
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
+}
+
+/** The file loses its name at once, so that no copy of the data stays behind however this process ends. */
+async function openTemporary(): Promise<FileHandle> {
+  const path = join(tmpdir(), `quorate-restore-${randomUUID()}`);
+  const file = await open(path, "wx+", 0o600);
+  await rm(path);
+  return file;
+}
+
+async function* copying(name: string, chunks: AsyncIterable<Buffer>, copy: FileHandle): AsyncGenerator<Buffer> {
+  for await (const chunk of chunks) {
+    await copy.appendFile(chunk).catch((cause: Error) => {
+      const advice = "nothing was written. Set TMPDIR to a directory with room for it";
+      throw new QuorateError("CONFIG", `${name} cannot be copied to ${tmpdir()} (${cause.message}): ${advice}`, {
+        cause,
+      });
+    });
+    yield chunk;
+  }
+}
+
+async function* chunksOf(file: FileHandle): AsyncGenerator<Buffer> {
+  for (let position = 0; ;) {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(blockLength), 0, blockLength, position);
+    if (bytesRead === 0) return;
+    position += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
+}
+
+/** Yields the lines between the header and the hash. `verified` is called at the end, if the hash is right. */
+async function* checkedLines(
+  name: string,
+  chunks: AsyncIterable<Buffer>,
+  verified: (sha256: string) => void,
+): AsyncGenerator<BackupLine> {
   const hash = createHash("sha256");
   let head: Partial<BackupHeader> | undefined;
   let end: { readonly sha256?: string } | undefined;
-  for await (const text of linesIn(path)) {
-    if (end !== undefined) throw damaged(path);
-    const line = parsed(path, text, head === undefined) as Partial<
-      BackupHeader & EnsembleLine & { readonly sha256: string }
-    >;
+  for await (const text of linesIn(name, chunks)) {
+    if (end !== undefined && text.trim() === "") continue;
+    if (end !== undefined) throw damaged(name);
+    const line = parsed(name, text, head === undefined) as Partial<BackupHeader & { readonly sha256: string }>;
+    if (line.sha256 === undefined) hash.update(`${text}\n`);
     if (head === undefined) {
       head = line;
-      if (head.quorate !== "backup") throw new QuorateError("CONFIG", `${path} is no backup of Quorate`);
+      if (head.quorate !== "backup") throw new QuorateError("CONFIG", `${name} is no backup of Quorate`);
       if (head.format !== format)
-        throw new QuorateError("CONFIG", `${path} has format ${String(head.format)}, and this version reads ${format}`);
-    }
-    if (line.sha256 !== undefined) end = line;
-    else hash.update(`${text}\n`);
-    if (line.ensemble !== undefined) ensembles.push(line as EnsembleLine);
+        throw new QuorateError("CONFIG", `${name} has format ${String(head.format)}, and this version reads ${format}`);
+    } else if (line.sha256 === undefined) yield line as BackupLine;
+    else end = line;
   }
   const sha256 = hash.digest("hex");
-  if (end?.sha256 !== sha256) throw damaged(path);
-  return { ensembles, sha256 };
+  if (end?.sha256 !== sha256) throw damaged(name);
+  verified(sha256);
 }
 
-/** What `checkBackup` has found sound. */
-export async function* readBackup(path: string): AsyncGenerator<BackupLine> {
-  for await (const text of linesIn(path)) {
-    const line = JSON.parse(text) as object;
-    if (!("quorate" in line) && !("sha256" in line)) yield line as BackupLine;
-  }
-}
+/** The longest line, in characters. It is far above the largest value in base64, and bounds the memory for input without line ends. */
+const maxLineLength = 2 ** 26;
 
-async function* linesIn(path: string): AsyncGenerator<string> {
-  const file = await open(path, "r");
-  try {
-    yield* file.readLines();
-  } finally {
-    await file.close();
+/** Splits UTF-8 into lines. A byte order mark and carriage returns, which editors add, are dropped. */
+async function* linesIn(name: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<string> {
+  const decoder = new TextDecoder();
+  let rest = "";
+  let isFirst = true;
+  for await (const chunk of chunks) {
+    if (isFirst && chunk[0] === 0x1f && chunk[1] === 0x8b)
+      throw new QuorateError("CONFIG", `${name} is compressed: use gunzip -c FILE | quorate restore -`);
+    isFirst = false;
+    const parts = decoder.decode(chunk, { stream: true }).split("\n");
+    parts[0] = rest + (parts[0] ?? "");
+    rest = parts.pop() ?? "";
+    if (rest.length > maxLineLength) throw damaged(name);
+    for (const part of parts) yield part.endsWith("\r") ? part.slice(0, -1) : part;
   }
+  rest += decoder.decode();
+  if (rest !== "") yield rest;
 }
 
 function parsed(path: string, text: string, isFirst: boolean): object {

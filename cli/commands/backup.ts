@@ -6,13 +6,14 @@ import type { QuorateClient } from "#services/client/public-types";
 import { decodeValue, encodeValue } from "#services/client/values";
 import {
   type BackupLine,
-  checkBackup,
+  type CheckedBackup,
   type DataLine,
   type EntryLine,
   type EnsembleLine,
-  readBackup,
+  openBackup,
   writeBackup,
 } from "./backup-file.ts";
+import { isStandardOutput } from "./output-file.ts";
 import { type Terminal, toJson, UsageError } from "../output.ts";
 import { nameList, renaming } from "../parse.ts";
 import { type Connect, findTarget, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
@@ -38,15 +39,15 @@ export function addBackupCommands(program: Command, terminal: Terminal, connect:
   withTargetOptions(program.command("backup"), longTimeoutMs)
     .description("write all entries and counters into a file, while others go on writing")
     .argument("[ensembles...]", "names of ensembles (else: all)")
-    .requiredOption("--out <file>", "the file; it is complete as soon as it has this name")
+    .requiredOption("--out <file>", "the file, which is complete as soon as it has this name; - is standard output")
     .addHelpText(
       "after",
-      "\nExamples:\n  quorate backup --out monday.backup\n  quorate backup accounts --out accounts.backup\n",
+      "\nExamples:\n  quorate backup --out monday.backup\n  quorate backup accounts --out accounts.backup\n  quorate backup --out - | gzip > monday.backup.gz\n",
     )
     .action((ensembles: string[], options: BackupOptions) => backup(ensembles, options, terminal, connect));
   withTargetOptions(program.command("restore"), longTimeoutMs)
     .description("make ensembles from a backup: none of them may exist")
-    .argument("<file>", "what quorate backup or quorate dump has written")
+    .argument("<file>", "what quorate backup or quorate dump has written; - is standard input")
     .option(
       "--members <nodes>",
       "nodes that get the data, like n1,n2,n3 (else: nodes of the same names as before)",
@@ -56,14 +57,14 @@ export function addBackupCommands(program: Command, terminal: Terminal, connect:
     .option("--continue", "go on with a restore of this file that was interrupted")
     .addHelpText(
       "after",
-      "\nExamples:\n  quorate restore monday.backup\n  quorate restore monday.backup --as accounts=accounts2\n",
+      "\nExamples:\n  quorate restore monday.backup\n  quorate restore monday.backup --as accounts=accounts2\n  gunzip -c monday.backup.gz | quorate restore -\n",
     )
     .action((file: string, options: RestoreOptions) => restore(file, options, terminal, connect));
   program
     .command("dump")
     .description("write what a stopped node has on its disk into a file for quorate restore")
     .argument("<dir>", "the node's data directory")
-    .requiredOption("--out <file>", "the file")
+    .requiredOption("--out <file>", "the file; - is standard output")
     .option("--json", "print JSON, errors too")
     .addHelpText("after", "\nExample:\n  quorate dump data/n1 --out n1.backup\n")
     .action((dir: string, options: DumpOptions) => dump(dir, options, terminal));
@@ -81,8 +82,15 @@ async function backup(
   const { cluster } = findTarget(options, terminal.env);
   await withClient(connect, options, terminal.env, async (client) => {
     const ensembles = wanted.length > 0 ? [...new Set(wanted)] : await client.ensembles({ timeoutMs });
+    // A node that has not joined yet knows no ensemble, and an empty backup would replace a good one.
+    if (ensembles.length === 0 && !(await client.status({ timeoutMs })).enabled)
+      throw new QuorateError("NOT_ENABLED", "no node that answered is in a cluster: no backup was written");
     const lines = await writeBackup(out, cluster, linesOf(client, ensembles, timeoutMs));
-    printReport(terminal, options, { file: out, ensembles, entries: lines - ensembles.length });
+    printReport(await reportTerminal(terminal, out), options, {
+      file: out,
+      ensembles,
+      entries: lines - ensembles.length,
+    });
   });
 }
 
@@ -110,14 +118,30 @@ function toBase64(bytes: Uint8Array): string {
 
 // ------------------------------------------------------------------------------------------------------------- restore
 
-/** Writes that are under way at a time. */
-const atOnce = 500;
+/** A restore has at most so many writes in flight, with so many bytes of keys and values. A larger value is written alone. */
+const maxWritesInFlight = 500;
+const maxBytesInFlight = 2 * 2 ** 20;
 const pauseMs = 200;
 const startOf2020 = Date.UTC(2020, 0, 1);
 
 async function restore(file: string, options: RestoreOptions, terminal: Terminal, connect: Connect): Promise<void> {
+  const checked = await openBackup(file);
+  try {
+    await restoreFrom(checked, file, options, terminal, connect);
+  } finally {
+    await checked.close();
+  }
+}
+
+async function restoreFrom(
+  checked: CheckedBackup,
+  file: string,
+  options: RestoreOptions,
+  terminal: Terminal,
+  connect: Connect,
+): Promise<void> {
   const { as: names = {}, timeout: timeoutMs } = options;
-  const { ensembles: found, sha256 } = await checkBackup(file);
+  const { ensembles: found, sha256 } = checked;
   const unknown = Object.keys(names).find((name) => !found.some(({ ensemble }) => ensemble === name));
   if (unknown !== undefined) throw new UsageError(`${file} has no ensemble ${unknown}`);
   await withClient(connect, options, terminal.env, async (client) => {
@@ -134,27 +158,42 @@ async function restore(file: string, options: RestoreOptions, terminal: Terminal
     // Where it stands, the restore has not ended. Nothing else is written before all have it.
     const mark = { key: unfinishedKey, value: toBase64(encodeValue(sha256, Infinity)) };
     await Promise.all(targets.map((target) => write(client, target, mark, timeoutMs)));
-    let entries = 0;
-    let target = "";
-    let lines: DataLine[] = [];
-    const flush = async (): Promise<void> => {
-      await Promise.all(lines.map((line) => write(client, target, line, timeoutMs)));
-      entries += lines.length;
-      lines = [];
-    };
-    for await (const line of readBackup(file)) {
-      if ("ensemble" in line) {
-        await flush();
-        target = nameOf(line.ensemble);
-      } else {
-        lines.push(line);
-        if (lines.length >= atOnce) await flush();
-      }
-    }
-    await flush();
+    const entries = await writeAll(client, checked.lines(), nameOf, timeoutMs);
     await Promise.all(targets.map((target) => repeat(() => client.ensemble(target).delete(unfinishedKey), timeoutMs)));
     printReport(terminal, options, { file, ensembles: targets, entries });
   });
+}
+
+/** @returns how many entries and counters were written. */
+async function writeAll(
+  client: QuorateClient,
+  lines: AsyncIterable<BackupLine>,
+  nameOf: (ensemble: string) => string,
+  timeoutMs: number,
+): Promise<number> {
+  let written = 0;
+  let target = "";
+  let batch: DataLine[] = [];
+  let batchBytes = 0;
+  const flush = async (): Promise<void> => {
+    await Promise.all(batch.map((line) => write(client, target, line, timeoutMs)));
+    written += batch.length;
+    batch = [];
+    batchBytes = 0;
+  };
+  for await (const line of lines) {
+    if ("ensemble" in line) {
+      await flush();
+      target = nameOf(line.ensemble);
+      continue;
+    }
+    const bytes = "key" in line ? Buffer.byteLength(line.key) + Buffer.byteLength(line.value, "base64") : 0;
+    if (batch.length >= maxWritesInFlight || batchBytes + bytes > maxBytesInFlight) await flush();
+    batch.push(line);
+    batchBytes += bytes;
+  }
+  await flush();
+  return written;
 }
 
 /** An entry that an ensemble has while a restore writes to it: the hash of the file. */
@@ -260,7 +299,12 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
   }
   try {
     const count = await writeBackup(options.out, directory.cluster, lines());
-    printReport(terminal, options, { file: options.out, ensembles, entries: count - ensembles.length, damaged });
+    printReport(await reportTerminal(terminal, options.out), options, {
+      file: options.out,
+      ensembles,
+      entries: count - ensembles.length,
+      damaged,
+    });
   } finally {
     await directory.close();
   }
@@ -276,6 +320,11 @@ interface BackupReport {
   readonly ensembles: readonly string[];
   readonly entries: number;
   readonly damaged?: number;
+}
+
+/** Where the backup itself goes to standard output, its report goes to standard error. */
+async function reportTerminal(terminal: Terminal, out: string): Promise<Terminal> {
+  return (await isStandardOutput(out)) ? { ...terminal, out: terminal.err } : terminal;
 }
 
 function printReport(terminal: Terminal, { json }: { readonly json?: true }, report: BackupReport): void {

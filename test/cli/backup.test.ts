@@ -4,10 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { connect, startNode } from "#cli/quorate";
+import { writeBackup } from "#cli/commands/backup-file";
 import { runCli } from "#cli/program";
 import type { Connect } from "#cli/target";
 import { QuorateError } from "#machines/protocol/errors";
 import type { QuorateClient, QuorateNode } from "#services/client/public-types";
+import { encodeValue } from "#services/client/values";
 import { eventually, putSurely } from "#test/support/cluster";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 
@@ -187,4 +189,48 @@ it("the disk of a stopped node becomes such a file, too", async () => {
     expect(await client.ensemble(name).counter("visits").get()).toBe(7);
   }
   expect((await quorate("dump", directory, "--out", file)).err).toContain("CORRUPT");
+});
+
+it("a restore bounds the bytes that it has in flight", async () => {
+  const file = join(directory, "large.backup");
+  const bytes = 400_000;
+  const value = Buffer.from(encodeValue(Buffer.alloc(bytes), Infinity)).toString("base64");
+  async function* lines() {
+    yield { ensemble: "large", members: ["n1"], epoch: 1 };
+    for (let n = 0; n < 12; n += 1) yield { key: `k${n}`, value };
+  }
+  await writeBackup(file, "shop", lines());
+  let [inFlight, most] = [0, 0];
+  const counting: Connect = async (options) => {
+    const real = await connect(options);
+    const ensemble = (name: string) => {
+      const store = real.ensemble(name);
+      const put = (...args: Parameters<typeof store.put>) => {
+        most = Math.max(most, (inFlight += 1));
+        return store.put(...args).finally(() => (inFlight -= 1));
+      };
+      return { ...store, put };
+    };
+    return { ...real, ensemble } as QuorateClient;
+  };
+  expect(await quorateWith(counting, ["restore", file])).toMatchObject({
+    code: 0,
+    out: `${file}: 12 entries of large\n`,
+  });
+  expect(most).toBeGreaterThan(1);
+  expect(most * bytes).toBeLessThanOrEqual(2 * 2 ** 20);
+});
+
+it("a backup that an editor has saved is restored", async () => {
+  const file = join(directory, "edited.backup");
+  writeFileSync(file, `\ufeff${readFileSync(join(directory, "orders.backup"), "utf8")}\n`.replaceAll("\n", "\r\n"));
+  expect((await quorate("restore", file, "--as", "orders=edited")).out).toContain("8 entries");
+});
+
+it("a cluster that has not formed gives no empty backup", async () => {
+  const lone = await startNode({ name: "n1", cluster: "lone", servers: nats.url, dataDir: join(directory, "lone") });
+  const toLone: Connect = (options) => connect({ ...options, cluster: "lone" });
+  const ended = await quorateWith(toLone, ["backup", "--out", join(directory, "lone.backup")]);
+  await lone.stop();
+  expect(ended).toMatchObject({ code: 1, err: expect.stringContaining("NOT_ENABLED") });
 });

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { runCli } from "#cli/program";
-import { checkBackup } from "#cli/commands/backup-file";
+import { openBackup } from "#cli/commands/backup-file";
 import { ProgressBar } from "#cli/commands/progress-bar";
 import type { Finding, StoreReport } from "#services/storage/check/findings";
 import type { Storage } from "#machines/protocol/ports";
@@ -229,7 +229,7 @@ describe("quorate dump", () => {
     expect(entries).toBeGreaterThan(0);
     expect(entries).toBeLessThan(keys.length);
     expect([code, err]).toEqual([1, expect.stringContaining("CORRUPT")]);
-    await checkBackup(file);
+    await (await openBackup(file)).close();
   });
 
   it("succeeds if only a copy of the promises is damaged", async () => {

@@ -1,0 +1,110 @@
+/** Reads the files that users name. Such a file may be a pipe, `-` for standard input, or `/dev/fd/N` of a process substitution. */
+import { closeSync, createReadStream, fstatSync, openSync, readSync, statSync } from "node:fs";
+import type { Readable } from "node:stream";
+import { QuorateError } from "#machines/protocol/errors";
+
+const standardStreams = new Map([
+  ["/dev/stdin", 0],
+  ["/dev/stdout", 1],
+  ["/dev/stderr", 2],
+]);
+
+/**
+ * Returns the descriptor that `path` stands for, if any. Such a path cannot be opened like others: Linux refuses it for a socket, which is what a
+ * Node.js parent gives its child, and Windows has no such files.
+ * @param dash the descriptor that `-` means: 0 for input, 1 for output.
+ */
+export function descriptorOf(path: string, dash: 0 | 1): number | undefined {
+  if (path === "-") return dash;
+  const [, number] = /^\/(?:dev|proc\/self)\/fd\/(\d+)$/.exec(path) ?? [];
+  return number === undefined ? standardStreams.get(path) : Number(number);
+}
+
+/** Whether `path` can be read only once, or only by this process. A missing file is not such a stream. */
+export function isStream(path: string): boolean {
+  return descriptorOf(path, 0) !== undefined || statSync(path, { throwIfNoEntry: false })?.isFile() === false;
+}
+
+export function openInput(path: string): Readable {
+  const fd = descriptorOf(path, 0);
+  if (fd === 0) return process.stdin;
+  return createReadStream(path, fd === undefined ? {} : { fd, autoClose: false });
+}
+
+/** What streams have delivered. A configuration is read by several parts, and credentials at each connection. */
+const drained = new Map<string, Buffer>();
+
+/** Whether `readInput` has used up standard input. */
+export function isStdinDrained(): boolean {
+  return [...drained.keys()].some((path) => descriptorOf(path, 0) === 0);
+}
+
+/**
+ * Reads a whole file. A regular file is read anew at each call; a stream gives what it gave at the first.
+ * @throws an error of the file system; its code is EFBIG if there are more than `maxBytes`.
+ */
+export function readInput(path: string, maxBytes: number): Buffer {
+  const known = drained.get(path);
+  if (known !== undefined) return known;
+  const inherited = descriptorOf(path, 0);
+  const fd = inherited ?? openSync(path, "r");
+  try {
+    const bytes = readToEnd(fd, maxBytes);
+    if (inherited !== undefined || !fstatSync(fd).isFile()) drained.set(path, bytes);
+    return bytes;
+  } finally {
+    if (inherited === undefined) closeSync(fd);
+  }
+}
+
+function readToEnd(fd: number, maxBytes: number): Buffer {
+  const buffer = Buffer.alloc(2 ** 16);
+  const chunks: Buffer[] = [];
+  let total = 0;
+  for (let length = readSome(fd, buffer); length > 0; length = readSome(fd, buffer)) {
+    total += length;
+    if (total > maxBytes) throw Object.assign(new Error(`it has more than ${maxBytes} bytes`), { code: "EFBIG" });
+    chunks.push(Buffer.from(buffer.subarray(0, length)));
+  }
+  return Buffer.concat(chunks);
+}
+
+const pollMs = 10;
+
+function readSome(fd: number, buffer: Buffer): number {
+  for (;;) {
+    try {
+      return readSync(fd, buffer);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      // Windows reports the end of a pipe as an error.
+      if (code === "EOF") return 0;
+      // Node.js makes standard input non-blocking, and the writer may be slower than this process.
+      if (code !== "EAGAIN") throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pollMs);
+    }
+  }
+}
+
+/** Decodes UTF-8 without its byte order mark, or UTF-16 as Windows PowerShell writes it. */
+export function textOf(bytes: Uint8Array): string {
+  return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8").decode(bytes);
+}
+
+/** The longest JSON document or recording that is read at once. V8 holds no string that is twice as long. */
+export const maxDocumentBytes = 2 ** 28;
+
+/**
+ * Parses JSON. V8's error quotes the text around the fault, which may be a secret, so only its position is passed on.
+ * @throws QuorateError CONFIG
+ */
+export function parseJson(what: string, text: string): unknown {
+  try {
+    return JSON.parse(text) as unknown;
+  } catch (error) {
+    const [, position] = /in JSON at position (\d+)(?: \(.*\))?$/.exec((error as Error).message) ?? [];
+    const lines = text.slice(0, Number(position)).split("\n");
+    const place = position === undefined ? "" : ` (line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1})`;
+    throw new QuorateError("CONFIG", `${what} is not JSON${place}`);
+  }
+}
