@@ -83,7 +83,8 @@ function connect(server: string): Connection {
 function open(server: string): WebSocket {
   try {
     return new WebSocket(new URL(server));
-  } catch (cause) {
-    throw new QuorateError("CONFIG", 'server takes the address that "quorate inspect --app" prints', { cause });
+  } catch {
+    // The browser's error quotes the address with its token, so it is not kept as the cause.
+    throw new QuorateError("CONFIG", 'server takes the address that "quorate inspect --app" prints');
   }
 }

@@ -1,6 +1,7 @@
 /** Reads options and values of the command line. Each throws UsageError with what would be right. */
 import { InvalidArgumentError } from "commander";
 import { isName } from "#machines/protocol/identifiers";
+import { seedIn } from "#machines/protocol/secrets";
 import type { EnsembleConfig } from "#services/client/public-types";
 
 export function wholeNumber(least: number, most: number): (text: string) => number {
@@ -13,7 +14,7 @@ export function wholeNumber(least: number, most: number): (text: string) => numb
 }
 
 export function name(text: string): string {
-  if (!isName(text))
+  if (!isName(text) || seedIn(text) !== undefined)
     throw new InvalidArgumentError("It takes 1 to 64 letters, digits, - or _, beginning with a letter or digit.");
   return text;
 }
@@ -30,9 +31,10 @@ export function address(text: string): Address {
   return { host: host.replaceAll(/[[\]]/g, ""), port: Number(port) };
 }
 
-/** `n1,n2,n3`, each once. */
-export function nameList(text: string): readonly string[] {
-  const names = text.split(",");
+/** `n1,n2,n3`, each once. A repeated flag adds its names. */
+export function nameList(text: string, before: readonly string[] = []): readonly string[] {
+  const given = text.split(",").map((one) => one.trim());
+  const names = [...before.filter((one) => !given.includes(one)), ...given];
   if (!names.every(isName) || new Set(names).size !== names.length)
     throw new InvalidArgumentError("It takes names separated by commas, like n1,n2,n3, each once.");
   return names;
@@ -65,6 +67,8 @@ export function ensembleOption(
 export function renaming(text: string, before: Readonly<Record<string, string>> | undefined): Record<string, string> {
   const [old = "", next = "", ...more] = text.split("=");
   if (!isName(old) || !isName(next) || more.length > 0) throw new InvalidArgumentError("It takes OLD=NEW.");
+  if (before !== undefined && Object.hasOwn(before, old) && before[old] !== next)
+    throw new InvalidArgumentError(`Ensemble ${old} is given two names.`);
   return { ...before, [old]: next };
 }
 

@@ -1,8 +1,10 @@
 /** Runs a command line as this process: its arguments, what it prints, and its exit code. */
 import { readFileSync } from "node:fs";
 import process from "node:process";
+import { QuorateError } from "#machines/protocol/errors";
 import { shownArguments } from "./wiring/nats-target.ts";
-import type { Terminal } from "./output.ts";
+import { exitCodes, printError, type Terminal } from "./output.ts";
+import { StandardOutput } from "./standard-output.ts";
 
 /** From cli/ and from dist/cli/ alike. */
 function packageVersion(): string {
@@ -19,6 +21,13 @@ function packageVersion(): string {
 /** They run until they are told to stop, whoever reads what they print. */
 const services = new Set(["node", "up", "inspect"]);
 
+/** These commands only print, possibly for ever. A reader that has seen enough (`| head`) ends them. */
+const listings = /^kv (?:list|watch)$/;
+/** What these commands print is their work, so it counts as failed if nobody reads it. */
+const producers = /^nats-config /;
+/** If only the report of these commands is lost, their change stands. */
+const writers = /^(?:(?:kv|ring|cluster) (?!get$|list$|watch$|status$)|restore |shell )/;
+
 /** @param run gives the exit code */
 export async function runProcess(
   run: (args: readonly string[], version: string, terminal: Terminal) => Promise<number>,
@@ -27,18 +36,30 @@ export async function runProcess(
   const shown = shownArguments(process.argv);
   if (shown !== process.argv.join(" ")) process.title = shown;
 
-  // A reader that went away (| head) is no reason for a stack trace; a full disk is one to fail.
-  process.stdout.on("error", ({ code }: NodeJS.ErrnoException) => {
-    if (!services.has(process.argv[2] ?? "")) process.exit(code === "EPIPE" ? 0 : 1);
+  const args = process.argv.slice(2);
+  const command = `${args[0]} ${args[1]}`;
+  const stdout = new StandardOutput(({ code }) => {
+    if (listings.test(command)) process.exit(code === "EPIPE" ? exitCodes.ok : reportLoss(code));
   });
   process.stderr.on("error", () => undefined);
-
-  process.exitCode = await run(process.argv.slice(2), packageVersion(), {
-    out: (text) => void process.stdout.write(text),
+  const terminal: Terminal = {
+    out: (text) => stdout.write(text),
     err: (text) => void process.stderr.write(text),
     env: process.env,
     isInteractive: process.stderr.isTTY === true,
-  });
+  };
+  const reportLoss = (code = "error"): number => {
+    const isApplied = writers.test(command);
+    const message = `${isApplied ? "the command was carried out, but its" : "the"} output could not be written (${code})`;
+    printError(terminal, new QuorateError(isApplied ? "UNKNOWN_OUTCOME" : "CONFIG", message), args.includes("--json"));
+    return isApplied ? exitCodes.unknownOutcome : exitCodes.failed;
+  };
+
+  const exitCode = await run(args, packageVersion(), terminal);
+  process.exitCode = exitCode;
+  const failure = await stdout.flush();
+  const isLost = failure !== undefined && (failure.code !== "EPIPE" || producers.test(command));
+  if (isLost && exitCode === exitCodes.ok && !services.has(args[0] ?? "")) process.exitCode = reportLoss(failure.code);
 
   // Nothing is left to do. Should a socket or timer still be open, it does not keep the process for long.
   setTimeout(() => process.exit(), 2000).unref();

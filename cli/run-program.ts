@@ -1,5 +1,6 @@
 /** Parses a command line, runs it, and turns every end into one exit code. */
 import { Command, CommanderError } from "commander";
+import { redact } from "#machines/protocol/secrets";
 import { CommandEnded, exitCodeOf, exitCodes, printError, type Terminal, UsageError } from "./output.ts";
 
 /** @returns the exit code; everything is printed by then. */
@@ -17,6 +18,7 @@ export async function runProgram(
     .version(version, "--version", "print the version")
     .enablePositionalOptions()
     .exitOverride()
+    .hook("preAction", (_, command) => checkArguments(command))
     .configureOutput({ writeOut: terminal.out, writeErr: (text) => void usageErrors.push(text) });
   await addCommands(program);
   try {
@@ -29,15 +31,42 @@ export async function runProgram(
       return exitCodeOf(error);
     }
     if (error.exitCode === 0) return exitCodes.ok;
-    reportUsage(usageErrors.join(""), error, json, terminal);
+    reportUsage(withoutValues(usageErrors.join("")), error, json, terminal);
     return exitCodes.usage;
   }
+}
+
+/**
+ * Refuses an empty path or address, which is what an unset shell variable gives: it would mean the current directory, or every network interface.
+ * A credential in such a place would become the name of a file.
+ */
+function checkArguments(command: Command): void {
+  for (const option of command.options) {
+    const [, kind] = /<(file|dir|address|seed)/.exec(option.flags) ?? [];
+    const values = [command.getOptionValue(option.attributeName()) as unknown].flat();
+    const wanted = `${option.long} takes ${kind === "dir" ? "a directory" : kind === "address" ? "an address" : `a ${kind}`}`;
+    if (kind === undefined || option.long === "--config") continue;
+    if (values.includes("")) throw new UsageError(`${wanted}, not an empty text`);
+    if (values.some((value) => typeof value === "string" && redact(value) !== value))
+      throw new UsageError(`${wanted}, not credentials`);
+  }
+}
+
+/** Commander quotes what it does not understand, which may be a secret: `--password=x`, `-px`, or a token in the place of another value. */
+function withoutValues(complaint: string): string {
+  return complaint
+    .replace(/^(error: option '[^']*') argument '.*' is invalid\./s, "$1 has an invalid argument.")
+    .replace(
+      /^(error: unknown option) '(--[a-z][a-z-]{0,30}(?=[=' :])|-[a-z]|).*'(?=\n)/is,
+      (_, start: string, flag: string) => (flag === "" ? start : `${start} '${flag}'`),
+    )
+    .replace(/^(error: unknown command) '(?![a-z-]{1,16}'\n).*'(?=\n)/s, "$1");
 }
 
 /** Commander has written its complaint, suggestion included, or the help of a command that needs a subcommand. */
 function reportUsage(usageErrors: string, error: CommanderError, json: boolean, terminal: Terminal): void {
   const isHelp = error.code === "commander.help";
-  if (!json) return terminal.err(isHelp ? usageErrors : `${usageErrors.trimEnd()}\n`);
+  if (!json) return terminal.err(isHelp ? usageErrors : `${redact(usageErrors.trimEnd())}\n`);
   const message = isHelp
     ? "a subcommand is missing; see --help"
     : usageErrors

@@ -1,11 +1,12 @@
 /** Which cluster a command talks to: named by options, or the one that `quorate up` runs on the data directory. */
+import { existsSync } from "node:fs";
 import type { Command } from "commander";
-import { QuorateError } from "#machines/protocol/errors";
+import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
 import type { ClientOptions, ConnectionOptions, QuorateClient } from "#services/client/public-types";
-import { readConfiguration } from "./wiring/nats-target.ts";
+import { type Environment, localServer, parseServers, readConfiguration } from "./wiring/nats-target.ts";
 import type { Terminal } from "./output.ts";
 import { name, wholeNumber } from "./parse.ts";
-import { readUpFile } from "./up/up-file.ts";
+import { readClusterFile, readUpFile, type UpFile } from "./up/up-file.ts";
 
 export type Connect = (options: ClientOptions) => Promise<QuorateClient>;
 
@@ -18,15 +19,18 @@ export interface NatsFlags {
 
 export interface TargetOptions extends NatsFlags {
   readonly cluster?: string;
-  readonly data: string;
+  readonly data?: string;
   readonly timeout: number;
   readonly json?: true;
 }
 
+/** Where `quorate up` keeps its files unless --data names another directory. */
+export const upDirectory = ".quorate";
+
 /** Credentials come from the environment or a file, since others can see the arguments of a process. */
 export function withNatsFlags(
   command: Command,
-  servers = "else: up.json below --data, else NATS_URL",
+  servers = "else: those of --config, NATS_URL, or quorate up",
   who: "client" | "node" = "client",
 ): Command {
   command
@@ -40,56 +44,134 @@ export function withNatsFlags(
   return command;
 }
 
-export function connectionOf({ nats, user, config }: NatsFlags): ConnectionOptions {
+/**
+ * Returns what the flags say of the connection. The file of --config counts as a flag, so it overrides the environment. What is left out here,
+ * `connect` and `startNode` take from the environment.
+ * @throws QuorateError CONFIG
+ */
+export function connectionOf({ nats: urls, user: name, config }: NatsFlags): ConnectionOptions {
+  const file = readConfiguration(config, {});
+  const servers = urls ?? file.servers;
+  const user = name ?? file.user;
+  // Credentials in the URL override those of the file.
+  const hasLogin = file.nats !== undefined && servers !== undefined && parseServers(servers).login !== undefined;
+  const nats = hasLogin ? file.nats?.tls && { tls: file.nats.tls } : file.nats;
   return {
-    ...(nats === undefined ? {} : { servers: nats }),
+    ...(servers === undefined ? {} : { servers }),
     ...(user === undefined ? {} : { user }),
+    ...(nats === undefined ? {} : { nats }),
     ...(config === undefined ? {} : { config }),
   };
 }
 
+/** The servers that the user has named: by --nats, --config, NATS_URL or QUORATE_CONFIG, in this order. */
+export function namedServers(flags: NatsFlags, env: Environment): ConnectionOptions["servers"] {
+  return connectionOf(flags).servers ?? (env["NATS_URL"] || readConfiguration(flags.config, env).servers);
+}
+
+/** The cluster that the user has named: by --cluster, --config, QUORATE_CLUSTER or QUORATE_CONFIG, in this order. */
+export function namedCluster(
+  { cluster, config }: Pick<TargetOptions, "cluster" | "config">,
+  env: Environment,
+): string | undefined {
+  const named = cluster ?? readConfiguration(config, {}).cluster;
+  return named ?? (env["QUORATE_CLUSTER"] || readConfiguration(config, env).cluster);
+}
+
 export function withTargetOptions(command: Command, timeoutMs = 5000): Command {
   return withNatsFlags(command)
-    .option("--cluster <name>", "the cluster (else: the one of up.json, else demo)", name)
-    .option("--data <dir>", 'the directory of a cluster that "quorate up" runs', ".quorate")
+    .option("--cluster <name>", "the cluster (else: that of --config, QUORATE_CLUSTER or quorate up, else demo)", name)
+    .option("--data <dir>", 'the directory of a cluster that "quorate up" runs (else: .quorate)')
     .option("--timeout <ms>", "give up after this many milliseconds", wholeNumber(1, 86_400_000), timeoutMs)
     .option("--json", "print JSON, errors too");
 }
 
-/** @throws QuorateError CONFIG when neither options nor up.json name a server that can be reached. */
+/**
+ * Finds the cluster of a command. What the user names wins: flags, then the environment, then the `quorate up` of this directory.
+ * @throws QuorateError CONFIG when nothing names a server that can be reached.
+ */
 export function findTarget(options: TargetOptions, env: Terminal["env"]): ClientOptions {
-  const { nats, timeout: timeoutMs } = options;
-  const file = readConfiguration(options.config, env);
-  const cluster = options.cluster ?? (env["QUORATE_CLUSTER"] || file.cluster);
-  const connection = connectionOf(options);
-  if (nats !== undefined) return { ...connection, cluster: cluster ?? "demo", timeoutMs };
-  const up = readUpFile(options.data);
-  if (up !== undefined && up.nats.url === null)
-    throw new QuorateError(
-      "CONFIG",
-      `the cluster on ${options.data} runs inside one process without NATS, so no other process can reach it; install nats-server (or name one with --nats) and start "quorate up" again`,
-    );
-  const servers = up?.nats.url ?? (env["NATS_URL"] || file.servers);
+  const { data = upDirectory, timeout: timeoutMs } = options;
+  const cluster = namedCluster(options, env);
+  const common = { ...connectionOf(options), timeoutMs };
+  if (options.nats !== undefined) return { ...common, cluster: cluster ?? "demo" };
+  const servers = namedServers(options, env);
+  if (servers !== undefined && !namesUp(options.data))
+    return { ...common, servers, cluster: cluster ?? clusterOfUpAt(servers, data) ?? "demo" };
+  const up = readUpFile(data);
+  if (up !== undefined) return { ...common, servers: serversOf(up, data, servers), cluster: cluster ?? up.cluster };
   // `connect` then tries the default port of NATS on this machine.
-  if (servers === undefined && cluster !== undefined) return { ...connection, cluster, timeoutMs };
-  if (servers === undefined)
-    throw new QuorateError(
-      "CONFIG",
-      `no cluster is known here: ${options.data}/up.json is absent; start one with "quorate up", or name one with --nats URL --cluster NAME`,
-    );
-  return { ...connection, servers, cluster: cluster ?? up?.cluster ?? "demo", timeoutMs };
+  if (cluster !== undefined && !namesUp(options.data)) return { ...common, cluster };
+  throw new QuorateError(
+    "CONFIG",
+    `no cluster is known here: ${data}/up.json is absent; start one with "quorate up", or name one with --nats URL --cluster NAME`,
+  );
 }
 
-/** Connects, runs `work`, and closes whatever comes of it. */
+/** Whether --data means a cluster of `quorate up`, running or not. A mistyped directory counts, so that no other cluster gets the command. */
+function namesUp(data: string | undefined): boolean {
+  return data !== undefined && (!existsSync(data) || (readUpFile(data) ?? readClusterFile(data)) !== undefined);
+}
+
+/** up.json holds no credentials, so the named URL is used where it means the same server. */
+function serversOf(up: UpFile, data: string, named: ConnectionOptions["servers"]): string | readonly string[] {
+  if (up.nats.url === null)
+    throw new QuorateError(
+      "CONFIG",
+      `the cluster on ${data} runs inside one process without NATS, so no other process can reach it; install nats-server (or name one with --nats) and start "quorate up" again`,
+    );
+  return named !== undefined && shareServer(named, up.nats.url) ? named : up.nats.url;
+}
+
+/** The name of the local cluster is the default only on its own server. */
+function clusterOfUpAt(servers: string | readonly string[], data: string): string | undefined {
+  try {
+    const up = readUpFile(data);
+    return up !== undefined && shareServer(servers, up.nats.url) ? up.cluster : undefined;
+  } catch {
+    // A damaged up.json does not stop a command that names its servers.
+    return undefined;
+  }
+}
+
+function shareServer(one: unknown, other: string | null): boolean {
+  const addresses = (servers: unknown): string[] =>
+    parseServers(servers).urls.map((url) => {
+      const { hostname, port } = new URL(url);
+      return `${hostname === "localhost" ? "127.0.0.1" : hostname}:${port || 4222}`;
+    });
+  try {
+    return addresses(one).some((address) => addresses(other).includes(address));
+  } catch {
+    // `connect` reports a malformed URL.
+    return false;
+  }
+}
+
+/** Describes a target for error messages, without credentials. */
+export function describeTarget({ cluster, servers = localServer }: ClientOptions): string {
+  return `cluster ${cluster} at ${parseServers(servers).urls.join(", ")}`;
+}
+
+/** These errors are about the arguments, a key or a file, whichever server was asked. */
+const localCodes: ReadonlySet<ErrorCode> = new Set(["INVALID_ARGUMENT", "PRECONDITION_FAILED", "CONFIG", "CORRUPT"]);
+
+/** Connects, runs `work`, and closes whatever comes of it. Errors of the cluster name the server that was asked. */
 export async function withClient<T>(
   connect: Connect,
   options: TargetOptions,
   env: Terminal["env"],
   work: (client: QuorateClient) => Promise<T>,
 ): Promise<T> {
-  const client = await connect(findTarget(options, env));
+  const target = findTarget(options, env);
+  const client = await connect(target);
   try {
     return await work(client);
+  } catch (error) {
+    const asked = describeTarget(target);
+    if (error instanceof QuorateError && !localCodes.has(error.code) && !error.message.includes(asked))
+      error.message += ` [${asked}]`;
+    throw error;
   } finally {
     await client.close();
   }

@@ -12,25 +12,30 @@ export interface CountsFile {
 }
 
 /** @throws QuorateError CONFIG with what is wrong with the file. */
-export async function readCountsFile(path: string): Promise<CountsFile> {
+export async function readCountsFile(
+  path: string,
+  read: (path: string) => string | Promise<string> = (file) => readFile(file, "utf8"),
+): Promise<CountsFile> {
   let counted: unknown;
   try {
-    counted = JSON.parse(await readFile(path, "utf8"));
+    counted = JSON.parse(await read(path));
   } catch (cause) {
+    // The parser's error quotes the text, and the file may be one with credentials.
+    if (cause instanceof SyntaxError) throw new QuorateError("CONFIG", `${path} cannot be read: it is not JSON`);
     throw new QuorateError("CONFIG", `${path} cannot be read: ${cause instanceof Error ? cause.message : ""}`, {
       cause,
     });
   }
   const machines = isRecord(counted) ? Object.entries(counted) : [];
-  const read = machines.map(([name, counts]): [string, MachineCounts] => {
+  const found = machines.map(([name, counts]): [string, MachineCounts] => {
     const { states, transitions, cells } = isRecord(counts) ? counts : {};
     if (!areCounts(states) || !areCounts(transitions) || !areCounts(cells))
       throw new QuorateError("CONFIG", `${path} is no file of coverage --counts: ${name} has no counts`);
     return [name, { states, transitions, cells: byBox(cells) }];
   });
-  if (read.length === 0)
+  if (found.length === 0)
     throw new QuorateError("CONFIG", `${path} is no file of coverage --counts: it counts no machine`);
-  return { name: basename(path), machines: Object.fromEntries(read) };
+  return { name: basename(path), machines: Object.fromEntries(found) };
 }
 
 /** The file names each configuration of a chart, `<path> + <path>|<event>`; a chart's box holds many. */

@@ -28,18 +28,24 @@ interface RecordedViolation {
 const maxEntries = 2_000_000;
 
 /** @throws QuorateError CONFIG with what is wrong with the file. */
-export async function readRecording(path: string): Promise<Recording> {
+export async function readRecording(
+  path: string,
+  open: (path: string) => NodeJS.ReadableStream = createReadStream,
+): Promise<Recording> {
   const live = new LiveState(maxEntries);
   const reader = new RecordingReader(live, await readViolations(path));
   let count = 0;
   try {
-    for await (const line of createInterface({ input: createReadStream(path), crlfDelay: Infinity })) {
+    for await (const line of createInterface({ input: open(path), crlfDelay: Infinity })) {
       count += 1;
-      if (line.trim() !== "") reader.take(JSON.parse(line) as unknown);
+      if (line.trim() !== "") reader.take(JSON.parse(line.trim()) as unknown);
     }
   } catch (cause) {
     if (cause instanceof QuorateError) throw cause;
     const where = count === 0 ? "" : `, line ${count}`;
+    // The parser's error quotes the line, and the file may be one with credentials.
+    if (cause instanceof SyntaxError)
+      throw new QuorateError("CONFIG", `${path}${where} cannot be read: it is not JSON`);
     throw new QuorateError(
       "CONFIG",
       `${path}${where} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`,

@@ -91,6 +91,12 @@ async function bench(client: QuorateClient, options: BenchOptions, terminal: Ter
   const keyOf = (n: number): string => `${options.prefix}${n % options.keys}`;
   const value = bytesOf(options.size);
   const versions: [string, string][] = [];
+  const deleteKeys = (isRepeated: boolean): Promise<void> => {
+    bar.show("deletes its keys", 0);
+    const once = (n: number): Promise<void> => store.delete(versions[n]?.[0] ?? "");
+    const deleteOne = (n: number): Promise<void> => (isRepeated ? untilDone(() => once(n)) : once(n));
+    return forEachOf(0, versions.length, callersBesides, deleteOne).finally(() => bar.end());
+  };
   let repeated = 0;
   try {
     await forEachOf(0, options.keys, callersBesides, async (n) => {
@@ -103,14 +109,12 @@ async function bench(client: QuorateClient, options: BenchOptions, terminal: Ter
       const once = await onceOf(store, operation, keyOf, value, versions);
       results.push({ operation, ...(await measured(options, operation, once, bar)) });
     }
-  } finally {
-    bar.show("deletes its keys", 0);
-    // What keeps them from being deleted has shown already.
-    await forEachOf(0, versions.length, callersBesides, (n) => store.delete(versions[n]?.[0] ?? "")).catch(
-      () => undefined,
-    );
-    bar.end();
+  } catch (error) {
+    // What keeps the keys from being deleted has shown already.
+    await deleteKeys(false).catch(() => undefined);
+    throw error;
   }
+  await deleteKeys(true);
   return results;
 }
 

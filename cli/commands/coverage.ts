@@ -35,6 +35,7 @@ import type { RecordingOptions } from "../coverage/recording.ts";
 import { type Terminal, toJson, UsageError } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { withNatsFlags } from "../target.ts";
+import { refuseFlags, warnOfFlags } from "./unused-flags.ts";
 
 const kinds = ["text", "json", "html", "junit", "svg", "recording"] as const;
 type Kind = (typeof kinds)[number];
@@ -100,7 +101,7 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
     .option("--mutate", "also print how many faulty charts the tests tell from the right one")
     .addOption(new Option("--threshold <percent>", "fail when a criterion is below").argParser(percentage))
     .addOption(
-      new Option("--min-score <percent>", "fail when the mutation score is below (with --mutate)").argParser(
+      new Option("--min-score <percent>", "fail when the mutation score is below (implies --mutate)").argParser(
         percentage,
       ),
     )
@@ -117,12 +118,13 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
       "--merge <dir...>",
       "instead: what processes went through that ran with QUORATE_COVERAGE=<dir> (quorate/record)",
     );
-  withNatsFlags(command, "for --live; else NATS_URL")
+  withNatsFlags(command, "for --live; else: those of --config, NATS_URL, or quorate up")
     .option("--cluster <name>", "the cluster of --live (else: demo)")
     .option("--counts <file>", "add the counts of earlier runs in this file, and write all to it")
     .option("--json", "as --report json")
     .addHelpText("after", examples)
     .action(async (file: string | undefined, options: CoverageFlags) => {
+      checkFlags(command, file, options, terminal);
       const { recording, live, merge } = options;
       if (recording !== undefined || live !== undefined || merge !== undefined) {
         const report = options.json === true ? "json" : options.report;
@@ -140,8 +142,31 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
       }
       if (file === undefined)
         throw new UsageError("a file with a machine is wanted, or --recording, --live or --merge");
-      return run(file, options, terminal);
+      return run(file, options.minScore === undefined ? options : { ...options, mutate: true }, terminal);
     });
+}
+
+/** These flags ask for files or for a verdict. Exit code 0 without them would pass for success. */
+const planResults = ["out", "check", "mutate", "threshold", "minScore"];
+
+/** @throws UsageError for a flag whose work the chosen mode does not do. */
+function checkFlags(command: Command, file: string | undefined, options: CoverageFlags, terminal: Terminal): void {
+  const mode = (["merge", "live", "recording"] as const).find((name) => options[name] !== undefined);
+  if (options.live === undefined)
+    warnOfFlags(command, ["nats", "config", "user", "cluster"], "without --live", terminal);
+  if (options.json === true && options.report !== "json") warnOfFlags(command, ["report"], "with --json", terminal);
+  if (mode === undefined) {
+    refuseFlags(command, ["counts"], "without --recording, --live or --merge");
+    if (options.out === undefined) warnOfFlags(command, ["runner"], "without --out", terminal);
+    if (options.init !== true) return;
+    refuseFlags(command, planResults, "with --init, which prints a model");
+    warnOfFlags(command, ["criterion", "maxSteps", "seed", "report", "json"], "with --init", terminal);
+    return;
+  }
+  refuseFlags(command, [...planResults, "init", ...(mode === "merge" ? ["live", "recording"] : [])], `with --${mode}`);
+  warnOfFlags(command, ["criterion", "maxSteps", "seed", "runner"], `with --${mode}`, terminal);
+  if (mode !== "merge" && file !== undefined)
+    throw new UsageError(`--${mode} reports on Quorate's own charts, and takes no file with a machine`);
 }
 
 /** The package quorate-coverage has no part of the store, and brings no layout. */
@@ -381,7 +406,7 @@ function criteriaOf(text: string): Criterion[] {
 
 function percentage(text: string): number {
   const value = Number(text);
-  if (!Number.isFinite(value) || value < 0 || value > 100)
+  if (text.trim() === "" || !Number.isFinite(value) || value < 0 || value > 100)
     throw new InvalidArgumentError("a percentage from 0 to 100 is wanted.");
   return value / 100;
 }

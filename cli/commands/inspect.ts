@@ -4,10 +4,11 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { Terminal } from "../output.ts";
 import { name, wholeNumber } from "../parse.ts";
 import { type NatsFlags, withNatsFlags } from "../target.ts";
+import { warnOfFlags } from "./unused-flags.ts";
 
 export interface InspectOptions extends NatsFlags {
   readonly cluster?: string;
-  readonly data: string;
+  readonly data?: string;
   readonly port: number;
   readonly host: string;
   readonly recording?: string;
@@ -26,8 +27,8 @@ export function addInspectCommand(program: Command, terminal: Terminal, inspect:
     .command("inspect")
     .description("show a running cluster, a recording or your own statecharts in the browser");
   withNatsFlags(command)
-    .option("--cluster <name>", "the cluster (else: the one of up.json, else demo)", name)
-    .option("--data <dir>", 'the directory of a cluster that "quorate up" runs', ".quorate")
+    .option("--cluster <name>", "the cluster (else: that of --config, QUORATE_CLUSTER or quorate up, else demo)", name)
+    .option("--data <dir>", 'the directory of a cluster that "quorate up" runs (else: .quorate)')
     .option("--port <port>", "where the page is served; 0 takes a free port", wholeNumber(0, 65_535), 7070)
     .option("--host <address>", "the interface to listen on", "127.0.0.1")
     .addOption(
@@ -64,6 +65,9 @@ Prints the page's address, which carries its key. Ctrl-C ends it.
   );
   command.action(async () => {
     if (inspect === undefined) throw new QuorateError("CONFIG", "this build cannot inspect");
-    await inspect(command.opts<InspectOptions>(), terminal);
+    const options = command.opts<InspectOptions>();
+    if (options.app === true || options.recording !== undefined)
+      warnOfFlags(command, ["config", "user", "data", "controls", "showValues"], "without a cluster", terminal);
+    await inspect(options, terminal);
   });
 }

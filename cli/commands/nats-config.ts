@@ -9,7 +9,8 @@ import { name, nameList, wholeNumber } from "../parse.ts";
 interface NatsConfigOptions {
   readonly cluster: string;
   readonly users: readonly string[];
-  readonly operators: readonly string[];
+  /** Default: `ops`, if that is one of the users. */
+  readonly operators?: readonly string[];
   readonly port: number;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
@@ -21,7 +22,7 @@ export function addNatsConfigCommand(program: Command, terminal: Terminal): void
     .command("nats-config")
     .description("print a configuration of nats-server with a user for nodes, and others for clients and operators")
     .requiredOption("--users <names>", "the users, like nodes,app,ops: nodes is that of all nodes", nameList)
-    .option("--operators <names>", "which of them may change the cluster and see its traces", nameList, ["ops"])
+    .option("--operators <names>", "which of them may change the cluster and see its traces (else: ops)", nameList)
     .option("--cluster <name>", "the cluster", name, "demo")
     .option("--port <port>", "where the server listens", wholeNumber(1, 65_535), 4222)
     .option("--tls-cert <file>", "the server's certificate; without TLS others on the network can read passwords")
@@ -37,12 +38,21 @@ Example:
 Passwords are new at each call. docs/ACCESS.md describes the roles.
 `,
   );
-  command.action(() => terminal.out(natsConfig(command.opts<NatsConfigOptions>())));
+  command.action(() => {
+    const options = command.opts<NatsConfigOptions>();
+    terminal.out(natsConfig(options));
+    if (options.operators === undefined && !options.users.includes("ops"))
+      terminal.err(
+        "warning: no user is an operator, so only nodes can change the cluster; name one with --operators\n",
+      );
+  });
 }
 
 /** @throws UsageError */
 export function natsConfig(options: NatsConfigOptions): string {
-  const { cluster, users, operators, port } = options;
+  const { cluster, users, operators = ["ops"], port } = options;
+  const stranger = options.operators?.find((operator) => !users.includes(operator));
+  if (stranger !== undefined) throw new UsageError(`--operators names ${stranger}, which is not one of --users`);
   if (!users.includes(nodesUser)) throw new UsageError(`--users needs ${nodesUser}, the user of all nodes`);
   if (operators.includes(nodesUser)) throw new UsageError(`${nodesUser} is no operator: it may do everything already`);
   const lines = users.map((user) => {

@@ -4,12 +4,15 @@ import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
 import type { Command } from "commander";
 import { maxPartitions } from "#machines/protocol/ring";
+import { redact } from "#machines/protocol/secrets";
 import type { QuorateClient } from "#services/client/public-types";
 import { QuorateError } from "#machines/protocol/errors";
-import type { Terminal } from "../output.ts";
+import { type Terminal, UsageError } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { ShellSession } from "../shell/session.ts";
-import { type Connect, findTarget, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import { type Connect, findTarget, type TargetOptions, upDirectory, withClient, withTargetOptions } from "../target.ts";
+import { isStdinDrained } from "../wiring/input-files.ts";
+import { localServer, parseServers, shownArguments } from "../wiring/nats-target.ts";
 
 /** Where lines come from: a person's terminal, or a file. */
 export interface ShellInput {
@@ -68,10 +71,19 @@ async function converse(
   run: RunLine,
   input: ShellInput,
 ): Promise<number> {
-  const { servers, cluster } = findTarget(options, terminal.env);
+  if (isStdinDrained()) throw new UsageError("the shell reads its lines from standard input, so --config cannot");
+  const { servers = localServer, cluster } = findTarget(options, terminal.env);
+  const urls = parseServers(servers).urls.join(",");
   const timeout = options.isTimeoutGiven ? ["--timeout", String(options.timeout)] : [];
-  const target = ["--nats", [servers].flat().join(","), "--cluster", cluster, ...timeout];
-  const shared: Connect = async () => ({ ...client, close: async () => undefined });
+  const target = ["--nats", urls, "--cluster", cluster, ...timeout, ...(options.json === true ? ["--json"] : [])];
+  // Every line runs on the shell's connection, so a line that names another one must not run.
+  const shared: Connect = async (wanted) => {
+    if (wanted.servers !== urls || wanted.cluster !== cluster || (wanted.user ?? wanted.config) !== undefined)
+      throw new UsageError(
+        `this shell is connected to cluster ${cluster} at ${urls}: a line cannot name another connection`,
+      );
+    return { ...client, close: async () => undefined };
+  };
   const session = new ShellSession({
     client,
     counts: { n: options.n, r: options.r, w: options.w },
@@ -81,6 +93,9 @@ async function converse(
       const print = (more: string): void => void (text += more);
       // After the subcommand, so that what follows `--` stays a value.
       const args = [...words.slice(0, 2), ...target, ...words.slice(2)];
+      const flags = words.includes("--") ? words.slice(0, words.indexOf("--")) : words;
+      if (flags.some((word) => /^--data(?:=|$)/.test(word)))
+        return { text: "* a line cannot name another cluster with --data\n", ok: false };
       const code = await run(args, { ...terminal, out: print, err: print }, shared);
       return { text, ok: code === 0 };
     },
@@ -99,17 +114,20 @@ async function converse(
     if (evaluated.kind === "quit") break;
     if (evaluated.kind !== "more") {
       prompt.count += line.trim() === "" ? 0 : 1;
-      (evaluated.kind === "failed" && !input.isTerminal ? terminal.err : terminal.out)(evaluated.text);
+      if (evaluated.kind === "failed") (input.isTerminal ? terminal.out : terminal.err)(redact(evaluated.text));
+      else terminal.out(evaluated.text);
       failures += evaluated.kind === "failed" ? 1 : 0;
     }
     ask();
   }
   lines.close();
-  return failures;
+  if (!session.isOpen || input.isTerminal) return failures;
+  terminal.err("* the input ends inside a statement, which was not run: a statement ends with a dot\n");
+  return failures + 1;
 }
 
 /** History is kept beside `up.json`, where there is such a directory. */
-function openLines(session: ShellSession, { data }: ShellOptions, input: ShellInput): Interface {
+function openLines(session: ShellSession, { data = upDirectory }: ShellOptions, input: ShellInput): Interface {
   const file = join(data, "shell-history");
   const isKept = input.isTerminal && existsSync(data);
   const history = isKept && existsSync(file) ? readFileSync(file, "utf8").trimEnd().split("\n").slice(-keptLines) : [];
@@ -121,7 +139,8 @@ function openLines(session: ShellSession, { data }: ShellOptions, input: ShellIn
     historySize: keptLines,
     completer: (line: string) => session.complete(line),
   });
-  if (isKept) lines.on("line", (line) => line.trim() !== "" && appendFileSync(file, `${line}\n`));
+  const keep = (line: string): void => appendFileSync(file, `${shownArguments(line.split(" "))}\n`, { mode: 0o600 });
+  if (isKept) lines.on("line", (line) => line.trim() !== "" && keep(line));
   // Ctrl-C leaves the statement, twice on an empty line the shell.
   lines.on("SIGINT", () => {
     if (lines.line === "" && !session.isOpen) return lines.close();

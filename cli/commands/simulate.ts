@@ -1,5 +1,5 @@
 /** `quorate simulate`: clusters in virtual time, seed after seed, until one breaks a promise. */
-import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
@@ -15,6 +15,8 @@ import { runSeeds } from "../simulate/pool.ts";
 import { linesOf } from "../simulate/schedule.ts";
 import { minutesOf, nodesOf, optionsOf, toRun, type Seed, type SeedFlags, type SeedRun } from "../simulate/seed.ts";
 import { Tally } from "../simulate/totals.ts";
+import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "../wiring/input-files.ts";
+import { refuseFlags } from "./unused-flags.ts";
 
 interface SimulateFlags extends SeedFlags {
   readonly seed?: string;
@@ -68,7 +70,12 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
     .option("--no-shrink", "do not make a failing schedule smaller")
     .option("--json", "one line of JSON a seed, and one in the end")
     .addHelpText("after", examples)
-    .action(async (options: SimulateFlags) => run(options, terminal, version));
+    .action(async (options: SimulateFlags, command: Command) => {
+      if (options.seed !== undefined) refuseFlags(command, ["seeds", "from"], "with --seed, which runs one seed");
+      if (options.results !== undefined && isStream(options.results))
+        throw new UsageError("--results takes a regular file, since it is read again; --json prints the same lines");
+      await run(options, terminal, version);
+    });
 }
 
 async function run(options: SimulateFlags, terminal: Terminal, version: string): Promise<void> {
@@ -85,7 +92,7 @@ async function run(options: SimulateFlags, terminal: Terminal, version: string):
 async function runOne(options: SimulateFlags, terminal: Terminal): Promise<readonly Seed[]> {
   const seed = options.seed ?? "";
   if (options.results !== undefined) throw new UsageError("--results goes with --seeds, not with --seed");
-  const schedule = options.schedule === undefined ? undefined : await readSchedule(options.schedule);
+  const schedule = options.schedule === undefined ? undefined : readSchedule(options.schedule);
   const wanted = { ...optionsOf(seed, flagsOf(options)), ...(schedule === undefined ? {} : { schedule }) };
   const progress = new ProgressPrinter(terminal, options.json === true, 1);
   const result = await simulate(wanted);
@@ -200,8 +207,8 @@ async function writeFailure(
   print(`written: ${path}.json and the recording ${path}.ndjson`);
 }
 
-async function readSchedule(path: string): Promise<Schedule> {
-  const read = await readJson(path);
+function readSchedule(path: string): Schedule {
+  const read = readJson(path);
   const schedule = typeof read === "object" && read !== null && "schedule" in read ? read.schedule : read;
   const { setup, faults, operations } = (schedule ?? {}) as Partial<Schedule>;
   if (!Array.isArray(faults) || !Array.isArray(operations))
@@ -209,9 +216,9 @@ async function readSchedule(path: string): Promise<Schedule> {
   return { ...(setup === undefined ? {} : { setup }), faults, operations };
 }
 
-async function readJson(path: string): Promise<unknown> {
+function readJson(path: string): unknown {
   try {
-    return JSON.parse(await readFile(path, "utf8")) as unknown;
+    return parseJson("it", textOf(readInput(path, maxDocumentBytes)));
   } catch (error) {
     throw new UsageError(`${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }

@@ -1,9 +1,12 @@
 /** `quorate up`: its options; cli/up/up.ts does the work. */
 import { type Command, Option } from "commander";
+import { isName } from "#machines/protocol/identifiers";
 import type { NodeOptions } from "#services/client/public-types";
 import { type Terminal, UsageError } from "../output.ts";
 import { name, oneOf, settingOption, wholeNumber } from "../parse.ts";
-import type { NatsFlags } from "../target.ts";
+import { namedCluster, namedServers, type NatsFlags, upDirectory } from "../target.ts";
+import { parseServers } from "../wiring/nats-target.ts";
+import { warnOfFlags } from "./unused-flags.ts";
 
 export interface UpOptions extends NatsFlags {
   /** How many nodes a new cluster gets; undefined: three, or what the data holds. */
@@ -31,7 +34,7 @@ export function addUpCommand(program: Command, terminal: Terminal, up: Up): void
     .description("run a cluster on this machine: NATS if none is named, one process a node, an ensemble demo")
     .option("--nodes <count>", "how many nodes (default: 3, or as many as the data holds)", wholeNumber(1, 16))
     .option("--cluster <name>", "the cluster's name (default: demo, or that of the data)", name)
-    .option("--data <dir>", "where everything is kept", ".quorate")
+    .option("--data <dir>", "where everything is kept", upDirectory)
     .option("--port <port>", "the inspector's port", wholeNumber(0, 65_535), 7070)
     .addOption(new Option("--nats <urls>", "use these NATS servers (also: NATS_URL)").conflicts("embedded"))
     .option("--config <file>", "a JSON file with servers and credentials (else QUORATE_CONFIG)")
@@ -57,7 +60,13 @@ Prints "ready" when the ensemble demo serves. Ctrl-C stops everything; the data 
   );
   command.action(async () => {
     const options = command.opts<UpOptions>();
-    if (options.data === "") throw new UsageError("--data takes a directory");
-    await up(options, terminal);
+    if (!options.inspector) warnOfFlags(command, ["port", "controls", "showValues"], "with --no-inspector", terminal);
+    // A wrong configuration is refused before --fresh removes any data.
+    const servers = options.embedded === true ? undefined : namedServers(options, terminal.env);
+    if (servers !== undefined) parseServers(servers);
+    const cluster = namedCluster(options, terminal.env);
+    if (cluster !== undefined && !isName(cluster))
+      throw new UsageError("the cluster of QUORATE_CLUSTER or of the configuration is not a name");
+    await up({ ...options, ...(cluster === undefined ? {} : { cluster }) }, terminal);
   });
 }

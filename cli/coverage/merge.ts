@@ -1,10 +1,20 @@
 /** `quorate coverage --merge`: what machines the processes went through that ran with QUORATE_COVERAGE (record.ts). */
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import type { AnyStateMachine } from "xstate";
 import { CoverageRecorder, type Recorded } from "#coverage/coverage";
 import { seenHtml, seenText } from "#coverage/seen";
 import { type Terminal, toJson, UsageError } from "../output.ts";
+import { isStream, parseJson, textOf } from "../wiring/input-files.ts";
 
 export interface MergeOptions {
   /** A file of counts: added to, and written again. */
@@ -52,16 +62,26 @@ function countFiles(directory: string): string[] {
 }
 
 export function addEarlier(recorder: CoverageRecorder, counts: string | undefined): void {
+  if (counts !== undefined && isStream(counts))
+    throw new UsageError("--counts takes a regular file, since it is read and then written again");
   if (counts !== undefined && existsSync(counts)) recorder.merge(readCounts(counts));
 }
 
 export function writeCounts(recorder: CoverageRecorder, counts: string | undefined): void {
-  if (counts !== undefined) writeFileSync(counts, `${toJson(recorder.toJSON())}\n`);
+  if (counts === undefined) return;
+  // A full disk must not cost the counts of earlier runs.
+  const unfinished = `${counts}.${process.pid}.unfinished`;
+  try {
+    writeFileSync(unfinished, `${toJson(recorder.toJSON())}\n`);
+    renameSync(unfinished, existsSync(counts) ? realpathSync(counts) : counts);
+  } finally {
+    rmSync(unfinished, { force: true });
+  }
 }
 
 function readCounts(path: string): Recorded {
   try {
-    const counts = JSON.parse(readFileSync(path, "utf8")) as Recorded;
+    const counts = parseJson("it", textOf(readFileSync(path))) as Recorded;
     for (const { states, transitions, cells } of Object.values(counts)) {
       for (const part of [states, transitions, cells])
         if (typeof part !== "object" || Object.values(part).some((count) => typeof count !== "number"))
@@ -69,6 +89,8 @@ function readCounts(path: string): Recorded {
     }
     return counts;
   } catch (error) {
-    throw new UsageError(`${path} holds no counts as --counts or QUORATE_COVERAGE writes them: ${String(error)}`);
+    throw new UsageError(
+      `${path} holds no counts as --counts or QUORATE_COVERAGE writes them: ${(error as Error).message}`,
+    );
   }
 }

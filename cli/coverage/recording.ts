@@ -1,7 +1,8 @@
 /**
  * `quorate coverage --recording` and `--live`: what of our own charts a cluster has gone through, and whether it was theirs.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type { AnyStateMachine } from "xstate";
 import { checkConformance, CoverageRecorder } from "#coverage/coverage";
 import { seenHtml, seenText } from "#coverage/seen";
@@ -13,8 +14,8 @@ import { addEarlier, type MergeOptions, reportMerged, writeCounts } from "./merg
 import { makeLog } from "../wiring/log.ts";
 import { makeId, systemClock, systemRandom } from "../wiring/system-ports.ts";
 import { type Terminal, toJson, UsageError } from "../output.ts";
-import { readConfiguration } from "../wiring/nats-target.ts";
-import { connectionOf, type NatsFlags } from "../target.ts";
+import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "../wiring/input-files.ts";
+import { describeTarget, findTarget, namedCluster, type NatsFlags, upDirectory } from "../target.ts";
 import { natsBus } from "../wiring/client-wiring.ts";
 
 export interface RecordingOptions extends NatsFlags, MergeOptions {
@@ -62,20 +63,20 @@ export function reportOwnMerged(options: RecordingOptions, terminal: Terminal): 
 
 /** Records as JSON lines, one a line, or batches of them (`{ "records": [...] }`), or one JSON array. */
 export function readRecording(path: string): TraceRecord[] {
-  if (!existsSync(path)) throw new UsageError(`there is no file ${path}`);
-  const whole = readFileSync(path, "utf8").trim();
+  if (!isStream(path) && !existsSync(path)) throw new UsageError(`there is no file ${path}`);
+  let records: TraceRecord[];
   try {
+    const whole = textOf(readInput(path, maxDocumentBytes)).trim();
     const parsed = whole.startsWith("[")
-      ? (JSON.parse(whole) as unknown[])
-      : whole
-          .split("\n")
-          .filter((line) => line !== "")
-          .map((line) => JSON.parse(line) as unknown);
-    return parsed.flatMap(recordsIn);
+      ? (parseJson("it", whole) as unknown[])
+      : whole.split("\n").flatMap((line, at) => (line.trim() === "" ? [] : [parseJson(`line ${at + 1}`, line)]));
+    records = parsed.flatMap(recordsIn);
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    throw new UsageError(`${path} holds no trace records as JSON lines: ${String(error)}`);
+    throw new UsageError(`${path} holds no trace records as JSON lines: ${(error as Error).message}`);
   }
+  if (records.length === 0) throw new UsageError(`${path} is empty: nothing was recorded`);
+  return records;
 }
 
 function recordsIn(value: unknown): TraceRecord[] {
@@ -87,13 +88,14 @@ function recordsIn(value: unknown): TraceRecord[] {
 
 /** Asks every node for its stream, for as long as is wanted. */
 async function watch(options: RecordingOptions, seconds: number, terminal: Terminal): Promise<TraceRecord[]> {
-  const cluster = options.cluster ?? readConfiguration(options.config, terminal.env).cluster ?? "demo";
+  // This command falls back on the cluster demo at the default server where others refuse.
+  const fallback = existsSync(join(upDirectory, "up.json"))
+    ? {}
+    : { cluster: namedCluster(options, terminal.env) ?? "demo" };
+  const target = findTarget({ ...options, ...fallback, timeout: 5000 }, terminal.env);
+  const { cluster } = target;
   const log = makeLog("warn", { cluster, part: "coverage" });
-  const bus = await natsBus({ ...connectionOf(options), cluster }, terminal.env)(
-    makeId("c", systemRandom),
-    makeId("b", systemRandom),
-    log,
-  );
+  const bus = await natsBus(target, terminal.env)(makeId("c", systemRandom), makeId("b", systemRandom), log);
   const records: TraceRecord[] = [];
   try {
     bus.subscribeTraces(({ messages }) => {
@@ -114,6 +116,6 @@ async function watch(options: RecordingOptions, seconds: number, terminal: Termi
     await bus.close();
   }
   if (records.length === 0)
-    throw new QuorateError("UNAVAILABLE", `no node of cluster ${cluster} streamed anything in ${seconds} s`);
+    throw new QuorateError("UNAVAILABLE", `no node of ${describeTarget(target)} streamed anything in ${seconds} s`);
   return records;
 }

@@ -10,6 +10,7 @@ import { forApplications, type Inspector, startInspector } from "#visualizer/ser
 import type { InspectOptions } from "../commands/inspect.ts";
 import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
 import { type Terminal, toJson } from "../output.ts";
+import { maxDocumentBytes, openInput, readInput, textOf } from "../wiring/input-files.ts";
 import { makeLog } from "../wiring/log.ts";
 import { makeId, systemClock, systemRandom } from "../wiring/system-ports.ts";
 import { findTarget } from "../target.ts";
@@ -46,7 +47,8 @@ async function openForApplications({ host, port }: InspectOptions): Promise<Open
 }
 
 async function openRecording(options: InspectOptions): Promise<OpenedInspector> {
-  const recording = await readRecording(options.recording ?? "");
+  const path = options.recording ?? "";
+  const recording = await readRecording(path, openInput);
   const drawn = recording.definitions?.machines.map(({ name }) => name) ?? Object.keys(catalogue);
   const counts = await readCounts(options.counts, drawn);
   const inspector = await startInspector({
@@ -67,7 +69,7 @@ async function openRecording(options: InspectOptions): Promise<OpenedInspector> 
 /** @throws QuorateError CONFIG */
 async function readCounts(path: string | undefined, drawn: readonly string[]): Promise<CountsFile | null> {
   if (path === undefined) return null;
-  const counts = await readCountsFile(path);
+  const counts = await readCountsFile(path, (file) => textOf(readInput(file, maxDocumentBytes)));
   const counted = Object.keys(counts.machines);
   if (counted.some((name) => drawn.includes(name))) return counts;
   const all = drawn.join(", ");

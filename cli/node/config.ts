@@ -1,7 +1,7 @@
 /** What the command line does not say of a node comes from the environment, or else from the configuration file. */
 import { resolve } from "node:path";
 import { type Command, CommanderError, InvalidArgumentError } from "commander";
-import { type Environment, readConfiguration } from "../wiring/nats-target.ts";
+import { directoryOf, type Environment, isInlineConfiguration, readConfiguration } from "../wiring/nats-target.ts";
 import { UsageError } from "../output.ts";
 
 /** They say how a node comes into its cluster. The first source that has one of them decides. */
@@ -17,20 +17,20 @@ export function completeOptions(command: Command, env: Environment): void {
   const { config } = command.opts<{ readonly config?: string }>();
   const file = readConfiguration(config, env);
   const path = config ?? env["QUORATE_CONFIG"] ?? "";
+  const source = isInlineConfiguration(path) ? "the configuration" : path;
   const { data, ...others } = file.node ?? {};
   const inFile = {
     ...others,
     ...(file.cluster === undefined ? {} : { cluster: file.cluster }),
-    ...(typeof data === "string" ? { data: resolve(path, "..", data) } : {}),
+    ...(typeof data === "string" ? { data: resolve(directoryOf(path), data) } : {}),
   };
+  const nameInFile = (name: string): string => `${name} in ${source}`;
+  // As in every command, the cluster of --config overrides the environment.
+  if (config !== undefined) take(command, (name) => (name === "cluster" ? textsOf(file.cluster) : []), nameInFile);
   take(command, (name) => textsIn(env[variableOf(name)], name), variableOf);
-  take(
-    command,
-    (name) => textsOf(inFile[name as keyof typeof inFile]),
-    (name) => `${name} in ${path}`,
-  );
+  take(command, (name) => textsOf(inFile[name as keyof typeof inFile]), nameInFile);
   const unknown = Object.keys(others).find((name) => !optionsOf(command).some((one) => one.attributeName() === name));
-  if (unknown !== undefined) throw new UsageError(`${path}: a node has no option ${JSON.stringify(unknown)}`);
+  if (unknown !== undefined) throw new UsageError(`${source}: a node has no option ${JSON.stringify(unknown)}`);
   const missing = required.find((name) => command.getOptionValue(name) === undefined);
   if (missing !== undefined)
     throw new UsageError(`the node needs --${missing}, or ${variableOf(missing)}, or a configuration file that has it`);

@@ -84,7 +84,7 @@ export class ShellSession {
   async evaluate(line: string): Promise<Evaluated> {
     const word = /^\s*([a-z]+)(?=\s|$)/.exec(line)?.[1];
     if (!this.isOpen) {
-      if (line.trim() === "") return { kind: "done", text: "" };
+      if (/^\s*(?:$|#(?!\{))/.test(line)) return { kind: "done", text: "" };
       if (word === "quit" || word === "exit") return { kind: "quit" };
       if (word === "help") return { kind: "done", text: shellHelp };
       if (word !== undefined && Object.hasOwn(commands, word)) return this.#command(line);

@@ -2,12 +2,14 @@
 import { spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { join, resolve } from "node:path";
+import type { ConnectionOptions } from "#services/client/public-types";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { findNatsServer, startNatsServer } from "./nats-server.ts";
-import { type Environment, natsTarget, readConfiguration } from "../wiring/nats-target.ts";
+import { type Environment, isInlineConfiguration, natsTarget, readConfiguration } from "../wiring/nats-target.ts";
+import { isStream } from "../wiring/input-files.ts";
 import type { Terminal } from "../output.ts";
 import { systemClock } from "../wiring/system-ports.ts";
-import { connectionOf } from "../target.ts";
+import { connectionOf, namedServers } from "../target.ts";
 import type { UpOptions } from "../commands/up.ts";
 import type { UpReporter } from "./reporter.ts";
 import { type MakeBus, natsBus } from "../wiring/client-wiring.ts";
@@ -34,17 +36,16 @@ export async function chooseNetwork(
 ): Promise<UpNetwork> {
   if (options.embedded === true)
     return embedded(cluster, reporter, "as asked for: no other process can reach this cluster");
-  const named = options.nats ?? (env["NATS_URL"] || readConfiguration(options.config, env).servers);
+  const named = namedServers(options, env);
   if (named !== undefined) {
     const connection = { ...connectionOf(options), servers: named };
     const url = natsTarget(connection, env).servers.join(",");
     reporter.nats(url, undefined, "as named");
-    const environment = {
-      NATS_URL: [named].flat().join(","),
-      ...(options.config === undefined ? {} : { QUORATE_CONFIG: resolve(options.config) }),
-    };
+    const environment = environmentOfNodes(connection, env);
     return { ...unguarded, url, environment, makeBus: natsBus({ ...connection, cluster }, env) };
   }
+  if (options.config !== undefined)
+    reporter.progress("warning: --config names no servers, so a local one is started, which takes no credentials");
   const bin = await findNatsServer({ env, progress: reporter.progress });
   if (bin !== null) return ownServer(bin, cluster, env, reporter);
   reporter.progress(
@@ -54,6 +55,27 @@ export async function chooseNetwork(
   );
   return embedded(cluster, reporter, "no nats-server: no other process can reach this cluster");
 }
+
+/** Hands the connection to the nodes in variables, so that they use the same servers and credentials as this process. */
+function environmentOfNodes({ servers, nats, config }: ConnectionOptions, env: Environment): Environment {
+  const source = config ?? env["QUORATE_CONFIG"] ?? "";
+  const overridden = [
+    ...(Object.keys(nats ?? {}).some((key) => key !== "tls") ? credentialVariables : []),
+    ...(nats?.tls === undefined ? [] : tlsVariables),
+  ];
+  // A pipe has been read to its end, so the nodes get what it held.
+  const isFile = source !== "" && !isInlineConfiguration(source) && !isStream(source);
+  return {
+    ...Object.fromEntries(overridden.map((name) => [name, ""])),
+    NATS_URL: [servers].flat().join(","),
+    ...(source === ""
+      ? {}
+      : { QUORATE_CONFIG: isFile ? resolve(source) : JSON.stringify(readConfiguration(source, env)) }),
+  };
+}
+
+const credentialVariables = ["NATS_USER", "NATS_PASSWORD", "NATS_TOKEN", "NATS_CREDS", "NATS_NKEY"];
+const tlsVariables = ["NATS_CA", "NATS_CERT", "NATS_KEY"];
 
 const unguarded = {
   environment: {},
@@ -100,7 +122,7 @@ async function ownServer(bin: string, cluster: string, env: Environment, reporte
   return {
     url: server.url,
     pid: server.pid,
-    environment: { NATS_URL: server.url },
+    environment: environmentOfNodes({ servers: server.url }, env),
     makeBus: natsBus({ cluster, servers: server.url }, env),
     nodeStarted: (pid) => notifyWatchdog(`+${pid}`),
     nodeEnded: (pid) => notifyWatchdog(`-${pid}`),

@@ -3,12 +3,14 @@
  *
  * Secrets stay out of what others can see: URLs are passed on without them, so that no error, log or file shows them.
  */
-import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
 import { anyUser, isName, nodesUser } from "#machines/protocol/identifiers";
+import { redact, seedIn } from "#machines/protocol/secrets";
 import type { ConnectionOptions, NatsOptions } from "#services/client/public-types";
 import type { NatsCredentials } from "#transport/nats-bus";
+import { credentialReader, isContents, readNamedFile, tlsFiles, tlsOptions } from "./credential-files.ts";
+import { descriptorOf, parseJson, textOf } from "./input-files.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -27,12 +29,10 @@ export interface NatsConfiguration extends Pick<ConnectionOptions, "servers" | "
   readonly node?: Readonly<Record<string, unknown>>;
 }
 
-const localServer = "nats://127.0.0.1:4222";
+export const localServer = "nats://127.0.0.1:4222";
 const configurationKeys: readonly string[] = ["servers", "cluster", "user", "nats", "node"];
 const credentialKeys = ["user", "pass", "token", "creds", "nkey"] as const;
 const natsKeys: readonly string[] = [...credentialKeys, "tls"];
-/** As the NATS client spells them. */
-const tlsFiles: readonly string[] = ["caFile", "certFile", "keyFile"];
 
 /** @throws QuorateError CONFIG that names what is wrong, but no secret. */
 export function natsTarget(options: ConnectionOptions, env: Environment = process.env): NatsTarget {
@@ -41,25 +41,31 @@ export function natsTarget(options: ConnectionOptions, env: Environment = proces
   const sources = [options.nats, login, environmentOptions(env), file.nats].map((one) => one ?? {});
   for (const source of sources) checkNatsOptions(source);
   // The first source that names credentials gives all of them: half of one and half of another would be nobody's.
-  const named = sources.find((source) => credentialKeys.some((key) => source[key] !== undefined)) ?? {};
+  const named = sources.find(hasCredentials) ?? {};
   const { user, pass, token, creds, nkey } = named;
   const tls = sources.find((source) => source.tls !== undefined)?.tls;
-  for (const [name, path] of Object.entries(tls ?? {})) if (tlsFiles.includes(name)) readFile(`tls.${name}`, path);
   return {
     servers: urls,
     user: userOf(options.user ?? given(env, "QUORATE_USER") ?? file.user, user),
     credentials: {
       ...defined({ user, pass, token }),
-      ...(creds === undefined ? {} : { creds: rereading("creds", creds) }),
-      ...(nkey === undefined ? {} : { nkeySeed: rereading("nkey", nkey) }),
+      ...(creds === undefined ? {} : { creds: credentialReader("creds", creds) }),
+      ...(nkey === undefined ? {} : { nkeySeed: credentialReader("nkey", nkey) }),
       // With these options, even empty ones, the NATS client refuses a server without TLS.
-      ...(tls === undefined && !urls.some((url) => url.startsWith("tls:")) ? {} : { tls: { ...tls } }),
+      ...(tls === undefined && !urls.some((url) => url.startsWith("tls:")) ? {} : { tls: tlsOptions(tls ?? {}) }),
     },
   };
 }
 
+function hasCredentials(source: NatsOptions): boolean {
+  return credentialKeys.some((key) => source[key] !== undefined);
+}
+
 /** The one who is named, else the NATS user, else `any`. */
 function userOf(named: string | undefined, natsUser: string | undefined): string {
+  // The user's name appears in subjects, and those appear in logs.
+  if (seedIn(`${named} ${natsUser}`) !== undefined)
+    refuse("user takes a name, not the seed of an nkey: pass that as nkey");
   if (named === undefined) return isName(natsUser) && natsUser !== nodesUser ? natsUser : anyUser;
   if (!isName(named)) refuse("user takes letters, digits, - and _, at most 64, beginning with a letter or digit");
   if (named === nodesUser) refuse(`the user ${nodesUser} is that of the nodes: a client takes another name, or none`);
@@ -75,8 +81,11 @@ interface Server {
   readonly login: NatsOptions | undefined;
 }
 
-/** @param servers one URL, several with commas, or a list. */
-function parseServers(servers: unknown): { readonly urls: readonly string[]; readonly login: NatsOptions | undefined } {
+/** @param servers one URL, several with commas, or a list. @throws QuorateError CONFIG */
+export function parseServers(servers: unknown): {
+  readonly urls: readonly string[];
+  readonly login: NatsOptions | undefined;
+} {
   const list = (Array.isArray(servers) ? (servers as unknown[]) : [servers]).flatMap(parseList);
   if (list.length === 0) refuse("servers takes at least one NATS URL");
   const logins = list.flatMap(({ login }) => (login === undefined ? [] : [login]));
@@ -85,17 +94,26 @@ function parseServers(servers: unknown): { readonly urls: readonly string[]; rea
   return { urls: list.map(({ url }) => url), login: logins[0] };
 }
 
+/** A malformed URL is never quoted: nothing tells which part of it is the password. */
 function parseList(servers: unknown): Server[] {
-  const urls = typeof servers === "string" ? servers.split(",").map((url) => url.trim()) : [""];
-  return urls.map((url) => {
-    const [, scheme = "nats", userinfo, host, port] = serverPattern.exec(url) ?? [];
-    if (host === undefined || Number(port ?? 1) < 1 || Number(port ?? 1) > 65_535) {
-      // All of it, since a password may hold the comma.
-      const shown = typeof servers === "string" ? JSON.stringify(withoutSecrets(servers)) : typeof servers;
-      return refuse(`servers takes NATS URLs like nats://127.0.0.1:4222, not ${shown}`);
-    }
-    return { url: `${scheme}://${host}${port === undefined ? "" : `:${port}`}`, login: loginIn(userinfo) };
+  const usage = "servers takes NATS URLs like nats://127.0.0.1:4222";
+  if (typeof servers !== "string") return refuse(`${usage}, not a value of type ${typeof servers}`);
+  const urls = servers.split(",").map((url) => url.trim());
+  return urls.map((url, at) => {
+    const [, scheme, userinfo, host, port] = serverPattern.exec(url) ?? [];
+    // In nats://to,ken@host, the part before the comma would be taken for a host name, and be shown.
+    const isSplit = at > 0 && scheme === undefined && userinfo !== undefined && !urls[at - 1]?.includes("@");
+    const isPort = Number(port ?? 1) >= 1 && Number(port ?? 1) <= 65_535;
+    if (host === undefined || redact(host) !== host || !isPort || isSplit)
+      return refuse(`${usage}: ${urls.length > 1 ? `URL ${at + 1}` : "this one"} ${faultOf(url)}`);
+    return { url: `${scheme ?? "nats"}://${host}${port === undefined ? "" : `:${port}`}`, login: loginIn(userinfo) };
   });
+}
+
+function faultOf(url: string): string {
+  if (url === "") return "is empty";
+  if (/^(?!nats:|tls:)\w+:\/\//.test(url)) return "begins with neither nats:// nor tls://";
+  return "is not of the form [nats://][USER:PASSWORD@]HOST[:PORT], with a port up to 65535 and a percent-encoded password";
 }
 
 function loginIn(userinfo: string | undefined): NatsOptions | undefined {
@@ -111,6 +129,11 @@ function loginIn(userinfo: string | undefined): NatsOptions | undefined {
 
 /** URLs without what stands before their last @, which may hold a password that was not encoded. */
 function withoutSecrets(urls: string): string {
+  try {
+    parseServers(urls);
+  } catch {
+    return "***";
+  }
   return urls.replace(/^(\w+:\/\/)?.*@/s, "$1***@");
 }
 
@@ -119,52 +142,45 @@ export function shownArguments(words: readonly string[]): string {
   const flag = "--nats=";
   const shown = words.map((word, at) => {
     if (words[at - 1] === "--nats") return withoutSecrets(word);
-    return word.startsWith(flag) ? flag + withoutSecrets(word.slice(flag.length)) : word;
+    return word.startsWith(flag) ? flag + withoutSecrets(word.slice(flag.length)) : redact(word);
   });
   return shown.join(" ");
 }
 
 // --------------------------------------------------------------------------------------------------------------- files
 
-/** Reads the file at each connection, as it may be renewed. The first one must be there. */
-function rereading(option: string, path: string): () => Uint8Array {
-  readFile(option, path);
-  return () => readFileSync(path);
+/** Whether a configuration is given as JSON text, and not as a path. */
+export function isInlineConfiguration(config: unknown): boolean {
+  return typeof config === "string" && /^\s*\{\s*["}]/.test(config);
 }
 
-function readFile(option: string, path: unknown): Uint8Array {
-  if (typeof path !== "string" || path === "") return refuse(`${option} takes the path of a file`);
-  try {
-    return readFileSync(path);
-  } catch (error) {
-    return refuse(`${option}: the file ${path} cannot be read (${(error as NodeJS.ErrnoException).code ?? "error"})`);
-  }
+/** The directory that the paths in a configuration are relative to. One from a pipe or from a variable has none of its own. */
+export function directoryOf(config: string): string {
+  return isInlineConfiguration(config) || descriptorOf(config, 0) !== undefined ? "." : dirname(config);
 }
 
-/** @param path else QUORATE_CONFIG, else there is none. */
+/** @param path a path or JSON text; else QUORATE_CONFIG, else there is none. @throws QuorateError CONFIG */
 export function readConfiguration(path: string | undefined, env: Environment): NatsConfiguration {
   const file = path ?? given(env, "QUORATE_CONFIG");
   if (file === undefined) return {};
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(Buffer.from(readFile("config", file)).toString());
-  } catch (error) {
-    if (error instanceof QuorateError) throw error;
-    return refuse(`the configuration ${file} is not JSON`);
-  }
-  checkKeys(`the configuration ${file}`, parsed, configurationKeys);
+  const isInline = isInlineConfiguration(file);
+  const text = isInline ? file : textOf(readNamedFile("config", file));
+  const what = isInline ? "the configuration" : `the configuration ${file}`;
+  const parsed = parseJson(what, text);
+  checkKeys(what, parsed, configurationKeys);
   const { nats, ...rest } = parsed as NatsConfiguration;
   if (nats === undefined) return rest;
   checkNatsOptions(nats);
-  return { ...rest, nats: relativeTo(dirname(file), nats) };
+  return { ...rest, nats: relativeTo(directoryOf(file), nats) };
 }
 
 /** Paths in a configuration file are relative to it. */
 function relativeTo(directory: string, { creds, nkey, tls, ...login }: NatsOptions): NatsOptions {
-  const at = <T>(file: T): T | string => (typeof file === "string" ? resolve(directory, file) : file);
+  const at = <T>(file: T): T | string =>
+    typeof file === "string" && !isContents(file) ? resolve(directory, file) : file;
   const files = Object.entries(tls ?? {}).map(([name, value]: [string, unknown]) => [
     name,
-    tlsFiles.includes(name) ? at(value) : value,
+    tlsFiles.has(name) ? at(value) : value,
   ]);
   return { ...login, ...defined({ creds: at(creds), nkey: at(nkey), tls: tls && Object.fromEntries(files) }) };
 }
@@ -206,7 +222,10 @@ function checkKeys(what: string, value: unknown, known: readonly string[]): void
   if (typeof value !== "object" || value === null || Array.isArray(value))
     refuse(`${what} takes an object with ${known.join(", ")}`);
   const unknown = Object.keys(value as object).find((key) => !known.includes(key));
-  if (unknown !== undefined) refuse(`${what} has no ${JSON.stringify(unknown)}; it takes ${known.join(", ")}`);
+  if (unknown === undefined) return;
+  // A field that is no plain word may be a secret whose name was left out.
+  const shown = /^[A-Za-z_]{1,24}$/.test(unknown) ? JSON.stringify(unknown) : "such field";
+  refuse(`${what} has no ${shown}; it takes ${known.join(", ")}`);
 }
 
 function refuse(message: string): never {

@@ -2,6 +2,7 @@
 import { rootEnsemble, rootModifierName } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
+import { redact, seedIn } from "#machines/protocol/secrets";
 import type { ClientOptions, EnsembleConfig, NodeOptions } from "#services/client/public-types";
 
 const nodeKeys = [
@@ -32,6 +33,7 @@ export function checkNodeOptions(options: NodeOptions): void {
   checkName("name", options.name);
   checkName("cluster", options.cluster);
   if (typeof options.dataDir !== "string" || options.dataDir === "") refuse("dataDir takes the path of a directory");
+  if (redact(options.dataDir) !== options.dataDir) refuse("dataDir takes the path of a directory, not credentials");
   if (options.members !== undefined) checkMembers("members", options.members);
   if (options.join !== undefined) checkMembers("join", options.join);
   if (options.join !== undefined && options.members !== undefined) refuse("members and join exclude each other");
@@ -50,11 +52,21 @@ export function checkClientOptions(options: ClientOptions): void {
   checkLogger(options.log);
   const { timeoutMs } = options;
   if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0 && Number.isFinite(timeoutMs)))
-    refuse(`timeoutMs takes milliseconds above 0, not ${String(timeoutMs)}`);
+    refuse(`timeoutMs takes milliseconds above 0, not ${shown(timeoutMs)}`);
 }
 
 function refuse(message: string): never {
   throw new QuorateError("CONFIG", message);
+}
+
+/** Credentials are passed in the same object, and may be in the wrong field. So only a short word is quoted. */
+function shown(value: unknown): string {
+  if (typeof value === "string") return /^[a-z\d. -]{0,12}$/.test(value) ? JSON.stringify(value) : "this text";
+  return typeof value === "object" && value !== null
+    ? "an object"
+    : typeof value === "function"
+      ? "a function"
+      : String(value);
 }
 
 function checkShape(call: string, options: unknown, keys: readonly string[]): void {
@@ -65,7 +77,9 @@ function checkShape(call: string, options: unknown, keys: readonly string[]): vo
 }
 
 function checkName(option: string, value: unknown): void {
-  if (!isName(value)) refuse(`${option} takes ${nameRule}, not ${JSON.stringify(value) ?? String(value)}`);
+  if (!isName(value)) refuse(`${option} takes ${nameRule}, not ${shown(value)}`);
+  // Names appear in every log line.
+  if (seedIn(value) !== undefined) refuse(`${option} takes a name, not the seed of an nkey`);
 }
 
 function checkEnsemble(ensemble: string, config: EnsembleConfig): void {
@@ -96,5 +110,5 @@ function checkLogger(log: unknown): void {
 
 function checkChoice(option: string, value: string | undefined, choices: readonly string[]): void {
   if (value !== undefined && !choices.includes(value))
-    refuse(`${option} takes ${choices.join(", ")}, not ${JSON.stringify(value)}`);
+    refuse(`${option} takes ${choices.join(", ")}, not ${shown(value)}`);
 }

@@ -1,4 +1,5 @@
 /** The error catalogue: every code that can reach a user, with what it means. docs/ERRORS.md is held to it by a test. */
+import { redact } from "./secrets.ts";
 
 export const errorCatalogue = {
   PRECONDITION_FAILED: "The stored version is not the one expected, or the key exists already. Definitely not applied.",
@@ -39,7 +40,8 @@ export class QuorateError extends Error {
   override readonly name = "QuorateError";
 
   constructor(code: ErrorCode, message: string, options?: { cause?: unknown }) {
-    super(message, options);
+    // Messages quote their input, and a credential may have been passed in its place.
+    super(redact(message), options);
     this.code = code;
   }
 }

@@ -3,6 +3,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { isName, maxNameLength } from "#machines/protocol/identifiers";
 import { maxKeyBytes } from "#machines/protocol/object";
 import { storedKey } from "#machines/protocol/stored-key";
+import { redact } from "#machines/protocol/secrets";
 import type { CallOptions } from "./public-types.ts";
 
 /** The longest version token a caller may hand in, in characters. */
@@ -20,7 +21,9 @@ export function invalid(message: string): QuorateError {
 /** A string as an error message may show it: quoted and cut. */
 export function shown(value: unknown): string {
   if (typeof value !== "string") return value === null ? "null" : typeof value;
-  return JSON.stringify(value.length > 60 ? `${value.slice(0, 60)}…` : value);
+  // A URL that is cut before its "@" no longer shows which part is the password.
+  const text = redact(value.slice(0, 4096));
+  return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
 }
 
 /** As `shown`, for an argument that should be a number. */

@@ -43,7 +43,7 @@ describe("over a map", () => {
     const cluster = fakeCluster();
     cluster.failure = new QuorateError("NO_SUCH_ENSEMBLE", "no demo here");
     const { code, err } = await run(cluster, ...short);
-    expect([code, err]).toEqual([1, "error: no demo here (NO_SUCH_ENSEMBLE)\n"]);
+    expect([code, err]).toEqual([1, "error: no demo here [cluster demo at nats://127.0.0.1:1] (NO_SUCH_ENSEMBLE)\n"]);
     expect(cluster.closed).toBe(1);
   });
 

@@ -74,7 +74,7 @@ describe("credentials", () => {
   it("are files, whose paths are relative to the configuration that names them", () => {
     file("app.creds", "creds");
     const config = file("creds.json", `{ "nats": { "creds": "app.creds" } }`);
-    expect(String(target({ config }).credentials.creds?.())).toBe("creds");
+    expect(String(target({ config }).credentials.creds?.())).toBe("creds\n");
     expect(() => target({}, { NATS_CREDS: "/no/such.creds" })).toThrow("/no/such.creds cannot be read (ENOENT)");
   });
 

@@ -118,7 +118,8 @@ describe("kv", () => {
   ] as const)("ends %s with exit code %i", async (errorCode, exitCode) => {
     cluster.failure = new QuorateError(errorCode, "why");
     const { code, err } = await kv("put", "demo", "k", "1");
-    expect({ code, err }).toEqual({ code: exitCode, err: `error: why (${errorCode})\n` });
+    const asked = exitCode === 2 ? "" : " [cluster demo at nats://127.0.0.1:4222]";
+    expect({ code, err }).toEqual({ code: exitCode, err: `error: why${asked} (${errorCode})\n` });
     expect(cluster.closed).toBe(1);
   });
 
@@ -217,7 +218,10 @@ describe("cluster", () => {
     expect((await run(["cluster", ...args, ...target])).out).toMatch(/^\w[\w, ;-]+\n$/);
     cluster.failure = new QuorateError("CHANGE_IN_PROGRESS", "wait");
     const { code, err } = await run(["cluster", ...args, ...target, "--json"]);
-    expect([code, json(err)]).toEqual([1, { error: { code: "CHANGE_IN_PROGRESS", message: "wait" } }]);
+    expect([code, json(err)]).toEqual([
+      1,
+      { error: { code: "CHANGE_IN_PROGRESS", message: "wait [cluster demo at nats://127.0.0.1:4222]" } },
+    ]);
   });
 
   it("sets what a user may do, shows all rules, and says what they rely on", async () => {

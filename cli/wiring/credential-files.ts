@@ -1,0 +1,83 @@
+/** Credentials and certificates that are given as the path of a file, or as its contents. No error shows a value that may be a secret. */
+import { createSecureContext } from "node:tls";
+import { QuorateError } from "#machines/protocol/errors";
+import { seedIn } from "#machines/protocol/secrets";
+import { isStream, readInput, textOf } from "./input-files.ts";
+
+/** The limit of a configuration, of credentials and of a bundle of certificates. */
+const maxFileBytes = 4 * 2 ** 20;
+
+/** The options of the NATS client that name a file, each with the option that takes its contents. */
+export const tlsFiles: ReadonlyMap<string, string> = new Map([
+  ["caFile", "ca"],
+  ["certFile", "cert"],
+  ["keyFile", "key"],
+]);
+
+/** Whether `value` is a PEM file, a .creds file or an nkey seed itself, and not a path. */
+export function isContents(value: string): boolean {
+  return value.includes("---BEGIN ") || seedIn(value) === value.trim();
+}
+
+/** What names no file may be a secret in a form that `isContents` does not know, such as base64. Only a plain file name is quoted. */
+const plainPath = /^[^\n{"@]{1,1024}\.(?:json|conf|creds|nk|nkey|seed|pem|crt|cer|key|txt)$/i;
+
+/** @throws QuorateError CONFIG */
+export function readNamedFile(option: string, path: unknown): Uint8Array {
+  if (typeof path !== "string" || path === "") throw new QuorateError("CONFIG", `${option} takes the path of a file`);
+  try {
+    return readInput(path, maxFileBytes);
+  } catch (error) {
+    const { code = "error" } = error as NodeJS.ErrnoException;
+    const reason = code === "EFBIG" ? `it has more than ${maxFileBytes} bytes` : code;
+    throw new QuorateError(
+      "CONFIG",
+      plainPath.test(path)
+        ? `${option}: the file ${path} cannot be read (${reason})`
+        : `${option} names no file that can be read (${reason}); the value is not shown, since it may be a secret`,
+    );
+  }
+}
+
+/** Undoes what variables do to a file: `\n` in place of line ends, and no last line end, without which the NATS client rejects a .creds file. */
+function normalized(contents: string): string {
+  const lines = contents.split(/(?:\\r)?\\n|\r?\n/).map((line) => line.trim());
+  return `${lines.join("\n").trim()}\n`;
+}
+
+/**
+ * Returns a function that gives the credentials for each connection. A file is read again each time, because it may be renewed.
+ * @throws QuorateError CONFIG if the file cannot be read now.
+ */
+export function credentialReader(option: string, value: string): () => Uint8Array {
+  const read = (): Uint8Array =>
+    Buffer.from(normalized(isContents(value) ? value : textOf(readNamedFile(option, value))));
+  read();
+  return read;
+}
+
+/**
+ * Returns the TLS options for the NATS client, which reads files at each connection.
+ * @throws QuorateError CONFIG if a file cannot be read, or OpenSSL rejects a key or a certificate.
+ */
+export function tlsOptions(given: object): object {
+  const options: Record<string, unknown> = { ...given };
+  const loaded: Record<string, unknown> = {};
+  for (const [file, contents] of tlsFiles) {
+    const value = options[file];
+    if (value === undefined) continue;
+    const isInline = typeof value === "string" && isContents(value);
+    loaded[contents] = isInline ? normalized(value) : Buffer.from(readNamedFile(`tls.${file}`, value));
+    if (!isInline && !isStream(value as string)) continue;
+    options[contents] = loaded[contents];
+    delete options[file];
+  }
+  try {
+    createSecureContext({ ...options, ...loaded });
+  } catch (error) {
+    // The error is not kept as the cause, because Node.js quotes an argument of a wrong type.
+    const { code = "error" } = error as NodeJS.ErrnoException;
+    throw new QuorateError("CONFIG", `the key, the certificate or another option of tls cannot be used (${code})`);
+  }
+  return options;
+}
