@@ -3,19 +3,11 @@
  * Source: riak_ensemble "Removing a node", "Creating an ensemble", "Modifying ensembles", "Root ensemble".
  */
 import type { AccessRule, Rights } from "#machines/protocol/access";
-import {
-  ensembleNamed,
-  ensemblesIn,
-  memberNamed,
-  peerOf,
-  placesOf,
-  rootEnsemble,
-  type ClusterState,
-} from "#machines/protocol/cluster-state";
+import { ensembleNamed, rootEnsemble, type ClusterState } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock, Log } from "#machines/protocol/ports";
-import { shownList, type RootCommand } from "#machines/protocol/root-operations";
+import type { RootCommand } from "#machines/protocol/root-operations";
 import type { Settings } from "#machines/protocol/settings";
 import { onAbort } from "../client/abort.ts";
 import { moveTimeoutMs } from "../client/admin.ts";
@@ -24,7 +16,6 @@ import { checkChanges, checkNewEnsemble } from "../client/cluster-arguments.ts";
 import type { CallOptions, MemberChange, NewEnsemble } from "../client/public-types.ts";
 import type { Manager } from "./manager.ts";
 import {
-  movesFrom,
   peerChanges,
   replacementsIn,
   rootChanges,
@@ -32,6 +23,7 @@ import {
   type PeerMembership,
   type PeerPlacement,
 } from "./membership.ts";
+import { removeNode, type RemovalPorts } from "./node-removal.ts";
 import { RootBatches } from "./root-batches.ts";
 import type { RootClient } from "./root.ts";
 
@@ -134,28 +126,16 @@ export class ClusterCalls {
   async remove(node: NodeName, options?: CallOptions): Promise<void> {
     checkName("the node", node);
     if (node === this.#ports.self) throw invalid(`node ${node} cannot remove itself: ask another node of the cluster`);
-    const { clock } = this.#ports;
-    const deadline = clock.now() + checkOptions(options, moveTimeoutMs);
-    const rest = (): CallOptions => ({ ...options, timeoutMs: Math.max(1, deadline - clock.now()) });
-    const state = await this.#exchange(this.#member().state);
-    if (memberNamed(state, node) === undefined)
-      throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster`);
-    // Looked at before anything is begun.
-    movesFrom(state, node);
-    await this.#change({ type: "leave", node }, rest());
-    for (const { ensemble, changes } of movesFrom(this.#member().state, node)) {
-      // The root ensemble's leader does that by itself; should it be slow, or elsewhere, this does no harm.
-      if (ensemble === rootEnsemble) continue;
-      await this.#abortOnSignal(options, this.#ports.membership.updateMembers(ensemble, changes, rest()));
-    }
-    const leftMs = Math.max(1, deadline - clock.now());
-    const isClear = await this.#ports.waitFor(() => this.#held(node).length === 0, leftMs, options?.signal);
-    if (!isClear)
-      throw new QuorateError(
-        "CHANGE_IN_PROGRESS",
-        `node ${node} still holds peers of ${shownList(this.#held(node))}: ask again, or move them with updateMembers`,
-      );
-    await this.#change({ type: "remove", node, known: this.#member().state }, rest());
+    const { clock, membership, waitFor } = this.#ports;
+    const ports: RemovalPorts = {
+      ...{ clock, waitFor },
+      state: () => this.#member().state,
+      sync: () => this.#exchange(this.#member().state),
+      change: (command, call) => this.#change(command, call),
+      updateMembers: (ensemble, changes, call) =>
+        this.#abortOnSignal(call, membership.updateMembers(ensemble, changes, call)),
+    };
+    await removeNode(ports, node, checkOptions(options, moveTimeoutMs), options?.signal);
   }
 
   /** Runs on each member. Leaders replace lost peers. The leader of the root ensemble also updates the stored cluster state. */
@@ -218,16 +198,6 @@ export class ClusterCalls {
   async #exchange(state: ClusterState): Promise<ClusterState> {
     await this.#change({ type: "setEnsemble", known: state });
     return this.#member().state;
-  }
-
-  #held(node: NodeName): readonly EnsembleName[] {
-    const state = this.#ports.manager()?.state ?? null;
-    const member = state === null ? undefined : memberNamed(state, node);
-    if (state === null || member === undefined) return [];
-    const peer = peerOf(member);
-    return ensemblesIn(state)
-      .filter((info) => placesOf(state, info).includes(peer))
-      .map(({ name }) => name);
   }
 
   async #change(command: RootCommand, options?: CallOptions): Promise<void> {
