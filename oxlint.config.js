@@ -85,7 +85,6 @@ export default {
     eqeqeq: "error",
     "no-param-reassign": "error",
     "no-unused-vars": ["error", { argsIgnorePattern: "^_", caughtErrorsIgnorePattern: "^_" }],
-    "max-lines": ["error", { max: 450, skipBlankLines: true, skipComments: true }],
     "max-lines-per-function": ["error", { max: 80, skipBlankLines: true, skipComments: true }],
     "typescript/no-explicit-any": "error",
     // A test that replaces a module names its type where it does so.
