@@ -150,8 +150,8 @@ export class Losses {
       .node(node)
       ?.status()
       .peers.find((peer) => `${ensemble}/${peer.peer}` === label);
-    if (status?.ensemble !== ensemble || !status.trusted || !["leading", "following"].includes(status.state))
-      return false;
+    const isTrusted = this.#cluster.node(node)?.isTrusted(ensemble) === true;
+    if (status?.ensemble !== ensemble || !isTrusted || !["leading", "following"].includes(status.state)) return false;
     const now = this.#cluster.host(node).disk.record(label);
     if (now === undefined) return false;
     if (record !== undefined && (compareFacts(now.fact, record.fact) < 0 || now.promised.epoch < record.promised.epoch))

@@ -40,6 +40,8 @@ export interface Setup {
   /** Conditions while no fault changes them. */
   readonly network: LinkConditions;
   readonly disk: DiskConditions;
+  /** The time of an fsync on each node with a slow disk, from the first fault to the end of the run. */
+  readonly fsyncMs?: Readonly<Record<NodeName, number>>;
 }
 
 /** What happens in a run. Made from the seed, or handed in: a part of a plan that failed. */
@@ -77,6 +79,8 @@ export interface RunPlanOptions {
   readonly schedule?: Schedule;
   /** Conditions of the network while no fault changes them; drawn from the seed unless given. */
   readonly network?: LinkConditions;
+  /** Most nodes get a slow disk, each with its own time of an fsync between these bounds. Such a run has no sharers unless they are given. */
+  readonly fsyncMs?: readonly [min: number, max: number];
 }
 
 /** By then the cluster has formed, and somebody leads. */
@@ -134,7 +138,8 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
       : random.shuffle(names).slice(0, options.members ?? random.pick([3, 3, 3, 5]));
   const keys = Array.from({ length: load.keys }, (_, key) => keyName(key, load));
   const firstMembers = names.slice(0, random.pick([3, nodes]));
-  const sharers = options.sharers ?? (isSized(options) || options.nemesis !== undefined ? 0 : drawSharers(seed));
+  const sharers =
+    options.sharers ?? (isSized(options) || (options.nemesis ?? options.fsyncMs) !== undefined ? 0 : drawSharers(seed));
   const isUpgraded = options.fixed !== true && sharers > 0 && streamOf(seed, "versions").chance(0.5);
   const upgradedAtMs = isUpgraded ? endMs >> 1 : 0;
   const setup = {
@@ -150,6 +155,7 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
     nodeSettings,
     network,
     disk,
+    ...(options.fsyncMs === undefined ? {} : { fsyncMs: drawSlowDisks(seed, names, options.fsyncMs) }),
   };
   const restarts = upgradedAtMs === 0 ? [] : planRestarts(names, upgradedAtMs);
   return { setup, faults: [...faults, ...losses, ...acts, ...restarts], operations, ...schedule };
@@ -166,6 +172,17 @@ function planRestarts(names: readonly NodeName[], fromMs: number): Fault[] {
 function drawSharers(seed: string | number): number {
   const random = streamOf(seed, "sharers");
   return random.chance(0.25) ? random.between(2, 4) : 0;
+}
+
+/** A fast disk among slow ones is the hard case: its node learns of the slowness only from failed elections. */
+function drawSlowDisks(
+  seed: string | number,
+  names: readonly NodeName[],
+  [minMs, maxMs]: readonly [number, number],
+): Record<NodeName, number> {
+  const random = streamOf(seed, "slow disks");
+  const slow = names.filter((_, at) => at === 0 || random.chance(0.8));
+  return Object.fromEntries(slow.map((name) => [name, random.between(minMs, maxMs)]));
 }
 
 function isSized({ clients, keys, operationsPerSecond }: RunPlanOptions): boolean {

@@ -9,7 +9,7 @@ import { explainFault, judgeHistory, type LinearizabilityFault } from "./judges/
 import type { Violation } from "./judges/verdict.ts";
 import type { FaultKind } from "./faults.ts";
 import type { FrameKind } from "./frame-rules.ts";
-import { ServiceJudge } from "./judges/service.ts";
+import { ServiceJudge, type ServiceWitness } from "./judges/service.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { NetworkCounts } from "./network.ts";
 import { planOf, warmUpMs, type RunPlanOptions, type Schedule } from "./plan.ts";
@@ -65,8 +65,10 @@ export interface SimulationResult {
 
 /** How often the judge of availability looks. */
 const lookEveryMs = 250;
-/** After healing: a get and a put on each key must succeed within this. */
+/** After healing, a get and a put on each key must succeed within this time. An ensemble with a quorum must serve within it too. */
 const progressWithinMs = 10_000;
+/** With slow disks, the bound grows by so many fsyncs of the slowest one. An election with its copy takes about 20, and several may fail. */
+const progressFsyncs = 200;
 /** After healing: by then what was late has arrived, ... */
 const settleMs = 3200;
 /** ... and by then, at the latest, whoever asked has been answered or has given up. */
@@ -94,10 +96,11 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   for (const [name, settings] of Object.entries(setup.nodeSettings)) cluster.host(name).settings = settings;
   const nemesis = new Nemesis(cluster, setup.network, setup.disk, options.seed);
   const workload = new Workload(cluster, setup.clients);
-  const { sharers: count = 0, keys } = setup;
+  const { sharers: count = 0, keys, fsyncMs = {} } = setup;
+  const withinMs = progressWithinMs + progressFsyncs * Math.max(0, ...Object.values(fsyncMs));
   // Loading takes time that is not virtual.
   if (count > 0) await loadLocks();
-  const sharing = { seed: options.seed, count, keys, withinMs: progressWithinMs };
+  const sharing = { seed: options.seed, count, keys, withinMs };
   const sharers = count > 0 ? new Sharers(cluster, workload, sharing) : null;
   if (options.fixed === true) for (const name of cluster.nodeNames) cluster.start(name);
   else {
@@ -109,20 +112,21 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   workload.schedule(schedule.operations);
   nemesis.schedule(schedule.faults);
   nemesis.begin();
+  for (const [name, ms] of Object.entries(fsyncMs)) cluster.host(name).disk.fsyncUs = ms * 1000;
   sharers?.begin();
-  const service = watchService(cluster, nemesis);
+  const service = watchService(cluster, nemesis, withinMs);
   const isOver = (): boolean => options.stopAtFirst === true && cluster.violations.length > 0;
   await cluster.runUntil(setup.endMs, isOver);
   let recoveredAfterMs: number | null = null;
   if (!isOver()) {
     nemesis.healAll();
     const settledMs = cluster.nowMs + settleMs;
-    recoveredAfterMs = await judgeProgress(cluster, nemesis, workload, setup.keys, 1);
+    recoveredAfterMs = await judgeProgress(cluster, nemesis, workload, setup.keys, 1, withinMs);
     nemesis.bringBack();
     const isQuiet = (): boolean => isOver() || (cluster.nowMs >= settledMs && workload.isIdle);
     await cluster.runUntil(cluster.nowMs + drainMs, isQuiet);
     // What is there in the end is what clients were told.
-    if (!isOver()) await judgeProgress(cluster, nemesis, workload, setup.keys, 2);
+    if (!isOver()) await judgeProgress(cluster, nemesis, workload, setup.keys, 2, withinMs);
     if (!isOver()) await nemesis.operator.endUpgrade();
     if (!isOver()) await sharers?.judge();
   }
@@ -152,8 +156,8 @@ function ensemblesOf({ ledger }: Cluster, { operator }: Nemesis): readonly Ensem
   return ledger.ensembles.filter((ensemble) => !operator.deleted.has(ensemble));
 }
 
-function watchService(cluster: Cluster, nemesis: Nemesis): ServiceJudge {
-  const judge = new ServiceJudge({
+function watchService(cluster: Cluster, nemesis: Nemesis, withinMs: number): ServiceJudge {
+  const witness: ServiceWitness = {
     ensembles: () => ensemblesOf(cluster, nemesis),
     nowMs: () => cluster.nowMs,
     hasQuorum: (ensemble) => nemesis.losses.hasQuorumOf(ensemble, (node) => nemesis.isWell(node)),
@@ -163,7 +167,8 @@ function watchService(cluster: Cluster, nemesis: Nemesis): ServiceJudge {
     },
     describe: (ensemble) => describePeers(cluster, ensemble),
     found: (violation) => cluster.violate(violation),
-  });
+  };
+  const judge = new ServiceJudge(witness, withinMs);
   const look = (): void => {
     judge.look();
     cluster.time.after(lookEveryMs * 1000, look);
@@ -186,6 +191,7 @@ async function judgeProgress(
   workload: Workload,
   keys: readonly string[],
   round: number,
+  withinMs: number,
 ): Promise<number | null> {
   const fromMs = cluster.nowMs;
   const client = cluster.client(`progress${round}`);
@@ -194,7 +200,7 @@ async function judgeProgress(
   const attempt = (kind: "get" | "put", key: string): void => {
     const name = `${kind} ${key}`;
     id += 1;
-    const planned = { id, atMs: cluster.nowMs, client: 0, kind, key, timeoutMs: 1000, ...plainOperation };
+    const planned = { id, atMs: cluster.nowMs, client: 0, kind, key, timeoutMs: withinMs / 10, ...plainOperation };
     workload.perform(client, planned, (outcome, error) => {
       if (outcome === "ok" || outcome === "absent") waiting.delete(name);
       else {
@@ -214,19 +220,28 @@ async function judgeProgress(
       (ensemble) => !cluster.ledger.isStable(ensemble) || cluster.leader(ensemble) === undefined,
     );
   const isDone = (): boolean => waiting.size === 0 && unsettled() === undefined;
-  await cluster.runUntil(fromMs + progressWithinMs, isDone);
+  await cluster.runUntil(fromMs + withinMs, isDone);
   if (isDone()) return cluster.nowMs - fromMs;
   if (waiting.size === 0)
     waiting.set(`ensemble ${unsettled()}`, "it has no leader, or a change of its members has not ended");
-  cluster.violate({ judge: "progress", what: describeWaiting(cluster, waiting, keys.length * 2), atMs: cluster.nowMs });
+  cluster.violate({
+    judge: "progress",
+    what: describeWaiting(cluster, waiting, keys.length * 2, withinMs),
+    atMs: cluster.nowMs,
+  });
   return null;
 }
 
 const plainOperation = { stale: false, readRepair: false, abortAfterMs: 0 };
 
-function describeWaiting(cluster: Cluster, waiting: ReadonlyMap<string, unknown>, of: number): string {
+function describeWaiting(
+  cluster: Cluster,
+  waiting: ReadonlyMap<string, unknown>,
+  of: number,
+  withinMs: number,
+): string {
   const [name, error] = [...waiting][0] ?? ["", ""];
-  return `${waiting.size} of ${of} did not succeed within ${progressWithinMs} ms of healing; ${name}: ${String(error)}; ${describePeers(cluster, name.startsWith("ensemble ") ? name.slice(9) : ensembleOf(name.slice(4)))}`;
+  return `${waiting.size} of ${of} did not succeed within ${withinMs} ms of healing; ${name}: ${String(error)}; ${describePeers(cluster, name.startsWith("ensemble ") ? name.slice(9) : ensembleOf(name.slice(4)))}`;
 }
 
 function describePeers(cluster: Cluster, ensemble: EnsembleName): string {
@@ -235,7 +250,7 @@ function describePeers(cluster: Cluster, ensemble: EnsembleName): string {
     const peer = node?.status().peers.find((one) => one.ensemble === ensemble);
     if (peer === undefined) return `${name} ${node === undefined ? "is down" : "runs no peer"}`;
     const views = peer.views.map((view) => view.join("+")).join(" | ");
-    return `${name} ${peer.state} in epoch ${peer.epoch}, ${peer.trusted ? "trusted" : "untrusted"}, ${views}`;
+    return `${name} ${peer.state} in epoch ${peer.epoch}, ${node?.isTrusted(ensemble) === true ? "trusted" : "untrusted"}, ${views}`;
   });
   return states.join(", ");
 }

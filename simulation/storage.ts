@@ -202,6 +202,7 @@ export class SimulatedStorage implements Storage {
     let delayUs = minSyncUs + random.exponential(meanSyncUs);
     if (random.chance(stalls)) delayUs += random.below(stallUs);
     const commit = this.#pending[0] as Commit;
+    delayUs += this.#disk.fsyncUs * fsyncsOf(commit.batch);
     this.#disk.writing(delayUs);
     // The disk works on while the process is paused; the process hears of it when it runs again.
     time.after(delayUs, () => {
@@ -258,6 +259,11 @@ export class SimulatedStorage implements Storage {
       );
     });
   }
+}
+
+/** The real store syncs its two save files one after the other, and then the objects. */
+function fsyncsOf({ records, manager, objects, removed }: WriteBatch): number {
+  return (records.size > 0 || manager !== undefined ? 2 : 0) + (objects.length + removed.length > 0 ? 1 : 0);
 }
 
 function findIn(batch: WriteBatch, ensemble: EnsembleName, key: string): StoredObject | undefined {

@@ -50,6 +50,7 @@ import {
   type ReplyBody,
   type StaleStart,
   type Start,
+  type StoreFailed,
   type TraceBatch,
   type TreeRequest,
   type TraceRequest,
@@ -321,6 +322,7 @@ const shapes = {
     value: f.value,
     position: f.since(f.uint, 0),
   } satisfies f.MessageFields<Change>,
+  storeFailed: { reason: f.text(1024) } satisfies f.MessageFields<StoreFailed>,
 } satisfies { readonly [T in MessageType]: object };
 
 /** Types in the order of their numbers: never reorder, only append. */

@@ -167,6 +167,7 @@ const commands: readonly ClusterCommand[] = [
       command
         .requiredOption("--node <node>", "the node whose data stays")
         .option("--yes", "the warning was read: do it"),
+    isLong: true,
     example: "quorate cluster recover accounts --node n2 --yes",
     run: (client, [ensemble = ""], options) => recover(client, ensemble, options),
   },

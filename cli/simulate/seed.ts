@@ -22,6 +22,8 @@ export interface SeedFlags {
   /** What all seeds are about; each draws its own unless given. */
   readonly theme?: string;
   readonly nemesis?: readonly FaultKind[];
+  /** All seeds have slow disks, with this time of an fsync. */
+  readonly fsyncMs?: readonly [min: number, max: number];
 }
 
 /** What is kept of a seed's run: plain data, small enough to pass between threads and to keep for thousands of seeds. */
@@ -36,6 +38,9 @@ export interface SeedRun {
 const maxFrameBytes = 1_048_064;
 /** Every so many seeds each frame is encoded and decoded as on NATS. */
 const recodeEvery = 4;
+/** Every so many seeds have slow disks, unless the flags say what the seeds are about. */
+const slowDisksEvery = 25;
+const slowFsyncMs = [100, 1000] as const;
 
 /** A frame as it comes out at the other end of the wire. */
 export function recode(batch: Batch): Batch {
@@ -67,6 +72,8 @@ export function optionsOf(seed: Seed, flags: SeedFlags): SimulateOptions {
   const theme = themes.find(({ name }) => name === flags.theme);
   const nodes = nodesOf(seed, flags);
   const isRecoded = Number.isInteger(Number(seed)) && Number(seed) % recodeEvery === 0;
+  const isSlow = (flags.theme ?? nemesis ?? sharers) === undefined && Number(seed) % slowDisksEvery === 0;
+  const fsyncMs = flags.fsyncMs ?? (isSlow ? slowFsyncMs : undefined);
   return {
     seed,
     minutes: minutesOf(seed, flags),
@@ -76,6 +83,7 @@ export function optionsOf(seed: Seed, flags: SeedFlags): SimulateOptions {
     ...(fixed === undefined ? {} : { fixed }),
     ...(nemesis === undefined ? {} : { nemesis }),
     ...(theme === undefined ? {} : { theme }),
+    ...(fsyncMs === undefined ? {} : { fsyncMs }),
     ...(isRecoded ? { recode } : {}),
   };
 }

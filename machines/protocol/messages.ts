@@ -280,6 +280,7 @@ export interface ClientResponse {
   readonly type: "response";
   readonly id: number;
   readonly code: ResponseCode;
+  /** To a write that names an earlier boot: for how many milliseconds this boot has been the node's only one, as decimal digits. */
   readonly value: Uint8Array | null;
   readonly version: string;
   readonly message: string;
@@ -303,6 +304,7 @@ export interface PeerStatus {
   readonly state: string;
   readonly epoch: number;
   readonly leader: PeerId | "";
+  /** Whether it has all its data, and no change of the members is under way. With a leader, it is ready then. */
   readonly trusted: boolean;
   /** Whether it answers K/V requests now. */
   readonly serving: boolean;
@@ -320,6 +322,16 @@ export interface Located {
   readonly membership: Membership | null;
   /** What this node knows; null for one that is too old to say so. */
   readonly versions: Versions | null;
+}
+
+/**
+ * The answer to `locate` of a node whose store has failed. It is no `located`, because such a node can take no command, and clients of older
+ * versions would choose it for one. They skip this message.
+ */
+export interface StoreFailed {
+  readonly type: "storeFailed";
+  /** A sentence that names the node and the cause. */
+  readonly reason: string;
 }
 
 export interface Membership {
@@ -546,6 +558,7 @@ export type Message =
   | ClientResponse
   | Locate
   | Located
+  | StoreFailed
   | AdminRequest
   | AdminDone
   | TraceRequest

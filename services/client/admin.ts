@@ -17,7 +17,7 @@ import type { Deadline, Deadlines } from "./deadlines.ts";
 import * as callErrors from "./call-errors.ts";
 import { commonFeatures, membershipIn, type Surveys } from "./surveys.ts";
 
-/** Moving data takes a while: `remove` and `updateMembers` wait this long unless they are told how long. */
+/** Moving data takes a while: `remove`, `updateMembers` and `recover` wait this long unless they are told how long. */
 export const moveTimeoutMs = 60_000;
 /** The answer of a node that has itself waited until the timeout is still worth waiting for. */
 const graceMs = 500;
@@ -81,8 +81,9 @@ export class Admin {
     recover: async (ensemble, node, options) => {
       checkName("the ensemble", ensemble);
       checkName("the node", node);
-      const timeoutMs = this.#timeout(options);
-      const leader = await currentLeader(this.#ports.surveys, ensemble, { ...options, timeoutMs });
+      const timeoutMs = checkOptions(options, moveTimeoutMs);
+      const surveyMs = Math.min(timeoutMs, this.#timeout(undefined));
+      const leader = await currentLeader(this.#ports.surveys, ensemble, { ...options, timeoutMs: surveyMs });
       if (leader !== null)
         throw new QuorateError("INVALID_ARGUMENT", `${leader} leads ${ensemble}: there is nothing to recover`);
       await this.#ask(node, { command: "recover", ensemble }, timeoutMs, options);

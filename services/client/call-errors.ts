@@ -38,6 +38,9 @@ export function tooLarge(command: Command, maxMessageBytes: number): string {
   return `${nameOf(command)} needs more than ${maxMessageBytes} bytes, the most that a message can have: store less`;
 }
 
+export const backlog =
+  "it waited behind this client's earlier requests: make fewer calls at a time, or allow more timeoutMs";
+
 /** The end at the deadline. `why` says what is known of the leader. */
 export function expired(operation: ClientOperation, why: string): QuorateError {
   const { command } = operation;

@@ -23,6 +23,7 @@ import { OneCluster } from "./one-cluster.ts";
 import { MissingPermissions } from "./permissions.ts";
 import { makeRings } from "./ring.ts";
 import type { RingRequests } from "./ring-requests.ts";
+import { StoreFailures } from "./store-failures.ts";
 import { Surveys } from "./surveys.ts";
 import type { QuorateClient } from "./public-types.ts";
 import { OpenWatches } from "./open-watches.ts";
@@ -58,8 +59,9 @@ export function createClient(options: ClientPorts): QuorateClient {
   const one = new OneCluster({ cluster, bus, clock, nextId });
   const permissions = new MissingPermissions(clock);
   const refusal = (): QuorateError | null => one.refusal() ?? permissions.refusal();
-  const locator = new Locator({ cluster, bus, clock, random, deadlines, nextId });
-  const surveys = new Surveys({ cluster, bus, clock, deadlines, timeoutMs, nextId, refusal });
+  const failures = new StoreFailures(clock);
+  const locator = new Locator({ cluster, bus, clock, random, deadlines, failures, nextId });
+  const surveys = new Surveys({ cluster, bus, clock, deadlines, failures, timeoutMs, nextId, refusal });
   const observers = new Observers(options.observe);
   const requests = new Requests({ bus, clock, random, deadlines, locator, timeoutMs, refusal, observers });
   const connection = new ConnectionWatch(clock, log);
@@ -77,7 +79,7 @@ export function createClient(options: ClientPorts): QuorateClient {
 
   const inbox = bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
     if (one.isOwn(batch))
-      dispatch(batch, { requests, locator, surveys, admin, ringRequests: rings.requests, locks, watches });
+      dispatch(batch, { requests, locator, surveys, admin, ringRequests: rings.requests, locks, watches, failures });
   });
   const status = (now: BusStatus): void => {
     if (now === "closed") {
@@ -136,11 +138,12 @@ interface ReplyHandlers {
   readonly ringRequests: RingRequests;
   readonly locks: LockAccess;
   readonly watches: OpenWatches;
+  readonly failures: StoreFailures;
 }
 
 function dispatch(
   batch: Batch,
-  { requests, locator, surveys, admin, ringRequests, locks, watches }: ReplyHandlers,
+  { requests, locator, surveys, admin, ringRequests, locks, watches, failures }: ReplyHandlers,
 ): void {
   for (const message of batch.messages) {
     switch (message.type) {
@@ -153,6 +156,9 @@ function dispatch(
         locator.receive(batch, message);
         surveys.receive(message);
         ringRequests.located(message);
+        break;
+      case "storeFailed":
+        failures.note(batch.sender, message.reason);
         break;
       case "ringResponse":
         ringRequests.receive(batch, message);

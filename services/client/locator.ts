@@ -11,6 +11,7 @@ import type { Located } from "#machines/protocol/messages";
 import type { Batch, Bus, Clock, Random } from "#machines/protocol/ports";
 import { type Instant, readInstant } from "../lease/lease.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
+import type { StoreFailures } from "./store-failures.ts";
 
 /** What a node does while its peer does not serve, by the state of the peer's chart. */
 const stateInWords = new Map([
@@ -84,6 +85,7 @@ export interface LocatorPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly deadlines: Deadlines;
+  readonly failures: StoreFailures;
   /** Ids of `locate` messages, shared with the surveys. */
   nextId(): number;
 }
@@ -160,13 +162,17 @@ export class Locator {
     const { cluster } = this.#ports;
     if (!this.#connected) return "the connection to NATS is down: check the server and its URL";
     const answers = this.#entries.get(ensemble)?.search?.answers;
+    const failed = this.#ports.failures.describe();
     if (answers === undefined || answers.size === 0) {
-      return `no node of cluster ${cluster} answered: check that its nodes run and that the cluster's name is right`;
+      return (
+        failed ??
+        `no node of cluster ${cluster} answered: check that its nodes run and that the cluster's name is right`
+      );
     }
     const states = [...answers].map(
       ([node, state]) => `${node} ${stateInWords.get(state) ?? `is in the state "${state}"`}`,
     );
-    return `no peer of ensemble ${ensemble} serves (${states.join(", ")}): check that a majority of its nodes runs`;
+    return `no peer of ensemble ${ensemble} serves (${states.join(", ")}): ${failed ?? "check that a majority of its nodes runs"}`;
   }
 
   /** What is known may be wrong after a time without a connection, so every leader is asked for again. */
@@ -229,7 +235,9 @@ export class Locator {
 
   #again(entry: EnsembleEntry, search: LeaderSearch): void {
     const waitedMs = this.#ports.clock.now() - search.answeredSinceMs;
-    if (!entry.named && search.rounds.size >= unknownAfterRounds && waitedMs >= unknownAfterMs) {
+    // A node whose store has failed may be the only one that knows the ensemble.
+    const isUnknown = !entry.named && this.#ports.failures.describe() === null;
+    if (isUnknown && search.rounds.size >= unknownAfterRounds && waitedMs >= unknownAfterMs) {
       const nodes = [...search.answers.keys()].join(", ");
       const message = `no node that answered (${nodes}) knows an ensemble named ${entry.ensemble}: check the name, or create it`;
       const waiters = this.#takeWaiters(entry);

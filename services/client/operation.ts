@@ -2,6 +2,7 @@
 import type { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { ClientResponse } from "#machines/protocol/messages";
+import type { Instant } from "../lease/lease.ts";
 import type { Command } from "./command.ts";
 import type { Deadline } from "./deadlines.ts";
 import type { KnownLeader, LeaderWaiter } from "./locator.ts";
@@ -14,6 +15,8 @@ export interface RequestAttempt {
   readonly operation: ClientOperation;
   readonly leader: KnownLeader;
   readonly frames: PublishedRequests;
+  /** Its share of the byte window. */
+  readonly bytes: number;
   /** It has its answer, or nobody waits for it any more. */
   ended: boolean;
 }
@@ -23,6 +26,8 @@ export interface PublishedRequests {
   readonly node: NodeName;
   readonly first: number;
   readonly count: number;
+  /** A time before the publish. */
+  readonly sentAt: Instant;
   readonly attempts: RequestAttempt[];
   /** Of them, without an answer. */
   left: number;

@@ -21,6 +21,7 @@ import { elapsedBetween, type Instant, readInstant } from "../lease/lease.ts";
 import type { CallOptions } from "./public-types.ts";
 import type { Deadlines } from "./deadlines.ts";
 import { type KnownLeader, type Locator, maxPauseMs, minPauseMs } from "./locator.ts";
+import { ByteWindow } from "./byte-window.ts";
 import type { Command } from "./command.ts";
 import type { Observers } from "./observers.ts";
 import { type RequestAttempt, ClientOperation, type Overseer, type PublishedRequests } from "./operation.ts";
@@ -36,6 +37,8 @@ const nodeTimeMs = 10_000;
 const minSilenceMs = 300;
 /** How long an answer of a superseded leader may still be under way. */
 const supersededGraceMs = 100;
+/** A node's clock may run this much faster than a client's, at the largest `clockDrift` that the settings allow. */
+const maxClockRatio = 1.5;
 /** What a request takes in a frame beside its own strings and bytes, at most. */
 const requestOverheadBytes = 128;
 /** Frames are filled to this part, since sizes are estimated. */
@@ -64,6 +67,9 @@ interface RequestBatch {
   readonly requests: ClientRequest[];
   readonly operations: ClientOperation[];
   readonly leaders: KnownLeader[];
+  /** Each request's share of the byte window. */
+  readonly charges: number[];
+  readonly sentAt: Instant;
   bytes: number;
 }
 
@@ -77,6 +83,7 @@ export class Requests {
   #ready: ClientOperation[] = [];
   #readyFrom = 0;
   readonly #all = new InFlight<ClientOperation, true>();
+  readonly #window = new ByteWindow();
   #flushScheduled = false;
   /** The last request left alone, with none before it without an answer: there is one caller, which waits for each answer. */
   #isAlone = false;
@@ -186,17 +193,16 @@ export class Requests {
     const opened = this.#open.size;
     const firstId = this.#nextId;
     const now = readInstant(this.#ports.clock);
+    if (this.#window.hasWaiting && this.#open.size < maxInFlight) {
+      for (const operation of this.#window.takeAdmitted()) {
+        this.#send(batches, operation, now, true);
+        if (this.#open.size >= maxInFlight) break;
+      }
+    }
     while (this.#readyFrom < this.#ready.length && this.#open.size < maxInFlight) {
       const operation = this.#ready[this.#readyFrom] as ClientOperation;
       this.#readyFrom += 1;
-      operation.queued = false;
-      if (operation.done) continue;
-      const leader = this.#leaderOf(operation.command.ensemble, now);
-      if (leader === undefined || !this.#connected) {
-        this.#ports.locator.waitForLeader(operation.command.ensemble, operation);
-        continue;
-      }
-      this.#addToBatch(batches, operation, leader, now.now);
+      this.#send(batches, operation, now, false);
     }
     this.#isAlone = opened === 0 && this.#nextId === firstId + 1;
     if (this.#readyFrom === this.#ready.length) {
@@ -207,6 +213,17 @@ export class Requests {
       this.#readyFrom = 0;
     }
     for (const [node, load] of batches) this.#publish(node, load);
+  }
+
+  /** @param isAdmitted the operation has waited in the byte window already. */
+  #send(batches: Map<NodeName, RequestBatch>, operation: ClientOperation, now: Instant, isAdmitted: boolean): void {
+    operation.queued = false;
+    if (operation.done) return;
+    const { ensemble } = operation.command;
+    const leader = this.#leaderOf(ensemble, now);
+    if (leader === undefined || !this.#connected) this.#ports.locator.waitForLeader(ensemble, operation);
+    else if (!isAdmitted && this.#window.holds(leader.node, operation)) operation.queued = true;
+    else this.#addToBatch(batches, operation, leader, now);
   }
 
   /** Also undefined if the client got the leader's time long ago. Then it asks again. */
@@ -222,7 +239,7 @@ export class Requests {
     batches: Map<NodeName, RequestBatch>,
     operation: ClientOperation,
     leader: KnownLeader,
-    nowMs: number,
+    now: Instant,
   ): void {
     const bytes = sizeOf(operation.command) + leader.boot.length;
     let load = batches.get(leader.node);
@@ -235,7 +252,7 @@ export class Requests {
       load = undefined;
     }
     if (load === undefined) {
-      load = { requests: [], operations: [], leaders: [], bytes: 0 };
+      load = { requests: [], operations: [], leaders: [], charges: [], bytes: 0, sentAt: now };
       batches.set(leader.node, load);
     }
     invariant(!operation.isWrite || operation.open.length === 0, "a write is sent once");
@@ -247,6 +264,7 @@ export class Requests {
     load.bytes += bytes;
     load.operations.push(operation);
     load.leaders.push(leader);
+    load.charges.push(this.#window.charge(leader.node, operation));
     load.requests.push({
       type: "request",
       id,
@@ -254,7 +272,7 @@ export class Requests {
       boot: leader.boot,
       nodeTime: leader.time.seconds,
       epoch: leader.epoch,
-      timeoutMs: Math.max(1, Math.ceil(operation.deadlineMs - nowMs)),
+      timeoutMs: Math.max(1, Math.ceil(operation.deadlineMs - now.now)),
       ensemble,
       op,
       key,
@@ -269,11 +287,20 @@ export class Requests {
     try {
       sent = this.#ports.bus.publish({ kind: this.#inbox, node }, load.requests);
     } catch (error) {
-      this.#notPublished(load, error);
+      this.#notPublished(node, load, error);
       return;
     }
     const { frame: first, frames: count } = sent;
-    const frames: PublishedRequests = { node, first, count, attempts: [], left: load.requests.length, lost: new Set() };
+    const { sentAt } = load;
+    const frames: PublishedRequests = {
+      node,
+      first,
+      count,
+      sentAt,
+      attempts: [],
+      left: load.requests.length,
+      lost: new Set(),
+    };
     for (let frame = sent.frame; frame < sent.frame + sent.frames; frame += 1) this.#frames.set(frame, frames);
     const nowMs = this.#ports.clock.now();
     for (let index = 0; index < load.requests.length; index += 1) {
@@ -284,6 +311,7 @@ export class Requests {
         operation,
         leader: load.leaders[index] as KnownLeader,
         frames,
+        bytes: load.charges[index] as number,
         ended: false,
       };
       frames.attempts.push(attempt);
@@ -295,15 +323,17 @@ export class Requests {
   }
 
   /** A bus that throws has published nothing of a single request; of several it may have. */
-  #notPublished(load: RequestBatch, error: unknown): void {
+  #notPublished(node: NodeName, load: RequestBatch, error: unknown): void {
     for (const [index, request] of load.requests.entries()) {
       const operation = load.operations[index] as ClientOperation;
       this.#open.delete(request.id);
+      this.#window.release(node, load.charges[index] as number);
       if (operation.isWrite && load.requests.length > 1)
         this.#fail(operation, callErrors.unknown(operation.command, "sending it failed", error));
       else if (error instanceof QuorateError) this.#fail(operation, error);
       else this.#fail(operation, new QuorateError("UNAVAILABLE", `sending failed: ${String(error)}`, { cause: error }));
     }
+    if (this.#window.hasWaiting) this.#schedule();
   }
 
   #currentFloor(): number {
@@ -357,7 +387,10 @@ export class Requests {
   }
 
   #expire(operation: ClientOperation): void {
-    this.#fail(operation, callErrors.expired(operation, this.#ports.locator.explain(operation.command.ensemble)));
+    const { locator } = this.#ports;
+    const isBacklog = operation.queued && operation.open.length === 0;
+    const why = isBacklog ? callErrors.backlog : locator.explain(operation.command.ensemble);
+    this.#fail(operation, callErrors.expired(operation, why));
   }
 
   // ---------------------------------------------------------------------------------------------------------- answers
@@ -372,8 +405,8 @@ export class Requests {
       leader.time.seconds = response.nodeTime;
       leader.time.receivedAt = readInstant(this.#ports.clock);
     }
-    // Only the boot that was meant can have executed it, and no other can tell whether it did (HAZARDS P20).
-    const code = batch.boot === leader.boot ? response.code : "UNKNOWN_OUTCOME";
+    if (response.value !== null) this.#window.received(leader.node, response.value.length);
+    const code = batch.boot === leader.boot ? response.code : this.#codeOfOtherBoot(attempt, response);
     switch (code) {
       case "redirect":
         this.#refused(operation, leader, response.message);
@@ -396,6 +429,16 @@ export class Requests {
       default:
         this.#finish(operation, response, leader);
     }
+  }
+
+  /**
+   * Only the boot that a request names can have executed it (HAZARDS P20). If the request was sent after a later boot had taken the node over,
+   * the earlier one never received it.
+   */
+  #codeOfOtherBoot({ frames }: RequestAttempt, { code, value }: ClientResponse): "redirect" | "UNKNOWN_OUTCOME" {
+    const uptimeMs = code === "UNKNOWN_OUTCOME" && value !== null ? Number(new TextDecoder().decode(value)) : 0;
+    const ageMs = elapsedBetween(frames.sentAt, readInstant(this.#ports.clock));
+    return ageMs * maxClockRatio < uptimeMs ? "redirect" : "UNKNOWN_OUTCOME";
   }
 
   /** That frame had no subscriber. Its requests were not executed, and never will be. */
@@ -462,12 +505,13 @@ export class Requests {
   #forget(attempt: RequestAttempt): void {
     const { frames } = attempt;
     this.#open.delete(attempt.id);
-    if (this.#readyFrom < this.#ready.length) this.#schedule();
+    if (this.#readyFrom < this.#ready.length || this.#window.hasWaiting) this.#schedule();
     const { open } = attempt.operation;
     const at = open.indexOf(attempt);
     if (at !== -1) open.splice(at, 1);
     if (attempt.ended) return;
     attempt.ended = true;
+    this.#window.release(frames.node, attempt.bytes);
     frames.left -= 1;
     if (frames.left > 0) return;
     for (let frame = frames.first; frame < frames.first + frames.count; frame += 1) this.#frames.delete(frame);

@@ -9,6 +9,7 @@ import type { Bus, Clock } from "#machines/protocol/ports";
 import type { CallOptions } from "./public-types.ts";
 import { checkOptions } from "./arguments.ts";
 import type { Deadlines } from "./deadlines.ts";
+import type { StoreFailures } from "./store-failures.ts";
 import * as callErrors from "./call-errors.ts";
 
 /** How long answers are collected when not every node that should answer has. */
@@ -31,6 +32,7 @@ export interface SurveyPorts {
   readonly bus: Bus;
   readonly clock: Clock;
   readonly deadlines: Deadlines;
+  readonly failures: StoreFailures;
   readonly timeoutMs: number;
   nextId(): number;
   /** Why the answers cannot be used. */
@@ -82,7 +84,8 @@ export class Surveys {
       const leftMs = deadlineMs - clock.now();
       if (leftMs <= 0) {
         const advice = "check that its nodes run, that NATS is reachable and that the cluster's name is right";
-        throw new QuorateError("UNAVAILABLE", `${what}: no node of cluster ${cluster} answered: ${advice}`);
+        const why = this.#ports.failures.describe() ?? `no node of cluster ${cluster} answered: ${advice}`;
+        throw new QuorateError("UNAVAILABLE", `${what}: ${why}`);
       }
       const answers = await this.once(ensemble, Math.min(surveyMs, leftMs), leftMs);
       const refusal = this.#ports.refusal();

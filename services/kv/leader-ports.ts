@@ -5,6 +5,7 @@ import type { Clock } from "#machines/protocol/ports";
 import type { Views } from "#machines/protocol/fact";
 import type { Settings } from "#machines/protocol/settings";
 import type { PeerObjects } from "../peer/objects.ts";
+import type { ByteBudget } from "../runtime/byte-budget.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { Lease } from "../lease/lease.ts";
 import type { ModifierTable } from "./modifiers.ts";
@@ -17,6 +18,8 @@ export interface LeaderPorts {
   /** The last epoch before this one in which a quorum can have stored a write. */
   readonly previousEpoch: number;
   readonly pages: PageCache;
+  /** Shared by all leaders of the node. */
+  readonly budget: ByteBudget;
   /** The number of the write after which another epoch has to begin; `lastSeq` of ballots unless given. */
   readonly lastSeq?: number;
   /** In force when it begins. */

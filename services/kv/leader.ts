@@ -51,6 +51,7 @@ import { repairDivergent } from "./read-repair.ts";
 import { Replication } from "./replication.ts";
 import { type RoundEnd, Rounds } from "./rounds.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
+import { uncountedBytes } from "../runtime/byte-budget.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 
 /** How a write of the leader's went. `damaged`: it was not begun. */
@@ -187,6 +188,7 @@ export class KvLeader {
   drain(drained: () => void): void {
     this.#reaper.stop();
     for (const operation of this.#lanes.takeWaiting()) operation.answer(steppedDown);
+    this.#ports.budget.cancel(this);
     this.#drain.begin(drained);
   }
 
@@ -234,6 +236,7 @@ export class KvLeader {
     this.#watches.close();
     this.#reaper.stop();
     for (const operation of this.#lanes.clear()) operation.answer(steppedDown);
+    this.#ports.budget.cancel(this);
     this.#checks.stop();
     this.#rounds.stop();
   }
@@ -270,6 +273,29 @@ export class KvLeader {
       this.#lanes.done(lane);
       this.#drain.note();
     };
+    const bytes = operation.request.value?.length ?? 0;
+    return bytes <= uncountedBytes ? this.#execute(operation, finish) : this.#executeLarge(operation, bytes, finish);
+  }
+
+  /** The operation keeps its lane while it waits for the node's budget, so the order of its key holds. */
+  #executeLarge(operation: Operation, bytes: number, finish: (answer: Answer) => void): void {
+    const { budget, clock } = this.#ports;
+    let hasWaited = false;
+    const execute = (release: (() => void) | null): void => {
+      if (release === null || this.#stopped || this.isDraining) return finish(steppedDown);
+      return this.#execute(operation, (answer) => {
+        release();
+        finish(answer);
+      });
+    };
+    // Another peer's write may free the budget. Its call must not run this peer's operation, or an error here would stop that peer.
+    const run = (release: (() => void) | null): void =>
+      hasWaited && release !== null ? clock.defer(() => execute(release)) : execute(release);
+    budget.acquire({ owner: this, bytes, run });
+    hasWaited = true;
+  }
+
+  #execute(operation: Operation, finish: (answer: Answer) => void): void {
     const { request } = operation;
     if (this.#ports.clock.now() >= operation.deadline)
       return finish(unavailable("the request waited longer than its timeout"));

@@ -11,6 +11,7 @@ import { Deadlines } from "../client/deadlines.ts";
 import { commandOf, throwFailure } from "../client/command.ts";
 import { Locator } from "../client/locator.ts";
 import { Requests } from "../client/requests.ts";
+import { StoreFailures } from "../client/store-failures.ts";
 import { versionOf } from "../kv/answers.ts";
 import type { Gate } from "../kv/gate.ts";
 import { encodeModification, type ByteModifier } from "../kv/modifiers.ts";
@@ -63,6 +64,7 @@ export interface RootPorts {
 export class RootClient {
   readonly #ports: RootPorts;
   readonly #deadlines: Deadlines;
+  readonly #failures: StoreFailures;
   readonly #locator: Locator;
   readonly #requests: Requests;
   readonly #subscriptions: Subscription[];
@@ -73,7 +75,9 @@ export class RootClient {
     this.#deadlines = new Deadlines(clock);
     let lastId = 0;
     const nextId = (): number => (lastId += 1);
-    this.#locator = new Locator({ cluster, bus, clock, random, deadlines: this.#deadlines, nextId });
+    this.#failures = new StoreFailures(clock);
+    const failures = this.#failures;
+    this.#locator = new Locator({ cluster, bus, clock, random, deadlines: this.#deadlines, failures, nextId });
     this.#requests = new Requests({
       bus,
       clock,
@@ -126,6 +130,7 @@ export class RootClient {
   #receive(batch: Batch): void {
     for (const message of batch.messages) {
       if (message.type === "response") this.#requests.receive(batch, message);
+      else if (message.type === "storeFailed") this.#failures.note(batch.sender, message.reason);
       else if (message.type === "located" && message.node === batch.sender) this.#locator.receive(batch, message);
     }
   }

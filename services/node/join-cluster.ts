@@ -48,7 +48,7 @@ export async function enterCluster(
   }
 }
 
-/** Resolves when each of the node's peers leads or follows: of `fixed` ensembles, and of those that the cluster has put here. */
+/** Resolves when each of the node's peers is ready (services/peer/readiness.ts): of `fixed` ensembles, and of those that the cluster has put here. */
 export async function peersReady(node: QuorateNode, fixed: readonly string[], signal: AbortSignal): Promise<void> {
   // Looked at again from time to time: an ensemble may go to other nodes meanwhile.
   const isReady = async (ensemble: EnsembleName): Promise<boolean> => {

@@ -33,7 +33,7 @@ export function answerWhenCopied(
     const req = notedOf(granted, peer);
     const last = lastGrants.get(peer);
     if (last === undefined || last.req !== req) lastGrants.set(peer, { req, atMs: clock.now() });
-    return clock.now() - (lastGrants.get(peer)?.atMs ?? 0) < 2 * settings().followerTimeoutMs;
+    return clock.now() - (lastGrants.get(peer)?.atMs ?? 0) < 2 * host.timeouts.followerTimeoutMs;
   };
   const look = (): void => {
     const host = ports.peer();

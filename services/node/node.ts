@@ -24,12 +24,14 @@ import { Manager } from "../manager/manager.ts";
 import { isPresent, type PeerChange, type PeerPlacement } from "../manager/membership.ts";
 import { MembersClient } from "../manager/members-client.ts";
 import { noPeer, notInCluster, type MembersOutcome } from "../peer/member-changes.ts";
+import { diskExtensionMs, extendTimeouts } from "../peer/timeouts.ts";
 import { rootBallotOf, RootClient } from "../manager/root.ts";
 import { NodeWaits } from "./waits.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { Outbox } from "../runtime/outbox.ts";
 import { PeerSet } from "./peer-set.ts";
-import { notLoaded, problemsOf } from "./status.ts";
+import { PeerCommands } from "./peer-commands.ts";
+import { countCopying, type NodeFacts, notLoaded, problemsOf } from "./status.ts";
 import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "../client/public-types.ts";
 import { Quota } from "./quota.ts";
 import { RequestMemories, RequestMemory } from "./request-memory.ts";
@@ -78,6 +80,10 @@ class Node implements RunningNode {
   #outbox: Outbox | null = null;
   #report: OpenReport = { fresh: true, distrusted: new Map() };
   #hasOpened = false;
+  /** Why the store is closed, from a failed write until it has opened again. */
+  #storeFailure: string | null = null;
+  /** Since when this boot has owned the node's place: its directory is locked, and the cluster counts no other directory of its name. */
+  #ownsNameSinceMs: number | null = null;
   #connected = true;
   #finalError: QuorateError | null = null;
   #stopping: Promise<void> | null = null;
@@ -105,7 +111,8 @@ class Node implements RunningNode {
     });
     const tracer = this.#tracer;
     this.#liveness = new Liveness({
-      ...{ name, boot, clock, tracer, settings, outbox },
+      ...{ name, boot, clock, tracer, outbox },
+      settings: () => this.#timeouts(),
       crashed: (error) => this.#supervisor.failed("peers", error),
     });
     this.#peers = new PeerSet({
@@ -123,6 +130,7 @@ class Node implements RunningNode {
       isFixed: (ensemble) => this.#isFixed(ensemble),
       isStopped: () => this.#stopping !== null,
       refusal: () => this.#finalError,
+      storeFailure: () => this.#storeFailure,
     });
     this.#root = new RootClient({
       ...{ cluster, bus, clock, random },
@@ -167,7 +175,10 @@ class Node implements RunningNode {
       manager: () => this.#manager,
       outbox: () => this.#outbox,
       memories: new RequestMemories(() => new RequestMemory(clock, settings)),
-      quota: new Quota(clock),
+      storeFailure: () => this.#storeFailure,
+      uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
+      commands: new PeerCommands(name, this.#peers, this.#waits),
+      quota: new Quota(clock, () => this.#deps.bus.flush()),
       sent: this.#sent,
       metrics: this.#metrics,
       recordOf: (ensemble, peer) => (this.#outbox === null ? undefined : storage.record(peerLabel(ensemble, peer))),
@@ -210,13 +221,29 @@ class Node implements RunningNode {
     const versions = Object.fromEntries(this.#identity.versions());
     const peers = [...this.#peers.hosts()].map((peer) => peer.status());
     const membership = this.#manager?.status() ?? notLoaded;
-    const end = this.#finalError?.message ?? (this.#stopping === null ? null : `${this.name} stops`);
-    const problems = end === null ? problemsOf({ node, connected, peers, membership }) : [end];
+    const end = this.#finalError?.message ?? (this.#stopping === null ? this.#storeFailure : `${this.name} stops`);
+    const problems = end === null ? problemsOf(this.#facts(membership)) : [end];
     return { node, cluster, boot, connected, refused, versions, peers, membership, problems };
   }
 
   async metrics(): Promise<string> {
-    return this.#metrics.show(this.status(), this.#deps.bus.traffic?.() ?? { sent: 0, received: 0 });
+    const status = this.status();
+    const traffic = this.#deps.bus.traffic?.() ?? { sent: 0, received: 0 };
+    return this.#metrics.show(status, traffic, countCopying(this.#facts(status.membership)));
+  }
+
+  #facts(membership: NodeStatus["membership"]): NodeFacts {
+    const peers = [...this.#peers.hosts()];
+    return { node: this.name, connected: this.#connected, peers, membership, fixed: [...this.#wanted.keys()] };
+  }
+
+  isTrusted(ensemble: EnsembleName): boolean {
+    return this.#peers.get(ensemble)?.gate.trusted === true;
+  }
+
+  /** The settings, with timeouts that allow for this node's disk. */
+  #timeouts(): Settings {
+    return extendTimeouts(this.#settings, diskExtensionMs(this.#outbox?.writeMs ?? 0));
   }
 
   enable(options?: CallOptions): Promise<void> {
@@ -289,7 +316,7 @@ class Node implements RunningNode {
 
   async #leave(): Promise<void> {
     // Later than this others stand for election anyhow.
-    const handOverTimeoutMs = drainTimeoutMs(this.#settings) + this.#settings.followerTimeoutMs;
+    const handOverTimeoutMs = drainTimeoutMs(this.#timeouts()) + this.#timeouts().followerTimeoutMs;
     const hasSuccessors = await this.#peers.handOver("the node stops", (condition) =>
       this.#waits.untilTimeout(condition, handOverTimeoutMs),
     );
@@ -303,8 +330,10 @@ class Node implements RunningNode {
   async #openStorage(): Promise<void> {
     const { storage, clock } = this.#deps;
     const { bus } = this.#identity;
+    let openedAtMs: number;
     try {
       this.#report = await storage.open();
+      openedAtMs = clock.now();
       await this.#identity.begin(storage);
       // Whoever hears that it has started could stop for it.
       if (this.#finalError !== null) throw this.#finalError;
@@ -312,6 +341,7 @@ class Node implements RunningNode {
       // A disk that has worked may work again: it is full, or refuses for some seconds.
       const mayPass = this.#hasOpened && error instanceof QuorateError && error.code === "CONFIG";
       if (!mayPass) this.#noteFinal(error);
+      if (this.#hasOpened) this.#noteStoreFailure(error);
       await this.#closeStorage();
       throw error;
     }
@@ -319,7 +349,10 @@ class Node implements RunningNode {
       ...{ bus, clock, storage, metrics: this.#metrics },
       mayUseValueLog: () => this.#manager?.state?.features.includes("value-log") === true,
       onSent: (node, frame, frames, messages) => this.#sent.note(node, frame, frames, messages.filter(isRemembered)),
-      onFailure: (error) => this.#supervisor.failed("storage", error),
+      onFailure: (error) => {
+        this.#noteStoreFailure(error);
+        this.#supervisor.failed("storage", error);
+      },
       onRefused: (channel, message, error) =>
         this.#deps.log.write("error", "the bus refused a message", {
           channel: channel.kind,
@@ -328,6 +361,9 @@ class Node implements RunningNode {
         }),
     });
     this.#hasOpened = true;
+    this.#storeFailure = null;
+    if (Object.keys(this.#deps.ensembles).length > 0 || this.#identity.record.manager?.phase === "member")
+      this.#ownsNameSinceMs ??= openedAtMs;
     this.#router.listenToNodes();
     this.#identity.announce();
   }
@@ -338,6 +374,11 @@ class Node implements RunningNode {
     await this.#deps.storage.close().catch((error: unknown) => {
       this.#deps.log.write("error", "closing the store failed", { error: String(error) });
     });
+  }
+
+  #noteStoreFailure(error: unknown): void {
+    const cause = error instanceof Error ? error.message : String(error);
+    this.#storeFailure = `${this.name} cannot write to its disk: ${cause.slice(0, 200)}`;
   }
 
   #noteFinal(error: unknown): void {
@@ -437,7 +478,10 @@ class Node implements RunningNode {
       },
       settings: () => this.#settings,
       identify: (id) => this.#identity.bus.identify(id),
-      changed: () => this.#waits.check(),
+      changed: () => {
+        if (this.#identity.record.manager?.phase === "member") this.#ownsNameSinceMs ??= clock.now();
+        this.#waits.check();
+      },
       crashed: (error) => {
         this.#manager = undefined;
         this.#supervisor.failed("manager", error);

@@ -10,6 +10,7 @@ import type { ModifierTable } from "../kv/modifiers.ts";
 import { rootModifiers } from "./user-modifiers.ts";
 import type { Liveness } from "../liveness/beats.ts";
 import type { PeerPlacement } from "../manager/membership.ts";
+import { ByteBudget } from "../runtime/byte-budget.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { PeerHostOptions } from "../peer/host-options.ts";
@@ -41,7 +42,7 @@ export interface PeerSetOptions {
   report(): OpenReport;
   /** The peer has learned that it is a member no more, and has stopped. */
   removed(ensemble: EnsembleName, peer: PeerId): void;
-  /** A peer's state, leader, epoch or committed views changed, or a peer is gone. */
+  /** A peer's state, leader, epoch, readiness or committed views changed, or a peer is gone. */
   changed(): void;
 }
 
@@ -58,7 +59,12 @@ export class PeerSet {
   readonly #options: PeerSetOptions;
   readonly #running = new Map<EnsembleName, SupervisedPeer>();
   readonly #hosts = new Map<EnsembleName, PeerHost>();
+  /** Labels of the peers that an operator has recovered, until they have started again. */
+  readonly #recovered = new Set<string>();
+  /** The store's findings at its last open that still apply, by label. */
+  #distrusted: { readonly report: OpenReport; readonly reasons: Map<string, string> } | null = null;
   readonly #pages = new PageCache();
+  readonly #budget = new ByteBudget();
   readonly #background: Pacer<() => void>;
   readonly #elections: ElectionQueue;
 
@@ -138,7 +144,8 @@ export class PeerSet {
   }
 
   /**
-   * This node's member becomes the only one of its ensemble: an operator's word, when a quorum is gone for good.
+   * This node's member becomes the only one of its ensemble: an operator's word, when a quorum is gone for good. The peer checks its data
+   * before it serves.
    * @throws QuorateError NO_SUCH_ENSEMBLE, INVALID_ARGUMENT (it serves).
    */
   recover(ensemble: EnsembleName): void {
@@ -154,6 +161,8 @@ export class PeerSet {
     log.write("warn", "recovered an ensemble: this node's data is the truth now", { peer: label });
     // The peer begins when this is durable.
     this.#options.outbox()?.saveRecord(label, recoveredRecord(record, running.peer, random.below(2 ** 20)));
+    this.#recovered.add(label);
+    this.#distrustReasons().delete(label);
     this.start(ensemble, running.peer, []);
   }
 
@@ -208,10 +217,12 @@ export class PeerSet {
       liveness,
       elections: this.#elections,
       pages: this.#pages,
+      budget: this.#budget,
       background: this.#background,
       log,
       metrics,
-      distrusted: this.#options.report().distrusted.get(label) ?? null,
+      distrusted: this.#distrustReasons().get(label) ?? null,
+      isRecovered: this.#recovered.delete(label),
       // A random start below 2^50, so that replies to an earlier boot meet no open request.
       firstReq: 1 + random.below(2 ** 5) * reqsPerPeer + random.below(2 ** 40),
       seed: random.below(2 ** 32),
@@ -232,6 +243,12 @@ export class PeerSet {
     this.#hosts.set(ensemble, host);
     host.start();
     return host;
+  }
+
+  #distrustReasons(): Map<string, string> {
+    const report = this.#options.report();
+    if (this.#distrusted?.report !== report) this.#distrusted = { report, reasons: new Map(report.distrusted) };
+    return this.#distrusted.reasons;
   }
 
   #stopHost(ensemble: EnsembleName, host: PeerHost): void {

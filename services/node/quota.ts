@@ -11,6 +11,8 @@ const mostOpenBytes = 64 * 1024 * 1024;
 const intervalMs = 100;
 /** Bytes of values that are answered in an interval. */
 const mostAnswerBytes = 64 * 1024 * 1024;
+/** Bytes of large answers, of all users, that may wait in the node's connection. Heartbeats wait behind them. */
+const maxUnflushedBytes = 12 * 1024 * 1024;
 /** Questions who leads that are answered in an interval. */
 const mostLocated = 1000;
 /** Of the node's time in an interval, while others ask for something too. */
@@ -32,9 +34,15 @@ export class Quota {
   readonly #intervals = new Map<string, Interval>();
   /** By the peer that has the requests: what it forgets when it fails is forgotten here, too. */
   readonly #open = new WeakMap<object, Map<string, number>>();
+  readonly #flush: () => Promise<void>;
+  /** Bytes of large answers that the NATS server has not confirmed yet. */
+  #unflushedBytes = 0;
+  #isFlushing = false;
 
-  constructor(clock: Clock) {
+  /** @param flush resolves when the NATS server has received all that was published before. */
+  constructor(clock: Clock, flush: () => Promise<void>) {
     this.#clock = clock;
+    this.#flush = flush;
   }
 
   /** @returns what is to be called when the request has ended, if anything; null when this user has too much under way there. */
@@ -70,10 +78,27 @@ export class Quota {
   mayAnswer(user: string, value: Uint8Array | null): boolean {
     const bytes = value?.length ?? 0;
     if (bytes <= smallBytes) return true;
+    if (this.#unflushedBytes >= maxUnflushedBytes) return false;
     const interval = this.#interval(user);
     if (interval.answerBytes > 0 && interval.answerBytes + bytes > mostAnswerBytes) return false;
     interval.answerBytes += bytes;
+    this.#unflushedBytes += bytes;
+    this.#confirmAnswers();
     return true;
+  }
+
+  #confirmAnswers(): void {
+    if (this.#isFlushing || this.#unflushedBytes < maxUnflushedBytes / 8) return;
+    this.#isFlushing = true;
+    this.#clock.defer(() => {
+      const bytes = this.#unflushedBytes;
+      const confirmed = (): void => {
+        this.#unflushedBytes -= bytes;
+        this.#isFlushing = false;
+        this.#confirmAnswers();
+      };
+      this.#flush().then(confirmed, confirmed);
+    });
   }
 
   /** Whether one more question who leads is answered now. */

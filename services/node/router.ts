@@ -21,6 +21,7 @@ import {
   type Locate,
   type MembersDone,
   type MembersRequest,
+  type Message,
   type PeerMessage,
   type TraceRequest,
 } from "#machines/protocol/messages";
@@ -42,10 +43,12 @@ import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { MembersOutcome } from "../peer/member-changes.ts";
 import type { PeerHost } from "../peer/peer-host.ts";
+import type { PeerCommands } from "./peer-commands.ts";
 import type { PeerSet } from "./peer-set.ts";
 import type { Quota } from "./quota.ts";
 import { nodeTimeOf, type RequestMemories } from "./request-memory.ts";
 import type { RingHost } from "../ring/ring-host.ts";
+import { publishAll } from "../runtime/publish.ts";
 import type { SentFrames } from "../runtime/sent-frames.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 
@@ -65,12 +68,17 @@ export interface RouterPorts {
   /** What this node knows. */
   readonly versions: Versions;
   readonly calls: ClusterCalls;
+  readonly commands: PeerCommands;
   /** Null on a node without a part in the ring. */
   ring(): RingHost | null;
   /** Undefined while it is not running. */
   manager(): Manager | undefined;
   /** Null while the store is closed. */
   outbox(): Outbox | null;
+  /** Why the store is closed, if it has failed and has not opened again; else null. */
+  storeFailure(): string | null;
+  /** For how long no earlier boot of this node can have taken part in the cluster; 0 if that is not known. */
+  uptimeMs(): number;
   recordOf(ensemble: EnsembleName, peer: PeerId): PeerRecord | undefined;
   /** A leader's commit names a peer of this node that does not run. */
   invited(ensemble: EnsembleName, peer: PeerId): void;
@@ -120,14 +128,9 @@ export class Router {
   }
 
   open(): void {
-    const { bus, name } = this.#ports;
+    const { bus } = this.#ports;
     const on = (channel: Channel, handle: (batch: Batch) => void) => bus.subscribe(channel, handle);
-    this.#requests = [
-      on({ kind: "client", node: name }, (batch) => this.#fromClient(batch)),
-      on({ kind: "admin", node: name }, (batch) => this.#fromOperator(batch)),
-    ];
     this.#subscriptions = [
-      ...this.#requests,
       on({ kind: "gossip" }, (batch) => this.#fromManagers(batch)),
       on({ kind: "discover" }, (batch) => this.#fromLocator(batch)),
       on({ kind: "watch" }, (batch) => this.#fromInspector(batch)),
@@ -138,14 +141,22 @@ export class Router {
     ];
   }
 
-  /** Once it is known that no other process has this node's name. */
+  /**
+   * Subscribes under the node's name, once its store is open and no other process has that name. Until then NATS reports requests as undelivered,
+   * so their senders know that nothing was done.
+   */
   listenToNodes(): void {
     const { bus, name } = this.#ports;
-    this.#nodes ??= bus.subscribe({ kind: "peer", node: name }, (batch) => this.#fromNodes(batch));
+    if (this.#nodes !== null) return;
+    this.#nodes = bus.subscribe({ kind: "peer", node: name }, (batch) => this.#fromNodes(batch));
+    this.#requests = [
+      bus.subscribe({ kind: "client", node: name }, (batch) => this.#fromClient(batch)),
+      bus.subscribe({ kind: "admin", node: name }, (batch) => this.#fromOperator(batch)),
+    ];
   }
 
   close(): void {
-    for (const subscription of this.#subscriptions) subscription.close();
+    for (const subscription of [...this.#subscriptions, ...this.#requests]) subscription.close();
     this.#nodes?.close();
     this.#nodes = null;
     this.#subscriptions = [];
@@ -291,7 +302,8 @@ export class Router {
     }
     // PROTOCOL R9, HAZARDS P20: another boot may have executed it.
     if (request.boot !== boot) {
-      const answer = refused("UNKNOWN_OUTCOME", "the node was restarted since the request was made");
+      const value = new TextEncoder().encode(String(Math.floor(this.#ports.uptimeMs())));
+      const answer = { ...refused("UNKNOWN_OUTCOME", "the node was restarted since the request was made"), value };
       return this.#respond(asker, responseTo(request, answer, peer, this.#nodeTime()));
     }
     const admission = memory.admit(address, request);
@@ -351,7 +363,15 @@ export class Router {
 
   #respond(asker: Asker, response: ClientResponse): void {
     this.#ports.tracer.responded(asker.name, response);
-    this.#ports.outbox()?.replyEarly(asker.address, response);
+    const failure = this.#ports.storeFailure();
+    if (failure === null) return this.#ports.outbox()?.replyEarly(asker.address, response);
+    const isCaused = ["redirect", "UNAVAILABLE", "UNKNOWN_OUTCOME"].includes(response.code);
+    return this.#replyWithoutStore(asker.address, isCaused ? { ...response, message: failure } : response);
+  }
+
+  /** The outbox closes when the store fails. An answer that promises nothing about the disk can still leave. */
+  #replyWithoutStore(address: string, message: Message): void {
+    publishAll(this.#ports.bus, { kind: "reply", id: address }, [message], () => undefined);
   }
 
   #fromLocator(batch: Batch): void {
@@ -362,6 +382,8 @@ export class Router {
   }
 
   #located(address: string, message: Locate): void {
+    const reason = this.#ports.storeFailure();
+    if (reason !== null) return this.#replyWithoutStore(address, { type: "storeFailed", reason });
     this.#answer(address, message);
     const peer = message.ensemble === null ? undefined : this.#ports.peers.get(message.ensemble);
     if (peer === undefined || peer.status().serving) return;
@@ -376,7 +398,8 @@ export class Router {
     const asked = message.ensemble === null ? [...peers.hosts()] : [peers.get(message.ensemble)];
     const found = asked.flatMap((peer) => peer?.status() ?? []);
     const membership = this.#ports.manager()?.membership(message.ensemble) ?? null;
-    this.#ports.outbox()?.reply(address, {
+    // A client waits only 200 ms for the answers, which may be less than a write to disk takes.
+    this.#ports.outbox()?.replyEarly(address, {
       type: "located",
       id: message.id,
       node: name,
@@ -436,7 +459,10 @@ export class Router {
     this.#operating.add(key);
     const done = (code: AdminCode, text: string, result = ""): void => {
       this.#operating.delete(key);
-      this.#ports.outbox()?.reply(address, { type: "adminDone", id: message.id, code, message: text, result });
+      const reply = { type: "adminDone", id: message.id, code, message: text, result } as const;
+      const failure = this.#ports.storeFailure();
+      if (failure === null) this.#ports.outbox()?.reply(address, reply);
+      else this.#replyWithoutStore(address, { ...reply, code: "UNKNOWN_OUTCOME", message: failure });
     };
     this.#carryOut(message).then(
       (result) => done("ok", "", typeof result === "string" ? result : ""),
@@ -449,14 +475,14 @@ export class Router {
 
   /** @returns what the command answers, as JSON. */
   async #carryOut(message: AdminRequest): Promise<string | void> {
-    const { calls } = this.#ports;
+    const { calls, commands } = this.#ports;
     const { command, ensemble, node, add, remove, options, timeoutMs } = message;
     const call = { timeoutMs: Math.max(1, timeoutMs) };
     switch (command) {
       case "stepDown":
-        return this.#stepDown(ensemble);
+        return commands.stepDown(ensemble, call.timeoutMs);
       case "recover":
-        return this.#ports.peers.recover(ensemble);
+        return commands.recover(ensemble, call.timeoutMs);
       case "enable":
         return calls.enable(call);
       case "join":
@@ -481,14 +507,6 @@ export class Router {
           call,
         );
     }
-  }
-
-  #stepDown(ensemble: string): void {
-    const { name, peers } = this.#ports;
-    const peer = peers.get(ensemble);
-    if (peer === undefined) throw new QuorateError("NO_SUCH_ENSEMBLE", `${name} runs no peer of ${ensemble}`);
-    if (!peer.stepDown("asked by an operator"))
-      throw new QuorateError("UNAVAILABLE", `${name} does not lead ${ensemble}`);
   }
 }
 

@@ -51,6 +51,8 @@ export interface PeerToRun {
 export interface RunningNode extends QuorateNode {
   /** Resolves when storage is open and all peers have been started. @throws QuorateError LOCKED, CORRUPT, CONFIG, NOT_A_MEMBER. */
   start(): Promise<void>;
+  /** Whether the protocol trusts this node's peer (decision 0015). A status shows a peer as trusted only when it also has all its data. */
+  isTrusted(ensemble: EnsembleName): boolean;
   /** Settings may be changed at run time. @throws QuorateError CONFIG. */
   configure(settings: Partial<Settings>): void;
   /**

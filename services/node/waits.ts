@@ -9,6 +9,7 @@ import { onAbort } from "../client/abort.ts";
 import { checkName, checkOptions } from "../client/arguments.ts";
 import type { Manager } from "../manager/manager.ts";
 import type { PeerSet } from "./peer-set.ts";
+import { problemOf } from "./status.ts";
 import type { CallOptions } from "../client/public-types.ts";
 
 export interface NodeWaitPorts {
@@ -23,6 +24,8 @@ export interface NodeWaitPorts {
   isStopped(): boolean;
   /** Why the node cannot go on. */
   refusal(): QuorateError | null;
+  /** Why the store is closed, if it has failed; else null. */
+  storeFailure(): string | null;
 }
 
 export class NodeWaits {
@@ -77,7 +80,7 @@ export class NodeWaits {
       () => (manager()?.state ?? null) !== null,
       options,
       () => {
-        const reason = manager()?.status().waitsFor || "enable it, or let it join one";
+        const reason = this.#ports.storeFailure() ?? (manager()?.status().waitsFor || "enable it, or let it join one");
         return new QuorateError("UNAVAILABLE", `${name} is in no cluster yet: ${reason}`);
       },
     );
@@ -97,20 +100,25 @@ export class NodeWaits {
       const state = manager()?.state ?? null;
       return isFixed(ensemble) || (state !== null && ensembleNamed(state, ensemble) !== undefined);
     };
-    const isReady = (): boolean => {
-      const gate = peers.get(ensemble)?.gate;
-      return gate !== undefined && (gate.serving || gate.replicating);
+    const isReady = (): boolean => peers.get(ensemble)?.readiness === "ready";
+    const cause = (): string => {
+      const peer = peers.get(ensemble);
+      return (
+        this.#ports.storeFailure() ??
+        (peer && problemOf(peer)) ??
+        "it runs no peer here; is this node one of its members?"
+      );
     };
     const unknown = (): QuorateError =>
       new QuorateError("NO_SUCH_ENSEMBLE", `${name} holds no peer of an ensemble ${ensemble}`);
     checkOptions(options, 1);
     // A member may hear of it later.
-    if (!isKnown() && (manager()?.state ?? null) === null) throw unknown();
+    if (!isKnown() && (manager()?.state ?? null) === null && this.#ports.storeFailure() === null) throw unknown();
     await this.#unlessOver(isReady, options, (timeoutMs) =>
-      isKnown()
+      isKnown() || this.#ports.storeFailure() !== null
         ? new QuorateError(
             "UNAVAILABLE",
-            `ensemble ${ensemble} was not ready on ${name} within ${timeoutMs} ms; are its other nodes up?`,
+            `ensemble ${ensemble} was not ready on ${name} within ${timeoutMs} ms: ${cause()}`,
           )
         : unknown(),
     );

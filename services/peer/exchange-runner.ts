@@ -32,6 +32,8 @@ export interface ExchangeRunnerPorts {
   whenDurable(callback: () => void): void;
   /** A damaged object was fetched again. */
   repaired?(): void;
+  /** Objects have arrived from another member. */
+  fetched?(objects: readonly StoredObject[]): void;
   complete(job: number): void;
   failed(job: number, reason: string): void;
   damaged(reason: string): void;
@@ -275,6 +277,7 @@ export class ExchangeRunner {
       if (isDamaged) this.#ports.repaired?.();
       if (isDamaged || this.#isWanted(object)) this.#ports.objects.replace(object);
     }
+    if (objects.length > 0) this.#ports.fetched?.(objects);
     const keys = objects.map((object) => object.key);
     return this.#ports.whenDurable(() => {
       if (isRunning()) this.#running?.actor.send({ type: "stored", keys });

@@ -6,6 +6,7 @@ import type { Settings } from "#machines/protocol/settings";
 import type { ModifierTable } from "../kv/modifiers.ts";
 import type { PageCache } from "../list/page-cache.ts";
 import type { Liveness } from "../liveness/beats.ts";
+import type { ByteBudget } from "../runtime/byte-budget.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { Pacer } from "../runtime/pacer.ts";
@@ -23,6 +24,7 @@ export interface PeerHostOptions {
   readonly liveness: Liveness;
   readonly elections: ElectionQueue;
   readonly pages: PageCache;
+  readonly budget: ByteBudget;
   /** Runs the work of key indexes that nobody waits for. */
   readonly background?: Pacer<() => void>;
   readonly storage: Storage;
@@ -31,6 +33,8 @@ export interface PeerHostOptions {
   readonly metrics: Pick<Metrics, "elections" | "damages" | "repairs" | "quorumRounds">;
   /** The store found damage or a lost tail: whatever the record says, this peer's objects are not to be trusted. */
   readonly distrusted: string | null;
+  /** An operator has just declared this peer's data the truth: it checks the data, and stays trusted. */
+  readonly isRecovered?: boolean;
   /** Request ids count up from here; the host uses 2^44 of them. */
   readonly firstReq: number;
   readonly seed: number;
@@ -41,7 +45,7 @@ export interface PeerHostOptions {
   uses(feature: string): boolean;
   settings(): Settings;
   crashed(error: unknown): void;
-  /** The peer's state, leader or epoch changed. */
+  /** The peer's state, leader, epoch or readiness changed. */
   changed(): void;
   /** The peer has learned that it is a member no more, and has stopped. Its record stays: it must not forget its promises. */
   removed(): void;

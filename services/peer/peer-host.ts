@@ -18,13 +18,13 @@ import type {
   PeerContext,
   PeerEvent,
 } from "#machines/peer/types";
-import { initialFact, noPromise, type Fact, type PeerRecord } from "#machines/protocol/fact";
+import { initialFact, membersOf, noPromise, type Fact, type PeerRecord } from "#machines/protocol/fact";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { ClientRequest, PeerMessage, PeerStatus, Reply, ReplyBody } from "#machines/protocol/messages";
 import type { Clock, DamageReport } from "#machines/protocol/ports";
 import type { ExchangeAsk } from "#machines/exchange/types";
 import { castAll } from "#machines/protocol/quorum-messaging";
-import type { Settings } from "#machines/protocol/settings";
+import { drainTimeoutMs, type Settings } from "#machines/protocol/settings";
 import { dataViews, type ViewChange } from "#machines/protocol/views";
 import { hosted, makeChart } from "../runtime/actors.ts";
 import { closedGate, gateOf, hasMoved, type Gate } from "../kv/gate.ts";
@@ -40,7 +40,10 @@ import { guardedClock } from "./guarded-clock.ts";
 import { MemberChanges, type MembersOutcome } from "./member-changes.ts";
 import { PeerObjects } from "./objects.ts";
 import { PeerBeats } from "./carried.ts";
-import { restoreSegments } from "./repair.ts";
+import { CopyProgress } from "./copy-progress.ts";
+import { PeerDamage } from "./damage.ts";
+import { isComplete, readinessOf, type Readiness } from "./readiness.ts";
+import { PeerTimeouts } from "./timeouts.ts";
 import { peerDelays } from "./ticks.ts";
 import { offlineNack } from "./offline.ts";
 
@@ -67,11 +70,15 @@ export class PeerHost {
   readonly #unfollow: (() => void)[] = [];
   readonly #replica: ReplicaPorts;
   readonly #beats: PeerBeats;
-  /** Known damage: the tree names these objects, and they fail their checksums. */
-  readonly #damagedKeys = new Set<string>();
+  readonly #damage: PeerDamage;
+  readonly #copy: CopyProgress;
+  readonly #timeouts: PeerTimeouts;
   readonly #changes = new MemberChanges(() => this.#gate.leader);
   #kv: KvLeader | null = null;
   #gate: Gate = closedGate;
+  #readiness: Readiness = "checking";
+  /** An operator has declared this peer's data the truth. Its next check of the data costs no trust, whatever it finds. */
+  #isRecovering: boolean;
   #saved: PeerRecord | null = null;
   /** The exchange that the chart waits for; none once it has cancelled it. */
   #wantedJob: number | null = null;
@@ -93,6 +100,17 @@ export class PeerHost {
     this.label = peerLabel(ensemble, self);
     this.#nextKvReq = options.firstReq + kvReqs;
     this.#objects = new PeerObjects(ensemble, storage, outbox, clock, options.background);
+    this.#isRecovering = options.isRecovered === true;
+    this.#timeouts = new PeerTimeouts({ clock, settings: options.settings, writeMs: () => outbox.writeMs });
+    this.#copy = new CopyProgress(this.label, clock, options.log);
+    this.#damage = new PeerDamage({
+      ...{ label: this.label, clock, objects: this.#objects, log: options.log, metrics: options.metrics },
+      leader: () => (this.#gate.serving ? this.#kv : null),
+      hasOtherMembers: () => membersOf(this.context.fact.views).length > 1,
+      fetchTimeoutMs: () => drainTimeoutMs(this.timeouts),
+      send: (event) => this.#send(event),
+      changed: () => this.#noteReadiness() && options.changed(),
+    });
     this.#lease = new Lease(clock, () => this.#beats.renew(this.#lease));
     this.#beats = new PeerBeats({
       liveness: options.liveness,
@@ -111,8 +129,8 @@ export class PeerHost {
       objects: this.#objects,
       gate: () => this.#gate,
       reply: (to, req, body) => this.#reply(to, req, this.#gate.epoch, body),
-      damaged: (reason) => this.#foundDamage(reason),
-      damagedKey: (key, what) => this.#damagedKey(key, what),
+      damaged: (reason) => this.#damage.foundInTree(reason),
+      damagedKey: (key, what) => this.#damage.foundByReplica(key, what),
       maxReplyBytes: () => options.maxReplyBytes(),
     };
   }
@@ -137,7 +155,8 @@ export class PeerHost {
   }
 
   status(): PeerStatus {
-    const { epoch, leader, trusted, state } = this.#gate;
+    const { epoch, leader, state } = this.#gate;
+    const trusted = isComplete(this.#readiness);
     const serving = this.#gate.serving && this.#kv?.isDraining !== true;
     const { ensemble, self: peer } = this;
     return { ensemble, peer, state, epoch, leader, trusted, serving, views: this.context.fact.views };
@@ -153,6 +172,16 @@ export class PeerHost {
 
   get gate(): Gate {
     return this.#gate;
+  }
+
+  /** A leader that drains serves nobody, although its chart has not left `leading` yet. */
+  get readiness(): Readiness {
+    return this.#kv?.isDraining === true ? "leaderless" : this.#readiness;
+  }
+
+  /** The settings, with the timeouts that apply to this peer now. */
+  get timeouts(): Settings {
+    return this.#timeouts.current();
   }
 
   /** The successor a leader would name; empty when there is nobody else. */
@@ -278,7 +307,7 @@ export class PeerHost {
         // Not within the chart's own step.
         notifyRemoved: () => this.#clock.defer(() => options.removed()),
       },
-      delays: peerDelays(this.#clock, options.elections),
+      delays: peerDelays(this.#clock, options.elections, () => this.timeouts),
     });
     return makeChart(machine, {
       id: `peer:${this.label}`,
@@ -328,9 +357,19 @@ export class PeerHost {
     this.#kv?.changeViews(dataViews(fact, leadership.committedSeq));
     if (this.#kv === null) this.#previousEpoch = fact.epoch;
     else this.#beats.lead(snapshot.context);
-    if (!hasMoved(before, this.#gate)) return;
+    this.#timeouts.observe(snapshot.context, this.#gate.replicating && !this.#gate.exchanging);
+    this.#damage.fetchAsLeader();
+    if (!this.#noteReadiness() && !hasMoved(before, this.#gate)) return;
     this.#options.elections.moved(this.#beats, this.#gate.state, this.#gate.serving);
     this.#options.changed();
+  }
+
+  /** @returns whether the readiness has changed. */
+  #noteReadiness(): boolean {
+    const before = this.#readiness;
+    const [hasUnfinishedCopy, isFetchingDamage] = [this.#copy.isUnfinished, this.#damage.isRepairing];
+    this.#readiness = readinessOf({ gate: this.#gate, context: this.context, hasUnfinishedCopy, isFetchingDamage });
+    return this.#readiness !== before;
   }
 
   /**
@@ -349,7 +388,7 @@ export class PeerHost {
     this.#send({ type: "ready", record: distrusted === null ? record : { ...record, trusted: false } });
     const isChecked =
       found !== undefined && (settings().treeValidation === "always" || storage.hasDamage?.(this.ensemble) === true);
-    if (distrusted !== null || found?.trusted === false || isChecked)
+    if (distrusted !== null || found?.trusted === false || isChecked || this.#isRecovering)
       this.#send({ type: "treeCorrupted", reason: distrusted ?? "checked at the start" });
   }
 
@@ -381,7 +420,11 @@ export class PeerHost {
     const { firstReq, clock } = this.#options;
     if (req >= firstReq + kvReqs) this.#kv?.reply(from, req, epoch, body);
     else if (req >= firstReq + exchangeReqs) this.#exchange.reply(from, req, epoch, body);
-    else this.#send({ type: "reply", from, req, epoch, body, at: clock.now() });
+    else {
+      const sent = this.#gate.state === "probe" ? this.#sentAt.find((round) => round.req === req) : undefined;
+      if (sent?.ask.type === "probe") this.#timeouts.probeAnswered(clock.now() - sent.at.now);
+      this.#send({ type: "reply", from, req, epoch, body, at: clock.now() });
+    }
   }
 
   // ------------------------------------------------------------------------------------------------------- its effects
@@ -394,13 +437,14 @@ export class PeerHost {
       epoch,
       previousEpoch: this.#previousEpoch,
       pages: this.#options.pages,
+      budget: this.#options.budget,
       views: dataViews(context.fact, context.leadership.committedSeq),
       knowsViews: (peer) => holdsViews(this.context, peer),
       clock: this.#clock,
       lease: this.#lease,
       objects: this.#objects,
       modifiers: this.#options.modifiers,
-      settings: () => this.#options.settings(),
+      settings: () => this.timeouts,
       maxReplyBytes: () => this.#options.maxReplyBytes(),
       nextReq: () => {
         metrics.quorumRounds += 1;
@@ -413,8 +457,8 @@ export class PeerHost {
       isSettled: () => this.#gate.serving && isStable(this.context),
       isCopiedByAll: () => isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
       reaped: (count) => this.#options.log.write("debug", "reaped tombstones", { peer: this.label, count }),
-      treeDamaged: (reason) => this.#foundDamage(reason),
-      objectDamaged: (key, what) => this.#foundDamage(`object ${JSON.stringify(key)}: ${what}`, true),
+      treeDamaged: (reason) => this.#damage.foundInTree(reason),
+      objectDamaged: (key, what) => this.#damage.foundByRead(key, what),
       repaired: () => void (metrics.repairs += 1),
       ...leaderMessages(outbox, this.ensemble, this.self, epoch),
     });
@@ -451,21 +495,25 @@ export class PeerHost {
         label: this.label,
         clock: this.#clock,
         objects: this.#objects,
-        damagedKeys: this.#damagedKeys,
+        damagedKeys: this.#damage.keys,
         tracer: options.tracer,
-        timeoutMs: () => options.settings().exchangeTimeoutMs,
+        timeoutMs: () => this.timeouts.exchangeTimeoutMs,
         ask: (params: ExchangeAsk) => {
           for (const to of params.to)
             options.outbox.send({ ensemble: this.ensemble, from: this.self, to, req: params.req, ...params.ask });
         },
         whenDurable: (callback) => this.#whenDurable(callback),
         repaired: () => void (options.metrics.repairs += 1),
-        complete: (job) => this.#send({ type: "exchangeComplete", job }),
+        fetched: (objects) => this.#copy.fetched(objects),
+        complete: (job) => {
+          this.#copy.finished();
+          this.#send({ type: "exchangeComplete", job });
+        },
         failed: (job, reason) => {
           options.log.write("debug", "exchange failed", { peer: this.label, reason });
           this.#send({ type: "exchangeFailed", job, reason });
         },
-        damaged: (reason) => this.#foundDamage(reason),
+        damaged: (reason) => this.#damage.foundInTree(reason),
         crashed: (error) => this.#crash(error),
       },
       options.firstReq + exchangeReqs,
@@ -498,26 +546,10 @@ export class PeerHost {
 
   #restore(job: number, report: DamageReport): void {
     if (this.#gate.state !== "repair" || this.context.job !== job) return;
-    restoreSegments(this.#objects, report, this.#options.log, this.label);
-    this.#options.metrics.damages += report.keys.length + report.segments.length;
-    this.#options.metrics.repairs += report.segments.length;
-    for (const key of report.keys) this.#damagedKeys.add(key);
-    this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole: report.isWhole }));
-  }
-
-  /** An object is damaged here. A leader fetches it from others without stepping down (HAZARDS P11), a follower from its leader. */
-  #damagedKey(key: string, what: string): void {
-    if (this.#kv !== null && this.#gate.serving) return this.#kv.repairKey(key);
-    this.#foundDamage(`object ${JSON.stringify(key)}: ${what}`, true);
-    this.#damagedKeys.add(key);
-    return this.#send({ type: "objectsDamaged" });
-  }
-
-  /** Logs and counts damage. Unless a read repairs it, this peer distrusts its data until it has compared it. */
-  #foundDamage(reason: string, repairsItself = false): void {
-    this.#options.metrics.damages += 1;
-    this.#options.log.write("warn", "damage found", { peer: this.label, what: reason });
-    if (!repairsItself) this.#send({ type: "treeCorrupted", reason });
+    this.#damage.restore(report);
+    const isWhole = report.isWhole || this.#isRecovering;
+    this.#isRecovering = false;
+    this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole }));
   }
 
   #crash(error: unknown): void {
@@ -533,6 +565,7 @@ export class PeerHost {
     this.#resign();
     this.#objects.index.close();
     this.#changes.close();
+    this.#damage.close();
     this.#leaseActor.stop();
     this.#actor.stop();
     this.#beats.close();

@@ -2,8 +2,10 @@
  * When a leader's next tick is. All leaders of a node tick at the same moments, so that what they send is one message for each
  * other node, and not one for each ensemble: of many ensembles at rest that is most of the cost.
  */
+import { electionDelayMs } from "#machines/peer/context";
 import type { PeerContext } from "#machines/peer/types";
 import type { Clock } from "#machines/protocol/ports";
+import { drainTimeoutMs, type Settings } from "#machines/protocol/settings";
 import type { ElectionQueue } from "./election-queue.ts";
 
 /** A timer may fire a moment early, and its tick must not come again at once. */
@@ -15,12 +17,26 @@ export function pauseUntilTick(nowMs: number, tickMs: number): number {
   return left < tickMs * leastShare ? left + tickMs : left;
 }
 
-/** The delays of a peer's chart that depend on its node. */
-export function peerDelays(clock: Clock, elections: ElectionQueue) {
-  type Args = { readonly context: PeerContext };
+type DelayArgs = { readonly context: PeerContext };
+
+/**
+ * The delays of a peer's chart that depend on its node.
+ * @param timeouts gives the settings with the timeouts that apply now (timeouts.ts).
+ */
+export function peerDelays(
+  clock: Clock,
+  elections: ElectionQueue,
+  timeouts: () => Settings,
+): Record<string, (args: DelayArgs) => number> {
   return {
-    probeDelay: ({ context }: Args) => elections.probeDelayMs(context.settings.probeDelayMs),
-    tick: ({ context: { settings } }: Args) =>
+    probeDelay: ({ context }) => elections.probeDelayMs(context.settings.probeDelayMs),
+    tick: ({ context: { settings } }) =>
       pauseUntilTick(clock.now(), settings.tickMs) + (elections.isCrowded ? settings.tickMs : 0),
+    quorumTimeout: () => timeouts().quorumTimeoutMs,
+    electionTimeout: ({ context }) => electionDelayMs({ ...context, settings: timeouts() }),
+    prefollowTimeout: () => timeouts().prefollowTimeoutMs,
+    followerTimeout: () => timeouts().followerTimeoutMs,
+    drainTimeout: () => drainTimeoutMs(timeouts()),
+    changeTimeout: () => timeouts().changeTimeoutMs,
   };
 }

@@ -69,26 +69,29 @@ export class Metrics {
     } else if (isTimed(op)) (isWriteOp(op) ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
   }
 
-  /** @returns what is to be called when the write to disk that begins now has ended. */
-  storing(): () => void {
-    const sinceMs = this.#clock.now();
-    return () => {
-      const nowMs = this.#clock.now();
-      this.#disk.add(nowMs - sinceMs);
-      if (nowMs - sinceMs < slowDiskMs || nowMs - this.#slowAtMs < quietMs) return;
-      this.#slowAtMs = nowMs;
-      this.#log.write("info", `the disk is slow: a write took ${Math.round(nowMs - sinceMs)} ms`);
-    };
+  /** A write to disk has ended. */
+  stored(durationMs: number): void {
+    this.#disk.add(durationMs);
+    if (durationMs < slowDiskMs || this.#clock.now() - this.#slowAtMs < quietMs) return;
+    this.#slowAtMs = this.#clock.now();
+    this.#log.write("info", `the disk is slow: a write took ${Math.round(durationMs)} ms`);
   }
 
-  /** @param bytes what the connection to NATS has carried. */
-  show(status: NodeStatus, bytes: { readonly sent: number; readonly received: number }): string {
+  /**
+   * @param bytes what the connection to NATS has carried.
+   * @param copying the number of ensembles whose data this node does not have in full.
+   */
+  show(status: NodeStatus, bytes: { readonly sent: number; readonly received: number }, copying = 0): string {
     this.#isMeasuring = true;
     const { peers, problems, connected, refused } = status;
     const leading = peers.filter(({ serving }) => serving).length;
     const following = peers.filter(({ state }) => state === "following").length;
     return [
-      gauge("quorate_ready", "1 if the node serves all its data, else 0.", Number(problems.length === 0)),
+      gauge(
+        "quorate_ready",
+        "1 if the node has all its data and could take over, else 0.",
+        Number(problems.length === 0),
+      ),
       gauge("quorate_connected", "1 if the node is connected to NATS, else 0.", Number(connected)),
       gauge("quorate_ensembles_leading", "Ensembles that this node leads.", leading),
       gauge("quorate_ensembles_following", "Ensembles that this node follows.", following),
@@ -97,11 +100,7 @@ export class Metrics {
         "Ensembles of this node that have no leader here.",
         peers.length - leading - following,
       ),
-      gauge(
-        "quorate_ensembles_copying",
-        "Ensembles whose data this node does not have in full yet.",
-        peers.filter(({ trusted }) => !trusted).length,
-      ),
+      gauge("quorate_ensembles_copying", "Ensembles whose data this node does not have in full yet.", copying),
       counter("quorate_elections_total", "How often this node has begun to lead an ensemble.", this.elections),
       counter("quorate_quorum_rounds_total", "How often its leaders have asked a quorum.", this.quorumRounds),
       counter("quorate_connection_losses_total", "Losses of the connection to NATS.", this.connectionLosses),

@@ -16,6 +16,7 @@ import type { PeerRecord } from "#machines/protocol/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Bus, Channel, Clock, Storage, WriteBatch } from "#machines/protocol/ports";
+import { DiskLatency } from "./disk-latency.ts";
 import { type OnSent, publishAll, push } from "./publish.ts";
 
 /** So much leaves before the end of its turn. Its receivers then work while this node does, and need no large buffers. */
@@ -91,8 +92,7 @@ function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
 
 /** Measures writes to disk. */
 interface WriteTimes {
-  /** @returns what is called when this write has ended. */
-  storing(): () => void;
+  stored(durationMs: number): void;
 }
 
 export interface OutboxOptions {
@@ -111,6 +111,7 @@ export interface OutboxOptions {
 
 export class Outbox {
   readonly #options: OutboxOptions;
+  readonly #latency = new DiskLatency();
   #turn: OutboxTurn = emptyTurn();
   #early = new Map<NodeName, PeerMessage[]>();
   #earlyReplies = new Map<string, Message[]>();
@@ -214,6 +215,11 @@ export class Outbox {
     return this.#written;
   }
 
+  /** The expected duration of a durable write. */
+  get writeMs(): number {
+    return this.#latency.estimateMs;
+  }
+
   /** Runs when everything collected so far is durable. */
   whenDurable(callback: () => void): void {
     this.#turn.durable.push(callback);
@@ -313,10 +319,12 @@ export class Outbox {
 
   /** A store that throws at the call has failed like one that rejects. */
   async #commit(turn: OutboxTurn): Promise<void> {
-    const { storage, metrics } = this.#options;
-    const stored = metrics?.storing();
+    const { storage, clock, metrics } = this.#options;
+    const sinceMs = clock.now();
     await storage.commit(toBatch(turn, this.#options.mayUseValueLog?.() === true));
-    stored?.();
+    const durationMs = clock.now() - sinceMs;
+    this.#latency.record(durationMs);
+    metrics?.stored(durationMs);
   }
 
   #release(turn: OutboxTurn): void {

@@ -17,17 +17,17 @@ export interface ServiceWitness {
   found(violation: Violation): void;
 }
 
-/** No ensemble with a quorum is without service for longer than this. */
-const serviceWithinMs = 10_000;
-
 export class ServiceJudge {
   readonly #witness: ServiceWitness;
+  readonly #withinMs: number;
   /** Since when each ensemble has a quorum, and is not served. */
   readonly #waitingSince = new Map<EnsembleName, number>();
   /** The longest time without service that any ensemble with a quorum has seen. */
   longestMs = 0;
 
-  constructor(witness: ServiceWitness) {
+  /** @param withinMs no ensemble with a quorum is without service for longer than this. */
+  constructor(witness: ServiceWitness, withinMs = 10_000) {
+    this.#withinMs = withinMs;
     this.#witness = witness;
   }
 
@@ -48,7 +48,7 @@ export class ServiceJudge {
       const sinceMs = this.#waitingSince.get(ensemble) ?? atMs;
       this.#waitingSince.set(ensemble, sinceMs);
       this.longestMs = Math.max(this.longestMs, atMs - sinceMs);
-      if (atMs - sinceMs <= serviceWithinMs) continue;
+      if (atMs - sinceMs <= this.#withinMs) continue;
       this.#waitingSince.set(ensemble, atMs);
       const what = `${ensemble} has had a quorum since ${sinceMs.toFixed(0)} ms, and no leader that serves: ${witness.describe(ensemble)}`;
       witness.found({ judge: "service", what, atMs });

@@ -11,6 +11,7 @@ import { treeHeight } from "#machines/protocol/tree";
 import type { ViewChange } from "#machines/protocol/views";
 import type { AskParams, AnswerParams } from "#machines/peer/types";
 import type { Sut, Wanted, PlanStep } from "#coverage/coverage";
+import { ByteBudget } from "#services/runtime/byte-budget";
 import { PageCache } from "#services/list/page-cache";
 import { bucketOf, Buckets, textOf } from "#services/liveness/commit-sums";
 import { Liveness } from "#services/liveness/beats";
@@ -208,6 +209,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
       liveness.open();
       const host = new PeerHost({
         pages: new PageCache(),
+        budget: new ByteBudget(),
         ensemble: "demo",
         self: "a",
         members,

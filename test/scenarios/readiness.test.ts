@@ -40,3 +40,20 @@ test("a node that the others do not reach is not ready, and they stay so", async
   s.cluster.network.heal();
   await s.until("all are ready", () => s.cluster.nodeNames.every((name) => problems(s, name).length === 0));
 });
+
+test("a leader with known damage is not ready, and fetches the object without a client's read", async () => {
+  const s = await begin("readiness: damage");
+  const alice = s.client(200);
+  await alice.put("k", "v");
+  await s.wait(100);
+  const leader = await s.leader();
+  s.cluster.host(leader).disk.rot("demo", "k");
+  const others = s.cluster.nodeNames.filter((name) => name !== leader);
+  for (const name of others) s.cluster.pause(name, "pause");
+  void alice.ensemble.get("k", { timeoutMs: 20 }).catch(() => undefined);
+  await s.until("it says so", () => problems(s, leader).join().includes("fetches damaged objects"), 100);
+  await s.wait(100);
+  for (const name of others) s.cluster.resume(name);
+  await s.until("it is ready", () => problems(s, leader).length === 0);
+  expect(s.cluster.ballotAt(leader, "demo", "k")).not.toBeNull();
+});

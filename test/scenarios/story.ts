@@ -106,7 +106,7 @@ export class Story {
   }
 
   isTrusted(name: NodeName): boolean {
-    return this.cluster.node(name)?.status().peers[0]?.trusted ?? false;
+    return this.cluster.node(name)?.isTrusted(ensembleName) ?? false;
   }
 
   stateOf(name: NodeName): string {

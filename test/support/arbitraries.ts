@@ -264,6 +264,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
   handover: record({ type: constant("handover"), ...header, epoch: count, successor: peerOrEmpty }),
   reply: record({ type: constant("reply"), ...round, epoch: count, body: replyBody }),
   beat: record({ type: constant("beat"), number: count, sums: bytesOf(beatBuckets * beatSumBytes) }),
+  storeFailed: record({ type: constant("storeFailed"), reason: name }),
   lockGranted: record({
     type: constant("lockGranted"),
     ensemble: name,

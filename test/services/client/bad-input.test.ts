@@ -177,7 +177,7 @@ const others = {
   node: ["name", "status", "metrics", "whenRemoved", "stop"],
 } as const;
 
-const nodeCalls = new Set(["start", "configure", "want", "changeMembers", "constructor"]);
+const nodeCalls = new Set(["start", "configure", "isTrusted", "want", "changeMembers", "constructor"]);
 
 let cluster: TestCluster;
 let client: QuorateClient;

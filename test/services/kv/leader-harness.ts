@@ -3,6 +3,7 @@ import type { PeerId } from "#machines/protocol/identifiers";
 import type { ClientOp, ClientRequest, ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
+import { ByteBudget } from "#services/runtime/byte-budget";
 import { PageCache } from "#services/list/page-cache";
 import type { Answer } from "#services/kv/answers";
 import { KvLeader } from "#services/kv/leader";
@@ -59,6 +60,7 @@ export class LeaderHarness {
     this.objects = new PeerObjects("demo", this.storage, outbox, this.clock);
     this.leader = new KvLeader({
       pages: new PageCache(),
+      budget: new ByteBudget(),
       previousEpoch: leaderEpoch - 1,
       self: "a",
       epoch: leaderEpoch,

@@ -58,9 +58,9 @@ it("large answers are not kept", () => {
   expect(memory.admit("c", write(2, 0)).kind).toBe("ignore");
 });
 
-it("a quota is of each user, and full again after a while or when requests end", () => {
+it("a quota is of each user, and full again after a while or when requests end", async () => {
   const time = new Time();
-  const quota = new Quota(time.clock);
+  const quota = new Quota({ ...time.clock, defer: (run) => run() }, () => Promise.resolve());
   const value = new Uint8Array(32 * 1024 * 1024);
   const peer = {};
   const ends = [quota.begin(peer, "eve", value), quota.begin(peer, "eve", value)];
@@ -70,7 +70,11 @@ it("a quota is of each user, and full again after a while or when requests end",
   ends[0]?.();
   expect(quota.begin(peer, "eve", value)).not.toBeNull();
 
-  const answered = Array.from({ length: 4 }, () => quota.mayAnswer("eve", value));
+  const answered = [];
+  for (let n = 0; n < 4; n += 1) {
+    answered.push(quota.mayAnswer("eve", value));
+    await Promise.resolve();
+  }
   expect(answered).toEqual([true, true, false, false]);
   const located = Array.from({ length: 3000 }, () => quota.mayLocate("eve")).filter(Boolean);
   expect(located).toHaveLength(1000);
@@ -81,7 +85,7 @@ it("a quota is of each user, and full again after a while or when requests end",
 
 it("a user who keeps a node busy is refused for a moment, if others ask for something too", () => {
   const time = new Time();
-  const quota = new Quota(time.clock);
+  const quota = new Quota(time.clock, () => Promise.resolve());
   quota.worked("eve", 80);
   expect(quota.begin({}, "eve", null)).not.toBeNull();
   quota.worked("alice", 1);

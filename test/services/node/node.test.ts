@@ -40,7 +40,7 @@ describe("a cluster", () => {
     expect(textOf(await cluster.request({ op: "get" }))).toBe("v");
     const [again] = cluster.start([leader.name]);
     await cluster.until(() => cluster.states()[leader.name] === "following");
-    expect(again?.node.status().peers[0]?.trusted).toBe(true);
+    expect(again?.node.isTrusted("demo")).toBe(true);
   });
 
   it("hands over when its leader stops: another serves sooner than a lease takes", async () => {

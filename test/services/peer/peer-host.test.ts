@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { ClientRequest, PeerMessage, Reply } from "#machines/protocol/messages";
 import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
+import { ByteBudget } from "#services/runtime/byte-budget";
 import { PageCache } from "#services/list/page-cache";
 import type { Answer } from "#services/kv/answers";
 import { Liveness } from "#services/liveness/beats";
@@ -53,6 +54,7 @@ class HostHarness {
     });
     this.host = new PeerHost({
       pages: new PageCache(),
+      budget: new ByteBudget(),
       modifiers: new Map(),
       uses: () => true,
       elections: new ElectionQueue(this.clock, { below: () => 0 }),
@@ -321,7 +323,7 @@ describe("a damaged object (P9, P11)", () => {
     const sent = await x.receive({ type: "fetch", epoch: 5, keys: ["k"] });
     expect(x.bodies(sent)).toMatchObject([{ missing: ["k"] }]);
     expect(sent.filter(({ type }) => type === "exchange").map(({ to }) => to)).toEqual(["b"]);
-    expect([x.state, x.host.status().trusted]).toEqual(["following", true]);
+    expect([x.state, x.host.gate.trusted]).toEqual(["following", true]);
   });
 
   it.each([

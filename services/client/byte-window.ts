@@ -1,0 +1,88 @@
+/**
+ * Limits the bytes that a client has in flight to each node. A leader's heartbeats share its connection with the values, so a burst of large
+ * values would delay them until its followers elect another leader.
+ *
+ * Small requests, such as the renewal of a session, pass the waiting ones, unless one of those has the same key.
+ */
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { ClientOperation } from "./operation.ts";
+
+/** A request is sent while fewer bytes than this are in flight, so a value of any size fits. */
+export const maxInFlightBytes = 4 * 1024 * 1024;
+/** Smaller requests are limited by their number alone. */
+const smallBytes = 1024;
+
+interface NodeWindow {
+  inFlightBytes: number;
+  /** The size that the next read is expected to return. It follows large responses at once, and small ones gradually. */
+  readBytes: number;
+  readonly waiting: Set<ClientOperation>;
+}
+
+export class ByteWindow {
+  readonly #nodes = new Map<NodeName, NodeWindow>();
+  /** The number of waiting operations for each key. Equal keys of different ensembles share a count. */
+  readonly #waitingKeys = new Map<string, number>();
+
+  get hasWaiting(): boolean {
+    return this.#waitingKeys.size > 0;
+  }
+
+  /** @returns whether the operation has to wait. `takeAdmitted` yields it later. */
+  holds(node: NodeName, operation: ClientOperation): boolean {
+    const { key } = operation.command;
+    const before = this.hasWaiting ? (this.#waitingKeys.get(key) ?? 0) : 0;
+    if (before === 0 && this.#costOf(node, operation) === 0) return false;
+    const window = this.#windowOf(node);
+    if (window.waiting.size === 0 && window.inFlightBytes < maxInFlightBytes) return false;
+    window.waiting.add(operation);
+    this.#waitingKeys.set(key, before + 1);
+    return true;
+  }
+
+  /** Yields waiting operations in order while they fit. The caller charges each one before it takes the next. */
+  *takeAdmitted(): Generator<ClientOperation> {
+    for (const window of this.#nodes.values()) {
+      for (const operation of window.waiting) {
+        if (window.inFlightBytes >= maxInFlightBytes) break;
+        window.waiting.delete(operation);
+        const { key } = operation.command;
+        const left = (this.#waitingKeys.get(key) ?? 0) - 1;
+        if (left > 0) this.#waitingKeys.set(key, left);
+        else this.#waitingKeys.delete(key);
+        yield operation;
+      }
+    }
+  }
+
+  /** A request is sent. @returns the bytes to pass to `release` when it has ended. */
+  charge(node: NodeName, operation: ClientOperation): number {
+    const bytes = this.#costOf(node, operation);
+    if (bytes > 0) this.#windowOf(node).inFlightBytes += bytes;
+    return bytes;
+  }
+
+  release(node: NodeName, bytes: number): void {
+    if (bytes > 0) this.#windowOf(node).inFlightBytes -= bytes;
+  }
+
+  /** A response has carried a value of this size. */
+  received(node: NodeName, bytes: number): void {
+    const window = bytes > smallBytes ? this.#windowOf(node) : this.#nodes.get(node);
+    if (window !== undefined) window.readBytes = Math.max(bytes, Math.floor((7 * window.readBytes) / 8));
+  }
+
+  #costOf(node: NodeName, { command: { op, value } }: ClientOperation): number {
+    const bytes = op === "get" || op === "list" ? (this.#nodes.get(node)?.readBytes ?? 0) : (value?.length ?? 0);
+    return bytes > smallBytes && op !== "renew" ? bytes : 0;
+  }
+
+  #windowOf(node: NodeName): NodeWindow {
+    let window = this.#nodes.get(node);
+    if (window === undefined) {
+      window = { inFlightBytes: 0, readBytes: 0, waiting: new Set() };
+      this.#nodes.set(node, window);
+    }
+    return window;
+  }
+}

@@ -1,0 +1,28 @@
+/** Remembers which nodes have reported a failed store, so that an error can name that cause. */
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { Clock } from "#machines/protocol/ports";
+
+/** A node whose disk stays full opens its store again and again. Between two failures it answers like a node that is starting. */
+const rememberedMs = 5000;
+const maxNodes = 64;
+
+export class StoreFailures {
+  readonly #clock: Clock;
+  readonly #reports = new Map<NodeName, { readonly reason: string; readonly atMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  note(node: NodeName, reason: string): void {
+    if (this.#reports.size >= maxNodes && !this.#reports.has(node)) this.#reports.clear();
+    this.#reports.set(node, { reason, atMs: this.#clock.now() });
+  }
+
+  /** The recent reports as one text; null if there is none. */
+  describe(): string | null {
+    const sinceMs = this.#clock.now() - rememberedMs;
+    const recent = [...this.#reports.values()].filter(({ atMs }) => atMs >= sinceMs);
+    return recent.length === 0 ? null : recent.map(({ reason }) => reason).join("; ");
+  }
+}

@@ -1,0 +1,43 @@
+/**
+ * The one definition of "ready": this peer could take over, so an operator may stop or replace another member. `/ready`, `node.ready()`,
+ * `status().problems`, the `trusted` field of a status and the metrics all derive from it.
+ */
+import type { PeerContext } from "#machines/peer/types";
+import { isMember } from "#machines/protocol/fact";
+import { stageOf } from "#machines/protocol/views";
+import type { Gate } from "../kv/gate.ts";
+
+export type Readiness =
+  | "ready"
+  /** The peer reads and verifies its stored data. */
+  | "checking"
+  /** The peer lacks data, or has not finished the comparison with its leader. */
+  | "copying"
+  /** The peer has its data, but neither serves nor follows a leader. */
+  | "leaderless"
+  /** The peer fetches damaged objects from other members. */
+  | "repairing"
+  /** A change of the ensemble's members is under way. */
+  | "changing";
+
+export interface PeerProgress {
+  readonly gate: Gate;
+  readonly context: PeerContext;
+  /** A copy has fetched objects, and has not finished. That stays so if its leader is lost. */
+  readonly hasUnfinishedCopy: boolean;
+  readonly isFetchingDamage: boolean;
+}
+
+export function readinessOf({ gate, context, hasUnfinishedCopy, isFetchingDamage }: PeerProgress): Readiness {
+  if (gate.state === "setup" || gate.state === "repair") return "checking";
+  if (!gate.trusted || hasUnfinishedCopy || (gate.replicating && gate.exchanging)) return "copying";
+  // A new peer is trusted while it is empty, because it has acknowledged nothing (decision 0015).
+  if (!gate.serving && !gate.replicating) return isMember(context.self, context.fact.views) ? "leaderless" : "copying";
+  if (isFetchingDamage) return "repairing";
+  return stageOf(context.fact) === "stable" ? "ready" : "changing";
+}
+
+/** What a status shows as `trusted`: nothing but a leader may be missing for the peer to be ready. */
+export function isComplete(readiness: Readiness): boolean {
+  return readiness === "ready" || readiness === "leaderless";
+}

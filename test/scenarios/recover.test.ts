@@ -1,0 +1,30 @@
+/** When `recover` resolves, the ensemble serves, whatever its last member has lost. */
+import { expect, test } from "vitest";
+import type { SimulatedDisk } from "#simulation/disk";
+import { beginStory } from "./story.ts";
+
+const losses: Record<string, (disk: SimulatedDisk) => void> = {
+  "its newest writes": (disk) => disk.loseNewest(2),
+  "a part of its objects": (disk) => disk.loseObjects(0.3),
+  "a segment of its tree and the object in it": (disk) => {
+    disk.rot("demo", "k9");
+    disk.rotLeaf("demo", "k9");
+  },
+};
+
+test.each(Object.entries(losses))("the only member has lost %s", async (what, lose) => {
+  const s = beginStory(`recover: ${what}`, { nodes: 1 });
+  const alice = s.client();
+  for (let n = 0; n < 10; n += 1) await alice.put(`k${n}`, `value ${n}`);
+  s.cluster.crash("n1");
+  lose(s.cluster.host("n1").disk);
+  s.cluster.start("n1");
+  await s.until("it waits for an operator", () => s.stateOf("n1") === "exchange");
+  expect(s.cluster.node("n1")?.status().problems.join()).toContain("quorate cluster recover");
+  await s.settle(alice.client.api.admin.recover("demo", "n1"));
+  expect(s.cluster.leader()).toBe("n1");
+  await alice.put("after", "recovered");
+  s.cluster.crash("n1");
+  s.cluster.start("n1");
+  expect(await alice.get("after")).toBe("recovered");
+});

@@ -1,0 +1,70 @@
+/** Timeouts that are too short for the disks or the network grow until a leader is elected, and shrink again afterwards. */
+import { expect, test } from "vitest";
+import { calmNetwork } from "#simulation/network";
+import { simulate } from "#simulation/run";
+import { beginStory, type Story } from "./story.ts";
+
+function slowDown(s: Story, fsyncMs: readonly number[]): void {
+  for (const [at, name] of s.cluster.nodeNames.entries()) s.cluster.host(name).disk.fsyncUs = (fsyncMs[at] ?? 0) * 1000;
+}
+
+async function replaceLeader(s: Story, withinMs: number): Promise<void> {
+  const first = await s.leader();
+  const epoch = s.epochOf(first);
+  s.cluster.crash(first);
+  s.cluster.start(first);
+  await s.until("another election succeeds", () => s.epochOf(s.cluster.leader() ?? "") > epoch, withinMs);
+}
+
+const isReady = (s: Story): boolean =>
+  s.cluster.nodeNames.every((name) => s.cluster.node(name)?.status().problems.length === 0);
+
+test.each([[[100, 100, 100]], [[300, 300, 300]], [[1000, 1000, 1000]], [[0, 500, 1000]], [[100, 1000, 1000]]])(
+  "with %j ms for each fsync a leader is elected, and keeps its office under writes",
+  async (fsyncMs) => {
+    const s = beginStory(`slow disks ${fsyncMs.join()}`);
+    const alice = s.client(60_000);
+    await alice.put("k", "fast");
+    slowDown(s, fsyncMs);
+    await replaceLeader(s, 60_000);
+    await s.until("all are ready", () => isReady(s), 120_000);
+    const write = async (rounds: number): Promise<void> => {
+      for (let n = 0; n < rounds; n += 1) await alice.put("k", "slow").catch(() => undefined);
+    };
+    // A node with a fast disk learns of the slow ones by an election.
+    await write(20);
+    const epoch = s.epochOf(await s.leader());
+    await write(20);
+    expect([s.epochOf(await s.leader()), await alice.get("k")]).toEqual([epoch, "slow"]);
+  },
+);
+
+test("a leader is elected over a network whose round trip exceeds quorumTimeoutMs", async () => {
+  const s = beginStory("slow network");
+  await s.leader();
+  s.cluster.network.conditions = { ...calmNetwork, minDelayUs: 400_000 };
+  await replaceLeader(s, 60_000);
+  await s.until("all are ready", () => isReady(s), 120_000);
+  await s.client(60_000).put("k", "far");
+});
+
+test("when the disks are fast again, a silent leader is replaced as fast as before", async () => {
+  const s = beginStory("disks recover");
+  const alice = s.client(60_000);
+  slowDown(s, [500, 500, 500]);
+  await s.until("all are ready", () => isReady(s), 120_000);
+  slowDown(s, []);
+  for (let n = 0; n < 10; n += 1) {
+    await alice.put("k", String(n));
+    await s.wait(500);
+  }
+  const leader = await s.leader();
+  s.cluster.pause(leader, "pause");
+  await s.until("another one leads", () => s.cluster.leader() !== leader, 1200);
+});
+
+test.each([1, 2])("seed %i with disks of 100 to 1,000 ms and faults is clean", async (seed) => {
+  const { violations, schedule, stats } = await simulate({ seed, nodes: 3, minutes: 0.1, fsyncMs: [100, 1000] });
+  expect(Math.min(...Object.values(schedule.setup?.fsyncMs ?? { none: 0 }))).toBeGreaterThanOrEqual(100);
+  expect([violations, stats.recoveredAfterMs]).toEqual([[], expect.any(Number)]);
+});
