@@ -12,15 +12,13 @@
  * length and never throw. Byte strings are copied out of the frame, but for those of runs: a value that is kept
  * must not keep the network buffer of its whole batch alive.
  */
-// Not "msgpackr": that reads strings through a native call a frame, which costs more than it saves in frames like ours.
-import { Packr } from "msgpackr/pack";
-import { Unpackr } from "msgpackr/unpack";
 import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import type { Message } from "#machines/protocol/messages";
 import type { Batch, Clock } from "#machines/protocol/ports";
 import { ownVersions } from "#machines/protocol/features";
 import { Malformed, takeExtraFields, unknownNumber } from "./fields.ts";
+import { packFrame, unpackFrame } from "./frame-pack.ts";
 import { maxElements, scanFrame } from "./frame-scan.ts";
 import { cut, maxMessageBytes, type Part, partIn, PartJoiner } from "./parts.ts";
 import { decodeRun, type Run, runOf } from "./runs.ts";
@@ -29,9 +27,6 @@ import { addressOf } from "./subjects.ts";
 
 /** The oldest version that reads what is sent here. */
 export const frameVersion = ownVersions.newest;
-
-const packr = new Packr({ useRecords: false, variableMapSize: true, int64AsType: "number" });
-const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 
 /** Frame header: version, four names, a count, array headers. */
 const headerBytes = 350;
@@ -120,7 +115,7 @@ class Filling {
   }
 
   #addInParts(message: Message, wire: unknown[]): void {
-    const bytes = packr.pack([wire]);
+    const bytes = packFrame([wire]);
     const { elements } = this.#size;
     if (bytes.length > maxMessageBytes || headerElements + elements > maxElements) {
       throw new QuorateError(
@@ -175,7 +170,7 @@ export function encodeFrame(header: FrameHeader, messages: readonly unknown[]): 
   const { cluster, sender, boot, frame, connection } = header;
   const fields = [frameVersion, cluster, sender, boot, frame, messages];
   if (connection !== undefined) fields.push(connection);
-  return packr.pack(fields);
+  return packFrame(fields);
 }
 
 export type DecodedFrame =
@@ -196,9 +191,7 @@ function decodeSafely<T>(bytes: Uint8Array, decode: (wire: unknown) => T): Safel
   const fault = scanFrame(bytes);
   if (fault !== null) return { ok: false, reason: fault };
   try {
-    // Byte strings come out as views, of the kind of array that goes in: a Buffer would give Buffers, whose slice() is no copy.
-    const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-    return { ok: true, value: decode(unpackr.unpack(plain)) };
+    return { ok: true, value: decode(unpackFrame(bytes)) };
   } catch (error) {
     return { ok: false, reason: error instanceof Malformed ? `expected ${error.message}` : "not msgpack" };
   }

@@ -2,9 +2,11 @@
 import fc from "fast-check";
 import { Packr, Unpackr } from "msgpackr";
 import { describe, expect, it } from "vitest";
+import { packFrame, unpackFrame } from "#transport/frame-pack";
 import { maxElements, scanFrame } from "#transport/frame-scan";
 
 const packr = new Packr({ useRecords: false });
+const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 const bytes = (hex: string) => Buffer.from(hex.replaceAll(" ", ""), "hex");
 
 describe("scanFrame", () => {
@@ -47,21 +49,24 @@ describe("scanFrame", () => {
       fc.uint8Array({ maxLength: 300 }),
     );
     const nested = fc.letrec<{ value: unknown }>((tie) => ({
-      value: fc.oneof({ maxDepth: 7 }, scalar, fc.array(tie("value"), { maxLength: 20 })),
+      value: fc.oneof({ maxDepth: 6 }, scalar, fc.array(tie("value"), { maxLength: 20 })),
     })).value;
     fc.assert(
       fc.property(nested, (value) => {
-        expect(scanFrame(packr.pack(value))).toBeNull();
+        const packed = Uint8Array.from(packr.pack([value]));
+        expect(scanFrame(packed)).toBeNull();
+        // Releases up to 0.1.0 use msgpackr for their frames.
+        expect(unpackFrame(packed)).toStrictEqual(unpackr.unpack(packed));
+        expect(unpackr.unpack(Uint8Array.from(packFrame([value])))).toStrictEqual([value]);
       }),
       { numRuns: 500 },
     );
   });
 
-  it("lets nothing through that msgpackr cannot read to its end", () => {
-    const unpackr = new Unpackr({ useRecords: false });
+  it("lets nothing through that cannot be read to its end", () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), (random) => {
-        if (scanFrame(random) === null) unpackr.unpack(random);
+        if (scanFrame(random) === null) unpackFrame(random);
       }),
       { numRuns: 5000 },
     );

@@ -1,13 +1,30 @@
 /** Source: HAZARDS "Bus and decoding". */
 import fc from "fast-check";
+import { runInNewContext } from "node:vm";
+import { addExtension, Packr } from "msgpackr";
 import { describe, expect, test } from "vitest";
 import { decodeValue, encodeValue } from "#services/client/values";
 
 const limit = 512 * 1024;
 const roundTrip = (value: unknown): unknown => decodeValue(encodeValue(value, limit), "k");
 
-function nested(depth: number): unknown {
-  let value: unknown = 1;
+const marked = `\ufeff${"x".repeat(70)}`;
+
+class Price {
+  readonly currency = "EUR";
+  readonly #cents = 250;
+  get cents(): number {
+    return this.#cents;
+  }
+}
+class PriceWithJson extends Price {
+  toJSON(): unknown {
+    return { cents: this.cents, currency: this.currency };
+  }
+}
+
+function nested(depth: number, innermost: unknown = 1): unknown {
+  let value = innermost;
   for (let level = 0; level < depth; level += 1) value = [value];
   return value;
 }
@@ -30,7 +47,13 @@ describe("values come back as they were", () => {
     ["dates", [new Date(0), new Date(1_234_567_890_123), new Date(-5)]],
     ["buffers", Buffer.from("abc")],
     ["typed arrays", [new Uint8Array([1, 2]), new Float64Array([0.5]), new BigInt64Array([-1n]), new ArrayBuffer(3)]],
-    ["the deepest nesting", nested(98)],
+    ["the deepest nesting", nested(99)],
+    ["negative zero", [-0]],
+    ["a leading U+FEFF", { [marked]: [marked, "\ufeff"] }],
+    ["strings whose head grows", [15, 16, 127, 128, 32_767, 32_768].map((length) => "é".repeat(length))],
+    ["extreme dates", [new Date(8.64e15), new Date(-8.64e15 + 1), new Date(2 ** 32 * 1000), new Date(Number.NaN)]],
+    ["the longest bigints", [2n ** 8191n - 1n, -(2n ** 8191n), 2n ** 64n, -(2n ** 63n) - 1n]],
+    ["more than 65,535 fields", Object.fromEntries(Array.from({ length: 65_536 }, (_, n) => [n, 0]))],
   ];
   test.each(values)("%s", (_name, value) => expect(roundTrip(value)).toStrictEqual(value));
 
@@ -45,7 +68,37 @@ describe("values come back as they were", () => {
     );
   });
 
-  test("a toJSON method does not decide what is stored", () => {
+  const classWith = (body: string): unknown => runInNewContext(`const _x = new WeakMap(); new (class A { ${body} })`);
+  const converted: readonly [string, unknown, unknown][] = [
+    ["a URL", new URL("https://shop.invalid/a"), "https://shop.invalid/a"],
+    ["inherited private fields", new PriceWithJson(), { cents: 250, currency: "EUR" }],
+    ["compiled private fields", classWith("a = 1; constructor() { _x.set(this, 2) } toJSON() { return 2 }"), 2],
+    ["private methods and statics", classWith('a = "; #b;"; static #n = 0; #m() {} // ; #c;\n'), { a: "; #b;" }],
+    ["an empty class", classWith("m() {}"), {}],
+    ["no prototype", Object.assign(Object.create(null), { a: 1 }), { a: 1 }],
+    ["holes", Object.assign([], { 1: 1 }), [undefined, 1]],
+    ["a subclass of a typed array", new (class extends Int16Array {})([-2]), new Int16Array([-2])],
+    ["proxies", new Proxy({ a: new Proxy([1], {}) }, {}), { a: [1] }],
+    [
+      "another realm",
+      runInNewContext("[{}, new Date(5), new Map([[1, new Set([2])]]), new Int8Array([3]), new ArrayBuffer(1)]"),
+      [{}, new Date(5), new Map([[1, new Set([2])]]), new Int8Array([3]), new ArrayBuffer(1)],
+    ],
+  ];
+  test.each(converted)("in its stored form: %s", (_name, value, form) => expect(roundTrip(value)).toStrictEqual(form));
+
+  test("a getter is read once, and may encode another value", () => {
+    let reads = 0;
+    const value = {
+      before: "a",
+      get now() {
+        return (reads += 1) === 1 ? roundTrip({ inner: 1 }) : Symbol("changed");
+      },
+    };
+    expect(roundTrip(value)).toEqual({ before: "a", now: { inner: 1 } });
+  });
+
+  test("a toJSON method does not decide what is stored if the fields hold the content", () => {
     class Account {
       amount = 5;
       toJSON(): unknown {
@@ -62,6 +115,42 @@ describe("values come back as they were", () => {
     const decoded = decodeValue(encoded, "k") as { bytes: Uint8Array };
     encoded.fill(0);
     expect([...decoded.bytes]).toEqual([1, 2, 3]);
+  });
+});
+
+function fail(): never {
+  throw new Error("no");
+}
+
+describe("the format is that of 0.1.0, which used msgpackr", () => {
+  const packr = new Packr({ useRecords: false, mapsAsObjects: true, moreTypes: true, copyBuffers: true });
+
+  test("each reads what the other writes", () => {
+    const kinds = {
+      withBigInt: true,
+      withDate: true,
+      withSet: true,
+      withTypedArray: true,
+      stringUnit: "grapheme",
+    } as const;
+    const key = fc.string().filter((name) => name !== "__proto__");
+    const anything = fc.anything({ ...kinds, key }).filter((value) => value !== undefined);
+    fc.assert(
+      fc.property(anything, (value) => {
+        expect(packr.unpack(encodeValue(value, limit))).toStrictEqual(value);
+        const older = packr.pack(value);
+        expect(decodeValue(older, "k")).toStrictEqual(packr.unpack(older));
+      }),
+      { seed: 3, numRuns: 300 },
+    );
+  });
+
+  test("extensions that the application registers with msgpackr change nothing", () => {
+    class Point {
+      x = 1;
+    }
+    addExtension({ Class: Point, type: 0x4d, write: () => "other", read: () => "other" });
+    expect(roundTrip([new Point(), new Map([[1, 2]])])).toStrictEqual([{ x: 1 }, new Map([[1, 2]])]);
   });
 });
 
@@ -92,6 +181,24 @@ describe("what cannot be carried is refused, with its place", () => {
     ["promises", Promise.resolve(1), /await/],
     ["errors", new Error("x"), /name and message/],
     ["huge whole numbers", 2n ** 9000n, /whole number/],
+    ["private fields without toJSON", { a: [new Price()] }, /value\.a\[0\] .* "Price" with private fields/],
+    ["opaque built-in objects", { "a b": new Blob(["x"]) }, /value\["a b"\] cannot be stored/],
+    ["iterators", new Map([["k", [1].values()]]), /value\.get\("k"\) cannot be stored/],
+    ["inherited data alone", Object.create({ a: 1 }), /no content in enumerable fields/],
+    ["errors of another realm", runInNewContext("new Error('x')"), /an Error/],
+    ["regular expressions of another realm", runInNewContext("/x/"), /a RegExp/],
+    ["boxed primitives", Object("text"), /boxed/],
+    ["fields named by symbols", { a: 1, [Symbol("s")]: 2 }, /symbol/],
+    ["named fields of arrays", Object.assign([1], { total: 2 }), /additional field "total"/],
+    ["named fields of maps", Object.assign(new Map(), { total: 2 }), /additional field "total"/],
+    ["keys that toJSON merges", new Set([new URL("a:b"), new URL("a:b")]), /makes equal/],
+    ["a set too deep for its members", nested(98, new Set([1])), /deeper/],
+    [
+      "a getter that throws",
+      Object.defineProperty({}, "a", { enumerable: true, get: fail }),
+      /value\.a cannot be read: no/,
+    ],
+    ["a proxy that throws", { a: new Proxy({}, { ownKeys: fail }) }, /value\.a cannot be read: no/],
     ["too many bytes", Buffer.alloc(limit), /at most 524288/],
     ["too long a string", "x".repeat(limit), /at most 524288/],
   ];

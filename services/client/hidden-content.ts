@@ -1,0 +1,67 @@
+/** Decides whether a copy of an object's own enumerable fields would lose some of its content. */
+
+export function hasSymbolField(object: object): boolean {
+  const symbols = Object.getOwnPropertySymbols(object);
+  return symbols.some((symbol) => Object.prototype.propertyIsEnumerable.call(object, symbol));
+}
+
+/**
+ * @param fieldCount how many own enumerable fields the object has.
+ * @returns where else it keeps content, as words that follow "with"; null if nowhere.
+ */
+export function hiddenContent(object: object, fieldCount: number): string | null {
+  const prototype = Object.getPrototypeOf(object) as object | null;
+  const traits = prototype === null || prototype === Object.prototype ? null : traitsOf(prototype);
+  if (fieldCount === 0) {
+    // Built-in classes have a tag, and keep their state in internal slots.
+    const isTagged = Object.prototype.toString.call(object) !== "[object Object]";
+    const isOpaque = traits?.isClass === true && (traits.hasContent || Reflect.ownKeys(object).length > 0);
+    if (isTagged || isOpaque) return "no content in enumerable fields";
+  }
+  if (traits?.hasPrivateFields === true) return "private fields";
+  return hasSymbolField(object) ? "a field whose name is a symbol" : null;
+}
+
+/** What a prototype, with those it inherits from, says about its instances. */
+interface Traits {
+  /** False for the Object.prototype of any realm. */
+  readonly isClass: boolean;
+  readonly hasPrivateFields: boolean;
+  /** It has getters, data or a `toJSON`, so an instance without fields is not simply empty. */
+  readonly hasContent: boolean;
+}
+
+const known = new WeakMap<object, Traits>();
+
+function traitsOf(prototype: object): Traits {
+  const cached = known.get(prototype);
+  if (cached !== undefined) return cached;
+  const parent = Object.getPrototypeOf(prototype) as object | null;
+  const inherited = parent === null ? null : traitsOf(parent);
+  const properties = Object.entries(Object.getOwnPropertyDescriptors(prototype));
+  const constructor: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
+  const hasContent = properties.some(
+    ([name, { value }]) => name === "toJSON" || (name !== "__proto__" && typeof value !== "function"),
+  );
+  const traits = {
+    isClass: parent !== null || hasContent,
+    hasPrivateFields:
+      inherited?.hasPrivateFields === true ||
+      (typeof constructor === "function" && declaresPrivateFields(Function.prototype.toString.call(constructor))),
+    hasContent: hasContent || inherited?.hasContent === true,
+  };
+  known.set(prototype, traits);
+  return traits;
+}
+
+const commentOrString = /\/\/.*|\/\*[^]*?\*\/|"(?:\\[^]|[^"\\\n])*"|'(?:\\[^]|[^'\\\n])*'|`(?:\\[^]|[^`\\])*`/g;
+/** The declaration of an instance field. Private methods and static fields are no content of an instance. */
+const privateField = /[{};\n]\s*#[\p{ID_Continue}$]+\s*[=;}\n]/u;
+/** What TypeScript, esbuild, Babel and SWC make of a private field for targets before ES2022. */
+const compiledPrivateField = /\b_\w+\.set\(this,|(?:__privateAdd|PrivateFieldInitSpec|_private_field_init)\(this,/;
+
+/** JavaScript has no reflection for private fields, so the source of the class is the only evidence. */
+function declaresPrivateFields(source: string): boolean {
+  const code = source.replace(commentOrString, " ");
+  return privateField.test(code) || compiledPrivateField.test(code);
+}

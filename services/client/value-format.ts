@@ -1,0 +1,43 @@
+/**
+ * The stored format of values: MessagePack with the extensions below. All but the one for maps are those of the library msgpackr with
+ * `moreTypes`. Clients of every release read this format, so nothing may be added to it without a feature.
+ */
+
+/** How deep the format nests. A Set takes two levels, and a Map three. */
+export const maxDepth = 100;
+/** The longest bigint, in bytes of its two's complement. */
+export const maxBigIntBytes = 1024;
+
+export const extensions = {
+  /** One byte without meaning. */
+  undefined: 0x00,
+  /** Two's complement, big-endian. */
+  bigInt: 0x42,
+  /** One byte without meaning. An array of pairs follows the extension. */
+  map: 0x4d,
+  /** One byte without meaning. An array follows the extension. */
+  set: 0x73,
+  /** A code for the kind, and the bytes. */
+  typedArray: 0x74,
+  /** MessagePack's own timestamp. Any length other than 4, 8 and 12 is an invalid Date. */
+  timestamp: 0xff,
+} as const;
+
+/** The index is the code of the kind. */
+export const typedArrays = [
+  Int8Array,
+  Uint8Array,
+  Uint8ClampedArray,
+  Int16Array,
+  Uint16Array,
+  Int32Array,
+  Uint32Array,
+  Float32Array,
+  Float64Array,
+  BigInt64Array,
+  BigUint64Array,
+] as const;
+export const arrayBufferCode = 16;
+export const dataViewCode = 17;
+/** Clients of 0.1.0 write this code for a subclass of a typed array. The type of its elements is unknown, so it reads as a Uint8Array. */
+export const subclassCode = 255;
