@@ -3,9 +3,10 @@ import process from "node:process";
 import { type Command, Option } from "commander";
 import { maxTtlMs } from "#machines/protocol/expiry";
 import type { EnsembleClient, Entry, WriteOptions } from "#services/client/public-types";
-import { type Terminal, table, toJson } from "../output.ts";
-import { jsonOrText, wholeNumber } from "../parse.ts";
+import { type Terminal, table } from "../output.ts";
+import { wholeNumber } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import { parseValue, showText, showValue, valueJson } from "../value-text.ts";
 
 interface KvOptions extends TargetOptions {
   readonly version: string;
@@ -182,8 +183,8 @@ function addWatch(kv: Command, terminal: Terminal, connect: Connect): void {
           else if (event.type === "delete")
             terminal.out(
               options.json === true
-                ? `${toJson({ key: event.key, isDeleted: true, reason: event.reason })}\n`
-                : `${event.key}  (${event.reason})\n`,
+                ? `${valueJson({ key: event.key, isDeleted: true, reason: event.reason })}\n`
+                : `${showText(event.key)}  (${event.reason})\n`,
             );
         }
       }),
@@ -191,9 +192,9 @@ function addWatch(kv: Command, terminal: Terminal, connect: Connect): void {
 }
 
 function lineOf(entry: Entry<unknown>, { json, keys }: ManyOptions): string {
-  if (json === true) return `${toJson(entry)}\n`;
-  if (keys === true) return `${entry.key}\n`;
-  return `${entry.key}  ${typeof entry.value === "string" ? entry.value : toJson(entry.value)}\n`;
+  if (json === true) return `${valueJson(entry)}\n`;
+  if (keys === true) return `${showText(entry.key)}\n`;
+  return `${showText(entry.key)}  ${showValue(entry.value)}\n`;
 }
 
 function addOne(kv: Command, one: KvCommand, terminal: Terminal, connect: Connect): void {
@@ -209,20 +210,20 @@ function addOne(kv: Command, one: KvCommand, terminal: Terminal, connect: Connec
   withTargetOptions(command);
   command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
   command.action(async (ensemble: string, key: string, ...rest: unknown[]) => {
-    const value = one.takesValue ? jsonOrText(rest[0] as string) : undefined;
+    const value = one.takesValue ? parseValue(rest[0] as string) : undefined;
     const options = command.opts<KvOptions>();
     const entry = await withClient(connect, options, terminal.env, (client) =>
       one.run(client.ensemble(ensemble), key, value, options),
     );
-    terminal.out(options.json === true ? `${toJson(entry)}\n` : showEntry(entry, one.absent));
+    terminal.out(options.json === true ? `${valueJson(entry)}\n` : showEntry(entry, one.absent));
   });
 }
 
 function showEntry(entry: Entry<unknown> | undefined, absent: string): string {
   if (entry === undefined) return `${absent}\n`;
   return table([
-    ["key", entry.key],
-    ["value", typeof entry.value === "string" ? entry.value : toJson(entry.value)],
+    ["key", showText(entry.key)],
+    ["value", showValue(entry.value)],
     ["version", entry.version],
     ...(entry.expiresInMs === undefined ? [] : [["expires in", `${entry.expiresInMs} ms`]]),
   ]);

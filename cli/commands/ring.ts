@@ -3,9 +3,10 @@ import type { Command } from "commander";
 import { maxPartitions } from "#machines/protocol/ring";
 import { atom, type RingTerm } from "#machines/protocol/ring-key";
 import type { RingCallOptions, RingClient, VnodeAnswer } from "#services/client/public-types";
-import { table, type Terminal, toJson } from "../output.ts";
-import { jsonOrText, wholeNumber } from "../parse.ts";
+import { table, type Terminal } from "../output.ts";
+import { wholeNumber } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import { parseValue, showValue, valueJson } from "../value-text.ts";
 
 interface RingCommandOptions extends TargetOptions {
   readonly n?: number;
@@ -78,7 +79,7 @@ function addOne(parent: Command, one: RingCommand, terminal: Terminal, connect: 
   withTargetOptions(command);
   command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
   command.action(async (bucket: string, key: string, ...rest: unknown[]) => {
-    const value = one.takesValue ? jsonOrText(rest[0] as string) : undefined;
+    const value = one.takesValue ? parseValue(rest[0] as string) : undefined;
     const { json, timeout, atoms, n, r, w, pr, pw } = command.opts<RingCommandOptions>();
     const options = command.opts<RingCommandOptions>();
     const term = (text: string): RingTerm => (atoms === true ? atom(text) : text);
@@ -86,7 +87,7 @@ function addOne(parent: Command, one: RingCommand, terminal: Terminal, connect: 
     const answers = await withClient(connect, options, terminal.env, (client) =>
       one.run(client.ring(term(bucket)), term(key), value, { timeoutMs: timeout, ...Object.fromEntries(given) }),
     );
-    terminal.out(json === true ? `${toJson(answers)}\n` : showAnswers(answers));
+    terminal.out(json === true ? `${valueJson(answers)}\n` : showAnswers(answers));
   });
 }
 
@@ -103,5 +104,5 @@ function showAnswers(answers: readonly VnodeAnswer[]): string {
 function shown(answer: VnodeAnswer): string {
   if (answer.status === "error") return answer.reason;
   if (answer.status !== "found") return "";
-  return typeof answer.value === "string" ? answer.value : toJson(answer.value);
+  return showValue(answer.value);
 }

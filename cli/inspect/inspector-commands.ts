@@ -7,7 +7,7 @@ import type { Json } from "#machines/protocol/trace";
 import type { EnsembleClient, QuorateClient } from "#services/client/public-types";
 import type { CommandArgs, CommandPort } from "#visualizer/commands";
 import type { NodeFaults } from "../up/fault-bus.ts";
-import { toJson } from "../output.ts";
+import { parseValue, valueJson } from "../value-text.ts";
 
 type CommandsByName = Readonly<Record<string, CommandPort>>;
 
@@ -24,9 +24,14 @@ function whole(args: CommandArgs, name: string, most: number): number {
   return value;
 }
 
+/** The page sends the text that was typed, because its own JSON parser would round long numbers. */
+function valueIn({ typed, value }: CommandArgs): unknown {
+  return typeof typed === "string" ? parseValue(typed) : (value ?? null);
+}
+
 /** Values may be anything that msgpack carries; the page is shown what JSON makes of them. */
 function shown(entry: { readonly key: string; readonly value: unknown; readonly version: string } | undefined): Json {
-  return entry === undefined ? null : (JSON.parse(toJson(entry)) as Json);
+  return entry === undefined ? null : (JSON.parse(valueJson(entry)) as Json);
 }
 
 export function kvCommands(client: QuorateClient): CommandsByName {
@@ -40,10 +45,10 @@ export function kvCommands(client: QuorateClient): CommandsByName {
   return {
     "kv.get": { changes: false, args: ["ensemble", "key"], run: async (args) => shown(await of(args).get(key(args))) },
     "kv.list": { changes: false, args: ["ensemble", "prefix", "seen"], run: (args) => listOnChange(of(args), args) },
-    "kv.put": changing(["value"], async (args) => shown(await of(args).put(key(args), args["value"] ?? null))),
-    "kv.create": changing(["value"], async (args) => shown(await of(args).create(key(args), args["value"] ?? null))),
-    "kv.update": changing(["value", "version"], async (args) =>
-      shown(await of(args).update(key(args), text(args, "version"), args["value"] ?? null)),
+    "kv.put": changing(["value", "typed"], async (args) => shown(await of(args).put(key(args), valueIn(args)))),
+    "kv.create": changing(["value", "typed"], async (args) => shown(await of(args).create(key(args), valueIn(args)))),
+    "kv.update": changing(["value", "typed", "version"], async (args) =>
+      shown(await of(args).update(key(args), text(args, "version"), valueIn(args))),
     ),
     "kv.delete": changing([], async (args) => {
       await of(args).delete(key(args));
@@ -69,7 +74,7 @@ async function listOnChange(store: EnsembleClient<unknown>, { prefix, seen }: Co
       isCut = entries.length === listed.entries || characters > listed.characters;
       if (isCut) break;
       entries.push(shown(entry));
-      characters += toJson(entry).length;
+      characters += valueJson(entry).length;
     }
     return { entries, isCut, seen: hash.digest("hex") };
   };

@@ -2,6 +2,7 @@
  * What can be typed in the shell beside commands: `K1 = {ns, k1}.`, `ring:get(K1).`, `f().` A statement ends with a dot, as
  * in an Erlang shell.
  */
+import { exactNumber } from "../value-text.ts";
 import { atomTerm, binaryTerm, numberTerm, type ShellTerm } from "./terms.ts";
 
 /** A term that may hold variables and one call. */
@@ -58,9 +59,19 @@ function tokensOf(text: string): ShellToken[] {
   return tokens;
 }
 
+/** Erlang's escape sequences. */
+const escapePattern = /\\(?:x\{([\da-fA-F]+)\}|x([\da-fA-F]{2})|([0-7]{1,3})|(.))/gsu;
+const escapedLetters = new Map(
+  Object.entries({ b: "\b", d: "\x7f", e: "\x1b", f: "\f", n: "\n", r: "\r", s: " ", t: "\t", v: "\v" }),
+);
+
 function unescaped(text: string): string {
-  const letters: Readonly<Record<string, string>> = { n: "\n", t: "\t" };
-  return text.replaceAll(/\\(.)/gs, (_, letter: string) => letters[letter] ?? letter);
+  return text.replaceAll(escapePattern, (sequence, long?: string, short?: string, octal?: string, letter?: string) => {
+    if (letter !== undefined) return escapedLetters.get(letter) ?? letter;
+    const code = octal === undefined ? Number.parseInt(long ?? short ?? "", 16) : Number.parseInt(octal, 8);
+    if (code > 0x10_ff_ff) throw new SyntaxFault(`${sequence} is no character`);
+    return String.fromCodePoint(code);
+  });
 }
 
 /** @throws Unfinished, SyntaxFault. Several statements of one text are carried out in order. */
@@ -171,6 +182,10 @@ class Parser {
 }
 
 function numberOf(text: string): number | bigint {
-  const value = Number(text);
-  return /^-?\d+$/.test(text) && !Number.isSafeInteger(value) ? BigInt(text) : value;
+  if (/^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text))) return BigInt(text);
+  try {
+    return exactNumber(text);
+  } catch (error) {
+    throw new SyntaxFault((error as Error).message);
+  }
 }

@@ -2,6 +2,8 @@
  * Erlang terms, as far as the shell needs them: reading, printing, and what they are as stored values. An atom is stored as
  * `{ "atom": "v1" }` and a tuple as `{ "tuple": [..] }`; strings and binaries are strings.
  */
+import { invalid } from "#services/client/arguments";
+import { bytesOf } from "../value-text.ts";
 
 export type ShellTerm =
   | { readonly kind: "atom"; readonly name: string }
@@ -25,7 +27,7 @@ export function printTerm(term: ShellTerm): string {
     case "atom":
       return plainAtom.test(term.name) ? term.name : `'${escaped(term.name, "'")}'`;
     case "number":
-      return String(term.value);
+      return Object.is(term.value, -0) ? "-0.0" : String(term.value);
     case "binary":
       return `<<"${escaped(term.text, '"')}">>`;
     case "tuple":
@@ -38,7 +40,12 @@ export function printTerm(term: ShellTerm): string {
 }
 
 function escaped(text: string, quote: string): string {
-  return text.replaceAll("\\", "\\\\").replaceAll(quote, `\\${quote}`).replaceAll("\n", "\\n").replaceAll("\t", "\\t");
+  return text
+    .replaceAll("\\", "\\\\")
+    .replaceAll(quote, `\\${quote}`)
+    .replaceAll("\n", "\\n")
+    .replaceAll("\t", "\\t")
+    .replaceAll(/\p{Cc}/gu, (control) => `\\x{${control.charCodeAt(0).toString(16)}}`);
 }
 
 const constants = new Map<string, boolean | null>([
@@ -61,8 +68,16 @@ export function toValue(term: ShellTerm): unknown {
     case "list":
       return term.items.map(toValue);
     case "map":
-      return Object.fromEntries(term.entries.map(([key, value]) => [keyOf(key), toValue(value)]));
+      return toFields(term.entries);
   }
+}
+
+/** @throws QuorateError INVALID_ARGUMENT if different keys, such as `a` and `"a"`, would name the same field. */
+function toFields(entries: readonly (readonly [ShellTerm, ShellTerm])[]): object {
+  const fields = Object.fromEntries(entries.map(([key, value]) => [keyOf(key), toValue(value)]));
+  if (Object.keys(fields).length < new Set(entries.map(([key]) => printTerm(key))).size)
+    throw invalid("the keys of a map are stored as strings, and two keys of this map would become the same");
+  return fields;
 }
 
 function keyOf(term: ShellTerm): string {
@@ -72,16 +87,17 @@ function keyOf(term: ShellTerm): string {
 
 /** What a stored value looks like, whoever wrote it. */
 export function fromValue(value: unknown): ShellTerm {
-  if (value === null || typeof value === "boolean") return atomTerm(String(value));
+  if (value === null || value === undefined || typeof value === "boolean") return atomTerm(String(value));
   if (typeof value === "number" || typeof value === "bigint") return numberTerm(value);
   if (typeof value === "string") return binaryTerm(value);
   if (Array.isArray(value)) return listTerm(value.map(fromValue));
   if (value instanceof Map)
     return { kind: "map", entries: [...value].map(([key, item]) => [fromValue(key), fromValue(item)]) };
   if (value instanceof Set) return listTerm([...value].map(fromValue));
-  if (value instanceof Date) return binaryTerm(value.toISOString());
-  if (value instanceof Uint8Array) return binaryTerm(Buffer.from(value).toString("base64"));
-  const entries = Object.entries(value as object);
+  if (value instanceof Date) return binaryTerm(Number.isNaN(value.getTime()) ? "Invalid Date" : value.toISOString());
+  const bytes = bytesOf(value);
+  if (bytes !== undefined) return binaryTerm(bytes.toString("base64"));
+  const entries = Object.entries(value);
   const [[name, inner] = ["", undefined]] = entries;
   if (entries.length === 1 && name === "atom" && typeof inner === "string") return atomTerm(inner);
   if (entries.length === 1 && name === "tuple" && Array.isArray(inner)) return tupleTerm(...inner.map(fromValue));

@@ -38,7 +38,7 @@ async function run(operation: KeyOperation, ensemble: string): Promise<void> {
   lastId += 1;
   const id = lastId;
   const args: Record<string, Json> = { ensemble, key: key.peek() };
-  if (operation === "put" || operation === "create" || operation === "update") args["value"] = parsed(value.peek());
+  if (operation === "put" || operation === "create" || operation === "update") args["typed"] = value.peek();
   if (operation === "update") args["version"] = versionText.peek();
   const line: OperationLine = { id, what: operation, key: key.peek(), ensemble, outcome: null, tookMs: 0 };
   lines.value = [line, ...lines.peek()].slice(0, maxLines);
@@ -48,15 +48,6 @@ async function run(operation: KeyOperation, ensemble: string): Promise<void> {
   lines.value = lines.peek().map((each) => (each.id === id ? done : each));
   const found = field(outcome.result, "version");
   if (outcome.ok && typeof found === "string") versionText.value = found;
-}
-
-/** JSON, or a plain string when it does not parse, as on the command line. */
-function parsed(text: string): Json {
-  try {
-    return JSON.parse(text) as Json;
-  } catch {
-    return text;
-  }
 }
 
 export function KeysPane() {
