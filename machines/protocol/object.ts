@@ -27,3 +27,10 @@ export const hashBytes = 16;
 export const maxKeyBytes = 1024;
 /** Default of the setting `maxValueBytes`. */
 export const defaultMaxValueBytes = 512 * 1024;
+/** The ceiling of that setting. A message has at most 8 MiB, and needs room beside its value for keys and expiry, also as a page of a list. */
+export const largestValueBytes = 8 * 1024 * 1024 - 64 * 1024;
+
+/** The reason why a value is refused. */
+export function valueTooLarge(bytes: number, maxValueBytes: number): string {
+  return `the value takes ${bytes} bytes, and at most ${maxValueBytes} are allowed: split it, or raise the nodes' setting maxValueBytes`;
+}

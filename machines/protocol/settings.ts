@@ -3,7 +3,7 @@
  * they may be changed while a node runs. docs/SETTINGS.md is held to it by a test.
  */
 import { QuorateError } from "./errors.ts";
-import { defaultMaxValueBytes } from "./object.ts";
+import { defaultMaxValueBytes, largestValueBytes } from "./object.ts";
 import { defaultPartitions, isPartitionCount } from "./ring.ts";
 
 /** When a peer that starts again reads and checks all that it holds: see `Settings.treeValidation`. */
@@ -41,7 +41,7 @@ export interface Settings {
   readonly treeValidation: TreeValidation;
   /** What a client waits for an answer unless it says otherwise. Source: `peer_get_timeout`, `peer_put_timeout` (60000). */
   readonly requestTimeoutMs: number;
-  /** Values above this are refused. Bounded by the bus's frame size. */
+  /** Values above this are refused. A setting above `largestValueBytes` counts as that. */
   readonly maxValueBytes: number;
   /** Requests that one key may have waiting at its leader; more are answered UNAVAILABLE. */
   readonly maxQueuedPerKey: number;
@@ -193,5 +193,5 @@ export function makeSettings(partial: Partial<Settings> = {}): Settings {
   for (const relation of settingRelations) {
     if (!relation.holds(settings)) throw new QuorateError("CONFIG", `settings must satisfy: ${relation.text}`);
   }
-  return settings;
+  return { ...settings, maxValueBytes: Math.min(settings.maxValueBytes, largestValueBytes) };
 }

@@ -1,9 +1,10 @@
 /** What a node makes of single messages: whose they are, and why a request cannot be served. */
 import { compareFacts, type PeerRecord } from "#machines/protocol/fact";
-import { isExpiring, maxExpiryBytes } from "#machines/protocol/expiry";
+import { isExpiring, valueIn } from "#machines/protocol/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
 import { decodeGuarded, isLockKey } from "#machines/protocol/lock";
 import type { ClientRequest, ClientResponse, PeerMessage } from "#machines/protocol/messages";
+import { valueTooLarge } from "#machines/protocol/object";
 import type { Batch } from "#machines/protocol/ports";
 import { isEscapedKey } from "#machines/protocol/stored-key";
 import { includesPeer } from "#machines/protocol/views";
@@ -27,10 +28,9 @@ export function faultOf(request: ClientRequest, maxValueBytes: number, maxMessag
   if (isLockKey(request.key) !== isAboutLocks(request.op)) return "the operation does not fit this kind of key";
   const bytes = request.value?.length ?? 0;
   // A modification carries an argument beside the value that it begins from.
-  const expiryBytes = isExpiring(request.value) ? maxExpiryBytes : 0;
-  const besides = request.op === "modify" ? maxValueBytes : request.op === "guarded" ? guardBytes : expiryBytes;
-  const mostBytes = maxValueBytes + besides;
-  if (bytes > mostBytes) return `values may have at most ${maxValueBytes} bytes here`;
+  const besides = request.op === "modify" ? maxValueBytes : request.op === "guarded" ? guardBytes : 0;
+  const valueBytes = isExpiring(request.value) ? valueIn(request.value).length : bytes;
+  if (valueBytes > maxValueBytes + besides) return valueTooLarge(valueBytes, maxValueBytes);
   // A UTF-16 code unit takes at most three bytes, so small requests need no count.
   if (bytes + 3 * request.key.length + messageOverheadBytes <= maxMessageBytes) return null;
   const most = maxMessageBytes - messageOverheadBytes - Buffer.byteLength(request.key);
@@ -49,7 +49,7 @@ export function heldBack(
   if (!expires && bytes <= maxFrameBytes) return null;
   const [feature, what] = expires
     ? ["expiry", "entries cannot expire"]
-    : ["parts", `values cannot have more than some ${maxFrameBytes} bytes`];
+    : ["parts", `values cannot exceed the NATS server's max_payload, about ${maxFrameBytes} bytes,`];
   return uses(feature) ? null : untilFinalized(what);
 }
 

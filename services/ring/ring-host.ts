@@ -14,6 +14,7 @@ import type {
   VnodeCommand,
   VnodeReply,
 } from "#machines/protocol/ring-messages";
+import { valueTooLarge } from "#machines/protocol/object";
 import type { Bus, Clock, Log, Random } from "#machines/protocol/ports";
 import { firstPartition, ownersOf, type Ring } from "#machines/protocol/ring";
 import type { Settings } from "#machines/protocol/settings";
@@ -185,8 +186,8 @@ export class RingHost {
     if (op === "put" && value === null) return refuse("INVALID_ARGUMENT", "a put without a value");
     if ((op === "put" || op === "delete") && stamp === null)
       return refuse("INVALID_ARGUMENT", "a write without a stamp");
-    if ((value?.length ?? 0) > maxValueBytes)
-      return refuse("INVALID_ARGUMENT", `values may have at most ${maxValueBytes} bytes here`);
+    if (value !== null && value.length > maxValueBytes)
+      return refuse("INVALID_ARGUMENT", valueTooLarge(value.length, maxValueBytes));
     if (ownersOf(ring).length === 0) return refuse("UNAVAILABLE", "the ring has no nodes");
     if (this.#requests === null) return refuse("UNAVAILABLE", "the ring does not run here now");
     if (this.#requests.size >= maxRingRequests)
