@@ -4,6 +4,7 @@
  *     app.use(session({ store: new SessionStore(client.ensemble("sessions")), ... }))
  */
 import { type SessionData, Store } from "express-session";
+import { maxTtlMs } from "#machines/protocol/expiry";
 import type { EnsembleClient } from "#services/client/public-types";
 
 type StoreCallback<T = void> = (error: unknown, result?: T) => void;
@@ -27,9 +28,11 @@ export class SessionStore extends Store {
   }
 
   override set(id: string, session: SessionData, done?: StoreCallback): void {
-    // As JSON: cookies are objects with methods.
-    const value = JSON.parse(JSON.stringify(session)) as unknown;
-    answer(async () => void (await this.#ensemble.put(this.#prefix + id, value, { ttlMs: ttlOf(session) })), done);
+    answer(async () => {
+      // express-session expects the JSON form of its cookie back.
+      const value = JSON.parse(JSON.stringify(session)) as unknown;
+      await this.#ensemble.put(this.#prefix + id, value, { ttlMs: ttlOf(session) });
+    }, done);
   }
 
   /** The session was used: it lives on for its whole time. */
@@ -63,7 +66,8 @@ export class SessionStore extends Store {
 
 function ttlOf({ cookie }: SessionData): number {
   const expires = cookie.expires === undefined || cookie.expires === null ? undefined : new Date(cookie.expires);
-  return Math.max(1, Math.ceil(expires === undefined ? defaultTtlMs : expires.getTime() - Date.now()));
+  const leftMs = expires === undefined ? defaultTtlMs : expires.getTime() - Date.now();
+  return Math.min(maxTtlMs, Math.max(1, Math.ceil(leftMs)));
 }
 
 /** What the callback throws is its own, and no answer to the call. */

@@ -19,8 +19,6 @@ export const maxTtlMs = 100 * 365 * 86_400_000;
 const mark = 0xc1;
 /** Mark, length of the session's name, and two times of 48 bits. */
 const headBytes = 14;
-/** The most that an expiry takes beside its value. */
-export const maxExpiryBytes = headBytes + 255;
 
 export function isExpiring(value: Uint8Array | null): value is Uint8Array {
   return value !== null && value[0] === mark;
@@ -31,7 +29,8 @@ export function withExpiry({ ttlMs, session, sessionTtlMs }: Expiry, value: Uint
   const view = new DataView(bytes.buffer);
   bytes[0] = mark;
   bytes[1] = session.length;
-  setTime(view, 2, ttlMs);
+  // The time that a leader shows includes its allowance for clock drift, and readers of 0.1.0 refuse more than the limit.
+  setTime(view, 2, Math.min(ttlMs, maxTtlMs));
   setTime(view, 8, sessionTtlMs);
   for (let at = 0; at < session.length; at += 1) bytes[headBytes + at] = session.charCodeAt(at);
   bytes.set(value, headBytes + session.length);
@@ -43,8 +42,9 @@ export function expiryIn(bytes: Uint8Array | null): Expiry | null {
   if (!isExpiring(bytes) || bytes.length < headBytes || bytes.length < headBytes + (bytes[1] as number)) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const session = String.fromCharCode(...bytes.subarray(headBytes, headBytes + (bytes[1] as number)));
-  const expiry = { ttlMs: timeAt(view, 2), session, sessionTtlMs: timeAt(view, 8) };
-  const isSound = expiry.ttlMs <= maxTtlMs && expiry.sessionTtlMs <= maxTtlMs && (session === "" || isName(session));
+  // A leader of 0.1.0 can show more than the limit.
+  const expiry = { ttlMs: Math.min(timeAt(view, 2), maxTtlMs), session, sessionTtlMs: timeAt(view, 8) };
+  const isSound = expiry.sessionTtlMs <= maxTtlMs && (session === "" || isName(session));
   return isSound && (expiry.ttlMs > 0 || session !== "") ? expiry : null;
 }
 

@@ -175,6 +175,18 @@ describe("arguments", () => {
       expect(await codeOf(cluster, store.put("k", 1, { session: session as never }))).toBe("INVALID_ARGUMENT");
   });
 
+  it("the longest ttlMs is read back, also from a leader that shows more than the limit", async () => {
+    const cluster = await serving();
+    const { store } = clientOf(cluster, "a");
+    await ended(cluster, store.put("k", 1, { ttlMs: maxTtlMs }));
+    const shown = (await cluster.request({ op: "get", key: "k" })).value as Uint8Array;
+    expect(Buffer.from(shown).readUIntBE(2, 6)).toBe(maxTtlMs);
+    expect(await ended(cluster, store.list().toArray())).toMatchObject([{ value: 1, expiresInMs: maxTtlMs }]);
+    const more = Buffer.from(shown);
+    more.writeUIntBE(2 * maxTtlMs, 2, 6);
+    expect([expiryIn(more)?.ttlMs, [...valueIn(more)]]).toEqual([maxTtlMs, [1]]);
+  });
+
   it("bytes of strangers that look like an expiry are none", () => {
     const value = Uint8Array.of(1, 2, 3);
     const expiry = { ttlMs: 2 ** 40 + 5, session: "s1", sessionTtlMs: 3000 };
@@ -182,7 +194,7 @@ describe("arguments", () => {
     expect([expiryIn(bytes), [...valueIn(bytes)]]).toEqual([expiry, [1, 2, 3]]);
     for (let length = 0; length < 16; length += 1) expect(expiryIn(bytes.subarray(0, length))).toBeNull();
     expect(expiryIn(withExpiry({ ttlMs: 0, session: "", sessionTtlMs: 0 }, value))).toBeNull();
-    expect(expiryIn(withExpiry({ ttlMs: 2 ** 47, session: "", sessionTtlMs: 0 }, value))).toBeNull();
+    expect(expiryIn(withExpiry({ ttlMs: 1, session: "", sessionTtlMs: 2 ** 47 }, value))).toBeNull();
     expect(expiryIn(withExpiry({ ttlMs: 1, session: "no name", sessionTtlMs: 0 }, value))).toBeNull();
     expect(expiryIn(null)).toBeNull();
   });
