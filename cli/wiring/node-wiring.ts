@@ -1,7 +1,7 @@
 /** Puts a node together from its ports, over whatever bus is handed in. */
 import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
 import type { Bus, Log } from "#machines/protocol/ports";
-import { makeSettings } from "#machines/protocol/settings";
+import { makeSettings, restartWaitMs } from "#machines/protocol/settings";
 import { enterCluster } from "#services/node/join-cluster";
 import { createNode } from "#services/node/node";
 import type { NodeOptions, QuorateNode } from "#services/client/public-types";
@@ -31,6 +31,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       lock,
       cluster,
       node: name,
+      restartWaitMs: restartWaitMs(settings),
       backend: options.backend ?? "level",
       onEvent: (event) => log.write("warn", event.what, { type: event.type }),
     });

@@ -7,6 +7,7 @@
  * Two slots are written in turn, so that a torn write leaves the mark before it.
  */
 import { crc32 } from "node:zlib";
+import { QuorateError } from "#machines/protocol/errors";
 import type { Files, OpenFile } from "./files.ts";
 import { orUndo, runAll } from "./run-all.ts";
 
@@ -59,6 +60,17 @@ export function higherOf(marks: readonly [Mark | undefined, Mark | undefined] | 
   if (first === undefined || second === undefined) return first ?? second;
   const order = first.turn - second.turn || first.generation - second.generation;
   return order >= 0 ? first : second;
+}
+
+/** @throws QuorateError CORRUPT when the save file of `dir` is older than the mark. */
+export function checkGeneration(dir: string, generation: number, mark: Mark | undefined): void {
+  if (mark === undefined || generation >= mark.generation) return;
+  throw new QuorateError(
+    "CORRUPT",
+    `the promises in ${dir} are those of save ${generation}, but save ${mark.generation} was made: the files were put back ` +
+      "from a copy or damaged. Restore the newest ones, or remove this node from the cluster and let it join again " +
+      "with an empty directory",
+  );
 }
 
 export class HighWater {

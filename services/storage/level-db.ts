@@ -74,14 +74,9 @@ export async function openDb(
     await refuseIfLocked(path, owner);
     return replace(files, path, owner, { ...damage, what: `the object store is damaged (${damage.what})` });
   }
-  const names = await files.list(path);
-  const isBlockDamage = names.includes(noteName(true));
-  const lost =
-    isBlockDamage || names.includes(noteName(false))
-      ? "an earlier start has found the object store damaged"
-      : undefined;
+  const noted = await notedDamage(files, path);
   try {
-    return { db: await openLevel(path, !known), lost, isBlockDamage };
+    return { db: await openLevel(path, !known), lost: noted?.what, isBlockDamage: noted?.isBlockDamage === true };
   } catch (error) {
     const { locked, gone, text } = explain(error);
     if (locked) throw await lockedError(path, error, owner);
@@ -96,13 +91,33 @@ export async function openDb(
 /** An empty file of this name lies in a salvaged store. So a crash does not hide the damage. */
 const noteName = (isBlockDamage: boolean): string => (isBlockDamage ? "SALVAGED" : "INCOMPLETE");
 
+/** Makes each open of the closed store at `path` report damage, until `forgetDamage`. */
+export async function noteDamage(files: Files, path: string, isBlockDamage: boolean): Promise<void> {
+  await (await files.open(`${path}/${noteName(isBlockDamage)}`)).close();
+  await files.syncDirectory(path);
+}
+
+export async function notedDamage(files: Files, path: string): Promise<Damage | undefined> {
+  const names = await files.list(path);
+  const isBlockDamage = [true, false].find((kind) => names.includes(noteName(kind)));
+  if (isBlockDamage === undefined) return undefined;
+  return { what: "an earlier start has found the object store damaged", isBlockDamage };
+}
+
 /** The caller has durably dealt with `lost`. Until then, each open reports it. */
 export async function forgetDamage(files: Files, path: string): Promise<void> {
   for (const isBlockDamage of [true, false]) await files.remove(`${path}/${noteName(isBlockDamage)}`);
   await files.syncDirectory(path);
 }
 
-export const savedName = (path: string): string => `${path}.saved`;
+const savedName = (path: string): string => `${path}.saved`;
+
+/** A start that was stopped while it put a saved store in place of a damaged one leaves it under another name. */
+export async function findObjects(files: Files, dir: string): Promise<string> {
+  const path = `${dir}/objects`;
+  const isThere = async (at: string): Promise<boolean> => (await files.list(at)).length > 0;
+  return !(await isThere(path)) && (await isThere(savedName(path))) ? savedName(path) : path;
+}
 
 /** A store of what can be saved takes the place of the damaged one. */
 async function replace(
@@ -116,8 +131,7 @@ async function replace(
   await files.remove(saved);
   const db = await saveInto(files, path, saved);
   await db.close();
-  await (await files.open(`${saved}/${noteName(isBlockDamage)}`)).close();
-  await files.syncDirectory(saved);
+  await noteDamage(files, saved, isBlockDamage);
   if ((await files.list(path)).length > 0) {
     await files.remove(aside);
     await files.rename(path, aside);

@@ -13,6 +13,7 @@
  *   objects.damaged/   a LevelDB that could not be opened, set aside
  *   values/            the value log: large values
  *   scratch            blocks for lists; it is unlinked as soon as it is open
+ *   format-2/          what the directory held before its migration (format-2/migrate.ts)
  *   high-water         how far both had come
  *   owner.lock, owner  the directory's lock (lock/directory-lock.ts), and the process that holds it
  */
@@ -31,13 +32,15 @@ import type {
   Storage,
   WriteBatch,
 } from "#machines/protocol/ports";
+import { defaultSettings, restartWaitMs } from "#machines/protocol/settings";
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/tree";
 import type { Applied } from "../tree/forest.ts";
 import { segmentOf } from "../tree/shape.ts";
 import { crcOfBytes } from "./bytes.ts";
 import { markerKey, readMarker } from "./clean-marker.ts";
 import type { Files } from "./files.ts";
-import { HighWater, type Mark, readMark } from "./high-water.ts";
+import { migrate } from "./format-2/migrate.ts";
+import { checkGeneration, HighWater, type Mark, readMark } from "./high-water.ts";
 import { hasLargeValues, LargeValues } from "./large-values.ts";
 import { type Db, forgetDamage, isCorruption, openDb, type OpenedDb } from "./level-db.ts";
 import { scanObjects } from "./level-scan.ts";
@@ -93,6 +96,8 @@ export interface LevelStorageOptions extends StorageOptions {
   readonly processId: number;
   /** The lock that the store shares with the rest of its node; one of its own unless given. */
   readonly lock?: DirectoryLock | undefined;
+  /** For a migration: how long a lease that a peer has granted may last. That of the default settings unless given. */
+  readonly restartWaitMs?: number | undefined;
   /** Size of a file of the value log; 16 MiB unless given. */
   readonly valueFileBytes?: number;
 }
@@ -141,6 +146,7 @@ export class LevelStorage implements Storage {
     this.#orphans.clear();
     const { dir, files } = this.#options;
     await files.makeDirectory(dir);
+    const migrated = await this.#migrate();
     const names = await files.list(dir);
     const known = saveFileNames.some((name) => names.includes(name));
     const opened = await openDb(files, `${dir}/objects`, known, () => readOwner(dir), isTurnKey);
@@ -150,7 +156,16 @@ export class LevelStorage implements Storage {
     };
     const report = await orUndo(open, () => opened.db.close());
     this.#ahead = this.#loadAhead().catch(() => undefined);
-    return report;
+    return { ...report, distrusted: new Map([...migrated, ...report.distrusted]) };
+  }
+
+  #migrate(): Promise<ReadonlyMap<string, string>> {
+    const { cluster, node, files, processId } = this.#options;
+    return migrate({
+      ...this.#options,
+      restartWaitMs: this.#options.restartWaitMs ?? restartWaitMs(defaultSettings),
+      makeStore: (dir) => new LevelStorage({ dir, cluster, node, files, processId }),
+    });
   }
 
   record(peerLabel: string): PeerRecord | undefined {
@@ -367,14 +382,7 @@ export class LevelStorage implements Storage {
       for (const [name, what] of trees.restored) onEvent?.({ type: "segmentRestored", what: `${name}: ${what}` });
       if (blob === undefined) this.#refuseLostFacts(turns, mark, lost);
       else this.#peers.decode(blob);
-      if (mark !== undefined && generation < mark.generation) {
-        throw new QuorateError(
-          "CORRUPT",
-          `the promises in ${dir} are those of save ${generation}, but save ${mark.generation} was made: the files were put back ` +
-            "from a copy or damaged. Restore the newest ones, or remove this node from the cluster and let it join again " +
-            "with an empty directory",
-        );
-      }
+      checkGeneration(dir, generation, mark);
       // Before anything else is written there: from now on a stop is not a clean one, until the next close.
       if (marker.present) await db.batch().del(markerKey).write({ sync: true });
       const distrusted = await this.#settleTrust(db, saveFile, { turns, trees, mark, problem });

@@ -14,6 +14,8 @@ export interface OpenStorageOptions extends StorageOptions {
   readonly files?: Files;
   /** For `level`: the lock of `dir`, if other parts of the node use the directory too. */
   readonly lock?: DirectoryLock;
+  /** For `level`: `restartWaitMs` of the node's settings, which a migration writes into the records of its peers. */
+  readonly restartWaitMs?: number;
   /** For `memory`: what the store lies on, so that it can be opened again; and how a commit waits. */
   readonly memory?: { readonly disk?: MemoryDisk; readonly defer?: (callback: () => void) => void };
 }
@@ -31,6 +33,6 @@ export function openStorage(options: OpenStorageOptions): Storage {
     const defer = options.memory?.defer ?? ((callback) => void later(callback));
     return new MemoryStorage({ cluster, node, onEvent, disk, defer });
   }
-  const files = options.files ?? nodeFiles;
-  return new LevelStorage({ dir, cluster, node, onEvent, files, lock: options.lock, processId: process.pid });
+  const { files = nodeFiles, lock, restartWaitMs } = options;
+  return new LevelStorage({ dir, cluster, node, onEvent, files, lock, restartWaitMs, processId: process.pid });
 }

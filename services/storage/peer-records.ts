@@ -3,7 +3,21 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { WriteBatch } from "#machines/protocol/ports";
-import { checkFormat, decodeSaved, encodeSaved, type SavedPeer } from "./record-codec.ts";
+import { checkFormat, decodeSaved, encodeSaved, type Saved, type SavedPeer } from "./record-codec.ts";
+
+/** @throws QuorateError CONFIG when the blob is another node's or has an unknown format, CORRUPT when it cannot be decoded. */
+export function savedOf(blob: Uint8Array, ownCluster: string, ownNode: NodeName): Saved {
+  checkFormat(blob);
+  const saved = decodeSaved(blob);
+  if (!saved.ok) throw new QuorateError("CORRUPT", `the save file passes its checks but cannot be read: ${saved.what}`);
+  const { cluster, node } = saved.value;
+  if (cluster === ownCluster && node === ownNode) return saved.value;
+  throw new QuorateError(
+    "CONFIG",
+    `the data directory belongs to node ${node} of cluster ${cluster}, not to node ${ownNode} of cluster ${ownCluster}: ` +
+      "name its own directory, or an empty one",
+  );
+}
 
 export class PeerRecords {
   readonly #cluster: string;
@@ -43,18 +57,7 @@ export class PeerRecords {
 
   /** @throws QuorateError CONFIG when the blob is another's or another version's, CORRUPT when it says nothing. */
   decode(blob: Uint8Array): void {
-    checkFormat(blob);
-    const saved = decodeSaved(blob);
-    if (!saved.ok)
-      throw new QuorateError("CORRUPT", `the save file passes its checks but cannot be read: ${saved.what}`);
-    const { cluster, node, peers, manager } = saved.value;
-    if (cluster !== this.#cluster || node !== this.#node) {
-      throw new QuorateError(
-        "CONFIG",
-        `the data directory belongs to node ${node} of cluster ${cluster}, not to node ${this.#node} of cluster ${this.#cluster}: ` +
-          "name its own directory, or an empty one",
-      );
-    }
+    const { peers, manager } = savedOf(blob, this.#cluster, this.#node);
     this.#peers = new Map(peers);
     this.manager = manager;
   }

@@ -29,8 +29,14 @@ export interface Saved {
   readonly manager: Uint8Array;
 }
 
-/** 1 was that of stores without trees, 2 that of trees with other segments: their objects would all look absent. */
-const format = 3;
+/**
+ * The formats that this version opens. `previous` is migrated (format-2/migrate.ts), and a directory has `swapping` during the last
+ * steps of that. Format 1 had no trees, and no release has written it.
+ */
+export const formats = { previous: 2, current: 3, swapping: 0x8203 } as const;
+
+/** The whole blob of a directory of the format `swapping`. */
+export const swappingBlob: Uint8Array = Uint8Array.of(formats.swapping >> 8, formats.swapping & 255);
 
 // ------------------------------------------------------------------------------------------------------------- writing
 
@@ -132,7 +138,7 @@ function encodePeer(label: string, peer: SavedPeer): Uint8Array {
 
 export function encodeSaved(saved: Saved): Buffer {
   const writer = new Writer();
-  writer.count(format, 2);
+  writer.count(formats.current, 2);
   writer.text(saved.cluster);
   writer.text(saved.node);
   writer.count(saved.peers.size, 4);
@@ -223,31 +229,52 @@ class Reader {
     };
     return { promised, fact, trusted: flag === 1, restartWaitMs };
   }
+
+  /** A record of format 2. It has no `restartWaitMs` and no `joined`. */
+  previousRecord(): PeerRecord {
+    const flag = this.count(1);
+    if (flag > 2) this.failed = true;
+    // Flag 2 is an untrusted peer, followed by the first epoch whose objects count. An untrusted peer's objects never count.
+    if (flag === 2) this.number();
+    const promised: Promised = { epoch: this.number(), candidate: this.text() };
+    const head = { ...this.ballot(), leader: this.text(), views: this.views() };
+    const [viewVsn, pendVsn] = [this.ballot(), this.ballot()];
+    // The ballot of the last settled change of members is not needed.
+    this.ballot();
+    const fact: Fact = { ...head, viewVsn, pendVsn, joined: [], pending: { vsn: this.ballot(), views: this.views() } };
+    return { promised, fact, trusted: flag === 1, restartWaitMs: 0 };
+  }
 }
 
-/** @throws QuorateError CONFIG when another version has written the directory. */
+export function formatOf(bytes: Uint8Array): number {
+  return new Reader(bytes).count(2);
+}
+
+/** @throws QuorateError CONFIG when this version does not know the format. */
 export function checkFormat(bytes: Uint8Array): void {
-  const found = new Reader(bytes).count(2);
-  if (found === format) return;
-  const [version, fix] =
-    found > format
-      ? ["a newer", "start the node with that version"]
-      : ["an older", "this version cannot read it, so start the node with an empty directory"];
-  throw new QuorateError("CONFIG", `${version} version of Quorate has written the data directory: ${fix}`);
+  const found = formatOf(bytes);
+  if (Object.values<number>(formats).includes(found)) return;
+  throw new QuorateError(
+    "CONFIG",
+    `${found > formats.current ? "a newer" : "an older"} version of Quorate has written the data directory (format ${found}), ` +
+      "and this version cannot read it: start the node with that version. Nothing was changed",
+  );
 }
 
-/** Never throws. */
+/** Reads the current format and the previous one. Never throws. */
 export function decodeSaved(bytes: Uint8Array): Decoded<Saved> {
   const reader = new Reader(bytes);
   const found = reader.count(2);
-  if (found !== format) return { ok: false, what: `format ${found} is not known to this version` };
+  if (found !== formats.current && found !== formats.previous)
+    return { ok: false, what: `format ${found} is not known to this version` };
   const cluster = reader.text();
   const node = reader.text();
   const peers = new Map<string, SavedPeer>();
   for (const [label, peer] of reader.list(reader.count(4), () => {
     const label = reader.text();
     const trustedFromTurn = reader.number();
-    return [label, { record: reader.record(), trustedFromTurn }] as const;
+    const record = found === formats.current ? reader.record() : reader.previousRecord();
+    return [label, { record, trustedFromTurn }] as const;
   })) {
     peers.set(label, peer);
   }

@@ -125,6 +125,17 @@ interface Waiting {
 /** Names of the two files below a directory. */
 export const saveFileNames = ["facts.a", "facts.b"] as const;
 
+/** The error for a directory whose save file exists, and has no copy that verifies. */
+export function noSoundCopy(directory: string): QuorateError {
+  const paths = saveFileNames.map((name) => `${directory}/${name}`);
+  return new QuorateError(
+    "CORRUPT",
+    `none of the four copies of this node's promises in ${paths.join(" and ")} passes its check. Starting without ` +
+      "them could break promises made to other nodes: restore both files, or remove this node from the cluster " +
+      "and let it join again with an empty directory",
+  );
+}
+
 export class SaveFile {
   readonly #files: Files;
   readonly #directory: string;
@@ -157,14 +168,7 @@ export class SaveFile {
     const sides = await Promise.all(this.#paths.map((path) => readSide(this.#files, path)));
     if (sides.every((side) => side.missing)) return { blob: undefined, generation: 0, damaged: [] };
     const newest = newestCopy(sides);
-    if (newest === undefined) {
-      throw new QuorateError(
-        "CORRUPT",
-        `none of the four copies of this node's promises in ${this.#paths.join(" and ")} passes its check. Starting without ` +
-          "them could break promises made to other nodes: restore both files, or remove this node from the cluster " +
-          "and let it join again with an empty directory",
-      );
-    }
+    if (newest === undefined) throw noSoundCopy(this.#directory);
     const damaged = describeDamage(sides, newest.generation);
     this.#generation = newest.generation;
     this.#slotBytes = slotBytesFor(newest.blob.length, minSlotBytes);

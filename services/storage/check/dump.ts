@@ -4,13 +4,15 @@ import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { expiryIn, valueIn } from "#machines/protocol/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
 import { fromJsonBytes, isLockKey, kindOfLock, nameOfLock } from "#machines/protocol/lock";
+import { storedKey, userKeyOf } from "#machines/protocol/stored-key";
+import { findObjects } from "../level-db.ts";
 import { nodeFiles } from "../node-files.ts";
 import { checkTables } from "../leveldb/salvage.ts";
 import { objectRange, soundObject, userKeyBytes } from "../object-codec.ts";
 import type { Saved } from "../record-codec.ts";
 import { checkPromises } from "./promises.ts";
 import { openReadCopy, openWorkbench, type ReadCopy } from "./read-copy.ts";
-import { checkStore, findObjects, isStore } from "./store-check.ts";
+import { checkStore, isStore } from "./store-check.ts";
 
 export type Dumped =
   | { readonly ensemble: string; readonly members: readonly string[]; readonly epoch: number }
@@ -30,14 +32,14 @@ export async function readDirectory(dir: string): Promise<Directory> {
   const workbench = await openWorkbench(dir);
   try {
     const objects = await findObjects(nodeFiles, dir);
-    const { saved } = await checkPromises(nodeFiles, dir, () => undefined);
+    const { saved, isPreviousFormat } = await checkPromises(nodeFiles, dir, () => undefined);
     if (saved === undefined) throw noFacts(dir);
     let isDamaged = false;
     for await (const { damages } of checkTables(nodeFiles, objects)) isDamaged ||= damages.length > 0;
-    const copy = await openReadCopy(nodeFiles, objects, workbench, isDamaged);
+    const copy = await openReadCopy(nodeFiles, objects, workbench.dir, isDamaged);
     return {
       cluster: saved.cluster,
-      read: () => readAll(saved, copy.db),
+      read: () => readAll(saved, copy.db, isPreviousFormat),
       close: async () => {
         await copy.db.close();
         await workbench.close();
@@ -62,7 +64,7 @@ export async function mayHaveLostKeys(dir: string): Promise<boolean> {
   return findings.some(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
 }
 
-async function* readAll({ peers }: Saved, db: ReadCopy["db"]): AsyncGenerator<Dumped> {
+async function* readAll({ peers }: Saved, db: ReadCopy["db"], isPreviousFormat: boolean): AsyncGenerator<Dumped> {
   for (const [label, { record }] of peers) {
     const ensemble = label.slice(0, label.indexOf("/"));
     // The cluster's own: a new cluster has another one.
@@ -77,7 +79,7 @@ async function* readAll({ peers }: Saved, db: ReadCopy["db"]): AsyncGenerator<Du
       const key = userKeyBytes(ensemble, recordKey).toString();
       const found = soundObject(key, recordKey, bytes, db.readValue);
       if (!found.ok) yield { damaged: `${ensemble}, key ${JSON.stringify(key)}: ${found.what}` };
-      else if (found.value.value !== null) yield* dataIn(key, found.value.value);
+      else if (found.value.value !== null) yield* dataIn(isPreviousFormat ? storedKey(key) : key, found.value.value);
     }
   }
 }
@@ -86,8 +88,8 @@ async function* readAll({ peers }: Saved, db: ReadCopy["db"]): AsyncGenerator<Du
 function* dataIn(key: string, value: Uint8Array): Generator<Dumped> {
   const expiry = expiryIn(value);
   if (!isLockKey(key)) {
-    if (expiry === null) yield { key, value };
-    else if (expiry.session === "") yield { key, value: valueIn(value), ttlMs: expiry.ttlMs };
+    if (expiry === null) yield { key: userKeyOf(key), value };
+    else if (expiry.session === "") yield { key: userKeyOf(key), value: valueIn(value), ttlMs: expiry.ttlMs };
   } else if (kindOfLock(key) === "counter")
     yield { counter: nameOfLock(key), count: (fromJsonBytes(value) as { readonly count: number }).count };
 }

@@ -1,7 +1,8 @@
 /** The few and precious part of a store: both files of the save file, and the high-water mark. */
+import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "../files.ts";
 import { higherOf, type Mark, readMarks } from "../high-water.ts";
-import { checkFormat, decodeSaved, type Saved } from "../record-codec.ts";
+import { checkFormat, decodeSaved, formatOf, formats, type Saved } from "../record-codec.ts";
 import { inspectSaveFile, saveFileNames } from "../save-file.ts";
 import type { Finding } from "./findings.ts";
 
@@ -12,9 +13,11 @@ export interface CheckedPromises {
   readonly mark: Mark | undefined;
   /** A node has begun here: a store that is missing is lost. */
   readonly isKnown: boolean;
+  /** The directory has format 2, and is not migrated yet. */
+  readonly isPreviousFormat: boolean;
 }
 
-/** @throws QuorateError CONFIG when another version has written the directory. */
+/** @throws QuorateError CONFIG when the directory has an unknown format, or its migration was interrupted. */
 export async function checkPromises(
   files: Files,
   dir: string,
@@ -34,16 +37,25 @@ export async function checkPromises(
   const { newest } = report;
   if (newest === undefined) {
     if (!report.isMissing) add("promises", saveFileNames.join(", "), "no copy verifies: the node refuses to start");
-    return { saved: undefined, generation: 0, mark, isKnown: !report.isMissing };
+    return { saved: undefined, generation: 0, mark, isKnown: !report.isMissing, isPreviousFormat: false };
   }
   checkFormat(newest.blob);
+  const format = formatOf(newest.blob);
+  if (format === formats.swapping)
+    throw new QuorateError("CONFIG", `the migration of ${dir} was interrupted: start the node, which completes it`);
   const decoded = decodeSaved(newest.blob);
   if (!decoded.ok) add("promises", saveFileNames.join(", "), `passes its checks but cannot be read: ${decoded.what}`);
   if (mark !== undefined && newest.generation < mark.generation) {
     const what = `they are those of save ${newest.generation}, but save ${mark.generation} was made: put back from a copy`;
     add("promises", saveFileNames.join(", "), `${what}; the node refuses to start`);
   }
-  return { saved: decoded.ok ? decoded.value : undefined, generation: newest.generation, mark, isKnown: true };
+  return {
+    saved: decoded.ok ? decoded.value : undefined,
+    generation: newest.generation,
+    mark,
+    isKnown: true,
+    isPreviousFormat: format === formats.previous,
+  };
 }
 
 async function checkMark(

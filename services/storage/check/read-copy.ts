@@ -38,15 +38,10 @@ export async function openWorkbench(dataDir: string): Promise<Workbench> {
   return { dir, isLocked: isComplete, close: () => runAll([() => rm(dir, { recursive: true, force: true }), release]) };
 }
 
-/** `isDamaged`: LevelDB must not see the tables (leveldb/table-file.ts). */
-export async function openReadCopy(
-  files: Files,
-  path: string,
-  workbench: Workbench,
-  isDamaged: boolean,
-): Promise<ReadCopy> {
-  if (isDamaged) return { db: await saveInto(files, path, join(workbench.dir, "saved")), refused: undefined };
-  const copy = join(workbench.dir, "objects");
+/** `scratch` is an empty directory. `isDamaged`: LevelDB must not see the tables (leveldb/table-file.ts). */
+export async function openReadCopy(files: Files, path: string, scratch: string, isDamaged: boolean): Promise<ReadCopy> {
+  if (isDamaged) return { db: await saveInto(files, path, join(scratch, "saved")), refused: undefined };
+  const copy = join(scratch, "objects");
   await mkdir(copy);
   for (const name of await files.list(path)) {
     const [from, to] = [`${path}/${name}`, join(copy, name)];
@@ -59,6 +54,6 @@ export async function openReadCopy(
   } catch (error) {
     const { gone, text } = explain(error);
     if (!gone) throw new QuorateError("CONFIG", `a copy of ${path} cannot be opened: ${text}`, { cause: error });
-    return { db: await saveInto(files, path, join(workbench.dir, "saved")), refused: text.replaceAll(copy, path) };
+    return { db: await saveInto(files, path, join(scratch, "saved")), refused: text.replaceAll(copy, path) };
   }
 }

@@ -4,8 +4,9 @@
  * every tree, and every object against its entry. It changes nothing in the directory.
  */
 import type { Files } from "../files.ts";
+import { checkFormat2Trees } from "../format-2/check.ts";
 import { nodeFiles } from "../node-files.ts";
-import { savedName } from "../level-db.ts";
+import { findObjects } from "../level-db.ts";
 import { checkLogs, checkTables, readLiveTables } from "../leveldb/salvage.ts";
 import { saveFileNames } from "../save-file.ts";
 import { checkTurns } from "../turn-log.ts";
@@ -65,18 +66,18 @@ export async function checkStore(dir: string, options: CheckOptions = {}): Promi
   }
 }
 
-/** A start that was stopped while it put a saved store in place of a damaged one leaves it under another name. */
-export async function findObjects(files: Files, dir: string): Promise<string> {
-  const path = `${dir}/objects`;
-  const isThere = async (at: string): Promise<boolean> => (await files.list(at)).length > 0;
-  return !(await isThere(path)) && (await isThere(savedName(path))) ? savedName(path) : path;
-}
-
 async function checkObjects(
   check: Check,
   promises: CheckedPromises,
 ): Promise<Pick<StoreReport, "closedCleanly" | "counts">> {
   const { files, objects, workbench, note, onProgress } = check;
+  if (promises.isPreviousFormat)
+    note({
+      part: "promises",
+      severity: "note",
+      where: saveFileNames.join(", "),
+      what: "the directory has format 2: the next start migrates it",
+    });
   if (!workbench.isLocked)
     note({
       part: "manifest",
@@ -85,13 +86,14 @@ async function checkObjects(
       what: "could not be locked: let no node start meanwhile",
     });
   const { tables, logs, bytes, isDamaged } = await checkFiles(check, promises.isKnown);
-  const { db, refused } = await openReadCopy(files, objects, workbench, isDamaged);
+  const { db, refused } = await openReadCopy(files, objects, workbench.dir, isDamaged);
   try {
     if (refused !== undefined && promises.isKnown)
       note({ part: "manifest", severity: "damage", where: "objects", what: `LevelDB cannot open it: ${refused}` });
     const turns = await checkTurns(db, promises.mark);
     noteTurns(check, promises, turns.turn, turns.problem);
-    const trees = await checkTrees(db, turns, note, (share) => onProgress("trees and objects", share));
+    const checkAll = promises.isPreviousFormat ? checkFormat2Trees : checkTrees;
+    const trees = await checkAll(db, turns, note, (share) => onProgress("trees and objects", share));
     const { closedCleanly, ...counts } = trees;
     return {
       closedCleanly: closedCleanly && !isDamaged && refused === undefined,

@@ -13,7 +13,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { nodeFiles } from "../node-files.ts";
 import { checkFormat } from "../record-codec.ts";
 import { orUndo, runAll } from "../run-all.ts";
-import { inspectSaveFile } from "../save-file.ts";
+import { inspectSaveFile, noSoundCopy } from "../save-file.ts";
 import { isOpenInProcess, lockFile } from "./file-lock.ts";
 import { type Attempt, lockOnHost, type Release } from "./host-lock.ts";
 
@@ -39,7 +39,7 @@ export class DirectoryLock {
   /**
    * Makes the directory if it is missing. LevelDB's lock is left free for the store to take.
    * @returns a function that ends this hold; further calls of it do nothing.
-   * @throws QuorateError LOCKED; CONFIG when the system refuses, or the directory has an unknown format.
+   * @throws QuorateError LOCKED; CONFIG when the system refuses, or the directory has an unknown format; CORRUPT.
    */
   async hold(): Promise<Release> {
     await this.#inTurn(async () => {
@@ -83,6 +83,14 @@ export function lockForReading(dir: string): Promise<ReadLock> {
   });
 }
 
+/** Takes LevelDB's lock without opening the store. The caller holds the DirectoryLock. @throws QuorateError LOCKED. */
+export async function lockLevel(dir: string): Promise<Release> {
+  const real = await realpath(dir);
+  const locks = new Locks(dir, real);
+  await locks.takeFile(levelLockName, real);
+  return () => locks.release();
+}
+
 async function own(dir: string, processId: number): Promise<Release> {
   if (!existsSync(dir)) await nodeFiles.makeDirectory(dir);
   const real = await realpath(dir);
@@ -93,8 +101,10 @@ async function own(dir: string, processId: number): Promise<Release> {
     const isNew = !existsSync(lockPath);
     if (!isNew) await locks.takeFile(lockName, real);
     await locks.refuseIfHeld(levelLockName);
-    const { newest } = await inspectSaveFile(nodeFiles, real);
+    // A directory that this version cannot read is refused before anything in it changes.
+    const { newest, isMissing } = await inspectSaveFile(nodeFiles, real);
     if (newest !== undefined) checkFormat(newest.blob);
+    else if (!isMissing) throw noSoundCopy(dir);
     if (isNew) {
       // The file is never removed: two processes could then lock two files of one name.
       await writeFile(lockPath, "", { flag: "a", mode: 0o600 });

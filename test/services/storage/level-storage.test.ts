@@ -6,7 +6,6 @@ import { expect, it } from "vitest";
 import { Level } from "level";
 import { LevelStorage } from "#services/storage/level-storage";
 import { nodeFiles } from "#services/storage/node-files";
-import { SaveFile } from "#services/storage/save-file";
 import { objectKeyOf } from "#services/storage/object-codec";
 import { openStorage } from "#services/storage/open";
 import { nodeKey, nodeKind, segmentKey, segmentKind, treePrefix } from "#services/tree/records";
@@ -72,23 +71,6 @@ it("names the process that holds the directory", async () => {
   await store.open();
   await expect(openStorage({ dir, backend: "level", ...own }).open()).rejects.toThrow(`process ${process.pid}`);
   await store.close();
-  rmSync(dir, { recursive: true });
-});
-
-it.each([1, -1])("refuses a directory of another version with CONFIG (%i)", async (step) => {
-  const dir = makeDir();
-  const store = openStorage({ dir, backend: "level", ...own });
-  await store.open();
-  await store.close();
-  const saveFile = new SaveFile(nodeFiles, dir);
-  const blob = Buffer.from((await saveFile.load()).blob as Uint8Array);
-  blob.writeUInt16BE(blob.readUInt16BE(0) + step, 0);
-  await saveFile.save(blob);
-  await saveFile.close();
-  await expect(openStorage({ dir, backend: "level", ...own }).open()).rejects.toMatchObject({
-    code: "CONFIG",
-    message: expect.stringContaining(step > 0 ? "a newer version" : "an older version"),
-  });
   rmSync(dir, { recursive: true });
 });
 

@@ -1,0 +1,101 @@
+/** Copies what a format 2 store holds into an empty store of format 3, in batches of bounded size. */
+import type { PeerRecord } from "#machines/protocol/fact";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { Storage, WriteBatch } from "#machines/protocol/ports";
+import type { Db } from "../level-db.ts";
+import type { Saved } from "../record-codec.ts";
+import type { StorageEvent } from "../storage-options.ts";
+import type { TurnReport } from "../turn-log.ts";
+import { convertManager, convertObject, damagedObject } from "./convert.ts";
+import { readTree, surveyTrees } from "./trees.ts";
+
+const batchObjects = 2000;
+const batchBytes = 4 * 2 ** 20;
+const batchesPerReport = 25;
+
+export interface Source {
+  readonly db: Db;
+  readonly saved: Saved;
+  readonly turns: TurnReport;
+  /** What is wrong with the whole object store. */
+  readonly problem: string | undefined;
+}
+
+export interface Copied {
+  /** Whether the new store names objects that it does not have. */
+  readonly hasDamagedObjects: boolean;
+  /** Peers that have lost their trust, by label, with what was found. */
+  readonly distrusted: ReadonlyMap<string, string>;
+}
+
+export const ensembleIn = (label: string): EnsembleName => label.slice(0, label.indexOf("/"));
+
+/** @param restartWaitMs stands for the lease that each peer may have granted, which format 2 does not record. */
+export async function copyStore(
+  source: Source,
+  target: Storage,
+  restartWaitMs: number,
+  report: (event: StorageEvent) => void,
+): Promise<Copied> {
+  const { saved, turns } = source;
+  const { problems, ...copied } = await copyObjects(source, target, report);
+  const records = new Map<string, PeerRecord>();
+  const distrusted = new Map<string, string>();
+  for (const [label, { record, trustedFromTurn }] of saved.peers) {
+    const isAhead = record.trusted && trustedFromTurn > turns.turn;
+    const problem =
+      source.problem ??
+      problems.get(ensembleIn(label)) ??
+      (isAhead ? `the objects of turn ${trustedFromTurn}, which completed it, never arrived` : undefined);
+    if (problem !== undefined) {
+      distrusted.set(label, problem);
+      report({ type: "distrusted", what: `${label}: ${problem}` });
+    }
+    records.set(label, { ...record, trusted: record.trusted && problem === undefined, restartWaitMs });
+  }
+  const manager = convertManager(saved.manager);
+  await target.commit({ records, objects: [], removed: [], ...(manager !== undefined && { manager }) });
+  return { ...copied, distrusted };
+}
+
+async function copyObjects(
+  { db, saved, turns }: Source,
+  target: Storage,
+  report: (event: StorageEvent) => void,
+): Promise<Omit<Copied, "distrusted"> & { readonly problems: ReadonlyMap<EnsembleName, string> }> {
+  const surveys = await surveyTrees(db, turns, [...saved.peers.keys()].map(ensembleIn));
+  const total = [...surveys.values()].reduce((sum, { entries }) => sum + entries, 0);
+  const problems = new Map<EnsembleName, string>();
+  const damaged = new Set<EnsembleName>();
+  let batch: WriteBatch["objects"][number][] = [];
+  let [bytes, objects, batches] = [0, 0, 0];
+  const flush = async (): Promise<void> => {
+    await target.commit({ records: new Map(), objects: batch, removed: [] });
+    objects += batch.length;
+    [batch, bytes] = [[], 0];
+    if (batches++ % batchesPerReport === 0)
+      report({ type: "migration", what: `migrated ${objects} of ${Math.max(total, objects)} objects` });
+  };
+  for (const [ensemble, survey] of surveys) {
+    for await (const item of readTree(db, ensemble, survey, turns)) {
+      if (item.kind === "damagedTree") {
+        if (item.isRestored) report({ type: "segmentRestored", what: `${ensemble}: ${item.what}` });
+        else problems.set(ensemble, item.what);
+        continue;
+      }
+      const object =
+        item.kind === "object" ? convertObject(ensemble, item.object) : damagedObject(ensemble, item.entry);
+      if (item.kind === "damagedObject") {
+        if (object === undefined) problems.set(ensemble, `key ${JSON.stringify(item.entry.key)}: ${item.what}`);
+        else damaged.add(ensemble);
+      }
+      if (object === undefined) continue;
+      batch.push({ ensemble, object });
+      bytes += object.key.length + (object.value?.length ?? 0);
+      if (batch.length >= batchObjects || bytes >= batchBytes) await flush();
+    }
+  }
+  await flush();
+  for (const ensemble of damaged) report({ type: "valueDamaged", what: `objects of ${ensemble} are damaged` });
+  return { hasDamagedObjects: damaged.size > 0, problems };
+}
