@@ -1,0 +1,71 @@
+/** Copies of the stored data in test/fixtures/releases/, and a node on such a copy. */
+import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { onTestFinished } from "vitest";
+import { runCli } from "#cli/program";
+import { assembleClient, type MakeBus } from "#cli/wiring/client-wiring";
+import { assembleNode } from "#cli/wiring/node-wiring";
+import { systemClock } from "#cli/wiring/system-ports";
+import { MemoryNetwork } from "#transport/memory-bus";
+
+export const fixtures = join(import.meta.dirname, "../fixtures/releases");
+export const owner = { cluster: "kept", node: "n1" };
+
+export const contents = (await import(join(fixtures, "contents.mjs"))) as {
+  values: Map<string, unknown>;
+  nulValues: Map<string, unknown>;
+  large: Buffer;
+  ttlMs: number;
+  oneReplica: { n: number; r: number; w: number };
+};
+
+export function factsOf(release: string): { versions: Record<string, string>; tokens: string[] } {
+  return JSON.parse(readFileSync(join(fixtures, release, "facts.json"), "utf8"));
+}
+
+/** A directory that is removed when the test ends. */
+export function scratch(): string {
+  const root = mkdtempSync(join(tmpdir(), "quorate-release-"));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  return root;
+}
+
+export function copyOf(release: string): string {
+  const dir = join(scratch(), "n1");
+  cpSync(join(fixtures, release, "n1"), dir, { recursive: true });
+  return dir;
+}
+
+/** Starts the node of a fixture in this process. It stops at `stop`, or when the test ends. */
+export async function startOn(dataDir: string) {
+  const { cluster } = owner;
+  const network = new MemoryNetwork({ cluster, defer: (deliver) => systemClock.defer(deliver) });
+  const makeBus: MakeBus = async (name, boot, _log, user) => network.bus(name, boot, user);
+  const ensembles = { fixed: { members: ["n1"] } };
+  const node = await assembleNode({ name: "n1", cluster, dataDir, ensembles, logLevel: "silent" }, makeBus);
+  const connect = () => assembleClient({ cluster, timeoutMs: 60_000 }, makeBus);
+  const client = await connect();
+  const stop = async () => {
+    await client.close();
+    await node.stop();
+  };
+  onTestFinished(stop);
+  await node.ready("main", { timeoutMs: 60_000 });
+  // The command wants a server's name. `connect` takes its place, so nothing is dialled.
+  const target = ["--nats", "nats://127.0.0.1:1", "--cluster", cluster];
+  return { client, stop, quorate: (...args: string[]) => command([...args, ...target], connect) };
+}
+
+export const offline = (...args: string[]) => command(args, refuse);
+
+function refuse(): never {
+  throw new Error("this command must not start or reach a node");
+}
+
+async function command(args: string[], connect: Parameters<typeof runCli>[3]["connect"]) {
+  let [out, err] = ["", ""];
+  const terminal = { out: (text: string) => void (out += text), err: (text: string) => void (err += text), env: {} };
+  const code = await runCli(args, "0", terminal, { connect, startNode: refuse, up: refuse });
+  return { code, out, err };
+}
