@@ -13,7 +13,7 @@ const batchObjects = 2000;
 const batchBytes = 4 * 2 ** 20;
 const batchesPerReport = 25;
 
-export interface Source {
+export interface PreviousStore {
   readonly db: Db;
   readonly saved: Saved;
   readonly turns: TurnReport;
@@ -32,7 +32,7 @@ export const ensembleIn = (label: string): EnsembleName => label.slice(0, label.
 
 /** @param restartWaitMs stands for the lease that each peer may have granted, which format 2 does not record. */
 export async function copyStore(
-  source: Source,
+  source: PreviousStore,
   target: Storage,
   restartWaitMs: number,
   report: (event: StorageEvent) => void,
@@ -59,7 +59,7 @@ export async function copyStore(
 }
 
 async function copyObjects(
-  { db, saved, turns }: Source,
+  { db, saved, turns }: PreviousStore,
   target: Storage,
   report: (event: StorageEvent) => void,
 ): Promise<Omit<Copied, "distrusted"> & { readonly problems: ReadonlyMap<EnsembleName, string> }> {

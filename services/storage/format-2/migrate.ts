@@ -25,7 +25,7 @@ import { runAll } from "../run-all.ts";
 import { inspectSaveFile, SaveFile, saveFileNames } from "../save-file.ts";
 import type { StorageEvent, StorageOptions } from "../storage-options.ts";
 import { checkTurns, isTurnKey } from "../turn-log.ts";
-import { type Copied, copyStore, type Source } from "./copy.ts";
+import { type Copied, copyStore, type PreviousStore } from "./copy.ts";
 
 const stagingName = "format-3.tmp";
 const keptName = "format-2";
@@ -112,7 +112,7 @@ async function openSource(
   scratch: string,
   saved: Saved,
   mark: Mark | undefined,
-): Promise<Source> {
+): Promise<PreviousStore> {
   const { dir, files, onEvent } = migration;
   const objects = await findObjects(files, dir);
   const found = await findDamage(files, objects, isTurnKey);
