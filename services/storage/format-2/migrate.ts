@@ -212,7 +212,7 @@ async function explained<T>(dir: string, step: () => Promise<T>): Promise<T> {
     throw new QuorateError(
       "CONFIG",
       `the migration of ${dir} to format 3 has stopped: ${why}. Nothing is lost, and the next start completes it. ` +
-        "It needs about as much free space as the directory takes",
+        "It needs free space of up to twice the size of the directory",
       { cause: error },
     );
   }
