@@ -1,5 +1,5 @@
 /** `quorate cluster`: who is there and who leads what, and how that is changed. */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { nodeOf } from "#machines/protocol/identifiers";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/client/public-types";
@@ -142,7 +142,7 @@ const commands: readonly ClusterCommand[] = [
       command
         .option("--read <patterns>", 'what it may read, like "accounts/*,orders/open/"', patterns)
         .option("--write <patterns>", "what it may read and write", patterns)
-        .option("--clear", "remove the rule of this user"),
+        .addOption(new Option("--clear", "remove the rule of this user").conflicts(["read", "write"])),
     example: 'quorate cluster access alice --read "accounts/*" --write accounts/orders/',
     run: (client, [user], options) => access(client, user, options),
   },
@@ -183,8 +183,9 @@ const commands: readonly ClusterCommand[] = [
   },
 ];
 
-function patterns(text: string): readonly string[] {
-  return text.split(",").filter((pattern) => pattern !== "");
+/** A repeated flag adds its patterns. */
+function patterns(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, ...text.split(",").filter((pattern) => pattern !== "")];
 }
 
 async function access(client: QuorateClient, user: string | undefined, options: ClusterFlags): Promise<Printed> {

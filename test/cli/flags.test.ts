@@ -44,6 +44,7 @@ it.each([
   [["coverage", "door.js", "--counts", "c"], "--counts cannot be used without"],
   [["coverage", "door.js", "--recording", "r"], "takes no file"],
   [["coverage", "--recording", devNull], "nothing was recorded"],
+  [["cluster", "access", "bob", "--clear", "--read", "*", ...target], "cannot be used with"],
   [["restore", "f", "--as", "a=b", "--as", "a=c"], "two names"],
   [["inspect", "--host", ""], "--host takes an address"],
 ])("%j is refused", async (args, says) => {
@@ -59,7 +60,11 @@ it.each([
 
 it("a repeated list adds to the first", async () => {
   await run(["cluster", "members", "a", "--add", "n4", "--add", "n5", ...target]);
-  expect(cluster.calls).toEqual(['updateMembers a [{"add":"n4"},{"add":"n5"}]']);
+  await run(["cluster", "access", "bob", "--read", "a/*", "--read", "b/*", ...target]);
+  expect(cluster.calls).toEqual([
+    'updateMembers a [{"add":"n4"},{"add":"n5"}]',
+    'setAccess bob {"read":["a/*","b/*"],"write":[]}',
+  ]);
 });
 
 it("--min-score measures the score", async () => {
