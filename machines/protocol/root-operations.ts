@@ -33,6 +33,9 @@ import type { EnsembleName, NodeName, PeerId } from "./identifiers.ts";
 import { maxMembers } from "./quorum.ts";
 import { firstEpochIn } from "./recovery.ts";
 
+/** Ends an ENSEMBLE_EXISTS that refuses the name of a deleted ensemble. `ensureEnsemble` relies on it, also from nodes of earlier releases. */
+export const deletedName = "was deleted, and names are not used again";
+
 export type RootCommand =
   /**
    * A node asks to be taken in. Asked again by the same data directory it changes nothing. Another directory of a member's name takes its
@@ -209,7 +212,7 @@ function create(state: ClusterState, command: Extract<RootCommand, { type: "crea
   const { name, members, options } = command;
   const present = find(state.ensembles, name);
   if (present !== undefined) {
-    const why = present.deleted ? "was deleted, and names are not used again" : "exists";
+    const why = present.deleted ? deletedName : "exists";
     return refused("ENSEMBLE_EXISTS", `an ensemble ${name} ${why}: choose another name`);
   }
   if (members.length === 0) return refused("INVALID_ARGUMENT", "an ensemble has at least one member");

@@ -60,23 +60,23 @@ export class Admin {
     remove: async (node, options) => {
       checkName("the node", node);
       const timeoutMs = checkOptions(options, moveTimeoutMs);
-      await this.#askMember({ command: "remove", node }, timeoutMs, options, node);
+      await this.#askMember({ command: "remove", node }, { ...options, timeoutMs }, node);
     },
     createEnsemble: async (ensemble, config, options) => {
       checkName("the ensemble", ensemble);
       const { members, options: json } = checkNewEnsemble(config);
       const parts: AdminParts = { command: "createEnsemble", ensemble, add: members, options: json };
-      await this.#askMember(parts, this.#timeout(options), options);
+      await this.#askMember(parts, options);
     },
     deleteEnsemble: async (ensemble, options) => {
       checkName("the ensemble", ensemble);
-      await this.#askMember({ command: "deleteEnsemble", ensemble }, this.#timeout(options), options);
+      await this.#askMember({ command: "deleteEnsemble", ensemble }, options);
     },
     updateMembers: async (ensemble, changes, options) => {
       checkName("the ensemble", ensemble);
       const { add, remove } = sorted(changes);
       const timeoutMs = checkOptions(options, moveTimeoutMs);
-      await this.#askMember({ command: "updateMembers", ensemble, add, remove }, timeoutMs, options);
+      await this.#askMember({ command: "updateMembers", ensemble, add, remove }, { ...options, timeoutMs });
     },
     recover: async (ensemble, node, options) => {
       checkName("the ensemble", ensemble);
@@ -88,26 +88,23 @@ export class Admin {
         throw new QuorateError("INVALID_ARGUMENT", `${leader} leads ${ensemble}: there is nothing to recover`);
       await this.#ask(node, { command: "recover", ensemble }, timeoutMs, options);
     },
-    access: async (options) =>
-      rulesIn(await this.#askMember({ command: "access", options: "" }, this.#timeout(options), options)),
+    access: async (options) => rulesIn(await this.#askMember({ command: "access", options: "" }, options)),
     setAccess: async (user, rights, options) => {
       checkName("the user", user);
       const parts = { command: "access", options: JSON.stringify({ user, rights: checkRights(rights) }) } as const;
-      return rulesIn(await this.#askMember(parts, this.#timeout(options), options));
+      return rulesIn(await this.#askMember(parts, options));
     },
     finalize: async (options) => {
-      const timeoutMs = this.#timeout(options);
-      const features = commonFeatures(await this.#ports.surveys.answered("finalize", null, { ...options, timeoutMs }));
-      await this.#askMember({ command: "finalize", add: features }, timeoutMs, options);
+      const features = commonFeatures(await this.#ports.surveys.answered("finalize", null, options));
+      await this.#askMember({ command: "finalize", add: features }, options);
       return features;
     },
     stepDown: async (ensemble, options) => {
       checkName("the ensemble", ensemble);
-      const timeoutMs = this.#timeout(options);
-      const leader = await currentLeader(this.#ports.surveys, ensemble, { ...options, timeoutMs });
+      const leader = await currentLeader(this.#ports.surveys, ensemble, options);
       if (leader === null)
         throw new QuorateError("UNAVAILABLE", `nobody leads ${ensemble}: there is nothing to step down from`);
-      await this.#ask(leader, { command: "stepDown", ensemble }, timeoutMs, options);
+      await this.#ask(leader, { command: "stepDown", ensemble }, this.#timeout(options), options);
     },
   };
 
@@ -144,19 +141,13 @@ export class Admin {
   }
 
   /** Any member can pass it on to the root ensemble; not the one that is to go. */
-  async #askMember(
-    parts: AdminParts,
-    timeoutMs: number,
-    options: CallOptions | undefined,
-    except: NodeName | "" = "",
-  ): Promise<string> {
+  async #askMember(parts: AdminParts, options: CallOptions | undefined, except: NodeName | "" = ""): Promise<string> {
     const { clock, surveys } = this.#ports;
-    const deadline = clock.now() + timeoutMs;
+    const beganMs = clock.now();
     // Asked for all ensembles, nodes name each of their peers. That is needed only to hear nodes outside of the root ensemble.
-    const answers = await surveys.answered(parts.command, except === "" ? rootEnsemble : null, {
-      ...options,
-      timeoutMs,
-    });
+    const answers = await surveys.answered(parts.command, except === "" ? rootEnsemble : null, options);
+    // The answers may have changed the default timeout.
+    const deadline = beganMs + this.#timeout(options);
     const membership = membershipIn(answers);
     if (membership === null)
       throw new QuorateError(

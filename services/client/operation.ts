@@ -44,7 +44,9 @@ export interface Overseer {
 export class ClientOperation implements LeaderWaiter {
   readonly command: Command;
   readonly isWrite: boolean;
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  /** The caller gave no timeout, so the deadline moves when the client learns the nodes' setting. */
+  hasDefaultTimeout = false;
   /** Settles the call: called once. */
   readonly answered: (response: ClientResponse, leader: KnownLeader) => void;
   readonly failed: (error: QuorateError) => void;

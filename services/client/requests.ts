@@ -138,9 +138,21 @@ export class Requests {
       };
       const operation = this.#make(command, this.#ports.clock.now() + timeoutMs, answered, failed);
       operation.observer = observer;
+      operation.hasDefaultTimeout = options?.timeoutMs === undefined;
       if (signal !== undefined) operation.forgetSignal = onAbort(signal, () => this.#abort(operation));
       this.#submit(operation);
     });
+  }
+
+  /** Moves the deadline of calls that began with an earlier default timeout. */
+  moveDefaultDeadlines(byMs: number): void {
+    const { deadlines } = this.#ports;
+    for (const operation of this.#all.keys()) {
+      if (!operation.hasDefaultTimeout) continue;
+      deadlines.cancel(operation.deadline);
+      operation.deadlineMs += byMs;
+      operation.deadline = deadlines.set(operation.deadlineMs, () => this.#expire(operation));
+    }
   }
 
   #make(

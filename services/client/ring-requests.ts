@@ -49,10 +49,11 @@ interface SentRingRequest {
 
 interface PendingRingCall {
   readonly question: RingQuestion;
-  readonly deadlineMs: number;
+  /** It moves when the client learns the nodes' default timeout. */
+  readonly deadlineMs: () => number;
   readonly settle: (result: RingResult) => void;
   readonly fail: (error: QuorateError) => void;
-  readonly deadline: Deadline;
+  deadline: Deadline;
   /** Looks after a silent node. */
   wake: Deadline | undefined;
   /** Whom it was sent to: the last in which frames, and when. */
@@ -85,14 +86,14 @@ export class RingRequests {
   }
 
   /** @throws (rejects) QuorateError SPLIT_CLUSTER, CLOSED, CANCELLED. */
-  ask(question: RingQuestion, deadlineMs: number, signal?: AbortSignal): Promise<RingResult> {
+  ask(question: RingQuestion, deadlineMs: () => number, signal?: AbortSignal): Promise<RingResult> {
     return new Promise((resolve, reject) => {
       if (this.#closed) throw callErrors.closed();
       const refusal = this.#ports.refusal();
       if (refusal !== null) throw refusal;
       this.#lastId += 1;
       const id = this.#lastId;
-      const deadline = this.#ports.deadlines.set(deadlineMs, () => this.#expire(id));
+      const deadline = this.#ports.deadlines.set(deadlineMs(), () => this.#expire(id));
       const abort = (): void => {
         if (this.#forget(id) !== undefined) reject(callErrors.ringCancelled());
       };
@@ -109,6 +110,15 @@ export class RingRequests {
       if (signal?.aborted === true) return abort();
       return this.#enqueue(id);
     });
+  }
+
+  /** Sets the timers of open requests again, after the default timeout has changed. */
+  renewDeadlines(): void {
+    const { deadlines } = this.#ports;
+    for (const [id, open] of this.#open) {
+      deadlines.cancel(open.deadline);
+      open.deadline = deadlines.set(open.deadlineMs(), () => this.#expire(id));
+    }
   }
 
   receive(batch: Batch, response: RingResponse): void {
@@ -155,8 +165,8 @@ export class RingRequests {
   /** Whether its node has said anything since; if not, it is asked once, and then another runs the request. */
   #armSilenceTimer(id: number, open: PendingRingCall, sent: SentRingRequest, wasAsked: boolean): void {
     const { clock, deadlines } = this.#ports;
-    const pauseMs = wasAsked ? signOfLifeMs : Math.max(signOfLifeMs, (open.deadlineMs - sent.atMs) * silentShare);
-    if (clock.now() + pauseMs >= open.deadlineMs) return;
+    const pauseMs = wasAsked ? signOfLifeMs : Math.max(signOfLifeMs, (open.deadlineMs() - sent.atMs) * silentShare);
+    if (clock.now() + pauseMs >= open.deadlineMs()) return;
     open.wake = deadlines.set(clock.now() + pauseMs, () => {
       if (open.sent !== sent || (this.#nodes.get(sent.node) ?? 0) > sent.atMs) return;
       if (!wasAsked) {
@@ -251,7 +261,7 @@ export class RingRequests {
 
   #request(id: number): RingRequest {
     const { question, deadlineMs } = this.#open.get(id) as PendingRingCall;
-    const leftMs = deadlineMs - this.#ports.clock.now();
+    const leftMs = deadlineMs() - this.#ports.clock.now();
     const timeoutMs = Math.max(1, leftMs - Math.min(answerMarginMs, leftMs / 5));
     return { type: "ringRequest", id, ...question, timeoutMs };
   }

@@ -15,7 +15,7 @@ export interface RingPorts {
   readonly requests: RingRequests;
   readonly stamps: StampClock;
   readonly clock: Clock;
-  readonly timeoutMs: number;
+  defaultTimeoutMs(): number;
   readonly maxValueBytes: number;
 }
 
@@ -32,12 +32,13 @@ interface QuorumCounts {
 
 /** All that a client needs for rings: `ring` for its users, `requests` for what arrives. */
 export function makeRings(
-  ports: Omit<RingPorts, "requests" | "stamps"> & RingRequestPorts & { readonly writer: string },
+  ports: Omit<RingPorts, "requests" | "stamps" | "defaultTimeoutMs"> &
+    RingRequestPorts & { readonly writer: string; readonly timeoutMs: number },
 ) {
   const requests = new RingRequests(ports);
   const stamps = new StampClock(ports.writer, () => ports.clock.wall());
   const ring: QuorateClient["ring"] = (bucket, options = {}) =>
-    makeRingClient(bucket, options, { ...ports, requests, stamps });
+    makeRingClient(bucket, options, { ...ports, requests, stamps, defaultTimeoutMs: () => ports.timeoutMs });
   return { requests, ring };
 }
 
@@ -147,8 +148,10 @@ async function ask<T>(
   call: RingCallOptions | undefined,
 ): Promise<VnodeAnswer<T>[]> {
   const { requests, stamps, clock } = ports;
-  const timeoutMs = checkOptions(call, ports.timeoutMs, [...optionNames, "resolve"]);
-  const deadlineMs = clock.now() + timeoutMs;
+  checkOptions(call, 1, [...optionNames, "resolve"]);
+  const beganMs = clock.now();
+  const timeoutMs = (): number => call?.timeoutMs ?? ports.defaultTimeoutMs();
+  const deadlineMs = (): number => beganMs + timeoutMs();
   const isWrite = asked.op === "put" || asked.op === "delete";
   for (let attempt = 1; ; attempt += 1) {
     const question: RingQuestion = { ...asked, ...counts, stamp: isWrite ? stamps.next() : null };
@@ -156,8 +159,8 @@ async function ask<T>(
     for (const { body } of result?.replies ?? []) if ("stamp" in body && body.stamp !== null) stamps.saw(body.stamp);
     if (result?.end === "met") return answersOf<T>(asked, result);
     const isStale = result?.replies.some(({ body }) => body.kind === "error" && body.reason === "stale") === true;
-    if (!isWrite || !isStale || result?.end !== "outOfReach" || attempt === maxAttempts || clock.now() >= deadlineMs)
-      throw failureOf<T>(asked, counts, result, timeoutMs);
+    if (!isWrite || !isStale || result?.end !== "outOfReach" || attempt === maxAttempts || clock.now() >= deadlineMs())
+      throw failureOf<T>(asked, counts, result, timeoutMs());
   }
 }
 

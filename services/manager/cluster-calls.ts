@@ -13,6 +13,7 @@ import { onAbort } from "../client/abort.ts";
 import { moveTimeoutMs } from "../client/admin.ts";
 import { checkName, checkOptions, invalid } from "../client/arguments.ts";
 import { checkChanges, checkNewEnsemble } from "../client/cluster-arguments.ts";
+import { ensureEnsemble } from "../client/ensure-ensemble.ts";
 import type { CallOptions, MemberChange, NewEnsemble } from "../client/public-types.ts";
 import type { Manager } from "./manager.ts";
 import {
@@ -74,6 +75,12 @@ export class ClusterCalls {
     // Only a command of its own can be cancelled.
     if (options?.signal === undefined) await this.#creations.add(command, this.#timeout(options));
     else await this.#change(command, options);
+  }
+
+  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
+    const { clock, root } = this.#ports;
+    const create = (call: CallOptions): Promise<void> => this.createEnsemble(ensemble, config, call);
+    return ensureEnsemble({ clock, surveys: root.surveys, create }, ensemble, config, options);
   }
 
   async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {

@@ -12,6 +12,7 @@ import { commandOf, throwFailure } from "../client/command.ts";
 import { Locator } from "../client/locator.ts";
 import { Requests } from "../client/requests.ts";
 import { StoreFailures } from "../client/store-failures.ts";
+import { Surveys } from "../client/surveys.ts";
 import { versionOf } from "../kv/answers.ts";
 import type { Gate } from "../kv/gate.ts";
 import { encodeModification, type ByteModifier } from "../kv/modifiers.ts";
@@ -62,6 +63,8 @@ export interface RootPorts {
 
 /** A client of the root ensemble, inside a node. It speaks on the admin channel: clients cannot change the cluster. */
 export class RootClient {
+  /** Asks all nodes about their peers. */
+  readonly surveys: Surveys;
   readonly #ports: RootPorts;
   readonly #deadlines: Deadlines;
   readonly #failures: StoreFailures;
@@ -78,6 +81,11 @@ export class RootClient {
     this.#failures = new StoreFailures(clock);
     const failures = this.#failures;
     this.#locator = new Locator({ cluster, bus, clock, random, deadlines: this.#deadlines, failures, nextId });
+    this.surveys = new Surveys({
+      ...{ cluster, bus, clock, deadlines: this.#deadlines, failures, nextId },
+      timeoutMs: ports.timeoutMs(),
+      refusal: () => null,
+    });
     this.#requests = new Requests({
       bus,
       clock,
@@ -123,6 +131,7 @@ export class RootClient {
   close(): void {
     for (const subscription of this.#subscriptions) subscription.close();
     this.#requests.close();
+    this.surveys.close();
     this.#locator.close();
     this.#deadlines.close();
   }
@@ -131,7 +140,10 @@ export class RootClient {
     for (const message of batch.messages) {
       if (message.type === "response") this.#requests.receive(batch, message);
       else if (message.type === "storeFailed") this.#failures.note(batch.sender, message.reason);
-      else if (message.type === "located" && message.node === batch.sender) this.#locator.receive(batch, message);
+      else if (message.type === "located" && message.node === batch.sender) {
+        this.#locator.receive(batch, message);
+        this.surveys.receive(message);
+      }
     }
   }
 }
