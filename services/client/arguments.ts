@@ -92,7 +92,7 @@ export function checkOptions(
 export function checkTimeout(timeoutMs: unknown): number {
   if (typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs <= maxTimeoutMs) return timeoutMs;
   throw invalid(
-    `timeoutMs must be a number of milliseconds above 0 and at most ${maxTimeoutMs}, not ${String(timeoutMs)}`,
+    `timeoutMs must be a number of milliseconds above 0 and at most ${maxTimeoutMs}, not ${shownNumber(timeoutMs)}`,
   );
 }
 

@@ -4,7 +4,7 @@
  */
 import type { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { defaultMaxValueBytes } from "#machines/protocol/object";
+import { largestValueBytes } from "#machines/protocol/object";
 import type { Batch, Bus, BusStatus, Channel, Clock, Log, Random } from "#machines/protocol/ports";
 import { Admin } from "./admin.ts";
 import { checkName, checkTimeout } from "./arguments.ts";
@@ -40,7 +40,7 @@ export interface ClientPorts {
   readonly random: Random;
   /** How long a call may take unless it says otherwise, milliseconds. */
   readonly timeoutMs: number;
-  /** Values above this are refused before they are sent; the nodes' setting of the same name decides. */
+  /** Values above this are refused before they are sent. By default that is the ceiling of the nodes' setting, which the nodes enforce. */
   readonly maxValueBytes?: number;
   readonly log?: Log;
   /** Sees each request. */
@@ -72,7 +72,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const watches = new OpenWatches(clock);
   const ports: EnsemblePorts = {
     ...{ log, locks, watches, requests, clock, random, timeoutMs },
-    maxValueBytes: options.maxValueBytes ?? defaultMaxValueBytes,
+    maxValueBytes: options.maxValueBytes ?? largestValueBytes,
   };
 
   const rings = makeRings({ ...ports, bus, deadlines, nextId, refusal, writer: options.id });

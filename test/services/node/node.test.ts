@@ -189,7 +189,7 @@ describe("sizes", () => {
     const cluster = new TestCluster(three, { settings: { maxValueBytes: 2 ** 30 } });
     cluster.start();
     await cluster.serving();
-    const most = 8 * 1024 * 1024 - 1280 - 1000;
+    const most = 8 * 1024 * 1024 - 64 * 1024;
     const put = (bytes: number) => cluster.request({ op: "put", key: "k".repeat(1000), value: new Uint8Array(bytes) });
     expect(await put(most + 1)).toMatchObject({ code: "INVALID_ARGUMENT" });
     expect(cluster.counts.get("put") ?? 0).toBe(0);
