@@ -156,10 +156,11 @@ async function restoreFrom(
     const missing = found.filter(({ ensemble }) => !existing.includes(nameOf(ensemble)));
     await create(client, missing, nameOf, options);
     // Where it stands, the restore has not ended. Nothing else is written before all have it.
-    const mark = { key: unfinishedKey, value: toBase64(encodeValue(sha256, Infinity)) };
+    const mark = { key: unfinishedKey(sha256), value: toBase64(encodeValue(sha256, Infinity)) };
     await Promise.all(targets.map((target) => write(client, target, mark, timeoutMs)));
+    for (const target of existing) await removeOlderMark(client, target, sha256, timeoutMs);
     const entries = await writeAll(client, checked.lines(), nameOf, timeoutMs);
-    await Promise.all(targets.map((target) => repeat(() => client.ensemble(target).delete(unfinishedKey), timeoutMs)));
+    await Promise.all(targets.map((target) => repeat(() => client.ensemble(target).delete(mark.key), timeoutMs)));
     printReport(terminal, options, { file, ensembles: targets, entries });
   });
 }
@@ -196,8 +197,25 @@ async function writeAll(
   return written;
 }
 
-/** An entry that an ensemble has while a restore writes to it: the hash of the file. */
-const unfinishedKey = "quorate restore is not finished";
+/** The key with which 0.1.0 marks an unfinished restore. Its value is the hash of the file. Users may have an entry of this name. */
+const olderUnfinishedKey = "quorate restore is not finished";
+
+/** The key of an entry that an ensemble has while a restore writes to it. No file contains its own hash, so no restored entry has this key. */
+function unfinishedKey(sha256: string): string {
+  return `${olderUnfinishedKey}: ${sha256}`;
+}
+
+async function removeOlderMark(
+  client: QuorateClient,
+  ensemble: string,
+  sha256: string,
+  timeoutMs: number,
+): Promise<void> {
+  const store = client.ensemble(ensemble);
+  await repeat(async () => {
+    if ((await store.get(olderUnfinishedKey))?.value === sha256) await store.delete(olderUnfinishedKey);
+  }, timeoutMs);
+}
 
 /**
  * Whoever goes on with a restore writes over what is there. So that has to be from this file, and nobody else's.
@@ -212,10 +230,10 @@ async function checkUnfinished(
 ): Promise<void> {
   for (const ensemble of ensembles) {
     const store = client.ensemble(ensemble);
-    const mark = await store.get(unfinishedKey, { timeoutMs });
-    if (mark?.value === sha256) continue;
+    const marks = await store.getMany([unfinishedKey(sha256), olderUnfinishedKey], { timeoutMs });
+    if (marks.some((mark) => mark?.value === sha256)) continue;
     // It was interrupted before it had written anything.
-    if (mark === undefined && (await store.list({}, { limit: 1, timeoutMs }).toArray()).length === 0) continue;
+    if ((await store.list({}, { limit: 1, timeoutMs }).toArray()).length === 0) continue;
     throw new QuorateError(
       "ENSEMBLE_EXISTS",
       `${ensemble} has data that no unfinished restore of ${file} has written: nothing was changed. ` +
