@@ -1,5 +1,5 @@
 /**
- * Writes the MessagePack types that frames and values share. docs/decisions/0026-values.md explains why no library does this.
+ * Writes the MessagePack types that frames and values share. docs/decisions/0027-values.md explains why no library does this.
  * Format: https://github.com/msgpack/msgpack/blob/master/spec.md
  */
 
