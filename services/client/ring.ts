@@ -7,7 +7,7 @@ import { StampClock } from "#machines/protocol/ring-stamp";
 import { isAtom, type RingTerm } from "#machines/protocol/ring-key";
 import type { QuorateClient, RingCallOptions, RingClient, RingOptions, VnodeAnswer } from "./public-types.ts";
 import { RingError } from "./ring-error.ts";
-import { checkKey, checkOptions, invalid, shown } from "./arguments.ts";
+import { checkKey, checkOptions, invalid, shown, shownNumber } from "./arguments.ts";
 import { type RingQuestion, type RingRequestPorts, RingRequests, type RingResult } from "./ring-requests.ts";
 import { decodeValue, encodeValue } from "./values.ts";
 
@@ -58,6 +58,8 @@ function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPo
     bucket,
     get: async (key: RingTerm, call?: RingCallOptions & { resolve?: (answers: VnodeAnswer<T>[]) => unknown }) => {
       checkTerm("the key", key);
+      if (call?.resolve !== undefined && typeof call.resolve !== "function")
+        throw invalid(`resolve takes a function that is called with the replies, not ${shown(call.resolve)}`);
       const answers = await read("get", key, call);
       return call?.resolve === undefined ? answers : call.resolve(answers);
     },
@@ -134,7 +136,7 @@ function countsOf(
 
 function checkCount(name: string, count: unknown, least: number): void {
   if (typeof count === "number" && Number.isInteger(count) && count >= least && count <= maxPartitions) return;
-  throw invalid(`${name} must be a whole number from ${least} to ${maxPartitions}, not ${String(count)}`);
+  throw invalid(`${name} must be a whole number from ${least} to ${maxPartitions}, not ${shownNumber(count)}`);
 }
 
 // --------------------------------------------------------------------------------------------------------------- asking
