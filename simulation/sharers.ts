@@ -260,7 +260,7 @@ export class Sharers {
         judge.take(event);
         from = { cursor: event.cursor };
         left -= 1;
-        if (left === 0 && isEvery) break;
+        if (left === 0) break;
       }
       if (left !== 0) return;
       judge.resume();

@@ -147,7 +147,7 @@ export class OpenWatch<T> implements Watch<T> {
       for (;;) {
         const first = this.#queue.shift();
         if (first !== undefined) {
-          // The last event of the queue stands for all changes so far, also for those that took the place of others.
+          // The cursor of the last event also covers later changes of keys outside the selection.
           const cursor = this.#queue.size === 0 ? this.#nextCursor() : this.#cursors.at(first.place);
           const event = this.#decode(first, cursor);
           this.#cursor = event.cursor;
