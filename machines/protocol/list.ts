@@ -19,6 +19,8 @@ export interface ListRequest {
   readonly spans?: readonly SpanSum[];
   /** The client can read a joined head. Older clients cannot, and older leaders send none. */
   readonly joined?: boolean;
+  /** The client deletes what it lists, so it needs the right to write the whole selection. */
+  readonly clears?: boolean;
 }
 
 /** The keys behind `after` up to `last` that have a value: their number, and the two halves of their checksum. */

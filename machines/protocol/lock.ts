@@ -47,8 +47,15 @@ export function nameOfLock(key: string): string {
 export const lockPermits = 2 ** 31 - 1;
 export const minSessionMs = 3000;
 export const maxSessionMs = 24 * 3600 * 1000;
+/** A holder that has lost its right has so long to end its work, or its session's `ttlMs` if that is shorter. Then its client releases the lock. */
+export const revokedGraceMs = 10_000;
 /** What a candidate may publish about itself, encoded. */
 export const maxPublished = 8192;
+
+/** Why a caller that names `asked` permits is refused. */
+export function otherPermits(stored: number, asked: number): string {
+  return `the semaphore has ${stored} permits, not ${asked}: use that number, or change it with resize()`;
+}
 
 /** Of one session. Its `id` is drawn by the client for each time that it wants the lock. */
 export interface Claim {
@@ -71,6 +78,8 @@ export type LockCommand =
   | (Claim & { readonly do: "release" })
   /** What a holder publishes about itself from now on. */
   | (Claim & { readonly do: "announce"; readonly value: string })
+  /** Of a semaphore: its number of permits from now on. */
+  | { readonly do: "resize"; readonly permits: number }
   /** Of a counter. A repeated `once` within a day adds nothing. */
   | { readonly do: "add"; readonly by: number; readonly once: string }
   /** A leader's own: holders whose session has ended go, and the next one comes. */
@@ -79,7 +88,7 @@ export type LockCommand =
 export type LockOutcome =
   | { readonly state: "granted"; readonly token: Token }
   | { readonly state: "waiting"; readonly ticket: number }
-  | { readonly state: "taken" | "released" | "lost" }
+  | { readonly state: "taken" | "released" | "lost" | "resized" }
   /** The leader does not know the session: it has to be renewed first. */
   | { readonly state: "unknownSession" }
   | { readonly state: "counted"; readonly count: number };
@@ -116,11 +125,17 @@ export interface SessionRenewal {
   readonly ttlMs: number;
   /** Grants that the client has received. The leader need not send them again. */
   readonly knownGrants: readonly string[];
+  /** The client gives up the claims that `Renewed.writable` does not cover. Older clients do not. */
+  readonly checksRights?: boolean;
 }
 
 /** Grants to those who waited. */
 export interface Renewed {
   readonly granted: readonly { readonly id: string; readonly token: Token }[];
+  /** The prefixes of the names that the user may lock. Absent if it may lock all. */
+  readonly writable?: readonly string[];
+  /** Waiting claims whose weight exceeds their semaphore since a resize. Their client asks again, and is refused. */
+  readonly oversized?: readonly string[];
 }
 
 const encoder = new TextEncoder();
@@ -151,6 +166,7 @@ export function readLockCommand(bytes: Uint8Array | null): LockCommand | null {
     return Number.isSafeInteger(by) && typeof once === "string" && once.length <= 256
       ? { do: "add", by: by as number, once }
       : null;
+  if (found["do"] === "resize") return isCount(permits, 1, lockPermits - 1) ? { do: "resize", permits } : null;
   if (!isName(session) || !isName(id)) return null;
   switch (found["do"]) {
     case "acquire":
@@ -172,15 +188,16 @@ export function readLockCommand(bytes: Uint8Array | null): LockCommand | null {
 }
 
 /** On the wire, `knownGrants` has the name that older versions use. */
-export function writeRenewal({ ttlMs, knownGrants }: SessionRenewal): Uint8Array {
-  return toJsonBytes({ ttlMs, heard: knownGrants });
+export function writeRenewal({ knownGrants, ...rest }: SessionRenewal): Uint8Array {
+  return toJsonBytes({ ...rest, heard: knownGrants });
 }
 
 export function readRenewal(bytes: Uint8Array | null): SessionRenewal | null {
-  const { ttlMs, heard: knownGrants } = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
+  const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
+  const { ttlMs, heard: knownGrants, checksRights } = found;
   const isSound = ttlMs === 0 || isCount(ttlMs, minSessionMs, maxSessionMs);
   return isSound && Array.isArray(knownGrants) && knownGrants.every(isName)
-    ? { ttlMs: ttlMs as number, knownGrants }
+    ? { ttlMs: ttlMs as number, knownGrants, checksRights: checksRights === true }
     : null;
 }
 

@@ -124,6 +124,11 @@ export class Expiries {
     return withExpiry({ ttlMs, session: session && "hidden", sessionTtlMs: 0 }, valueIn(value));
   }
 
+  /** The keys of the entries that end with this session, as far as this leader has found them. */
+  entriesOf(session: string): Iterable<string> {
+    return this.#bySession.get(session) ?? [];
+  }
+
   #isSessionAlive({ session, sessionTtlMs }: ExpiryTime): boolean {
     return session === "" || this.#ports.isSessionAlive(session, sessionTtlMs);
   }

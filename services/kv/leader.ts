@@ -126,7 +126,11 @@ export class KvLeader {
       reaped: (count) => ports.reaped(count),
     });
     this.#reaper.start();
-    this.locks = new LockOperations({ ...ports, submit: (request, answer) => this.#submitOwn(request, answer) });
+    this.locks = new LockOperations({
+      ...ports,
+      entriesOf: (session) => this.#expiries.entriesOf(session),
+      submit: (request, answer) => this.#submitOwn(request, answer),
+    });
     this.#expiries = new Expiries({
       ...ports,
       isSessionAlive: (name, ttlMs) => this.locks.isSessionAlive(name, ttlMs),
@@ -355,7 +359,7 @@ export class KvLeader {
     const { request } = operation;
     // The ballot that `#write` will give it, in this same turn.
     const ballot = { epoch: this.#ports.epoch, seq: this.#seq + 1 };
-    const { answer, value, written } = this.locks.decide(request, present, ballot);
+    const { answer, value, written } = this.locks.decide(operation, present, ballot);
     if (value === undefined) return this.#withAuthority(answer, finish);
     return this.#write({ ...operation, request: { ...request, value } }, (end) => {
       written?.(end.code === "ok");

@@ -1,4 +1,5 @@
 /** What clients ask a leader about locks and counters, from their bytes to the answer. */
+import { allKeys, coversKey, keyScope, missingRight } from "#machines/protocol/access";
 import type { Ballot } from "#machines/protocol/ballot";
 import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
@@ -23,6 +24,7 @@ import { type Answer, lockLost, unavailable } from "./answers.ts";
 import { addTo, countIn } from "./counter.ts";
 import type { Operation } from "./operation.ts";
 import { Locks } from "./locks.ts";
+import { SessionRights } from "./session-rights.ts";
 
 export interface LockOperationsPorts {
   readonly clock: Clock;
@@ -30,6 +32,8 @@ export interface LockOperationsPorts {
   settings(): Settings;
   /** Most bytes of values in one answer. */
   maxReplyBytes(): number;
+  /** The keys of the entries that end with this session. */
+  entriesOf(session: string): Iterable<string>;
   /** An operation of the leader's own, in the lane of its key. */
   submit(request: Partial<ClientRequest> & { readonly key: string }, answer: (answer: Answer) => void): void;
 }
@@ -49,10 +53,12 @@ export class LockOperations {
   #made: Locks | null = null;
   readonly #sweeping = new Set<string>();
   readonly #sinceMs: number;
+  readonly #rights: SessionRights;
 
   constructor(ports: LockOperationsPorts) {
     this.#ports = ports;
     this.#sinceMs = ports.clock.now();
+    this.#rights = new SessionRights({ ...ports, claimedBy: (session) => this.#locks.claimedBy(session) });
   }
 
   close(): void {
@@ -64,13 +70,17 @@ export class LockOperations {
     return this.#made?.report();
   }
 
-  renew({ request, sendGrant = () => undefined, user = "" }: Operation): Answer {
+  renew({ request, sendGrant = () => undefined, user = "", writable }: Operation): Answer {
     const { key, value } = request;
     const renewal = readRenewal(value);
     const session = nameOfLock(key);
     if (renewal === null || kindOfLock(key) !== "session" || !isName(session)) return malformed;
-    const renewed = this.#locks.renew(session, renewal, sendGrant, user);
-    return renewed === null ? unavailable("there are too many sessions; ask again later") : ok(renewed);
+    const prefixes = writable?.() ?? allKeys;
+    const lacking = this.#rights.lacking(session, renewal, prefixes);
+    if (lacking !== null) return forbidden(user, request.ensemble, lacking);
+    const renewed = this.#locks.renew(session, renewal, sendGrant, user, writable);
+    if (renewed === null) return unavailable("there are too many sessions; ask again later");
+    return ok(prefixes === allKeys ? renewed : { ...renewed, writable: prefixes });
   }
 
   /** Who holds a lock, or what a counter has counted. */
@@ -81,11 +91,16 @@ export class LockOperations {
   }
 
   /** @param ballot what a write in this turn will have. */
-  decide({ op, key, value, version, id }: ClientRequest, present: Uint8Array | null, ballot: Ballot): Decision {
+  decide({ request, user = "", writable }: Operation, present: Uint8Array | null, ballot: Ballot): Decision {
+    const { ensemble, op, key, value, version, id } = request;
     if (op === "holders") return this.#look(key, present, version);
     // Only a leader's own requests have no number.
     const command = id === 0 ? ({ do: "sweep" } as const) : readLockCommand(value);
     if (command === null || !isFitting(command, kindOfLock(key))) return { answer: malformed };
+    // A user without the right may give up a claim that it has, and cause no other write.
+    const isAllowed = command.do !== "release" || coversKey(writable?.() ?? allKeys, nameOfLock(key));
+    if (!isAllowed && !this.#locks.isClaimed(key, present, command))
+      return { answer: forbidden(user, ensemble, nameOfLock(key)) };
     // A sweep grants once, and may then ask for the next sweep.
     if (command.do === "sweep") this.#sweeping.delete(key);
     if (command.do === "add") {
@@ -162,6 +177,7 @@ export class LockOperations {
 /** What is stored of a counter is no lock. Only a semaphore has another number of permits than all others. */
 function isFitting(command: LockCommand, kind: LockKind | null): boolean {
   if (command.do === "add") return kind === "counter";
+  if (command.do === "resize") return kind === "semaphore";
   if (kind === null || kind === "counter" || kind === "session") return false;
   return command.do !== "acquire" || (kind === "semaphore") === (command.permits !== lockPermits);
 }
@@ -172,6 +188,10 @@ function ok(value: unknown): Answer {
 
 function refusal(code: ResponseCode, message: string): Answer {
   return { code, value: null, version: "", message };
+}
+
+function forbidden(user: string, ensemble: string, name: string): Answer {
+  return refusal("FORBIDDEN", missingRight(user, "write", JSON.stringify(keyScope(ensemble, name))));
 }
 
 function isResponseCode(code: string): code is ResponseCode {

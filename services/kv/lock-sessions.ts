@@ -4,6 +4,7 @@
  *
  * A session never ends early. While the process stands still its clock hardly counts, since renewals may be waiting to be read.
  */
+import { allKeys, type Prefixes } from "#machines/protocol/access";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Token } from "#machines/protocol/fencing-token";
 import { maxSessionMs, type LockGranted, type SessionRenewal, type Renewed } from "#machines/protocol/lock";
@@ -18,7 +19,8 @@ export interface Waiter {
   readonly user: string;
   readonly id: string;
   readonly ttlMs: number;
-  readonly permits: number;
+  /** Of the semaphore, as far as this leader knows. */
+  permits: number;
   readonly weight: number;
   readonly value: string;
   readonly ticket: number;
@@ -37,6 +39,8 @@ export interface LockSession {
   /** Grants from the queue that its client has not confirmed yet. */
   readonly granted: Map<string, Token>;
   notify: (grant: Omit<LockGranted, "ensemble">) => void;
+  /** What its user may write at the moment of the call. */
+  writable: () => Prefixes;
 }
 
 /** How often time is looked at: sessions end so much later at most. */
@@ -118,6 +122,7 @@ export class LockSessions {
     { ttlMs, knownGrants }: SessionRenewal,
     notify: LockSession["notify"],
     user: string,
+    writable = (): Prefixes => allKeys,
   ): Renewed | null {
     if (ttlMs === 0) this.#end(name);
     // A renewal that comes late does not bring it back.
@@ -125,15 +130,19 @@ export class LockSessions {
     let session = this.#sessions.get(name);
     if (session === undefined) {
       if (!this.#shares.take(user)) return null;
-      session = { user, ttlMs, renewedMs: 0, places: new Map(), closed: new Set(), granted: new Map(), notify };
+      const claims = { places: new Map(), closed: new Set<string>(), granted: new Map() };
+      session = { user, ttlMs, renewedMs: 0, ...claims, notify, writable };
       this.#sessions.set(name, session);
     }
     session.ttlMs = ttlMs;
     session.notify = notify;
+    session.writable = writable;
     // What has passed since the last step counts, too: the next step adds it to the age of every session.
     session.renewedMs = this.#elapsedMs + this.#sinceStep();
     for (const id of knownGrants) session.granted.delete(id);
-    return { granted: [...session.granted].map(([id, token]) => ({ id, token })) };
+    const granted = [...session.granted].map(([id, token]) => ({ id, token }));
+    const oversized = [...session.places.values()].filter(({ weight, permits }) => weight > permits);
+    return oversized.length === 0 ? { granted } : { granted, oversized: oversized.map(({ id }) => id) };
   }
 
   /** Its client has given this claim up. */

@@ -4,6 +4,7 @@
  *
  * Made when a client first asks for a lock, and gone with the leader's epoch.
  */
+import { allKeys, coversKey, type Prefixes } from "#machines/protocol/access";
 import type { Ballot } from "#machines/protocol/ballot";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Token } from "#machines/protocol/fencing-token";
@@ -12,6 +13,7 @@ import {
   kindOfLock,
   lockPermits,
   nameOfLock,
+  otherPermits,
   toJsonBytes,
   type Claim,
   type LockCommand,
@@ -90,6 +92,8 @@ export class Locks {
   readonly #queues = new Map<string, Waiter[]>();
   readonly #places = new Shares(mostWaiting);
   readonly #terms: Terms;
+  /** The keys of held locks by session. Built on demand, and kept for one step of the sessions' clock. */
+  #heldKeys: Map<string, string[]> | null = null;
 
   constructor(ports: LockPorts) {
     this.#ports = ports;
@@ -97,6 +101,7 @@ export class Locks {
     this.#sessions = new LockSessions(
       ports,
       () => {
+        this.#heldKeys = null;
         this.#sweepQueues();
         this.#sweepEnded();
       },
@@ -113,8 +118,14 @@ export class Locks {
     this.#sessions.close();
   }
 
-  renew(session: string, renewal: SessionRenewal, sendGrant: LockSession["notify"], user: string): Renewed | null {
-    const renewed = this.#sessions.renew(session, renewal, sendGrant, user);
+  renew(
+    session: string,
+    renewal: SessionRenewal,
+    sendGrant: LockSession["notify"],
+    user: string,
+    writable?: () => Prefixes,
+  ): Renewed | null {
+    const renewed = this.#sessions.renew(session, renewal, sendGrant, user, writable);
     if (renewal.ttlMs === 0) this.#sweepQueues();
     return renewed;
   }
@@ -122,6 +133,26 @@ export class Locks {
   /** @param ttlMs of a session that this leader has not heard of yet. */
   isSessionAlive(session: string, ttlMs: number): boolean {
     return this.#sessions.isAlive(session, ttlMs);
+  }
+
+  /** The keys of the locks that a session waits for, or holds as far as this leader has read them. */
+  claimedBy(session: string): string[] {
+    if (this.#heldKeys === null) {
+      this.#heldKeys = new Map();
+      for (const [key, { holders }] of this.#records)
+        for (const holder of holders) {
+          const keys = this.#heldKeys.get(holder.session) ?? [];
+          if (keys.push(key) === 1) this.#heldKeys.set(holder.session, keys);
+        }
+    }
+    const places = this.#sessions.get(session)?.places.values() ?? [];
+    return [...(this.#heldKeys.get(session) ?? []), ...Array.from(places, ({ key }) => key)];
+  }
+
+  /** Whether this claim holds the lock or waits for it. @param value what is stored. */
+  isClaimed(key: string, value: Uint8Array | null, { session, id }: Claim): boolean {
+    const isHolder = this.#read(key, value).holders.some((holder) => holder.id === id && holder.session === session);
+    return isHolder || this.#sessions.get(session)?.places.get(id)?.key === key;
   }
 
   /** Whether this claim holds the lock; undefined when that has to be read first. */
@@ -185,11 +216,13 @@ export class Locks {
   ): LockDecision {
     const record = this.#read(key, value);
     const isOwn = ({ id, session }: Holder): boolean =>
-      command.do !== "sweep" && id === command.id && session === command.session;
+      "id" in command && id === command.id && session === command.session;
     const own = record.holders.find((holder) => isOwn(holder) && this.#isAlive(holder));
     switch (command.do) {
       case "sweep":
         return this.#next(key, record, ballot, { state: "released" });
+      case "resize":
+        return this.#resize(key, { ...record, permits: command.permits }, ballot);
       case "announce": {
         if (own === undefined) return { outcome: { state: "lost" } };
         const holders = record.holders.map((one) => (one === own ? { ...own, value: command.value } : one));
@@ -212,12 +245,8 @@ export class Locks {
         const session = this.#sessions.get(command.session);
         if (session === undefined) return { outcome: { state: "unknownSession" } };
         if (this.#sessions.isClosed(session, command.id)) return { outcome: { state: "released" } };
-        if (record.permits !== 0 && record.permits !== command.permits)
-          throw new QuorateError(
-            "INVALID_ARGUMENT",
-            `the semaphore has ${record.permits} permits, not ${command.permits}`,
-          );
-        const place = this.#placeOf(key, command) ?? this.#join(key, command, session);
+        const permits = this.#permitsFor(key, record, command);
+        const place = this.#placeOf(key, command) ?? this.#join(key, { ...command, permits }, session);
         const waiting: LockOutcome = { state: "waiting", ticket: place.ticket };
         const decision = this.#next(key, record, ballot, waiting, { asker: place });
         if (decision.outcome.state === "waiting" && !command.waits) {
@@ -227,6 +256,36 @@ export class Locks {
         return decision;
       }
     }
+  }
+
+  // ------------------------------------------------------------------------------------------------------- semaphores
+
+  /** Holders keep their permits, and waiters their places. */
+  #resize(key: string, record: LockRecord, ballot: Ballot): LockDecision {
+    const decision = this.#next(key, record, ballot, { state: "resized" }, { isChanged: true });
+    return {
+      ...decision,
+      written: (isDone) => {
+        if (isDone) for (const waiter of this.#queues.get(key) ?? []) waiter.permits = record.permits;
+        decision.written?.(isDone);
+      },
+    };
+  }
+
+  /** The number of permits that counts for a claim. @throws QuorateError INVALID_ARGUMENT if the claim does not fit it. */
+  #permitsFor(key: string, { permits }: LockRecord, command: LockCommand & { do: "acquire" }): number {
+    if (permits === 0 || permits === command.permits) return command.permits;
+    const place = this.#placeOf(key, command);
+    // A claim that was queued before a resize still names the earlier number.
+    const wasQueued = place !== undefined || command.ticket > 0;
+    if (wasQueued && command.weight <= permits) return permits;
+    if (place !== undefined) this.#leave(place);
+    throw new QuorateError(
+      "INVALID_ARGUMENT",
+      wasQueued
+        ? `the semaphore was resized to ${permits} permits, fewer than the weight ${command.weight}`
+        : otherPermits(permits, command.permits),
+    );
   }
 
   // ------------------------------------------------------------------------------------------------------------ queue
@@ -310,9 +369,12 @@ export class Locks {
     };
   }
 
-  /** The first who waits, if the lock has room for it. */
+  /** The first who waits, if the lock has room for it. A waiter without the right, or heavier than the semaphore, blocks nobody. */
   #nextHolder(key: string, record: LockRecord): Waiter | undefined {
-    const first = this.#queues.get(key)?.[0];
+    const first = this.#queues.get(key)?.find(({ session, weight, permits }) => {
+      const writable = this.#sessions.get(session)?.writable() ?? allKeys;
+      return weight <= (record.permits || permits) && coversKey(writable, nameOfLock(key));
+    });
     if (first === undefined) return undefined;
     const holders = [...this.#living(record), first];
     const taken = holders.reduce((sum, { weight }) => sum + weight, 0);

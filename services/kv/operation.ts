@@ -1,4 +1,5 @@
 /** One client request on its way through the leader. */
+import type { Prefixes } from "#machines/protocol/access";
 import type { LockGranted } from "#machines/protocol/lock";
 import type { ClientRequest } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
@@ -14,7 +15,7 @@ export type SendGrant = (grant: Omit<LockGranted, "ensemble">) => void;
 export type SendChange = (change: Omit<Change, "ensemble">) => void;
 
 /** Who asks, and how later messages reach it. */
-export type Requester = Pick<Operation, "sendGrant" | "sendChange" | "user">;
+export type Requester = Pick<Operation, "sendGrant" | "sendChange" | "user" | "writable">;
 
 export interface Operation {
   readonly request: ClientRequest;
@@ -23,6 +24,8 @@ export interface Operation {
   answer(answer: Answer): void;
   /** Who asked. */
   readonly user?: string;
+  /** What that user may write in this ensemble at the moment of each call. Only requests about locks and sessions have it. */
+  readonly writable?: (() => Prefixes) | undefined;
   readonly sendGrant?: SendGrant | undefined;
   readonly sendChange?: SendChange | undefined;
   /** Instead of an operation: has the key for itself until `release`. */

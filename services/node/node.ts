@@ -26,6 +26,7 @@ import { MembersClient } from "../manager/members-client.ts";
 import { noPeer, notInCluster, type MembersOutcome } from "../peer/member-changes.ts";
 import { diskExtensionMs, extendTimeouts } from "../peer/timeouts.ts";
 import { rootBallotOf, RootClient } from "../manager/root.ts";
+import { AccessControl } from "./access-control.ts";
 import { NodeWaits } from "./waits.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { Outbox } from "../runtime/outbox.ts";
@@ -68,6 +69,7 @@ class Node implements RunningNode {
   readonly #liveness: Liveness;
   readonly #peers: PeerSet;
   readonly #router: Router;
+  readonly #access: AccessControl;
   readonly #calls: ClusterCalls;
   readonly #ring: RingPart | null;
   readonly #root: RootClient;
@@ -149,6 +151,7 @@ class Node implements RunningNode {
       placements: () => this.#placements(),
       waitFor: (...wait) => this.#waits.untilTimeout(...wait),
     });
+    this.#access = new AccessControl({ name, clock, settings, manager, readRules: () => this.#calls.access() });
     this.#ring = this.#makeRing();
     this.#router = this.#makeRouter();
     this.#supervisor = new Supervisor({
@@ -179,6 +182,7 @@ class Node implements RunningNode {
       uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
       commands: new PeerCommands(name, this.#peers, this.#waits),
       quota: new Quota(clock, () => this.#deps.bus.flush()),
+      access: this.#access,
       sent: this.#sent,
       metrics: this.#metrics,
       recordOf: (ensemble, peer) => (this.#outbox === null ? undefined : storage.record(peerLabel(ensemble, peer))),
@@ -483,6 +487,7 @@ class Node implements RunningNode {
         this.#waits.check();
       },
       crashed: (error) => {
+        this.#access.managerStopped();
         this.#manager = undefined;
         this.#supervisor.failed("manager", error);
       },
@@ -500,9 +505,11 @@ class Node implements RunningNode {
       throw error;
     }
     this.#manager = manager;
+    this.#access.managerStarted();
   }
 
   #stopManager(): void {
+    this.#access.managerStopped();
     this.#manager?.stop();
     this.#manager = undefined;
   }

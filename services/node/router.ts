@@ -3,9 +3,9 @@
  * Source: riak_ensemble "Message routing". Nothing here waits: a node that does not lead answers with a redirect
  * (HAZARDS P17), and answers go straight back to the sender.
  *
- * One long file: each message that reaches a node is sorted here, and who may ask for what is decided on the way.
+ * One long file: each message that reaches a node is sorted here.
  */
-import { type AccessRule, forbiddenBy, keyScope, ringKeyScope, type Rights } from "#machines/protocol/access";
+import type { Rights } from "#machines/protocol/access";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
@@ -25,14 +25,15 @@ import {
   type PeerMessage,
   type TraceRequest,
 } from "#machines/protocol/messages";
-import { isLockKey, nameOfLock, type LockGranted } from "#machines/protocol/lock";
+import type { LockGranted } from "#machines/protocol/lock";
 import type { Batch, Bus, Channel, Clock, Inbox, Subscription } from "#machines/protocol/ports";
+import type { RingRequest } from "#machines/protocol/ring-messages";
 import type { Settings } from "#machines/protocol/settings";
-import { userKeyOf } from "#machines/protocol/stored-key";
 import type { Versions } from "#machines/protocol/features";
 import type { ViewChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
 import { type Answer, unavailable } from "../kv/answers.ts";
+import type { AccessControl } from "./access-control.ts";
 import { faultOf, heldBack, isInvitation, isPeerMessage, isSender, responseTo } from "./peer-messages.ts";
 import { isWriteOp } from "../client/write-ops.ts";
 import type { Identity } from "../identity/identity.ts";
@@ -62,6 +63,7 @@ export interface RouterPorts {
   readonly peers: PeerSet;
   readonly memories: RequestMemories;
   readonly quota: Quota;
+  readonly access: AccessControl;
   readonly sent: SentFrames;
   readonly metrics: Metrics;
   readonly identity: Identity;
@@ -265,15 +267,10 @@ export class Router {
 
   #answerClient(asker: Asker, batch: Batch): void {
     for (const message of batch.messages) {
-      if (message.type === "ringRequest") {
-        const right = message.op === "get" || message.op === "ping" ? "read" : "write";
-        const rules = this.#rules();
-        const forbidden = rules === null ? null : forbiddenBy(rules, asker.user, right, ringKeyScope(message));
-        this.#ports.ring()?.request(asker.address, message, forbidden);
-      }
+      if (message.type === "ringRequest") this.#ringRequest(asker, message);
       if (message.type !== "request") continue;
       const isRootWrite = message.ensemble === rootEnsemble && !isRead(message);
-      if (!isRootWrite) this.#request(asker, message);
+      if (!isRootWrite) this.#clientRequest(asker, message);
       else {
         const why = "the root ensemble is changed by the cluster's own calls only";
         this.#respond(asker, responseTo(message, refused("INVALID_ARGUMENT", why), undefined, this.#nodeTime()));
@@ -281,10 +278,27 @@ export class Router {
     }
   }
 
-  /** Null while everybody may do everything. */
-  #rules(): readonly AccessRule[] | null {
-    const rules = this.#ports.manager()?.access;
-    return rules === undefined || rules.length === 0 ? null : rules;
+  /** A node that knows no rule refuses nobody after its start. The request waits briefly, as if the network had delayed it. */
+  #clientRequest(asker: Asker, request: ClientRequest): void {
+    const { access, settings } = this.#ports;
+    if (access.isCurrent || access.rules.length > 0) return this.#request(asker, request);
+    return access.whenCurrent(settings().quorumTimeoutMs, () => this.#request(asker, request));
+  }
+
+  /** Clients do not repeat a request to the ring, so it waits for the access rules. */
+  #ringRequest({ user, address }: Asker, request: RingRequest): void {
+    const { access, clock } = this.#ports;
+    const run = (asked: RingRequest): void =>
+      this.#ports.ring()?.request(address, asked, access.forbidsInRing(user, asked));
+    if (access.isCurrent) return run(request);
+    const deadlineMs = clock.now() + request.timeoutMs;
+    return access.whenCurrent(request.timeoutMs, () => {
+      if (access.isCurrent) return run({ ...request, timeoutMs: Math.max(1, deadlineMs - clock.now()) });
+      return void this.#ports.outbox()?.replyEarly(address, {
+        ...{ type: "ringResponse", id: request.id, end: "UNAVAILABLE", message: access.reason },
+        ...{ part: 1, parts: 1, partitions: 1, replies: [], missing: [] },
+      });
+    });
   }
 
   #request(asker: Asker, request: ClientRequest): void {
@@ -329,18 +343,15 @@ export class Router {
   }
 
   #run(asker: Asker, request: ClientRequest, peer: PeerHost | undefined, answer: (answer: Answer) => void): void {
-    const { name, bus, tracer } = this.#ports;
+    const { name, bus, tracer, access } = this.#ports;
     if (this.#ports.manager()?.isDeleted(request.ensemble) === true)
       return answer(refused("NO_SUCH_ENSEMBLE", `ensemble ${request.ensemble} was deleted`));
     if (peer === undefined) return answer(refused("redirect", `${name} runs no peer of ${request.ensemble}`));
     // A write that is refused here is remembered like any other, so that it does not run later, should it come twice.
-    const rules = this.#rules();
-    if (rules !== null && !isAboutQuorum(request)) {
-      const name = isLockKey(request.key) ? nameOfLock(request.key) : userKeyOf(request.key);
-      const right = reading.has(request.op) ? "read" : "write";
-      const scope = keyScope(request.ensemble, name);
-      // A session alone does nothing.
-      const forbidden = request.op === "renew" ? null : forbiddenBy(rules, asker.user, right, scope);
+    if (asker.user !== nodesUser && !isAboutQuorum(request)) {
+      // Clients repeat every kind of request after a redirect.
+      if (!access.isCurrent) return answer(refused("redirect", access.reason));
+      const forbidden = access.forbids(asker.user, request);
       if (forbidden !== null) return answer(refused("FORBIDDEN", forbidden));
     }
     const fault =
@@ -352,12 +363,16 @@ export class Router {
     tracer.requested(asker.name, request);
     const sendGrant = (news: Omit<LockGranted, "ensemble">): void =>
       void this.#ports.outbox()?.reply(asker.address, { ensemble: request.ensemble, ...news });
+    // The right is checked again for each change, since a watch outlives its request.
+    const isAllowed = request.op === "watch" ? access.allows(asker.user, request) : undefined;
     // A change that is too much now is left out: the watcher notices, and reads what it has missed.
     const sendChange = (change: Omit<Change, "ensemble">): void => {
-      if (this.#ports.quota.mayAnswer(asker.user, change.value))
+      if (isAllowed?.() === true && this.#ports.quota.mayAnswer(asker.user, change.value))
         this.#ports.outbox()?.replyEarly(asker.address, { ensemble: request.ensemble, ...change });
     };
-    peer.request(request, endingWith(end, answer), { sendGrant, sendChange, user: asker.user });
+    const isAboutClaims = request.op === "renew" || request.op === "lock";
+    const writable = isAboutClaims ? access.writable(asker.user, request.ensemble) : undefined;
+    peer.request(request, endingWith(end, answer), { sendGrant, sendChange, user: asker.user, writable });
     return tracer.causedBy("");
   }
 
@@ -536,8 +551,6 @@ function objectIn(json: string): Readonly<Record<string, unknown>> {
     throw new QuorateError("INVALID_ARGUMENT", "the ensemble's options are no JSON");
   }
 }
-
-const reading: ReadonlySet<ClientRequest["op"]> = new Set(["get", "holders", "list", "watch"]);
 
 function isRead(request: ClientRequest): boolean {
   return !isWriteOp(request.op);

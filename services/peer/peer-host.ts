@@ -261,9 +261,9 @@ export class PeerHost {
     if (kv === null || !this.#gate.serving || (request.epoch !== kv.epoch && request.op !== "get"))
       return answer(redirected(`${this.label} does not serve this request: it is ${this.#gate.state}`));
     try {
-      const { user = "", sendGrant, sendChange } = requester;
+      const { user = "", sendGrant, sendChange, writable } = requester;
       const deadline = this.#options.clock.now() + request.timeoutMs;
-      return kv.submit({ request, deadline, answer, user, sendGrant, sendChange });
+      return kv.submit({ request, deadline, answer, user, sendGrant, sendChange, writable });
     } catch (error) {
       return this.#crash(error);
     }

@@ -1,0 +1,176 @@
+/**
+ * Checks the requests that reach a node against the access rules (docs/ACCESS.md).
+ *
+ * The rules on a node's disk may have changed while it was down. So after a start it serves clients only once it has read the rules from the
+ * root ensemble. A node that knows no rule waits for that briefly: a cluster without rules does not depend on the root ensemble.
+ */
+import {
+  type AccessRule,
+  coversRange,
+  forbiddenBy,
+  keyScope,
+  missingRight,
+  type Prefixes,
+  prefixesOf,
+  ringKeyScope,
+} from "#machines/protocol/access";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import { readListRequest } from "#machines/protocol/list";
+import { isLockKey, nameOfLock, readLockCommand } from "#machines/protocol/lock";
+import type { ClientRequest } from "#machines/protocol/messages";
+import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { RingRequest } from "#machines/protocol/ring-messages";
+import type { Settings } from "#machines/protocol/settings";
+import { userKeyOf } from "#machines/protocol/stored-key";
+import { readWatchRequest } from "#machines/protocol/watch";
+import type { Manager } from "../manager/manager.ts";
+
+export interface AccessPorts {
+  readonly name: NodeName;
+  readonly clock: Clock;
+  settings(): Settings;
+  /** Undefined while it is not running. */
+  manager(): Pick<Manager, "access" | "state"> | undefined;
+  /** Resolves when the manager has merged a linearizable read of the cluster state. */
+  readRules(): Promise<unknown>;
+}
+
+const reading: ReadonlySet<ClientRequest["op"]> = new Set(["get", "holders", "list", "watch"]);
+/** Requests that wait for the rules. Each can be as large as a frame. */
+const mostWaiting = 256;
+
+export class AccessControl {
+  readonly #ports: AccessPorts;
+  /** The last rules of a manager. They stay while it restarts. */
+  #known: readonly AccessRule[] = [];
+  #isCurrent = false;
+  /** Counts starts and stops of the manager. A read of the rules belongs to one start. */
+  #start = 0;
+  readonly #timers = new Set<TimerHandle>();
+  readonly #waiting = new Set<() => void>();
+
+  constructor(ports: AccessPorts) {
+    this.#ports = ports;
+  }
+
+  /** Whether the rules may be used. Until then the node serves no client. */
+  get isCurrent(): boolean {
+    return this.#isCurrent;
+  }
+
+  /** Why the node serves no client yet. */
+  get reason(): string {
+    return `${this.#ports.name} has not read the access rules from the root ensemble since its start`;
+  }
+
+  /** Empty while everybody may do everything. Another array after each change. */
+  get rules(): readonly AccessRule[] {
+    this.#known = this.#ports.manager()?.access ?? this.#known;
+    return this.#known;
+  }
+
+  managerStarted(): void {
+    const { manager, settings } = this.#ports;
+    const members = manager()?.state?.members.nodes.length ?? 0;
+    // A node in no cluster gets its rules when it joins. Nobody can change the rules of a lone node while it is down.
+    if (members <= 1) return this.#confirm();
+    this.#read(this.#start);
+    // Meanwhile gossip brings the rules, if any node that runs knows some.
+    return this.#after(settings().quorumTimeoutMs, () => {
+      if (this.rules.length === 0) this.#confirm();
+    });
+  }
+
+  /** Call it while the manager can still be read. */
+  managerStopped(): void {
+    this.#isCurrent &&= this.rules.length === 0;
+    this.#endReading();
+  }
+
+  /** Calls `then` once: when the rules may be used, or after `timeoutMs`, or at once if too many wait. */
+  whenCurrent(timeoutMs: number, then: () => void): void {
+    if (this.#waiting.size >= mostWaiting) return then();
+    const end = (): void => void (this.#waiting.delete(end) && then());
+    this.#waiting.add(end);
+    return this.#after(timeoutMs, end);
+  }
+
+  /** Why the user may not do that; null if it may. */
+  forbids(user: string, request: ClientRequest): string | null {
+    const { rules } = this;
+    const { ensemble, op, key, value } = request;
+    // The leader checks sessions and releases itself: only it knows what they hold (services/kv/session-rights.ts).
+    if (rules.length === 0 || op === "renew") return null;
+    const page = op === "list" ? readListRequest(value) : null;
+    const right = reading.has(op) && page?.clears !== true ? "read" : "write";
+    const forbidden = forbiddenBy(
+      rules,
+      user,
+      right,
+      keyScope(ensemble, isLockKey(key) ? nameOfLock(key) : userKeyOf(key)),
+    );
+    if (forbidden === null || (op === "lock" && readLockCommand(value)?.do === "release")) return null;
+    const { start = "", end = "" } = (op === "watch" ? readWatchRequest(value) : page) ?? {};
+    // A selection with an internal bound can contain counters, which need the right for the whole ensemble.
+    if ((start === "" && end === "") || [key, start, end].some(isLockKey)) return forbidden;
+    const range = { prefix: userKeyOf(key), start: userKeyOf(start), end: userKeyOf(end) };
+    if (coversRange(prefixesOf(rules, user, right, ensemble), range)) return null;
+    if (key !== "" || (range.start === "\u0000" && end === "")) return forbidden;
+    const [from, to] = [range.start, range.end].map((bound) => JSON.stringify(keyScope(ensemble, bound)));
+    return missingRight(user, right, `all keys from ${from} ${end === "" ? "on" : `up to ${to}`}`);
+  }
+
+  forbidsInRing(user: string, request: RingRequest): string | null {
+    const { rules } = this;
+    const right = request.op === "get" || request.op === "ping" ? "read" : "write";
+    return rules.length === 0 ? null : forbiddenBy(rules, user, right, ringKeyScope(request));
+  }
+
+  /** A function that says what the user may write in the ensemble at the moment of each call. */
+  writable(user: string, ensemble: EnsembleName): () => Prefixes {
+    return this.#following((rules) => prefixesOf(rules, user, "write", ensemble));
+  }
+
+  /** A function that says whether the request would be allowed at the moment of each call. */
+  allows(user: string, request: ClientRequest): () => boolean {
+    return this.#following(() => this.forbids(user, request) === null);
+  }
+
+  /** Derives a value again only after the rules have changed. */
+  #following<T>(derive: (rules: readonly AccessRule[]) => T): () => T {
+    let last: { readonly rules: readonly AccessRule[]; readonly value: T } | undefined;
+    return () => {
+      const { rules } = this;
+      if (last?.rules !== rules) last = { rules, value: derive(rules) };
+      return last.value;
+    };
+  }
+
+  #read(start: number): void {
+    const { readRules, settings } = this.#ports;
+    readRules().then(
+      () => void (start === this.#start && this.#confirm()),
+      () => void (start === this.#start && this.#after(settings().tickMs, () => this.#read(start))),
+    );
+  }
+
+  #confirm(): void {
+    this.#isCurrent = true;
+    this.#endReading();
+  }
+
+  #endReading(): void {
+    this.#start += 1;
+    for (const timer of this.#timers) this.#ports.clock.clearTimer(timer);
+    this.#timers.clear();
+    for (const end of this.#waiting) end();
+  }
+
+  #after(ms: number, run: () => void): void {
+    const timer = this.#ports.clock.setTimer(() => {
+      this.#timers.delete(timer);
+      run();
+    }, ms);
+    this.#timers.add(timer);
+  }
+}
