@@ -12,6 +12,7 @@ import { checkStore } from "#services/storage/check/store-check";
 import { DirectoryLock } from "#services/storage/lock/directory-lock";
 import { openStorage } from "#services/storage/open";
 import { openVnodes } from "#services/storage/open-vnodes";
+import { copyOf, startOn } from "#test/releases/fixtures";
 import { fingerprint } from "#test/support/fingerprint";
 import { inProcess, openBuiltStore, openLevelOnly } from "./directory-users.ts";
 
@@ -178,6 +179,16 @@ describe("no lock is left", () => {
     await expectAllRefused(dir);
     await worker.terminate();
     await makeStore();
+  });
+
+  it("by a node that has stopped, whose second start was refused", async () => {
+    const dataDir = copyOf("format-3");
+    const first = await startOn(dataDir);
+    await expect(startOn(`${dataDir}/`)).rejects.toMatchObject(locked);
+    await first.client.ensemble("main").put("late", 1);
+    await first.stop();
+    const { client } = await startOn(dataDir);
+    expect(await client.ensemble("main").get("late")).toMatchObject({ value: 1 });
   });
 
   it("by an open that fails", async () => {
