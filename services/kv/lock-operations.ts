@@ -17,6 +17,7 @@ import {
   toJsonBytes,
 } from "#machines/protocol/lock";
 import { type ClientRequest, type ResponseCode, responseCodes } from "#machines/protocol/messages";
+import { valueTooLarge } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { LocksReport } from "#machines/protocol/trace";
@@ -133,8 +134,8 @@ export class LockOperations {
     if (read === null) return then(malformed);
     const { op, version, lock, id } = read.guarded;
     const { maxValueBytes } = this.#ports.settings();
-    if (read.value !== null && valueIn(read.value).length > maxValueBytes)
-      return then(refusal("INVALID_ARGUMENT", `values may have at most ${maxValueBytes} bytes here`));
+    const bytes = read.value === null ? 0 : valueIn(read.value).length;
+    if (bytes > maxValueBytes) return then(refusal("INVALID_ARGUMENT", valueTooLarge(bytes, maxValueBytes)));
     const refusedBy = (): Answer | null => {
       if (this.#locks.isHeldBy(lock, id) === true) return null;
       return this.#locks.isDoubtful(lock) ? unavailable("a write of the lock is in doubt; ask again") : lockLost;
