@@ -20,7 +20,8 @@ export interface NatsFlags {
 export interface TargetOptions extends NatsFlags {
   readonly cluster?: string;
   readonly data?: string;
-  readonly timeout: number;
+  /** Without it, calls wait as long as the nodes' `requestTimeoutMs` says. */
+  readonly timeout?: number;
   readonly json?: true;
 }
 
@@ -78,12 +79,22 @@ export function namedCluster(
   return named ?? (env["QUORATE_CLUSTER"] || readConfiguration(config, env).cluster);
 }
 
-export function withTargetOptions(command: Command, timeoutMs = 5000): Command {
+export function withTargetOptions(command: Command, timeoutMs?: number): Command {
   return withNatsFlags(command)
     .option("--cluster <name>", "the cluster (else: that of --config, QUORATE_CLUSTER or quorate up, else demo)", name)
     .option("--data <dir>", 'the directory of a cluster that "quorate up" runs (else: .quorate)')
-    .option("--timeout <ms>", "give up after this many milliseconds", wholeNumber(1, 86_400_000), timeoutMs)
+    .option(
+      "--timeout <ms>",
+      `give up after this many milliseconds${timeoutMs === undefined ? " (else: the nodes' requestTimeoutMs)" : ""}`,
+      wholeNumber(1, 86_400_000),
+      timeoutMs,
+    )
     .option("--json", "print JSON, errors too");
+}
+
+/** The options of a call for `--timeout`. */
+export function within(timeoutMs: number | undefined): { readonly timeoutMs?: number } {
+  return timeoutMs === undefined ? {} : { timeoutMs };
 }
 
 /**
@@ -91,9 +102,9 @@ export function withTargetOptions(command: Command, timeoutMs = 5000): Command {
  * @throws QuorateError CONFIG when nothing names a server that can be reached.
  */
 export function findTarget(options: TargetOptions, env: Terminal["env"]): ClientOptions {
-  const { data = upDirectory, timeout: timeoutMs } = options;
+  const { data = upDirectory } = options;
   const cluster = namedCluster(options, env);
-  const common = { ...connectionOf(options), timeoutMs };
+  const common = { ...connectionOf(options), ...within(options.timeout) };
   if (options.nats !== undefined) return { ...common, cluster: cluster ?? "demo" };
   const servers = namedServers(options, env);
   if (servers !== undefined && !namesUp(options.data))

@@ -230,6 +230,7 @@ const shapes = {
       }),
     ),
     versions: f.since(f.orNull(versions), null),
+    requestTimeoutMs: f.since(f.uint, 0),
   } satisfies f.MessageFields<Located>,
   admin: {
     id: f.uint,

@@ -19,10 +19,12 @@ import { nameList, renaming } from "../parse.ts";
 import { type Connect, findTarget, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
 
 interface BackupOptions extends TargetOptions {
+  readonly timeout: number;
   readonly out: string;
 }
 
 interface RestoreOptions extends TargetOptions {
+  readonly timeout: number;
   readonly members?: readonly string[];
   readonly as?: Readonly<Record<string, string>>;
   readonly continue?: true;

@@ -5,7 +5,7 @@ import { nodeOf } from "#machines/protocol/identifiers";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/client/public-types";
 import { type Terminal, table, toJson, UsageError } from "../output.ts";
 import { nameList } from "../parse.ts";
-import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 
 interface ClusterFlags extends TargetOptions {
   readonly members?: readonly string[];
@@ -48,7 +48,7 @@ const commands: readonly ClusterCommand[] = [
     takes: [],
     example: "quorate cluster status --json",
     run: async (client, _, { timeout }) => {
-      const status = await client.status({ timeoutMs: timeout });
+      const status = await client.status(within(timeout));
       return { data: status, words: showStatus(status) };
     },
   },
@@ -58,7 +58,7 @@ const commands: readonly ClusterCommand[] = [
     takes: [["node", "a running node"]],
     example: "quorate cluster enable n1",
     run: async (client, [node = ""], { timeout }) => {
-      await client.admin.enable(node, { timeoutMs: timeout });
+      await client.admin.enable(node, within(timeout));
       return done(`${node} is in a new cluster`);
     },
   },
@@ -71,7 +71,7 @@ const commands: readonly ClusterCommand[] = [
     ],
     example: "quorate cluster join n4 n1",
     run: async (client, [node = "", other = ""], { timeout }) => {
-      await client.admin.join(node, other, { timeoutMs: timeout });
+      await client.admin.join(node, other, within(timeout));
       return done(`${node} has joined the cluster of ${other}`);
     },
   },
@@ -82,7 +82,7 @@ const commands: readonly ClusterCommand[] = [
     isLong: true,
     example: "quorate cluster remove n4",
     run: async (client, [node = ""], { timeout }) => {
-      await client.admin.remove(node, { timeoutMs: timeout });
+      await client.admin.remove(node, within(timeout));
       return done(`${node} was removed; to come back it needs an empty data directory`);
     },
   },
@@ -94,7 +94,7 @@ const commands: readonly ClusterCommand[] = [
       command.requiredOption("--members <nodes>", "nodes that hold a peer each, like n1,n2,n3", nameList),
     example: "quorate cluster create-ensemble accounts --members n1,n2,n3",
     run: async (client, [ensemble = ""], { members = [], timeout }) => {
-      await client.admin.createEnsemble(ensemble, { members }, { timeoutMs: timeout });
+      await client.admin.createEnsemble(ensemble, { members }, within(timeout));
       return done(`${ensemble} was created`);
     },
   },
@@ -104,7 +104,7 @@ const commands: readonly ClusterCommand[] = [
     takes: [["ensemble", "its name"]],
     example: "quorate cluster delete-ensemble accounts",
     run: async (client, [ensemble = ""], { timeout }) => {
-      await client.admin.deleteEnsemble(ensemble, { timeoutMs: timeout });
+      await client.admin.deleteEnsemble(ensemble, within(timeout));
       return done(`${ensemble} was deleted`);
     },
   },
@@ -124,12 +124,12 @@ const commands: readonly ClusterCommand[] = [
         ...remove.map((node) => ({ remove: node })),
       ];
       if (changes.length > 0) {
-        await client.admin.updateMembers(ensemble, changes, { timeoutMs: timeout });
+        await client.admin.updateMembers(ensemble, changes, within(timeout));
         return done(`the members of ${ensemble} have changed`);
       }
       // Says NO_SUCH_ENSEMBLE where there is none.
-      await client.leader(ensemble, { timeoutMs: timeout });
-      const { ensembles } = await client.status({ timeoutMs: timeout });
+      await client.leader(ensemble, within(timeout));
+      const { ensembles } = await client.status(within(timeout));
       const views = ensembles[ensemble]?.views ?? [];
       return { data: { ensemble, views }, words: views.map((view) => `${view.join(", ")}\n`).join("") };
     },
@@ -152,7 +152,7 @@ const commands: readonly ClusterCommand[] = [
     takes: [],
     example: "quorate cluster finalize",
     run: async (client, _, { timeout }) => {
-      const features = await client.admin.finalize({ timeoutMs: timeout });
+      const features = await client.admin.finalize(within(timeout));
       return {
         data: features,
         words: `The cluster uses everything that its nodes know: ${features.join(", ") || "nothing new"}\n`,
@@ -177,7 +177,7 @@ const commands: readonly ClusterCommand[] = [
     takes: [["ensemble", "its name"]],
     example: "quorate cluster step-down accounts",
     run: async (client, [ensemble = ""], { timeout }) => {
-      await client.admin.stepDown(ensemble, { timeoutMs: timeout });
+      await client.admin.stepDown(ensemble, within(timeout));
       return done(`the leader of ${ensemble} has stepped down`);
     },
   },
@@ -195,8 +195,8 @@ async function access(client: QuorateClient, user: string | undefined, options: 
   const rights = clear === true ? null : { read: read ?? [], write: write ?? [] };
   const rules =
     isChange && user !== undefined
-      ? await client.admin.setAccess(user, rights, { timeoutMs: timeout })
-      : await client.admin.access({ timeoutMs: timeout });
+      ? await client.admin.setAccess(user, rights, within(timeout))
+      : await client.admin.access(within(timeout));
   const rows = Object.entries(rules)
     .filter(([name]) => user === undefined || name === user || isChange)
     .map(([name, may]) => [name, may.read?.join(", ") ?? "", may.write?.join(", ") ?? ""]);
@@ -214,7 +214,7 @@ async function recover(
   ensemble: string,
   { node = "", yes, timeout }: ClusterFlags,
 ): Promise<Printed> {
-  const { ensembles } = await client.status({ timeoutMs: timeout });
+  const { ensembles } = await client.status(within(timeout));
   const { views = [], peers = [] } = ensembles[ensemble] ?? {};
   const present = peers.filter(({ state }) => state !== "offline").map((peer) => peer.node);
   if (present.length > 0 && !present.includes(node))
@@ -226,7 +226,7 @@ async function recover(
         `Writes that only ${others.join(", ") || "others"} held are lost, and deleted keys can return. ` +
         "Do it only when those members are gone for good. To go on, add --yes",
     );
-  await client.admin.recover(ensemble, node, { timeoutMs: timeout });
+  await client.admin.recover(ensemble, node, within(timeout));
   const next = ensemble === rootEnsemble ? "others join it by themselves" : "add others with quorate cluster members";
   return done(`${node} is the only member of ${ensemble} now; ${next}`);
 }

@@ -5,7 +5,7 @@ import { maxTtlMs } from "#machines/protocol/expiry";
 import type { EnsembleClient, Entry, WriteOptions } from "#services/client/public-types";
 import { type Terminal, table } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
-import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 import { parseValue, showText, showValue, valueJson } from "../value-text.ts";
 
 interface KvOptions extends TargetOptions {
@@ -42,7 +42,7 @@ const commands: readonly KvCommand[] = [
     absent: "no such key",
     example: "quorate kv get demo alice --json",
     run: (ensemble, key, _value, { timeout, readRepair }) =>
-      ensemble.get(key, { timeoutMs: timeout, readRepair: readRepair === true }),
+      ensemble.get(key, { ...within(timeout), readRepair: readRepair === true }),
   },
   {
     name: "settle",
@@ -51,7 +51,7 @@ const commands: readonly KvCommand[] = [
     takesVersion: false,
     absent: "no such key",
     example: "quorate kv settle demo alice",
-    run: (ensemble, key, _value, { timeout }) => ensemble.settle(key, { timeoutMs: timeout }),
+    run: (ensemble, key, _value, { timeout }) => ensemble.settle(key, within(timeout)),
   },
   {
     name: "put",
@@ -92,7 +92,7 @@ const commands: readonly KvCommand[] = [
     absent: "done",
     example: "quorate kv touch demo alice --ttl 60000",
     run: async (ensemble, key, _value, { timeout, ttl = 0 }) => {
-      await ensemble.touch(key, ttl, { timeoutMs: timeout });
+      await ensemble.touch(key, ttl, within(timeout));
       return undefined;
     },
   },
@@ -104,7 +104,7 @@ const commands: readonly KvCommand[] = [
     absent: "deleted",
     example: "quorate kv delete demo alice",
     run: async (ensemble, key, _value, { timeout }) => {
-      await ensemble.delete(key, { timeoutMs: timeout });
+      await ensemble.delete(key, within(timeout));
       return undefined;
     },
   },
@@ -116,14 +116,14 @@ const commands: readonly KvCommand[] = [
     absent: "deleted",
     example: "quorate kv safe-delete demo alice --version VERSION",
     run: async (ensemble, key, _value, { timeout, version }) => {
-      await ensemble.safeDelete(key, version, { timeoutMs: timeout });
+      await ensemble.safeDelete(key, version, within(timeout));
       return undefined;
     },
   },
 ];
 
 function writing({ timeout, ttl }: KvOptions): WriteOptions {
-  return { timeoutMs: timeout, ...(ttl === undefined ? {} : { ttlMs: ttl }) };
+  return { ...within(timeout), ...(ttl === undefined ? {} : { ttlMs: ttl }) };
 }
 
 export function addKvCommand(program: Command, terminal: Terminal, connect: Connect): void {
@@ -159,7 +159,7 @@ function addList(kv: Command, terminal: Terminal, connect: Connect): void {
         const wanted = {
           reverse,
           values: keys !== true,
-          timeoutMs: timeout,
+          ...within(timeout),
           ...(limit === undefined ? {} : { limit }),
         };
         for await (const entry of client.ensemble(ensemble).list({ prefix }, wanted))

@@ -5,7 +5,7 @@ import { atom, type RingTerm } from "#machines/protocol/ring-key";
 import type { RingCallOptions, RingClient, VnodeAnswer } from "#services/client/public-types";
 import { table, type Terminal } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
-import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 import { parseValue, showValue, valueJson } from "../value-text.ts";
 
 interface RingCommandOptions extends TargetOptions {
@@ -85,7 +85,7 @@ function addOne(parent: Command, one: RingCommand, terminal: Terminal, connect: 
     const term = (text: string): RingTerm => (atoms === true ? atom(text) : text);
     const given = Object.entries({ n, r, w, pr, pw }).filter(([, number]) => number !== undefined);
     const answers = await withClient(connect, options, terminal.env, (client) =>
-      one.run(client.ring(term(bucket)), term(key), value, { timeoutMs: timeout, ...Object.fromEntries(given) }),
+      one.run(client.ring(term(bucket)), term(key), value, { ...within(timeout), ...Object.fromEntries(given) }),
     );
     terminal.out(json === true ? `${valueJson(answers)}\n` : showAnswers(answers));
   });

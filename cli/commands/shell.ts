@@ -10,7 +10,15 @@ import { QuorateError } from "#machines/protocol/errors";
 import { type Terminal, UsageError } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { ShellSession } from "../shell/session.ts";
-import { type Connect, findTarget, type TargetOptions, upDirectory, withClient, withTargetOptions } from "../target.ts";
+import {
+  type Connect,
+  findTarget,
+  type TargetOptions,
+  upDirectory,
+  withClient,
+  within,
+  withTargetOptions,
+} from "../target.ts";
 import { isStdinDrained } from "../wiring/input-files.ts";
 import { localServer, parseServers, shownArguments } from "../wiring/nats-target.ts";
 
@@ -30,8 +38,6 @@ interface ShellOptions extends TargetOptions {
   readonly n: number;
   readonly r: number;
   readonly w: number;
-  /** Else each command has its own: those that move data wait longer. */
-  readonly isTimeoutGiven: boolean;
 }
 
 const keptLines = 1000;
@@ -53,8 +59,7 @@ export function addShellCommand(
     .option("--w <count>", "and so many a write", count, 3);
   command.addHelpText("after", "\nExamples:\n  quorate shell\n  echo 'ring:get({ns, k1}).' | quorate shell\n");
   command.action(async () => {
-    const isTimeoutGiven = command.getOptionValueSource("timeout") !== "default";
-    const options: ShellOptions = { ...command.opts<Omit<ShellOptions, "isTimeoutGiven">>(), isTimeoutGiven };
+    const options = command.opts<ShellOptions>();
     const failures = await withClient(connect, options, terminal.env, (client) =>
       converse(client, options, terminal, run, input),
     );
@@ -74,7 +79,7 @@ async function converse(
   if (isStdinDrained()) throw new UsageError("the shell reads its lines from standard input, so --config cannot");
   const { servers = localServer, cluster } = findTarget(options, terminal.env);
   const urls = parseServers(servers).urls.join(",");
-  const timeout = options.isTimeoutGiven ? ["--timeout", String(options.timeout)] : [];
+  const timeout = options.timeout === undefined ? [] : ["--timeout", String(options.timeout)];
   const target = ["--nats", urls, "--cluster", cluster, ...timeout, ...(options.json === true ? ["--json"] : [])];
   // Every line runs on the shell's connection, so a line that names another one must not run.
   const shared: Connect = async (wanted) => {
@@ -87,7 +92,7 @@ async function converse(
   const session = new ShellSession({
     client,
     counts: { n: options.n, r: options.r, w: options.w },
-    timeoutMs: options.timeout,
+    ...within(options.timeout),
     run: async (words) => {
       let text = "";
       const print = (more: string): void => void (text += more);

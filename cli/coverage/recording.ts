@@ -92,7 +92,7 @@ async function watch(options: RecordingOptions, seconds: number, terminal: Termi
   const fallback = existsSync(join(upDirectory, "up.json"))
     ? {}
     : { cluster: namedCluster(options, terminal.env) ?? "demo" };
-  const target = findTarget({ ...options, ...fallback, timeout: 5000 }, terminal.env);
+  const target = findTarget({ ...options, ...fallback }, terminal.env);
   const { cluster } = target;
   const log = makeLog("warn", { cluster, part: "coverage" });
   const bus = await natsBus(target, terminal.env)(makeId("c", systemRandom), makeId("b", systemRandom), log);

@@ -78,7 +78,7 @@ async function readCounts(path: string | undefined, drawn: readonly string[]): P
 
 async function openLive(options: InspectOptions, terminal: Terminal): Promise<OpenedInspector> {
   const counts = await readCounts(options.counts, Object.keys(catalogue));
-  const target = findTarget({ ...options, timeout: 5000 }, terminal.env);
+  const target = findTarget(options, terminal.env);
   const undo: (() => Promise<void>)[] = [];
   try {
     const inspector = await openInspector({

@@ -24,7 +24,7 @@ export interface ShellSessionOptions {
   readonly client: QuorateClient;
   /** What a call takes that does not say. */
   readonly counts: { readonly n: number; readonly r: number; readonly w: number };
-  readonly timeoutMs: number;
+  readonly timeoutMs?: number;
   /** Runs a command of the command line on this session's client; what it printed, and whether it succeeded. */
   run(words: readonly string[]): Promise<{ readonly text: string; readonly ok: boolean }>;
 }
@@ -210,7 +210,11 @@ export class ShellSession {
       throw new ShellError(`** exception error: undefined function ${module}:${name}/${args.length}`);
     const [bucket, key] = ringKeyOf(args[0] as ShellTerm);
     const { client, timeoutMs, counts } = this.#options;
-    const options: RingCallOptions = { timeoutMs, ...counts, ...countsOf(args[least]) };
+    const options: RingCallOptions = {
+      ...(timeoutMs === undefined ? {} : { timeoutMs }),
+      ...counts,
+      ...countsOf(args[least]),
+    };
     const answers = await called(client.ring(bucket), name, key, args[1], options);
     const term = tupleTerm(atomTerm("ok"), listTerm(answers.map((answer) => answerTerm(answer, args[0] as ShellTerm))));
     return { term, notes: notesOn(answers) };

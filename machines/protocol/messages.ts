@@ -322,6 +322,8 @@ export interface Located {
   readonly membership: Membership | null;
   /** What this node knows; null for one that is too old to say so. */
   readonly versions: Versions | null;
+  /** The node's setting of this name, which clients adopt; 0 for a node that is too old to say so. */
+  readonly requestTimeoutMs: number;
 }
 
 /**

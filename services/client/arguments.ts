@@ -9,7 +9,7 @@ import type { CallOptions } from "./public-types.ts";
 /** The longest version token a caller may hand in, in characters. */
 export const maxVersionLength = 64;
 /** The longest time a call may take: timers beyond this many milliseconds do not exist in JavaScript. */
-const maxTimeoutMs = 2_147_483_647;
+export const maxTimeoutMs = 2_147_483_647;
 
 const loneSurrogate = /\p{Surrogate}/u;
 const versionPattern = /^[\x21-\x7e]+$/;

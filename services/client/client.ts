@@ -11,6 +11,7 @@ import { checkName, checkTimeout } from "./arguments.ts";
 import { ConnectionWatch } from "./connection-watch.ts";
 import { clusterStatus, currentLeader, ensembleNames } from "./cluster-view.ts";
 import { Deadlines } from "./deadlines.ts";
+import { DefaultTimeout } from "./default-timeout.ts";
 import { type EnsemblePorts, makeEnsemble } from "./ensemble.ts";
 import { LeaderWatch } from "./leader-watch.ts";
 import { Locator } from "./locator.ts";
@@ -38,8 +39,8 @@ export interface ClientPorts {
   readonly bus: Bus;
   readonly clock: Clock;
   readonly random: Random;
-  /** How long a call may take unless it says otherwise, milliseconds. */
-  readonly timeoutMs: number;
+  /** How long a call may take unless it says otherwise, in milliseconds. Default: the nodes' `requestTimeoutMs`. */
+  readonly timeoutMs?: number | undefined;
   /** Values above this are refused before they are sent. By default that is the ceiling of the nodes' setting, which the nodes enforce. */
   readonly maxValueBytes?: number;
   readonly log?: Log;
@@ -51,8 +52,9 @@ export interface ClientPorts {
 export function createClient(options: ClientPorts): QuorateClient {
   checkName("the cluster", options.cluster);
   checkName("the client id", options.id);
-  checkTimeout(options.timeoutMs);
-  const { cluster, bus, clock, random, timeoutMs, log } = options;
+  if (options.timeoutMs !== undefined) checkTimeout(options.timeoutMs);
+  const timeout = new DefaultTimeout(options.timeoutMs);
+  const { cluster, bus, clock, random, log } = options;
   const deadlines = new Deadlines(clock);
   let lastId = 0;
   const nextId = (): number => (lastId += 1);
@@ -61,25 +63,22 @@ export function createClient(options: ClientPorts): QuorateClient {
   const refusal = (): QuorateError | null => one.refusal() ?? permissions.refusal();
   const failures = new StoreFailures(clock);
   const locator = new Locator({ cluster, bus, clock, random, deadlines, failures, nextId });
-  const surveys = new Surveys({ cluster, bus, clock, deadlines, failures, timeoutMs, nextId, refusal });
+  const surveys = new Surveys(timeout.addTo({ cluster, bus, clock, deadlines, failures, nextId, refusal }));
   const observers = new Observers(options.observe);
-  const requests = new Requests({ bus, clock, random, deadlines, locator, timeoutMs, refusal, observers });
+  const requests = new Requests(timeout.addTo({ bus, clock, random, deadlines, locator, refusal, observers }));
   const connection = new ConnectionWatch(clock, log);
   const metrics = new ClientMetrics(clock, observers, connection);
-  const admin = new Admin({ bus, clock, deadlines, surveys, timeoutMs });
+  const admin = new Admin(timeout.addTo({ bus, clock, deadlines, surveys }));
   const watch = new LeaderWatch({ clock, deadlines, surveys, log });
   const locks = new LockAccess({ requests, clock, random });
   const watches = new OpenWatches(clock);
-  const ports: EnsemblePorts = {
-    ...{ log, locks, watches, requests, clock, random, timeoutMs },
-    maxValueBytes: options.maxValueBytes ?? largestValueBytes,
-  };
-
-  const rings = makeRings({ ...ports, bus, deadlines, nextId, refusal, writer: options.id });
+  const maxValueBytes = options.maxValueBytes ?? largestValueBytes;
+  const ports: EnsemblePorts = timeout.addTo({ log, locks, watches, requests, clock, random, maxValueBytes });
+  const rings = makeRings(timeout.addTo({ ...ports, bus, deadlines, nextId, refusal, writer: options.id }));
+  const handlers = { requests, locator, surveys, admin, ringRequests: rings.requests, locks, watches, failures };
 
   const inbox = bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
-    if (one.isOwn(batch))
-      dispatch(batch, { requests, locator, surveys, admin, ringRequests: rings.requests, locks, watches, failures });
+    if (one.isOwn(batch)) dispatch(batch, handlers, timeout);
   });
   const status = (now: BusStatus): void => {
     if (now === "closed") {
@@ -144,6 +143,7 @@ interface ReplyHandlers {
 function dispatch(
   batch: Batch,
   { requests, locator, surveys, admin, ringRequests, locks, watches, failures }: ReplyHandlers,
+  timeout: DefaultTimeout,
 ): void {
   for (const message of batch.messages) {
     switch (message.type) {
@@ -153,6 +153,7 @@ function dispatch(
       case "located":
         // A node speaks for itself only.
         if (message.node !== batch.sender) break;
+        moveDeadlines(timeout.learn(message), requests, ringRequests);
         locator.receive(batch, message);
         surveys.receive(message);
         ringRequests.located(message);
@@ -177,4 +178,11 @@ function dispatch(
         break;
     }
   }
+}
+
+/** A client's first calls begin before any node has told it the default timeout. */
+function moveDeadlines(byMs: number, requests: Requests, ringRequests: RingRequests): void {
+  if (byMs === 0) return;
+  requests.moveDefaultDeadlines(byMs);
+  ringRequests.renewDeadlines();
 }

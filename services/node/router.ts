@@ -34,6 +34,7 @@ import type { ViewChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
 import { type Answer, unavailable } from "../kv/answers.ts";
 import type { AccessControl } from "./access-control.ts";
+import { maxTimeoutMs } from "../client/arguments.ts";
 import { faultOf, heldBack, isInvitation, isPeerMessage, isSender, responseTo } from "./peer-messages.ts";
 import { isWriteOp } from "../client/write-ops.ts";
 import type { Identity } from "../identity/identity.ts";
@@ -422,6 +423,7 @@ export class Router {
       peers: found,
       membership,
       versions: this.#ports.versions,
+      requestTimeoutMs: Math.min(Math.ceil(this.#ports.settings().requestTimeoutMs), maxTimeoutMs),
     });
   }
 

@@ -145,7 +145,16 @@ describe("faults on purpose", () => {
       n1.publish({ kind: "peer", node: "n2" }, [probe("n1", "n2")]);
       n2.publish({ kind: "peer", node: "n1" }, [probe("n2", "n1")]);
       n1.publish({ kind: "reply", id: n2.address }, [
-        { type: "located", id: 1, node: "n1", nodeTime: 0, peers: [], membership: null, versions: null },
+        {
+          type: "located",
+          id: 1,
+          node: "n1",
+          nodeTime: 0,
+          peers: [],
+          membership: null,
+          versions: null,
+          requestTimeoutMs: 0,
+        },
       ]);
       await clock.advance(1);
       return [...received].sort();

@@ -144,7 +144,7 @@ describe("which cluster", () => {
   it("is the one of up.json below --data", async () => {
     up({ pid: 1, nats: { url: "nats://127.0.0.1:5555" }, cluster: "mine", nodes: [] });
     expect((await run(["kv", "get", "demo", "k", "--data", directory], { NATS_URL: "nats://other:1" })).code).toBe(0);
-    expect(cluster.connected).toEqual({ servers: "nats://127.0.0.1:5555", cluster: "mine", timeoutMs: 5000 });
+    expect(cluster.connected).toEqual({ servers: "nats://127.0.0.1:5555", cluster: "mine" });
   });
 
   it("is the one of NATS_URL when there is no up.json", async () => {
@@ -246,7 +246,7 @@ describe("cluster", () => {
   it("waits longer where data moves", async () => {
     for (const [command, timeoutMs] of [
       ["remove", 60_000],
-      ["delete-ensemble", 5000],
+      ["delete-ensemble", undefined],
     ] as const) {
       await run(["cluster", command, "x", ...target]);
       expect(cluster.connected?.timeoutMs).toBe(timeoutMs);

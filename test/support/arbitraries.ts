@@ -337,6 +337,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
       }),
     ),
     versions: option(versions),
+    requestTimeoutMs: count,
   }),
   admin: record({
     type: constant("admin"),

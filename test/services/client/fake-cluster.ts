@@ -157,7 +157,16 @@ export class FakeCluster {
       if (node.paused || node.gone) continue;
       const peers = node.peers.filter((peer) => ensemble === null || peer.ensemble === ensemble);
       this.#deliver(node.name, node.boot, [
-        { type: "located", id, node: node.name, nodeTime: 0, peers, membership: null, versions: null },
+        {
+          type: "located",
+          id,
+          node: node.name,
+          nodeTime: 0,
+          peers,
+          membership: null,
+          versions: null,
+          requestTimeoutMs: 0,
+        },
       ]);
     }
   }
