@@ -15,7 +15,11 @@ const parent: Parent | undefined =
         notify: (report) => {
           if (process.connected) process.send?.(report, undefined, undefined, () => undefined);
         },
-        onGone: (listener) => void process.on("disconnect", listener),
+        onGone: (listener) => {
+          process.on("disconnect", listener);
+          // Windows has no signal that asks a process to stop.
+          process.on("message", (message: { readonly type?: unknown }) => message.type === "stop" && listener());
+        },
         leave: () => {
           if (process.connected) process.disconnect();
         },

@@ -8,6 +8,7 @@ import type { NodeFaults } from "./fault-bus.ts";
 import type { NodeReport } from "../commands/node.ts";
 import type { Environment } from "../wiring/nats-target.ts";
 import { nodeFlags } from "../node/v8-flags.ts";
+import { ownProcessGroup, sendSignal, shellWord, stopGracefully } from "./platform.ts";
 
 export interface NodePlan {
   readonly name: string;
@@ -31,7 +32,7 @@ export interface NodeProcess {
   readonly ended: Promise<string>;
   /** What it said itself before it ended; undefined while it has not failed, or if something else ended it. */
   failure(): QuorateError | undefined;
-  /** SIGTERM, and SIGKILL when that does not end it. */
+  /** Asks it to stop, and kills it when that does not end it. */
   stop(): Promise<void>;
   signal(name: "SIGSTOP" | "SIGCONT" | "SIGKILL"): void;
   /** Sets the network faults of this node. */
@@ -68,7 +69,7 @@ function spawnNode(plan: NodePlan): NodeProcess & { readonly started: Promise<vo
   // Its own process group: Ctrl-C reaches `up` alone, which stops the nodes in order. The IPC channel tells the node when
   // `up` is gone.
   const child = spawn(process.execPath, [...nodeFlags, mainFile, "node", ...plan.args], {
-    detached: true,
+    ...ownProcessGroup,
     stdio: ["ignore", log, log, "ipc"],
     env: { ...process.env, ...plan.environment },
   });
@@ -93,9 +94,7 @@ function spawnNode(plan: NodePlan): NodeProcess & { readonly started: Promise<vo
   started.catch(() => undefined);
   ready.catch(() => undefined);
   const stop = async (): Promise<void> => {
-    child.kill("SIGTERM");
-    // One that was paused hears it only when it goes on.
-    child.kill("SIGCONT");
+    stopGracefully(child, process.platform);
     const force = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs);
     await ended;
     clearTimeout(force);
@@ -103,7 +102,7 @@ function spawnNode(plan: NodePlan): NodeProcess & { readonly started: Promise<vo
   const setFaults = (faults: NodeFaults): void => {
     if (child.connected) child.send({ type: "faults", faults }, () => undefined);
   };
-  const signal = (name: NodeJS.Signals): void => void child.kill(name);
+  const signal: NodeProcess["signal"] = (name) => sendSignal(child, name, process.platform);
   const { name, dataDir } = plan;
   return { name, pid: child.pid ?? 0, dataDir, started, ready, ended, failure: () => failure, stop, signal, setFaults };
 }
@@ -140,5 +139,5 @@ function commandPrefix(script: string): string[] {
 }
 
 function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  return shellWord(word, process.platform);
 }

@@ -8,15 +8,18 @@ import { constants } from "node:fs";
 import { access, mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { homedir, tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { QuorateError } from "#machines/protocol/errors";
+import { ownProcessGroup } from "./platform.ts";
 
 export interface FindServerOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
+  /** Default: that of this process. */
+  readonly platform?: NodeJS.Platform;
   /** Default: `quorate` in XDG_CACHE_HOME or ~/.cache. */
   readonly cacheDir?: string;
-  /** Looked at after PATH; default /usr/sbin and /usr/local/sbin, which a user's PATH often lacks. */
+  /** Looked at after PATH; default: where the system installs servers, which a user's PATH often lacks. */
   readonly systemDirs?: readonly string[];
   /** False: look, but fetch nothing. */
   readonly fetch?: boolean;
@@ -37,16 +40,34 @@ export async function findNatsServer(options: FindServerOptions = {}): Promise<s
       `NATS_SERVER_BIN is ${JSON.stringify(named)}, which cannot be run; correct or unset it`,
     );
   }
-  const dirs = [
-    ...(env["PATH"] ?? "").split(delimiter).filter((dir) => dir !== ""),
-    ...(options.systemDirs ?? ["/usr/sbin", "/usr/local/sbin"]),
-  ];
-  for (const dir of dirs) if (await canRun(join(dir, "nats-server"))) return join(dir, "nats-server");
+  const { platform = process.platform } = options;
+  const program = platform === "win32" ? "nats-server.exe" : "nats-server";
+  for (const dir of [...pathOf(env, platform), ...(options.systemDirs ?? systemDirsOf(platform))])
+    if (await canRun(join(dir, program))) return join(dir, program);
+  // Only a Debian package is ever fetched.
+  if (platform !== "linux") return null;
   const cache = options.cacheDir ?? join(env["XDG_CACHE_HOME"] || join(env["HOME"] || homedir(), ".cache"), "quorate");
   const cached = join(cache, "nats-server", "usr", "sbin", "nats-server");
   if (await canRun(cached)) return cached;
   if (options.fetch === false || !(await canFetch())) return null;
   return fetchPackage(cache, cached, options.progress ?? (() => undefined));
+}
+
+/** Windows spells the variable in any case, separates its entries by semicolons, and allows quotes around them. */
+function pathOf(env: NonNullable<FindServerOptions["env"]>, platform: NodeJS.Platform): string[] {
+  if (platform !== "win32") return (env["PATH"] ?? "").split(":").filter((dir) => dir !== "");
+  const [, path = ""] = Object.entries(env).find(([name]) => name.toUpperCase() === "PATH") ?? [];
+  return path
+    .replaceAll('"', "")
+    .split(";")
+    .filter((dir) => dir !== "");
+}
+
+function systemDirsOf(platform: NodeJS.Platform): readonly string[] {
+  if (platform === "win32") return [];
+  return platform === "darwin"
+    ? ["/opt/homebrew/bin", "/usr/local/bin", "/usr/local/sbin"]
+    : ["/usr/sbin", "/usr/local/sbin"];
 }
 
 async function canRun(path: string): Promise<boolean> {
@@ -216,7 +237,7 @@ async function spawnServer(options: StartOptions, args: readonly string[]): Prom
   const before = canDie ? [setpriv, "--pdeathsig", "KILL", "--"] : [];
   const [bin, ...all] = [...before, options.bin, ...args] as [string, ...string[]];
   // Its own process group: Ctrl-C in a terminal must not end the server before the nodes.
-  return spawn(bin, all, { stdio: ["ignore", "ignore", "pipe"], detached: true });
+  return spawn(bin, all, { stdio: ["ignore", "ignore", "pipe"], ...ownProcessGroup });
 }
 
 /** nats-server takes this setting from a file only; it reads the file once, at its start. */

@@ -5,6 +5,7 @@ import { join, resolve } from "node:path";
 import type { ConnectionOptions } from "#services/client/public-types";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { findNatsServer, startNatsServer } from "./nats-server.ts";
+import { installCommand, ownProcessGroup } from "./platform.ts";
 import { type Environment, isInlineConfiguration, natsTarget, readConfiguration } from "../wiring/nats-target.ts";
 import { isStream } from "../wiring/input-files.ts";
 import type { Terminal } from "../output.ts";
@@ -50,8 +51,8 @@ export async function chooseNetwork(
   if (bin !== null) return ownServer(bin, cluster, env, reporter);
   reporter.progress(
     "No nats-server was found, and none could be fetched. All nodes run inside this one process: the data are on disk, but " +
-      'other commands and programs cannot reach this cluster. Install nats-server (Debian: "apt-get install nats-server"), ' +
-      "set NATS_SERVER_BIN, or name a server with --nats URL.",
+      "other commands and programs cannot reach this cluster. Name a server with --nats URL, set NATS_SERVER_BIN, " +
+      `or install one: ${installCommand(process.platform)}`,
   );
   return embedded(cluster, reporter, "no nats-server: no other process can reach this cluster");
 }
@@ -106,7 +107,7 @@ async function ownServer(bin: string, cluster: string, env: Environment, reporte
   const server = await startNatsServer({ bin, ...(isUsualFree && { port: usualPort }) });
   let stopping = false;
   const guard = spawn(process.execPath, [join(import.meta.dirname, "nats-watchdog.js"), String(server.pid)], {
-    detached: true,
+    ...ownProcessGroup,
     stdio: ["pipe", "ignore", "ignore"],
   });
   const notifyWatchdog = (line: string): void => {

@@ -1,6 +1,16 @@
 /** Where `quorate up` takes its NATS server from. The fetch is real: README promises it. */
 import { spawn } from "node:child_process";
-import { accessSync, chmodSync, constants, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  accessSync,
+  chmodSync,
+  constants,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -58,6 +68,18 @@ describe("finding", () => {
     const HOME = join(directory, "home");
     expect(await findNatsServer({ ...nowhere, env: { HOME, XDG_CACHE_HOME: join(directory, "xdg") } })).toBe(xdg);
     expect(await findNatsServer({ ...nowhere, env: { HOME } })).toBe(home);
+  });
+
+  test("on Windows it is nats-server.exe in a directory of Path", async () => {
+    const bin = `${planted("Program Files")}.exe`;
+    renameSync(bin.slice(0, -".exe".length), bin);
+    const env = { Path: `C:\\nowhere;;"${join(directory, "Program Files")}"` };
+    expect(await findNatsServer({ env, platform: "win32" })).toBe(bin);
+  });
+
+  test.each(["darwin", "win32"] as const)("on %s no Debian package is used", async (platform) => {
+    planted("nats-server", "usr", "sbin");
+    expect(await findNatsServer({ ...nowhere, env: {}, cacheDir: directory, platform })).toBeNull();
   });
 
   test("none is null", async () => {
