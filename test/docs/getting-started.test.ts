@@ -10,7 +10,7 @@ it("docs/GETTING_STARTED.md works from top to bottom", async () => {
   try {
     const [build, ...blocks] = blocksOf("docs/GETTING_STARTED.md");
     // Whoever runs this test has done that.
-    expect(build?.text).toBe("npm ci && npm run build\n");
+    expect(build?.text).toBe("npm ci\n");
     for (const { info, text } of blocks) {
       const [kind, name] = info.split(" ");
       if (kind === "js" && name !== undefined) page.save(name, text);
