@@ -2,6 +2,7 @@
  * The package's entry `quorate/client`: connects a client to a cluster. It loads neither the store nor the statecharts of a node.
  * docs/API.md describes it all.
  */
+import "./wiring/bundled-require.ts";
 import type { ClientOptions, QuorateClient } from "#services/client/public-types";
 import { assembleClient, natsBus } from "./wiring/client-wiring.ts";
 import { checkClientOptions } from "./wiring/validate.ts";

@@ -2,6 +2,7 @@
  * The package's entry `quorate/inspector`: shows your own XState 5 actors in the page that Quorate's nodes are watched in.
  * docs/INSPECTOR.md has an example.
  */
+import "./wiring/bundled-require.ts";
 import type { AnyActorRef } from "xstate";
 import { forApplications, type Inspector, startInspector } from "#visualizer/server";
 import { type ActorOptions, checkActor, InspectedActors } from "./inspect/inspected-actors.ts";

@@ -1,7 +1,7 @@
 /** The package's entry: runs a node in this process, or connects a client to a cluster. docs/API.md describes it all. */
+import "./wiring/bundled-require.ts";
 import type { NodeOptions, QuorateNode } from "#services/client/public-types";
 import { natsBus } from "./wiring/client-wiring.ts";
-import { assembleNode } from "./wiring/node-wiring.ts";
 import { checkNodeOptions } from "./wiring/validate.ts";
 
 export { atom, connect, type ErrorCode, QuorateError, RingError } from "./client.ts";
@@ -63,5 +63,7 @@ export type {
 export async function startNode(options: NodeOptions): Promise<QuorateNode> {
   checkNodeOptions(options);
   if (options.thread === true) return (await import("./node/thread.ts")).startInThread(options);
-  return assembleNode(options, natsBus(options));
+  const makeBus = natsBus(options);
+  // A program that only connects, and a bundle of one, must not need LevelDB's native module.
+  return (await import("./wiring/node-wiring.ts")).assembleNode(options, makeBus);
 }

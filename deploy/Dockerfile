@@ -2,7 +2,7 @@
 FROM node:22-slim AS build
 WORKDIR /build
 COPY . .
-RUN npm ci && npm run build && mkdir /package && npm pack --ignore-scripts --pack-destination /package
+RUN npm ci && mkdir /package && npm pack --ignore-scripts --pack-destination /package
 
 FROM node:22-slim
 COPY --from=build /package /package

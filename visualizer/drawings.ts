@@ -1,6 +1,6 @@
 /**
  * Drawings of the catalogue, made when Quorate is built: laying a large chart out takes seconds, and nobody should wait for it
- * when a page opens. `node drawings.js` makes those that are missing.
+ * when a page opens. The build calls `writeDrawings`.
  */
 import { readFile, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
@@ -46,7 +46,7 @@ export async function drawingOf(
   return built ?? (await import("./chart/layout.ts")).layoutChart(definition, view);
 }
 
-async function makeDrawings(): Promise<void> {
+export async function writeDrawings(): Promise<void> {
   const made: Record<string, Drawing> = {};
   for (const definition of Object.values(catalogue).map(chartDefinition)) {
     for (const view of [{ ...wholeView, hasTokens: true }, overviewOf(definition, true)])
@@ -54,5 +54,3 @@ async function makeDrawings(): Promise<void> {
   }
   await writeFile(drawingsFile(), JSON.stringify(made));
 }
-
-if (process.argv[1] !== undefined && import.meta.filename === process.argv[1]) await makeDrawings();

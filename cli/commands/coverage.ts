@@ -175,8 +175,11 @@ async function ifInstalled<T>(load: () => Promise<T>): Promise<T> {
     return await load();
   } catch (error) {
     if ((error as { readonly code?: string }).code !== "ERR_MODULE_NOT_FOUND") throw error;
-    const name = String(error).includes("'elkjs'") ? "elkjs" : "quorate";
-    throw new UsageError(`this needs the package ${name}: npm install --save-dev ${name}`);
+    throw new UsageError(
+      String(error).includes("'elkjs'")
+        ? "this needs the package elkjs: npm install --save-dev elkjs"
+        : "this needs the package quorate in place of quorate-coverage: its README says how to install it",
+    );
   }
 }
 

@@ -46,6 +46,23 @@ export class QuorateError extends Error {
   }
 }
 
+recogniseAcrossCopies(QuorateError, "QuorateError");
+
+/**
+ * Makes `instanceof` true for the errors of every copy of this package. A program can have two: Jest or a bundler may load both the CommonJS build
+ * and the ES modules. Subclasses keep the ordinary test.
+ */
+export function recogniseAcrossCopies(type: abstract new (...args: never[]) => Error, name: string): void {
+  const brand = Symbol.for(`quorate.${name}`);
+  Object.defineProperty(type.prototype, brand, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      if (this !== type) return Function.prototype[Symbol.hasInstance].call(this, value);
+      return typeof value === "object" && value !== null && brand in value;
+    },
+  });
+}
+
 /**
  * An error that a request ends with. It is made where an answer arrives or a time is up, far from the code that asked, so
  * its stack would say nothing, and taking one costs as much as the rest of a request.

@@ -1,4 +1,4 @@
-import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+import { type ErrorCode, QuorateError, recogniseAcrossCopies } from "#machines/protocol/errors";
 import type { VnodeAnswer } from "./public-types.ts";
 
 /** How a ring's calls fail: with what is known of the vnodes. */
@@ -19,3 +19,5 @@ export class RingError<T = unknown> extends QuorateError {
     this.missing = missing;
   }
 }
+
+recogniseAcrossCopies(RingError, "RingError");

@@ -1,12 +1,13 @@
 /** Opening LevelDB so that it never starts empty in silence. */
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
-import { Level } from "level";
+import type { Level } from "level";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "./files.ts";
 import { type Damage, findDamage, salvage } from "./leveldb/salvage.ts";
 import { orUndo } from "./run-all.ts";
 import { type ReadValue, valueReader } from "./value-log.ts";
+import { loadLevel } from "./load-level.ts";
 
 export type Db = Level<Buffer, Buffer> & {
   /** Reads the value log that its records name. */
@@ -29,7 +30,7 @@ interface LevelError {
 
 /** @param original the store that this one is a copy of. @throws what LevelDB says: see `explain`. */
 export async function openLevel(path: string, createIfMissing: boolean, original = path): Promise<Db> {
-  const db: Db = new Level<Buffer, Buffer>(path, {
+  const db: Db = new (await loadLevel())<Buffer, Buffer>(path, {
     keyEncoding: "buffer",
     valueEncoding: "buffer",
     createIfMissing,
@@ -43,6 +44,8 @@ export async function openLevel(path: string, createIfMissing: boolean, original
 
 /** The text LevelDB gives, and whether it means that files are damaged or gone (and not, say, unreadable for us). */
 export function explain(error: unknown): { readonly locked: boolean; readonly gone: boolean; readonly text: string } {
+  // A native module that cannot be loaded also says "No such file or directory", and that is no damage.
+  if (error instanceof QuorateError) return { locked: false, gone: false, text: error.message };
   const cause = (error as LevelError).cause ?? (error as LevelError);
   const text = cause.message ?? String(error);
   return {
@@ -178,7 +181,7 @@ async function finishReplacing(files: Files, path: string): Promise<void> {
 
 /** Takes the lock for a moment, and reads nothing: LevelDB refuses a store that exists before it looks into it. */
 async function refuseIfLocked(path: string, owner: () => Promise<string>): Promise<void> {
-  const db = new Level<Buffer, Buffer>(path, { createIfMissing: false, errorIfExists: true });
+  const db = new (await loadLevel())<Buffer, Buffer>(path, { createIfMissing: false, errorIfExists: true });
   try {
     await db.open();
     await db.close();

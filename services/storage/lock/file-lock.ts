@@ -10,7 +10,7 @@ import { closeSync, constants, fstatSync, openSync, readdirSync, statSync } from
 import { access, mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Level } from "level";
+import { loadLevel } from "../load-level.ts";
 import { explain } from "../level-db.ts";
 import type { Attempt } from "./host-lock.ts";
 
@@ -42,7 +42,7 @@ async function lockByLevel(path: string, parent: string): Promise<Attempt> {
   if (dir === undefined) return "unsupported";
   try {
     await symlink(path, join(dir, "LOCK"));
-    const db = new Level(dir);
+    const db = new (await loadLevel())(dir);
     await db.open();
     return () => db.close();
   } catch (error) {

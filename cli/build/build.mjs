@@ -1,0 +1,92 @@
+/**
+ * Builds dist/. With `--if-changed` it does nothing if no source differs from the last build, so `npm ci && npm start` builds once.
+ *
+ * Every tool is started with this Node.js and without a shell, which works on all systems. Messages go to stderr, because `npm pack --json` runs this too.
+ */
+import { spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+
+const root = join(import.meta.dirname, "../..");
+const sources = ["machines", "services", "transport", "visualizer", "coverage", "simulation", "cli", "bench"];
+/** The coverage package gets copies of the last two. */
+const otherInputs = [
+  "package.json",
+  "package-lock.json",
+  "tsconfig.json",
+  "tsconfig.build.json",
+  "LICENSE",
+  "docs/COVERAGE.md",
+];
+const stamp = join(root, "dist/.sources");
+
+function hashOfSources() {
+  const inFolders = sources.flatMap((folder) =>
+    readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, String(name))),
+  );
+  const hash = createHash("sha256");
+  for (const name of [...otherInputs, ...inFolders].toSorted((a, b) => (a < b ? -1 : 1))) {
+    const path = join(root, name);
+    if (statSync(path, { throwIfNoEntry: false })?.isFile() === true)
+      hash.update(`${name}\0`).update(readFileSync(path));
+  }
+  return hash.digest("hex");
+}
+
+function binOf(name, command) {
+  const manifest = createRequire(import.meta.url).resolve(`${name}/package.json`);
+  return join(dirname(manifest), JSON.parse(readFileSync(manifest, "utf8")).bin[command]);
+}
+
+function node(...args) {
+  return new Promise((resolve, reject) => {
+    const child = spawn(process.execPath, args, { cwd: root, stdio: ["ignore", 2, 2] });
+    child.once("error", reject);
+    child.once("exit", (code) => (code === 0 ? resolve() : reject(new Error(`node ${args.join(" ")} has failed`))));
+  });
+}
+
+/** Waits for all steps, so that none outlives a failed build. */
+async function together(...steps) {
+  const failed = (await Promise.allSettled(steps)).find(({ status }) => status === "rejected");
+  if (failed !== undefined) throw failed.reason;
+}
+
+/** Files of removed sources must not get into the package. Only the drawings stay: they are slow to make, and are stored under a hash of their chart. */
+function clean() {
+  const drawings = join(root, "dist/visualizer/drawings.json");
+  const kept = existsSync(drawings) ? readFileSync(drawings) : undefined;
+  rmSync(join(root, "dist"), { recursive: true, force: true });
+  if (kept === undefined) return;
+  mkdirSync(dirname(drawings), { recursive: true });
+  writeFileSync(drawings, kept);
+}
+
+async function build() {
+  const vite = (config) => node(binOf("vite", "vite"), "build", "--config", config);
+  clean();
+  await together(node(binOf("typescript", "tsc"), "-p", "tsconfig.build.json"), vite("visualizer/page/vite.config.ts"));
+  await together(
+    node("--input-type=module", "--eval", 'await (await import("./dist/visualizer/drawings.js")).writeDrawings()'),
+    node("cli/build/coverage-package.mjs"),
+    node("cli/build/commonjs.mjs"),
+    vite("cli/build/bundle.config.ts"),
+  );
+  // npm sets this mode only when it links the command, and a link to this folder may exist already.
+  chmodSync(join(root, "dist/cli/main.js"), 0o755);
+}
+
+const hash = hashOfSources();
+const isCurrent = existsSync(stamp) && readFileSync(stamp, "utf8") === hash;
+if (!isCurrent || !process.argv.includes("--if-changed")) {
+  process.stderr.write("building Quorate\n");
+  try {
+    await build();
+    writeFileSync(stamp, hash);
+  } catch (error) {
+    process.stderr.write(`the build has failed: ${error.message}\n`);
+    process.exitCode = 1;
+  }
+}

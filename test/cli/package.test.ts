@@ -1,0 +1,105 @@
+/** The built package as its consumers load it: by `require`, by a loader without ES modules such as Jest's, by TypeScript, and in a bundle. */
+import { execFile } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { startTestNats, type TestNats } from "#test/support/nats-server";
+
+const root = join(import.meta.dirname, "../..");
+const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+const entries = Object.keys(manifest.exports)
+  .filter((entry) => !entry.endsWith(".json"))
+  .map((entry) => `quorate${entry.slice(1)}`);
+/** Node.js then resolves and loads as Jest does. */
+const withoutModules = "--no-experimental-require-module";
+
+let project: string;
+let nats: TestNats;
+
+beforeAll(async () => {
+  project = mkdtempSync(join(tmpdir(), "quorate-consumer-"));
+  mkdirSync(join(project, "node_modules"));
+  symlinkSync(root, join(project, "node_modules/quorate"), "junction");
+  for (const name of ["level", "@types"])
+    symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name), "junction");
+  nats = await startTestNats();
+});
+
+afterAll(async () => {
+  await nats.stop();
+  rmSync(project, { recursive: true, force: true });
+});
+
+async function node(...args: string[]): Promise<string> {
+  const env = { ...process.env, NATS_URL: nats.url };
+  return (await promisify(execFile)(process.execPath, args, { cwd: project, env })).stdout.trim();
+}
+
+/** Starts a node, and prints a value that it has stored. */
+const roundTrip = (cluster: string, more = "") => `(async () => {
+  const common = { cluster: "${cluster}" };
+  const ensembles = { e: { members: ["n1"] } };
+  const node = await startNode({ ...common, name: "n1", dataDir: "${cluster}", ensembles, ${more} });
+  await node.ready("e", { timeoutMs: 60000 });
+  const client = await connect({ ...common, timeoutMs: 60000 });
+  await client.ensemble("e").put("k", "stored");
+  console.log((await client.ensemble("e").get("k")).value);
+  await client.close();
+  await node.stop();
+})();`;
+
+it.each([[[]], [[withoutModules]]])("require gives what import gives, for every entry %j", async (flags) => {
+  const compare = `(async () => {
+    const names = (module) => Object.keys(module).sort().join();
+    for (const entry of ${JSON.stringify(entries)})
+      if (names(require(entry)) !== names(await import(entry))) console.log(entry);
+    const [required, imported] = [require("quorate"), await import("quorate")];
+    const [ring, plain] = [new required.RingError("TIMEOUT", ""), new imported.QuorateError("TIMEOUT", "")];
+    class Own extends imported.QuorateError {}
+    console.log(required.connect === imported.connect, ring instanceof imported.QuorateError, ring instanceof imported.RingError,
+      plain instanceof required.QuorateError, plain instanceof required.RingError, plain instanceof Own, new Error() instanceof required.QuorateError);
+    process.exit();
+  })()`;
+  expect(await node(...flags, "--eval", compare)).toBe(`${flags.length === 0} true true true false false false`);
+});
+
+it("the CommonJS build finds the files beside the modules: a node runs in a thread", async () => {
+  const program = `const { connect, startNode } = require("quorate"); ${roundTrip("commonjs", "thread: true")}`;
+  expect(await node(withoutModules, "--eval", program)).toBe("stored");
+});
+
+it("a CommonJS project has the types of every entry", async () => {
+  const imports = entries.map((entry, n) => `export * as entry${n} from "${entry}";`);
+  const wrong = 'import { connect } from "quorate";\n// @ts-expect-error\nvoid connect({ cluster: 1 });';
+  writeFileSync(join(project, "types.cts"), [...imports, wrong].join("\n"));
+  const tsc = join(root, "node_modules/typescript/bin/tsc");
+  expect(await node(tsc, "--noEmit", "--module", "node16", "--types", "node", "types.cts")).toBe("");
+  // The resolution `node10` of TypeScript 5 does not read "exports".
+  const { types, typesVersions } = manifest;
+  const paths = entries.map((entry) => (entry === "quorate" ? types : typesVersions["*"][entry.slice(8)]?.[0]));
+  expect(paths.filter((path) => path === undefined || !existsSync(join(root, path)))).toEqual([]);
+});
+
+it.each(["esm", "cjs"])("a bundle by esbuild runs a client and a node: %s", async (format) => {
+  const contents = `import { connect, startNode } from "quorate"; ${roundTrip(format)}`;
+  const outfile = join(project, format === "esm" ? "bundle.mjs" : "bundle.cjs");
+  await createRequire(import.meta.url)("esbuild").build({
+    ...{ stdin: { contents, resolveDir: project }, outfile, format, bundle: true, platform: "node" },
+    ...{ external: format === "esm" ? [] : ["level"], logLevel: "silent" },
+  });
+  expect(await node(outfile)).toBe("stored");
+});
+
+it("an installation from git builds the package, and the README's commands do not build it again", async () => {
+  const { prepare, start, pretest } = manifest.scripts;
+  expect([start, pretest].map((script: string) => script.split(" && ")[0])).toEqual([prepare, prepare]);
+  expect(prepare).toMatch(/build\.mjs --if-changed$/);
+});
+
+it("no script needs a POSIX shell, except that of CI", () => {
+  const scripts = Object.entries<string>(manifest.scripts).filter(([name]) => name !== "ci");
+  expect(scripts.filter(([, script]) => /[$;'(]|(?<!&)&(?!&)/.test(script))).toEqual([]);
+});
