@@ -1,4 +1,5 @@
 /** Connects clients and nodes to NATS, and puts a client together. Loads neither storage nor statecharts. */
+import process from "node:process";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Bus, Log } from "#machines/protocol/ports";
 import { createClient } from "#services/client/client";
@@ -44,6 +45,7 @@ export async function assembleClient(options: ClientOptions, makeBus: MakeBus): 
       random: systemRandom,
       timeoutMs,
       log,
+      warnings: options.log === undefined ? processWarnings : log,
       ...(observe === undefined ? {} : { observe }),
     });
   } catch (error) {
@@ -51,6 +53,9 @@ export async function assembleClient(options: ClientOptions, makeBus: MakeBus): 
     throw asConfig(error);
   }
 }
+
+/** A program without a logger must still hear of its mistakes. */
+const processWarnings: Log = { write: (_level, message) => process.emitWarning(message, "QuorateWarning") };
 
 function asConfig(error: unknown): unknown {
   return error instanceof QuorateError && error.code === "INVALID_ARGUMENT"

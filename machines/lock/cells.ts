@@ -7,6 +7,7 @@ export const lockConfigurations = [
   "claiming.pausing",
   "claiming.waiting",
   "held",
+  "revoked",
   "releasing.asking",
   "releasing.pausing",
   "released",
@@ -32,6 +33,7 @@ export const lockEmptyCells: { readonly [T in LockEvent["type"]]: readonly LockC
   granted: [
     ignored("ignoreSecondGrant", "the leader has said so before, or the claim is given up and the leader hears of it", [
       "held",
+      "revoked",
       "releasing.asking",
       "releasing.pausing",
     ]),
@@ -42,8 +44,16 @@ export const lockEmptyCells: { readonly [T in LockEvent["type"]]: readonly LockC
   failed: [
     ignored("ignoreLateFailure", "the claim has gone on since it asked", except("claiming.asking", "releasing.asking")),
   ],
-  refused: [ignored("ignoreLateRefusal", "it was granted in another way", ["held"]), isOver],
+  refused: [ignored("ignoreLateRefusal", "it was granted in another way", ["held", "revoked"]), isOver],
   leaderChanged: [ignored("ignoreNewLeader", "only who waits has to name his place again", except("claiming.waiting"))],
+  revoked: [
+    ignored("ignoreSecondRevocation", "the claim is being given up already", [
+      "revoked",
+      "releasing.asking",
+      "releasing.pausing",
+    ]),
+    isOver,
+  ],
   release: [
     ignored("ignoreSecondRelease", "it is on its way already", ["releasing.asking", "releasing.pausing"]),
     isOver,

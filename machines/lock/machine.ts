@@ -21,8 +21,10 @@ export type LockEvent =
   | { readonly type: "failed" }
   /** The question can never succeed. */
   | { readonly type: "refused" }
-  /** A new leader does not know who waits. */
+  /** A new leader does not know who waits, or the leader wants to be asked again. */
   | { readonly type: "leaderChanged" }
+  /** Its user has lost the right to it. A holder has `graceMs` to end its work. */
+  | { readonly type: "revoked"; readonly graceMs: number }
   /** Its owner does not want it any more. */
   | { readonly type: "release" }
   | { readonly type: "released" }
@@ -32,7 +34,10 @@ const longestPauseMs = 1000;
 
 export const lockMachine = setup({
   types: { context: {} as LockContext, events: {} as LockEvent, tags: {} as "held" },
-  delays: { retryPause: ({ context }) => Math.min(longestPauseMs, 10 * 2 ** context.failures) },
+  delays: {
+    retryPause: ({ context }) => Math.min(longestPauseMs, 10 * 2 ** context.failures),
+    grace: ({ event }) => (event.type === "revoked" ? event.graceMs : 0),
+  },
   actions: {
     // effects: carried out by the client
     askForLock: () => {},
@@ -53,6 +58,7 @@ export const lockMachine = setup({
       on: {
         granted: { target: "held", actions: ["noteGrant", "forgetFailures"] },
         release: { target: "releasing", actions: ["forgetFailures"] },
+        revoked: { target: "releasing", actions: ["forgetFailures"] },
         refused: { target: "refused" },
         sessionEnded: { target: "lost" },
       },
@@ -74,6 +80,11 @@ export const lockMachine = setup({
     },
     held: {
       tags: ["held"],
+      on: { release: { target: "releasing" }, revoked: { target: "revoked" }, sessionEnded: { target: "lost" } },
+    },
+    revoked: {
+      description: "its holder is told to stop, and nobody else gets the lock yet",
+      after: { grace: { target: "releasing" } },
       on: { release: { target: "releasing" }, sessionEnded: { target: "lost" } },
     },
     releasing: {

@@ -6,7 +6,8 @@ export const errorCatalogue = {
   UNAVAILABLE: "No leader or no quorum could be reached. Definitely not applied.",
   UNKNOWN_OUTCOME: "The request was sent, but how it ended is not known. It may have been applied, or may be later.",
   TIMEOUT: "A read was not answered in time, or a lock was not free in time.",
-  LOCK_LOST: "The lock was lost: its session has ended, or may have. A guarded write was definitely not applied.",
+  LOCK_LOST:
+    "The lock was lost: its session has ended or may have, or its right was revoked. A guarded write was definitely not applied.",
   INVALID_ARGUMENT: "An argument is not usable; the message says which and why.",
   FORBIDDEN: "A right or a permission of the NATS server is missing; the message names it. Definitely not applied.",
   NO_SUCH_ENSEMBLE: "No node that answered knows an ensemble of that name.",

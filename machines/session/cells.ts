@@ -2,7 +2,7 @@
 import type { EmptyCells } from "../empty-cells.ts";
 import type { SessionEvent } from "./machine.ts";
 
-export const sessionConfigurations = ["opening", "alive", "ended", "expired"] as const;
+export const sessionConfigurations = ["opening", "alive", "revoked", "ended", "expired"] as const;
 export type SessionConfiguration = (typeof sessionConfigurations)[number];
 
 const isOver: readonly EmptyCells<SessionConfiguration>[] = [
@@ -16,4 +16,19 @@ const isOver: readonly EmptyCells<SessionConfiguration>[] = [
 
 export const sessionEmptyCells: {
   readonly [T in SessionEvent["type"]]: readonly EmptyCells<SessionConfiguration>[];
-} = { renewed: isOver, end: isOver };
+} = {
+  renewed: [
+    { kind: "ignored", name: "ignoreLateRenewal", why: "its holders were told to stop", where: ["revoked"] },
+    ...isOver,
+  ],
+  revoked: [
+    {
+      kind: "ignored",
+      name: "ignoreRevocation",
+      why: "it has no holder that is yet to be told",
+      where: ["opening", "revoked"],
+    },
+    ...isOver,
+  ],
+  end: isOver,
+};

@@ -11,15 +11,21 @@ export interface SessionContext {
 
 export type SessionEvent =
   | { readonly type: "renewed"; readonly leftMs: number }
+  /** The leader refuses renewals for lack of a right. Holders have `graceMs` to end their work. */
+  | { readonly type: "revoked"; readonly graceMs: number }
   /** The client does not want it any more. */
   | { readonly type: "end" };
 
 export const sessionMachine = setup({
   types: { context: {} as SessionContext, events: {} as SessionEvent, tags: {} as "alive" },
-  delays: { timeLeft: ({ context }) => context.leftMs },
+  delays: {
+    timeLeft: ({ context }) => context.leftMs,
+    grace: ({ event }) => (event.type === "revoked" ? event.graceMs : 0),
+  },
   actions: {
     // effects: carried out by the client
     giveSignal: () => {},
+    askForEnd: () => {},
 
     // changes
     noteRenewal: assign({ leftMs: ({ context, event }) => (event.type === "renewed" ? event.leftMs : context.leftMs) }),
@@ -37,8 +43,15 @@ export const sessionMachine = setup({
       after: { timeLeft: { target: "expired" } },
       on: {
         renewed: { target: "alive", reenter: true, actions: ["noteRenewal"] },
+        revoked: { target: "revoked" },
         end: { target: "ended" },
       },
+    },
+    revoked: {
+      description: "its holders are told to stop, and the leader keeps their locks until it expires there",
+      entry: ["giveSignal"],
+      after: { grace: { target: "ended", actions: ["askForEnd"] } },
+      on: { end: { target: "ended" } },
     },
     ended: { type: "final", entry: ["giveSignal"] },
     expired: { type: "final", entry: ["giveSignal"], description: "no renewal was confirmed in time" },

@@ -28,6 +28,7 @@ import { StoreFailures } from "./store-failures.ts";
 import { Surveys } from "./surveys.ts";
 import type { QuorateClient } from "./public-types.ts";
 import { OpenWatches } from "./open-watches.ts";
+import { warnOfSurplus, warnOnce } from "./warnings.ts";
 
 export interface ClientPorts {
   readonly cluster: string;
@@ -44,6 +45,8 @@ export interface ClientPorts {
   /** Values above this are refused before they are sent. By default that is the ceiling of the nodes' setting, which the nodes enforce. */
   readonly maxValueBytes?: number;
   readonly log?: Log;
+  /** Takes the warnings about a program's mistakes. Default: `log`. */
+  readonly warnings?: Log;
   /** Sees each request. */
   readonly observe?: Observe;
 }
@@ -70,10 +73,11 @@ export function createClient(options: ClientPorts): QuorateClient {
   const metrics = new ClientMetrics(clock, observers, connection);
   const admin = new Admin(timeout.addTo({ bus, clock, deadlines, surveys }));
   const watch = new LeaderWatch({ clock, deadlines, surveys, log });
-  const locks = new LockAccess({ requests, clock, random });
+  const locks = new LockAccess(timeout.addTo({ requests, clock, random, locator }));
   const watches = new OpenWatches(clock);
   const maxValueBytes = options.maxValueBytes ?? largestValueBytes;
-  const ports: EnsemblePorts = timeout.addTo({ log, locks, watches, requests, clock, random, maxValueBytes });
+  const warn = warnOnce(options.warnings ?? log);
+  const ports: EnsemblePorts = timeout.addTo({ log, warn, locks, watches, requests, clock, random, maxValueBytes });
   const rings = makeRings(timeout.addTo({ ...ports, bus, deadlines, nextId, refusal, writer: options.id }));
   const handlers = { requests, locator, surveys, admin, ringRequests: rings.requests, locks, watches, failures };
 
@@ -106,8 +110,9 @@ export function createClient(options: ClientPorts): QuorateClient {
   };
 
   return {
-    ensemble: (name) => {
+    ensemble: (name, ...surplus: unknown[]) => {
       checkName("the ensemble", name);
+      warnOfSurplus(warn, "ensemble(name)", surplus, "pass options to connect(), or to each call");
       return makeEnsemble(name, ports);
     },
     ring: rings.ring,

@@ -9,6 +9,7 @@ import type { CallOptions, EnsembleClient, Entry, WriteOptions } from "./public-
 import { encodeModification } from "../kv/modifiers.ts";
 import { checkedStoredKey, checkOptions, checkVersion, invalid, shown } from "./arguments.ts";
 import * as callErrors from "./call-errors.ts";
+import { inEitherOrder } from "./either-order.ts";
 import { listingOf } from "./list.ts";
 import { mirrorOf } from "./mirror.ts";
 import type { OpenWatches } from "./open-watches.ts";
@@ -21,6 +22,7 @@ import type { Requests } from "./requests.ts";
 import { entryOf, ttlBytes, withOptions, writeOptions } from "./expiry.ts";
 import { snapshotOf } from "./snapshot.ts";
 import { encodeValue } from "./values.ts";
+import { type Warn, warnOfSurplus } from "./warnings.ts";
 
 /** First pause of `modify` after somebody else's write came between; doubles up to the second. */
 const minContentionPauseMs = 2;
@@ -28,6 +30,10 @@ const maxContentionPauseMs = 200;
 
 /** For a copy of everything, unless the call says otherwise. */
 const longestCopyMs = 60_000;
+
+const oneObject = "it takes one object of options";
+const notGuarded =
+  "a write has the option guard: undefined, so it is not guarded by any lock. With ifAvailable, check that you have got the lock";
 
 export interface EnsemblePorts {
   readonly requests: Requests;
@@ -38,10 +44,11 @@ export interface EnsemblePorts {
   readonly locks: LockAccess;
   readonly watches: OpenWatches;
   readonly log?: Log | undefined;
+  readonly warn: Warn;
 }
 
 export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): EnsembleClient<T> {
-  const { requests, maxValueBytes } = ports;
+  const { requests, maxValueBytes, warn } = ports;
 
   // Every method is async, so that a refused argument rejects like any other failure.
   const write = async (
@@ -50,16 +57,18 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     value: T,
     version: string,
     options?: WriteOptions,
+    surplus?: unknown,
   ): Promise<Entry<T>> => {
+    if (surplus !== undefined) warnOfSurplus(warn, op, [surplus], oneObject);
     const stored = checkedStoredKey(key);
     const bytes = withOptions(encodeValue(value, maxValueBytes), name, options);
-    const command = guarded(commandOf(name, op, stored, { value: bytes, version }), options);
+    const command = guarded(commandOf(name, op, stored, { value: bytes, version }), options, warn);
     return requests.call(command, options, (response) => written(response, command, value, options?.ttlMs));
   };
   const remove = async (op: Guarded["op"], key: string, version: string, options?: WriteOptions): Promise<void> => {
     const stored = checkedStoredKey(key);
     checkOptions(options, 1, op === "delete" ? ["guard"] : []);
-    const command = guarded(commandOf(name, op, stored, { version }), options);
+    const command = guarded(commandOf(name, op, stored, { version }), options, warn);
     return requests.call(command, options, (response) => removed(response, command));
   };
   const get: EnsembleClient<T>["get"] = async (key, options) => {
@@ -76,17 +85,19 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
       const command = commandOf(name, "settle", stored);
       return requests.call(command, options, (response) => read<T>(response, command));
     },
-    put: (key, value, options) => write("put", key, value, "", options),
-    create: (key, value, options) => write("create", key, value, "", options),
-    update: async (key, version, value, options) => {
+    put: (key, value, options, surplus?: unknown) => write("put", key, value, "", options, surplus),
+    create: (key, value, options, surplus?: unknown) => write("create", key, value, "", options, surplus),
+    update: async (key, version, value, options, surplus?: unknown) => {
       checkVersion(version);
-      return write("update", key, value, version, options);
+      return write("update", key, value, version, options, surplus);
     },
-    modify: (key, change, options) => modify(ensemble, ports, key, change, options),
+    modify: (key: string, ...rest: unknown[]) => modify(ensemble, ports, key, rest),
     modifyWith: async (key, modifier, parts, options) => {
       const stored = checkedStoredKey(key);
       if (!isName(modifier)) throw invalid(`the modifier ${shown(modifier)} is no name`);
       const { argument = null, initial = null } = parts ?? {};
+      if (Object.keys(parts ?? {}).some((part) => part !== "argument" && part !== "initial"))
+        warn("modifyWith ignores all in its third argument but { argument, initial }: options are the fourth");
       const value = encodeModification({
         name: modifier,
         argument: encodeValue(argument, maxValueBytes),
@@ -106,7 +117,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
       return remove("safeDelete", key, version, options);
     },
     ...manyCalls<T>(name, ports, get, (key, options) => remove("delete", key, "", options)),
-    ...lockCalls(name, ports.locks),
+    ...lockCalls(name, ports.locks, warn),
   };
   return ensemble;
 }
@@ -147,12 +158,15 @@ function manyCalls<T>(
         if (error !== undefined) throw error;
         count += results.length;
       };
-      for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false }))
+      for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false }, { clears: true }))
         if (keys.push(key) === deletesAtOnce) await removeKeys();
       await removeKeys();
       return count;
     },
-    watch: (selector, options = {}) => new OpenWatch<T>(name, selector, options, ports),
+    watch: (selector, options = {}, ...surplus: unknown[]) => {
+      warnOfSurplus(ports.warn, "watch", surplus, "read its events with for await");
+      return new OpenWatch<T>(name, selector, options, ports);
+    },
     mirror: async (selector, options) => {
       const timeoutMs = checkOptions(options, longestCopyMs);
       return mirrorOf(new OpenWatch<T>(name, selector, {}, ports), ports, timeoutMs, options?.signal);
@@ -161,8 +175,11 @@ function manyCalls<T>(
 }
 
 /** With a lock it is another request, so that others carry nothing for it. */
-function guarded(command: Command, options: WriteOptions | undefined): Command {
-  if (options?.guard === undefined) return command;
+function guarded(command: Command, options: WriteOptions | undefined, warn: Warn): Command {
+  if (options?.guard === undefined) {
+    if (typeof options === "object" && options !== null && "guard" in options) warn(notGuarded);
+    return command;
+  }
   const { ensemble, op, key, version, value } = command;
   const { key: lock, id } = guardOf(options.guard, ensemble);
   return commandOf(ensemble, "guarded", key, {
@@ -198,11 +215,12 @@ async function modify<T>(
   ensemble: EnsembleClient<T>,
   ports: EnsemblePorts,
   key: string,
-  change: (value: T | undefined) => T,
-  options: WriteOptions | undefined,
+  given: readonly unknown[],
 ): Promise<Entry<T>> {
   const { clock, random } = ports;
-  if (typeof change !== "function") throw invalid("modify takes a function from the present value to the new one");
+  const usage = "modify takes a function from the present value to the new one";
+  const [change, options] = inEitherOrder<(value: T | undefined) => T, WriteOptions>(given, usage);
+  warnOfSurplus(ports.warn, "modify", given.slice(2), oneObject);
   const deadlineMs = clock.now() + checkOptions(options, ports.timeoutMs, writeOptions);
   const { signal } = options ?? {};
   let pauseMs = minContentionPauseMs;

@@ -19,6 +19,7 @@ import type { CallOptions, Entry, Listing, ListOptions, Selector } from "./publi
 import type { Requests } from "./requests.ts";
 import { entryOf } from "./expiry.ts";
 import { bufferHeadBytes } from "./values.ts";
+import { type Warn, warnOfSurplus } from "./warnings.ts";
 
 /** As nodes know it: stored keys that begin with `prefix`, from `start` up to, but without, `end`. Empty texts are no bounds. */
 export interface Range {
@@ -86,6 +87,7 @@ export interface PageOptions {
   readonly values: boolean;
   readonly unless?: string;
   readonly spans?: readonly SpanSum[];
+  readonly clears?: true;
 }
 
 export async function readPage(...asked: Parameters<typeof askForPage>): Promise<ListPage> {
@@ -109,11 +111,13 @@ async function askForPage(
   });
 }
 
+/** @param purpose is sent with the request for each page. */
 export function listingOf<T>(
-  { requests, clock }: { readonly requests: Requests; readonly clock: Clock },
+  { requests, clock, warn }: { readonly requests: Requests; readonly clock: Clock; readonly warn: Warn },
   ensemble: EnsembleName,
   selector: Selector | undefined,
   options: ListOptions = {},
+  purpose: Pick<PageOptions, "clears"> = {},
 ): Listing<T> {
   checkOptions(options, 1, ["limit", "reverse", "cursor", "values"]);
   const range = rangeOf(selector);
@@ -127,7 +131,13 @@ export function listingOf<T>(
   let after = first;
 
   const read = (from: string, left: number): Promise<PageReader> =>
-    askForPage(requests, ensemble, range, { after: from, reverse, limit: Math.min(left, mostListed), values }, call);
+    askForPage(
+      requests,
+      ensemble,
+      range,
+      { after: from, reverse, limit: Math.min(left, mostListed), values, ...purpose },
+      call,
+    );
 
   /** @param readsAhead asks for the next page while this one is used. */
   async function* pages(readsAhead: boolean): AsyncGenerator<PageReader, void> {
@@ -160,7 +170,8 @@ export function listingOf<T>(
           yield value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
         }
     },
-    toArray: async () => {
+    toArray: async (...surplus: unknown[]) => {
+      warnOfSurplus(warn, "toArray()", surplus, "pass options to list()");
       const all: Entry<T>[] = [];
       for await (const page of pages(true)) {
         addEntries(page, all);

@@ -56,8 +56,17 @@ export async function mirrorOf<T>(
     for (let next = await events.next(); next.done !== true; next = await events.next()) take(next.value);
   };
   // What ends the watch ends the copy: `staleMs` grows.
-  follow().catch(() => undefined);
+  const ended = new AbortController();
+  follow().then(
+    () => ended.abort(new QuorateError("CLOSED", "the mirror was closed")),
+    (error: unknown) => {
+      if (!(error instanceof QuorateError && error.code === "CLOSED"))
+        log?.write("warn", "a mirror has ended, and its copy gets stale", { error: String(error) });
+      ended.abort(error);
+    },
+  );
   return {
+    signal: ended.signal,
     get: (key) => entries.get(key),
     entries: () => entries.values() as IterableIterator<Entry<T>>,
     get size() {

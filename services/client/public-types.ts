@@ -247,6 +247,8 @@ export interface Mirror<T> extends AsyncDisposable {
   readonly size: number;
   /** Since a leader was last heard, milliseconds. */
   readonly staleMs: number;
+  /** Aborts when the copy is not updated any more. Its reason is a QuorateError: FORBIDDEN, NO_SUCH_ENSEMBLE, CORRUPT or CLOSED. */
+  readonly signal: AbortSignal;
   /** @returns a function that ends it. */
   onChange(listener: (entry: Entry<T> | undefined, key: string) => void): () => void;
 }
@@ -264,7 +266,7 @@ export interface Session extends AsyncDisposable {
   /** Aborts when the session has ended, or may have: always before another client can get its locks. */
   readonly signal: AbortSignal;
   /** Ends it now: others can get its locks. */
-  end(): Promise<void>;
+  end(options?: CallOptions): Promise<void>;
 }
 
 export interface LockOptions extends CallOptions {
@@ -287,15 +289,18 @@ export interface Lock extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** Read from the clocks at each use. */
   readonly isHeld: boolean;
-  /** You can call it twice. */
-  release(): Promise<void>;
+  /**
+   * You can call it twice. If no leader answers within the client's timeout, it resolves, and the client goes on trying.
+   * @throws QuorateError TIMEOUT, CANCELLED: only at the `timeoutMs` or `signal` of this call.
+   */
+  release(options?: CallOptions): Promise<void>;
 }
 
 export interface Term extends Lock {
   /** What this candidate says about itself. */
   readonly value: unknown;
   /** @throws QuorateError LOCK_LOST */
-  announce(value: unknown): Promise<void>;
+  announce(value: unknown, options?: CallOptions): Promise<void>;
 }
 
 export interface Leader {
@@ -304,10 +309,13 @@ export interface Leader {
 }
 
 export interface Election {
+  /** Does not wait: the result is `undefined` while another candidate leads. */
+  campaign(options: LockOptions & { readonly ifAvailable: true; readonly value?: unknown }): Promise<Term | undefined>;
   /** Resolves when this candidate is elected. */
   campaign(options?: LockOptions & { readonly value?: unknown }): Promise<Term>;
   /** Campaigns, runs `work` while elected, and campaigns again, until `signal` aborts. That also aborts `term.signal`. */
   run(work: (term: Term) => Promise<void>, options?: LockOptions & { readonly value?: unknown }): Promise<void>;
+  run(options: LockOptions & { readonly value?: unknown }, work: (term: Term) => Promise<void>): Promise<void>;
   leader(options?: CallOptions): Promise<Leader | undefined>;
   /** The present leader, then each change. Never an older term after a newer one. */
   observe(options?: CallOptions): AsyncIterable<Leader | undefined>;
@@ -316,6 +324,12 @@ export interface Election {
 export interface Semaphore {
   acquire(options?: LockOptions & { readonly weight?: number }): Promise<Lock | undefined>;
   available(options?: CallOptions): Promise<number>;
+  /**
+   * Changes the number of permits, which is kept also while the semaphore is idle. Holders above a smaller number keep their permits until
+   * they release them. This object uses the new number from then on.
+   * @throws QuorateError INVALID_ARGUMENT, FORBIDDEN, UNAVAILABLE, UNKNOWN_OUTCOME (it is safe to repeat the call).
+   */
+  resize(permits: number, options?: CallOptions): Promise<void>;
 }
 
 export interface Counter {
@@ -346,6 +360,7 @@ export interface EnsembleClient<T = unknown> {
   update(key: string, version: string, value: T, options?: WriteOptions): Promise<Entry<T>>;
   /** A get and an update (or create), repeated while others write in between. */
   modify(key: string, change: (value: T | undefined) => T, options?: WriteOptions): Promise<Entry<T>>;
+  modify(key: string, options: WriteOptions, change: (value: T | undefined) => T): Promise<Entry<T>>;
   /**
    * Applies a modifier that the nodes know by name (`startNode({ modifiers })`), at the leader: in one round trip, whoever else
    * writes. `initial` is what it gets where the key holds nothing; both are null unless given.
@@ -380,9 +395,15 @@ export interface EnsembleClient<T = unknown> {
   session(options?: SessionOptions): Promise<Session>;
   /**
    * Runs `work` while the lock is held, and releases it then. Waits for the lock as long as it takes, unless `timeoutMs` says otherwise.
-   * @throws QuorateError LOCK_LOST (it was lost meanwhile), TIMEOUT (it was not free in time), what `work` throws.
+   * @throws QuorateError LOCK_LOST (it was lost meanwhile), TIMEOUT (it was not free in time), UNAVAILABLE (no leader answered), FORBIDDEN,
+   * CANCELLED, CLOSED, what `work` throws.
    */
-  lock<R>(name: string, work: (lock: Lock) => Promise<R>): Promise<R>;
+  lock<R>(
+    name: string,
+    work: (lock: Lock) => Promise<R>,
+    options?: LockOptions & { readonly ifAvailable?: false },
+  ): Promise<R>;
+  lock<R>(name: string, work: (lock: Lock | undefined) => Promise<R>, options: LockOptions): Promise<R>;
   lock<R>(
     name: string,
     options: LockOptions & { readonly ifAvailable: true },
@@ -393,7 +414,7 @@ export interface EnsembleClient<T = unknown> {
   acquire(name: string, options?: LockOptions & { readonly ifAvailable?: false }): Promise<Lock>;
   acquire(name: string, options: LockOptions): Promise<Lock | undefined>;
   election(name: string): Election;
-  /** The first caller sets `permits`; another number is refused with INVALID_ARGUMENT. */
+  /** The first caller sets `permits`, and `resize` changes it. Another number is refused with INVALID_ARGUMENT. */
   semaphore(name: string, permits: number): Semaphore;
   counter(name: string): Counter;
 }

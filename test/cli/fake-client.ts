@@ -124,7 +124,8 @@ function fakeEnsemble(cluster: FakeCluster, name: string): EnsembleClient {
       return write(key, value);
     },
     modifyWith: async (key, _modifier, parts) => write(key, parts?.argument),
-    modify: async (key, change) => write(key, change(cluster.entries.get(key)?.value)),
+    modify: async (key: string, change: unknown) =>
+      write(key, (change as (value: unknown) => unknown)(cluster.entries.get(key)?.value)),
     delete: async (key) => {
       note("delete", key);
       cluster.entries.delete(key);

@@ -1,8 +1,9 @@
 /** The calls of an ensemble about locks. What they need is loaded with the first of them: most clients use none. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { LockGranted } from "#machines/protocol/lock";
+import { type LockGranted, lockPermits, otherPermits } from "#machines/protocol/lock";
 import { checkKey, checkOptions, invalid } from "../arguments.ts";
 import { isPassing } from "../call-errors.ts";
+import { inEitherOrder } from "../either-order.ts";
 import type {
   CallOptions,
   Counter,
@@ -14,6 +15,7 @@ import type {
   Semaphore,
   Term,
 } from "../public-types.ts";
+import { type Warn, warnOfSurplus } from "../warnings.ts";
 import type { ClientLocks } from "./locks.ts";
 import type { SessionPorts } from "./session.ts";
 
@@ -25,6 +27,7 @@ const longestMs = 2 ** 31 - 1;
 
 export type LockCalls = Pick<EnsembleClient, "session" | "lock" | "acquire" | "election" | "semaphore" | "counter">;
 
+type CampaignOptions = LockOptions & { readonly value?: unknown };
 type Work<R> = (lock: Lock | undefined) => Promise<R>;
 
 let loaded: Promise<typeof import("./locks.ts")> | undefined;
@@ -60,47 +63,70 @@ export class LockAccess {
   }
 }
 
-export function lockCalls(ensemble: EnsembleName, locks: LockAccess): LockCalls {
-  const acquire = async (name: string, options: LockOptions = {}): Promise<Lock | undefined> => {
+export function lockCalls(ensemble: EnsembleName, locks: LockAccess, warn: Warn): LockCalls {
+  const acquire = async (name: string, options: LockOptions = {}, surplus?: unknown): Promise<Lock | undefined> => {
+    refuseWork("acquire", [options, surplus], "use lock(name, options, work)");
     checkKey(name);
     checkOptions(options, longestMs, lockOptions);
     const { sizeOf } = await loadLocks();
     return (await locks.get()).acquire(ensemble, "lock", name, sizeOf(options), options);
   };
-  const lock = async <R>(name: string, second: LockOptions | Work<R>, third?: Work<R>): Promise<R> => {
-    const [options, work] = typeof second === "function" ? [{}, second] : [second, third];
-    if (typeof work !== "function") throw invalid("lock takes a function that works while the lock is held");
+  const lock = async <R>(name: string, ...rest: unknown[]): Promise<R> => {
+    const [work, options] = inEitherOrder<Work<R>, LockOptions>(
+      rest,
+      "lock takes a function that works while the lock is held",
+    );
+    warnOfSurplus(warn, "lock", rest.slice(2), "it takes one object of options");
     const { whileHeld } = await loadLocks();
-    return whileHeld(name, acquire(name, options), work);
+    return whileHeld(name, acquire(name, options ?? {}), work);
   };
   return {
     session: async (options) => (await locks.get()).session(ensemble, options),
     lock: lock as LockCalls["lock"],
     acquire: acquire as LockCalls["acquire"],
-    election: (name) => electionOf(ensemble, name, locks),
-    semaphore: (name, permits) => semaphoreOf(ensemble, name, permits, locks),
-    counter: (name) => counterOf(ensemble, name, locks),
+    election: (name, ...surplus: unknown[]) => {
+      warnOfSurplus(warn, "election(name)", surplus, "pass them to campaign() or run()");
+      return electionOf(ensemble, name, locks, warn);
+    },
+    semaphore: (name, permits, ...surplus: unknown[]) => {
+      warnOfSurplus(warn, "semaphore(name, permits)", surplus, "pass options to its acquire()");
+      return semaphoreOf(ensemble, name, permits, locks, warn);
+    },
+    counter: (name, ...surplus: unknown[]) => {
+      warnOfSurplus(warn, "counter(name)", surplus, "pass options to its add() or get()");
+      return counterOf(ensemble, name, locks);
+    },
   };
 }
 
-function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess): Election {
+/** The function would never run, and the lock would never be released. @throws QuorateError INVALID_ARGUMENT */
+function refuseWork(call: string, given: readonly unknown[], advice: string): void {
+  if (given.some((argument) => typeof argument === "function")) throw invalid(`${call} runs no function: ${advice}`);
+}
+
+function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess, warn: Warn): Election {
   checkKey(name);
-  const campaign: Election["campaign"] = async (options = {}) => {
+  const campaign = async (options: CampaignOptions = {}, surplus?: unknown): Promise<Term | undefined> => {
+    refuseWork("campaign", [options, surplus], "use run(work, options)");
     checkOptions(options, longestMs, [...lockOptions, "value"]);
+    if (options.mode === "shared") warn("an election ignores the option mode: it has one leader at a time");
     const [client, { sizeOf }] = await Promise.all([locks.get(), loadLocks()]);
     const { value, ...rest } = options;
-    const term = await client.acquire(ensemble, "election", name, sizeOf({}), { ...rest, ifAvailable: false }, value);
-    return term as Term;
+    return client.acquire(ensemble, "election", name, sizeOf({}), rest, value);
   };
   const leader: Election["leader"] = async (options) => {
     const [client, { leaderOf }] = await Promise.all([locks.get(), loadLocks()]);
     return leaderOf((await client.holders(ensemble, "election", name, options)).holders[0] ?? null);
   };
   return {
-    campaign,
+    campaign: campaign as Election["campaign"],
     leader,
-    run: async (work, options = {}) => {
-      if (typeof work !== "function") throw invalid("run takes a function that works while this candidate leads");
+    run: async (...given: unknown[]) => {
+      const [work, options = {}] = inEitherOrder<(term: Term) => Promise<void>, CampaignOptions>(
+        given,
+        "run takes a function that works while this candidate leads",
+      );
+      warnOfSurplus(warn, "run", given.slice(2), "it takes one object of options");
       checkOptions(options, longestMs, [...lockOptions, "value"]);
       return (await locks.get()).run({ name, options, work, campaign: () => campaign(options) });
     },
@@ -115,11 +141,14 @@ async function* observe(
   locks: LockAccess,
   options: CallOptions,
 ): AsyncGenerator<Leader | undefined, void> {
+  checkOptions(options, longestMs);
   const [client, { leaderOf }] = await Promise.all([locks.get(), loadLocks()]);
   let [last, cursor] = ["", ""];
   while (options.signal?.aborted !== true) {
     const seen = await client.holders(ensemble, "election", name, options, cursor).catch((error: unknown) => {
-      if (options.signal?.aborted === true || isPassing(error)) return null;
+      // A caller's timeout limits the wait for the first answer. Afterwards the observer outlasts failures.
+      const isPatient = options.timeoutMs === undefined || last !== "";
+      if (options.signal?.aborted === true || (isPatient && isPassing(error))) return null;
       throw error;
     });
     cursor = seen?.cursor ?? cursor;
@@ -128,26 +157,40 @@ async function* observe(
       if (text !== last) yield leaderOf(holder);
       last = text;
     }
-    await client.pause(observeMs);
+    await client.pause(observeMs, options.signal);
   }
 }
 
-function semaphoreOf(ensemble: EnsembleName, name: string, permits: number, locks: LockAccess): Semaphore {
+function checkPermits(permits: number): number {
+  if (Number.isInteger(permits) && permits >= 1 && permits < lockPermits) return permits;
+  throw invalid(`permits takes a whole number from 1 to ${lockPermits - 1}, not ${String(permits)}`);
+}
+
+function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, locks: LockAccess, warn: Warn): Semaphore {
   checkKey(name);
-  if (!(Number.isInteger(permits) && permits >= 1 && permits < 2 ** 31 - 1))
-    throw invalid(`permits takes a whole number from 1, not ${String(permits)}`);
+  let permits = checkPermits(initial);
   return {
-    acquire: async (options = {}) => {
+    acquire: async (options = {}, surplus?: unknown) => {
+      refuseWork("acquire", [options, surplus], "do the work after it, and then release the permit");
       checkOptions(options, longestMs, [...lockOptions, "weight"]);
+      if (options.mode !== undefined) warn("a semaphore ignores the option mode: use weight to take several permits");
       const { weight = 1, ...rest } = options;
       if (!(Number.isInteger(weight) && weight >= 1 && weight <= permits))
         throw invalid(`weight takes a whole number from 1 to ${permits}, not ${String(weight)}`);
-      return (await locks.get()).acquire(ensemble, "semaphore", name, { permits, weight }, rest);
+      const size = { permits, weight };
+      return (await locks.get()).acquire(ensemble, "semaphore", name, size, rest);
     },
     available: async (options) => {
+      const expected = permits;
       const { holders, permits: set } = await (await locks.get()).holders(ensemble, "semaphore", name, options);
-      if (set !== 0 && set !== permits) throw invalid(`the semaphore has ${set} permits, not ${permits}`);
-      return permits - holders.reduce((sum, { weight }) => sum + weight, 0);
+      // This object may have resized the semaphore meanwhile.
+      if (![0, expected, permits].includes(set)) throw invalid(otherPermits(set, permits));
+      return Math.max(0, (set || permits) - holders.reduce((sum, { weight }) => sum + weight, 0));
+    },
+    resize: async (next, options) => {
+      checkPermits(next);
+      await (await locks.get()).resize(ensemble, name, next, options);
+      permits = next;
     },
   };
 }

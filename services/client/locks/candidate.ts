@@ -11,7 +11,8 @@ import type { ClientClaim } from "./claim.ts";
 export interface Candidacy {
   readonly name: string;
   readonly options: LockOptions;
-  readonly campaign: () => Promise<Term>;
+  /** Resolves with `undefined` if the candidate does not wait, and another one leads. */
+  readonly campaign: () => Promise<Term | undefined>;
   readonly work: (term: Term) => Promise<void>;
 }
 
@@ -31,10 +32,10 @@ export async function runCandidate(
     errors.push(error);
     send("stop");
   };
-  const elected = async (won: Term): Promise<void> => {
+  const elected = async (won: Term | undefined): Promise<void> => {
+    if (won === undefined) return send("stop");
     term = won;
-    if (isActive()) send("elected");
-    else await won.release();
+    return isActive() ? send("elected") : won.release();
   };
   // Who waits can lose its session, and the cluster can be without a leader for a while.
   const notElected = (error: unknown): void => {

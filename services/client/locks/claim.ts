@@ -6,6 +6,7 @@ import type { Token } from "#machines/protocol/fencing-token";
 import { fromJsonBytes, nameOfLock, toJsonBytes, type LockCommand, type LockOutcome } from "#machines/protocol/lock";
 import { hosted, makeChart } from "../../runtime/actors.ts";
 import { commandOf, throwFailure } from "../command.ts";
+import type { CallOptions } from "../public-types.ts";
 import { drawId, type OpenSession, type SessionPorts } from "./session.ts";
 
 export interface WantedLock {
@@ -36,6 +37,7 @@ export class ClientClaim {
   #ticket = 0;
   /** Why the leader refused it for good. */
   #error: Error | undefined = undefined;
+  #refusal: QuorateError | null = null;
 
   constructor(session: OpenSession, wanted: WantedLock, ports: SessionPorts) {
     this.id = drawId(ports.random);
@@ -59,6 +61,8 @@ export class ClientClaim {
       },
     });
     session.add(this.id, {
+      name: nameOfLock(wanted.key),
+      revoked: (refusal, graceMs) => this.#revoke(refusal, graceMs),
       granted: (token) => this.#send({ type: "granted", token }),
       leaderChanged: () => this.#send({ type: "leaderChanged" }),
       sessionEnded: () => {
@@ -82,9 +86,19 @@ export class ClientClaim {
     return this.state === "held" && this.session.isAlive;
   }
 
+  /** Whether a leader has given it a place in a queue. */
+  get wasQueued(): boolean {
+    return this.#ticket > 0;
+  }
+
+  /** FORBIDDEN if its user lacks the right to it, otherwise null. */
+  get refusal(): QuorateError | null {
+    return this.#refusal;
+  }
+
   /** Whether its owner has released it before it was lost. */
   get isGivenBack(): boolean {
-    return this.state === "releasing" || this.state === "released";
+    return this.#refusal === null && (this.state === "releasing" || this.state === "released");
   }
 
   get signal(): AbortSignal {
@@ -110,9 +124,18 @@ export class ClientClaim {
     return this.leaves("releasing");
   }
 
-  async announce(value: string): Promise<void> {
-    const outcome = await this.#ask({ do: "announce", ...this.#names(), value });
-    if (outcome.state !== "granted") throw new QuorateError("LOCK_LOST", "the term has ended: nothing was announced");
+  async announce(value: string, options: CallOptions): Promise<void> {
+    const outcome = this.isHeld ? await this.#ask({ do: "announce", ...this.#names(), value }, options) : null;
+    if (outcome?.state !== "granted") throw new QuorateError("LOCK_LOST", "the term has ended: nothing was announced");
+  }
+
+  /** A waiter is released too: a grant may be on its way. */
+  #revoke(cause: QuorateError, graceMs: number): void {
+    if (this.state !== "claiming" && this.state !== "held") return;
+    this.#refusal = cause;
+    this.#send({ type: "revoked", graceMs });
+    const why = `${nameOfLock(this.wanted.key)} was lost while it was in use: ${cause.message}`;
+    this.#wants.abort(new QuorateError("LOCK_LOST", why, { cause }));
   }
 
   #names() {
@@ -134,7 +157,7 @@ export class ClientClaim {
     const { ttlMs } = this.session;
     const ticket = this.#ticket;
     const command = { do: "acquire", ...this.#names(), permits, weight, waits, value, ttlMs, ticket } as const;
-    this.#answered(this.#ask(command, this.#wants.signal), (outcome) => {
+    this.#answered(this.#ask(command, { timeoutMs: askTimeoutMs, signal: this.#wants.signal }), (outcome) => {
       switch (outcome.state) {
         case "granted":
           return this.#send({ type: "granted", token: outcome.token });
@@ -157,21 +180,24 @@ export class ClientClaim {
   }
 
   #release(): void {
-    this.#answered(this.#ask({ do: "release", ...this.#names() }), () => this.#send({ type: "released" }));
+    this.#answered(this.#ask({ do: "release", ...this.#names() }, { timeoutMs: askTimeoutMs }), () =>
+      this.#send({ type: "released" }),
+    );
   }
 
   #answered(answer: Promise<ClaimAnswer>, use: (outcome: ClaimAnswer) => void): void {
     answer.then(use, (error: unknown) => {
       if (error instanceof QuorateError && error.code === "CANCELLED") return undefined;
       if (error instanceof QuorateError && passing.has(error.code)) return this.#send({ type: "failed" });
+      if (this.state === "claiming" && error instanceof QuorateError && error.code === "FORBIDDEN")
+        return this.#revoke(error, 0);
       if (this.state === "claiming") this.#error = error instanceof Error ? error : new Error(String(error));
       return this.#send({ type: "refused" });
     });
   }
 
-  #ask(command: LockCommand, signal?: AbortSignal): Promise<ClaimAnswer> {
+  #ask(command: LockCommand, options: CallOptions): Promise<ClaimAnswer> {
     const request = commandOf(this.session.ensemble, "lock", this.wanted.key, { value: toJsonBytes(command) });
-    const options = { timeoutMs: askTimeoutMs, ...(signal && { signal }) };
     return this.#ports.requests.call(request, options, (response) => {
       throwFailure(response);
       return { epoch: response.epoch, ...(fromJsonBytes(response.value) as LockOutcome) };

@@ -19,6 +19,7 @@ import type { ClientResponse } from "#machines/protocol/messages";
 import { maxKeyBytes } from "#machines/protocol/object";
 import { onAbort } from "../abort.ts";
 import { checkKey, checkOptions, invalid } from "../arguments.ts";
+import { closed, isPassing } from "../call-errors.ts";
 import { commandOf, throwFailure } from "../command.ts";
 import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "../public-types.ts";
 import { decodeValue, encodeValue } from "../values.ts";
@@ -26,16 +27,12 @@ import { type Candidacy, runCandidate } from "./candidate.ts";
 import { ClientClaim, type WantedLock } from "./claim.ts";
 import { noteLock } from "./guarded-write.ts";
 import { OpenSession, Sessions, type SessionPorts } from "./session.ts";
+import { optionsIn, Wait } from "./waits.ts";
 
 const defaultSessionMs = 10_000;
+/** The pause after a session could not be opened. */
+const reopenMs = 100;
 const longestTimeoutMs = 2 ** 31 - 1;
-
-/** How long a caller waits for a lock. */
-interface WaitLimits {
-  readonly name: string;
-  readonly deadlineMs: number;
-  readonly signal: AbortSignal | undefined;
-}
 
 export class ClientLocks {
   readonly sessions: Sessions;
@@ -62,20 +59,27 @@ export class ClientLocks {
     options: LockOptions,
     value: unknown = null,
   ): Promise<Term | undefined> {
-    // Without a time of its own, a claim waits for as long as it takes.
-    const { timeoutMs = longestTimeoutMs, signal, ifAvailable = false, session: given } = options;
-    const limits: WaitLimits = { name, deadlineMs: this.#ports.clock.now() + timeoutMs, signal };
-    if (signal?.aborted === true) throw cancelled(name);
+    const { ifAvailable = false, session: given } = options;
+    // Without a time of its own, a claim waits for as long as it takes. One that does not queue is a call like any other.
+    const limits = { ...(ifAvailable && { timeoutMs: this.#ports.timeoutMs }), ...callOf(options) };
+    const wait = new Wait(this.#ports, ensemble, name, limits);
     const wanted: WantedLock = { key: keyOf(kind, name), ...size, waits: !ifAvailable, value: published(value) };
-    const session = await this.#within(limits, this.#sessionOf(ensemble, given));
-    session.signal.throwIfAborted();
-    const claim = new ClientClaim(session, wanted, this.#ports);
-    const state = await this.#claimed(claim, limits);
-    // The process may have stood still since the lock was granted.
-    session.endIfOver();
-    if (state === "lost" || (state === "held" && !session.isAlive)) throw lost(name);
-    if (state === "held") return this.#lockOf(claim, name, value);
-    return undefined;
+    // The client's own session can expire while no leader answers. A waiter has lost nothing then, and goes on with the next one.
+    for (;;) {
+      wait.throwIfOver();
+      const session = given === undefined ? await this.#sharedSession(ensemble, wait) : checkSession(given, ensemble);
+      if (session === null) continue;
+      const claim = new ClientClaim(session, wanted, this.#ports);
+      const state = await this.#claimed(claim, wait);
+      // The process may have stood still since the lock was granted.
+      session.endIfOver();
+      if (claim.isHeld) return this.#lockOf(claim, name, value);
+      if (claim.refusal !== null) throw claim.refusal;
+      if (state === "refused") return undefined;
+      if (this.sessions.isClosed) throw closed();
+      if (given !== undefined)
+        throw new QuorateError("LOCK_LOST", `the session ${session.id} has ended: ${name} was not acquired`);
+    }
   }
 
   async holders(
@@ -103,67 +107,74 @@ export class ClientLocks {
     return this.#ports.requests.call(commandOf(ensemble, "lock", keyOf("counter", name), { value }), options, countIn);
   }
 
+  async resize(ensemble: EnsembleName, name: string, permits: number, options?: CallOptions): Promise<void> {
+    const value = toJsonBytes({ do: "resize", permits });
+    const command = commandOf(ensemble, "lock", keyOf("semaphore", name), { value });
+    return this.#ports.requests.call(command, options, (response) => {
+      // The arguments were checked here, so only a leader that does not know the command calls it malformed.
+      if (response.code === "INVALID_ARGUMENT" && response.message.includes("malformed"))
+        throw invalid(`the leader of ensemble ${ensemble} is too old to resize a semaphore: upgrade its nodes`);
+      throwFailure(response);
+    });
+  }
+
   run(candidacy: Candidacy): Promise<void> {
     return runCandidate(candidacy, this.#ports.clock, (term) => claims.get(term) as ClientClaim);
   }
 
-  pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#ports.clock.setTimer(resolve, ms));
-  }
-
-  async #sessionOf(ensemble: EnsembleName, given: Session | undefined): Promise<OpenSession> {
-    if (given === undefined) {
-      (await this.sessions.shared(ensemble, defaultSessionMs)).endIfOver();
-      return this.sessions.shared(ensemble, defaultSessionMs);
-    }
-    if (!(given instanceof OpenSession) || given.ensemble !== ensemble)
-      throw invalid("the session is none of this ensemble: use the one that session() returned");
-    given.endIfOver();
-    given.signal.throwIfAborted();
-    return given;
-  }
-
-  /** Calls `giveUp` at the deadline, and when the caller gives up. @returns a function that forgets both. */
-  #limit({ name, deadlineMs, signal }: WaitLimits, giveUp: (reason: QuorateError) => void): () => void {
+  /** Ends early when the signal aborts. */
+  pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
     const { clock } = this.#ports;
-    const late = (): void => giveUp(new QuorateError("TIMEOUT", `${name} was not free in time`));
-    const timer = clock.setTimer(late, Math.min(longestTimeoutMs, deadlineMs - clock.now()));
-    const forget = onAbort(signal, () => giveUp(cancelled(name)));
-    return () => {
-      clock.clearTimer(timer);
-      forget();
-    };
-  }
-
-  /** Others may wait for the same, so it goes on when this caller gives up. */
-  #within<T>(limits: WaitLimits, waiting: Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-      const forget = this.#limit(limits, reject);
-      waiting.finally(forget).then(resolve, reject);
+    return new Promise((resolve) => {
+      const end = (): void => {
+        clock.clearTimer(timer);
+        forget();
+        resolve();
+      };
+      const timer = clock.setTimer(end, ms);
+      const forget = onAbort(signal, end);
     });
   }
 
-  async #claimed(claim: ClientClaim, limits: WaitLimits): Promise<string> {
-    let why: Error | undefined;
-    const forget = this.#limit(limits, (reason) => {
-      if (claim.state !== "claiming") return;
-      why = reason;
-      void claim.release().catch(() => undefined);
+  /** Null if the caller has to try again. Others may wait for the same session, so its opening goes on when this caller gives up. */
+  async #sharedSession(ensemble: EnsembleName, wait: Wait): Promise<OpenSession | null> {
+    const opening = this.sessions.shared(ensemble, defaultSessionMs).catch((error: unknown) => {
+      if (!isPassing(error)) throw error;
+      if (wait.hasTimeLeft) return this.pause(reopenMs, undefined).then(() => null);
+      throw wait.unavailable(error);
     });
+    const session = await wait.until(opening);
+    session?.endIfOver();
+    return session?.signal.aborted === false ? session : null;
+  }
+
+  async #claimed(claim: ClientClaim, wait: Wait): Promise<string> {
+    wait.claim = claim;
     try {
-      const state = await claim.leaves("claiming");
-      if (why !== undefined) throw why;
-      return state;
-    } finally {
-      forget();
+      return await wait.until(claim.leaves("claiming"));
+    } catch (error) {
+      void claim.release().catch(() => undefined);
+      throw error;
     }
+  }
+
+  /** The claim goes on asking the leader after the caller has stopped waiting, until its session ends. */
+  async #release(claim: ClientClaim, name: string, options: unknown): Promise<void> {
+    const given = optionsIn(options);
+    const limits = { timeoutMs: this.#ports.timeoutMs, ...callOf(given) };
+    const wait = new Wait(this.#ports, claim.session.ensemble, `the release of ${name}`, limits);
+    await wait.until(claim.release()).catch((error: unknown) => {
+      if (!isPassing(error)) throw error;
+      // A release in a `finally` must not hide the result of the work. So only the caller's own timeout is an error.
+      if (given.timeoutMs === undefined) return;
+      const why = `the release of ${name} was not confirmed in time: the client goes on trying`;
+      throw new QuorateError("TIMEOUT", why, { cause: error });
+    });
   }
 
   #lockOf(claim: ClientClaim, name: string, value: unknown): Term {
     let shown = value;
-    const release = async (): Promise<void> => {
-      await claim.release();
-    };
+    const release = (options?: CallOptions): Promise<void> => this.#release(claim, name, options);
     const lock: Term = {
       name,
       fencingToken: fencingTokenOf(claim.token ?? [0, 0]),
@@ -172,12 +183,12 @@ export class ClientLocks {
         return claim.isHeld;
       },
       release,
-      [Symbol.asyncDispose]: release,
+      [Symbol.asyncDispose]: () => release(),
       get value() {
         return shown;
       },
-      announce: async (next) => {
-        await claim.announce(published(next));
+      announce: async (next, options) => {
+        await claim.announce(published(next), optionsIn(options));
         shown = next;
       },
     };
@@ -189,6 +200,16 @@ export class ClientLocks {
 
 const claims = new WeakMap<Lock, ClientClaim>();
 
+/** @throws QuorateError INVALID_ARGUMENT, FORBIDDEN, LOCK_LOST */
+function checkSession(given: Session, ensemble: EnsembleName): OpenSession {
+  if (!(given instanceof OpenSession) || given.ensemble !== ensemble)
+    throw invalid("the session is none of this ensemble: use the one that session() returned");
+  if (given.refusal !== null) throw given.refusal;
+  given.endIfOver();
+  given.signal.throwIfAborted();
+  return given;
+}
+
 /** `lock(name, work)` and its forms. */
 export async function whileHeld<R>(
   name: string,
@@ -199,7 +220,8 @@ export async function whileHeld<R>(
   if (lock === undefined) return work(undefined);
   try {
     const result = await work(lock);
-    if (!lock.isHeld && claims.get(lock)?.isGivenBack !== true) throw lost(name);
+    const claim = claims.get(lock);
+    if (!lock.isHeld && claim?.isGivenBack !== true) throw claim?.refusal ? lock.signal.reason : lost(name);
     return result;
   } finally {
     await lock.release();
@@ -230,10 +252,6 @@ function countIn(response: ClientResponse): number {
   throwFailure(response);
   const outcome = fromJsonBytes(response.value) as LockOutcome;
   return outcome.state === "counted" ? outcome.count : 0;
-}
-
-function cancelled(name: string): QuorateError {
-  return new QuorateError("CANCELLED", `waiting for ${name} was cancelled`);
 }
 
 function lost(name: string): QuorateError {

@@ -5,6 +5,7 @@
  */
 import type { Actor } from "xstate";
 import { sessionMachine } from "#machines/session/machine";
+import { coversKey } from "#machines/protocol/access";
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Token } from "#machines/protocol/fencing-token";
@@ -12,11 +13,12 @@ import {
   fromJsonBytes,
   lockKey,
   minSessionMs,
+  revokedGraceMs,
   writeRenewal,
   type LockGranted,
   type Renewed,
 } from "#machines/protocol/lock";
-import type { Clock, Random, TimerHandle } from "#machines/protocol/ports";
+import type { Random, TimerHandle } from "#machines/protocol/ports";
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { elapsedMs, type Instant, readInstant } from "../../lease/lease.ts";
 import { hosted, makeChart } from "../../runtime/actors.ts";
@@ -24,17 +26,24 @@ import { closed } from "../call-errors.ts";
 import { commandOf, throwFailure } from "../command.ts";
 import type { CallOptions, Session } from "../public-types.ts";
 import type { Requests } from "../requests.ts";
+import { optionsIn, type WaitPorts } from "./waits.ts";
 
-export interface SessionPorts {
+export interface SessionPorts extends WaitPorts {
   readonly requests: Requests;
-  readonly clock: Clock;
   readonly random: Random;
+  /** How long a call may take unless it says otherwise. */
+  readonly timeoutMs: number;
 }
 
 /** A claim of this session. */
 export interface Owned {
+  /** Of its lock. */
+  readonly name: string;
   granted(token: Token): void;
+  /** A waiting claim must ask the leader again. */
   leaderChanged(): void;
+  /** @param refusal FORBIDDEN, with the missing right. */
+  revoked(refusal: QuorateError, graceMs: number): void;
   sessionEnded(): void;
 }
 
@@ -56,23 +65,37 @@ export class OpenSession implements Session {
   #renewedAt: Instant | null = null;
   #renewing: Promise<void> | null = null;
   #epoch = 0;
+  #refusal: QuorateError | null = null;
 
   constructor(ensemble: EnsembleName, ttlMs: number, ports: SessionPorts) {
     this.id = drawId(ports.random);
     this.ensemble = ensemble;
     this.ttlMs = ttlMs;
     this.#ports = ports;
-    const machine = hosted(sessionMachine, { actions: { giveSignal: () => this.#giveSignal() } });
+    const machine = hosted(sessionMachine, {
+      actions: { giveSignal: () => this.#giveSignal(), askForEnd: () => void this.#sendEnd({}) },
+    });
     this.#actor = makeChart(machine, {
       id: `session:${ensemble}/${this.id}`,
       clock: ports.clock,
-      crashed: () => this.#giveSignal(),
+      ended: () => this.#endClaims(),
+      crashed: () => this.#endClaims(),
     });
     this.#actor.start();
   }
 
   get signal(): AbortSignal {
     return this.#controller.signal;
+  }
+
+  /** Why the leader has stopped renewing it: FORBIDDEN. Null if it has not. */
+  get refusal(): QuorateError | null {
+    return this.#refusal;
+  }
+
+  /** Whether nothing is left to tell the leader. A revoked session has aborted its signal before. */
+  get isOver(): boolean {
+    return this.#actor.getSnapshot().status !== "active";
   }
 
   /** By the clocks, not by a timer: right in the first turn after a pause of the process. */
@@ -86,7 +109,7 @@ export class OpenSession implements Session {
    * with a session that the leader believes in, and nobody here.
    */
   endIfOver(): void {
-    if (this.#renewedAt !== null && !this.isAlive) void this.end();
+    if (this.#renewedAt !== null && !this.signal.aborted && !this.isAlive) void this.end();
   }
 
   /** Of the leader that confirmed the last renewal. */
@@ -120,6 +143,8 @@ export class OpenSession implements Session {
     const knownGrants = [...this.#knownGrants];
     // The answer also tells of grants, and of another leader: one that was lost must not be waited for as long as the session lives.
     const call = { timeoutMs: 3 * intervalMs, ...options };
+    // A later claim may rest on a later right than the answer knows.
+    const claims = [...this.#owned.values()];
     const { epoch, renewed } = await this.#sendRenewal(this.ttlMs, knownGrants, call);
     // Its time was over meanwhile: an answer cannot bring it back.
     this.endIfOver();
@@ -130,7 +155,13 @@ export class OpenSession implements Session {
     const reported = new Set(knownGrants);
     this.#knownGrants = this.#knownGrants.filter((id) => !reported.has(id));
     this.#actor.send({ type: "renewed", leftMs });
-    for (const { id, token } of renewed.granted) this.granted(id, token);
+    const { granted, writable, oversized = [] } = renewed;
+    for (const claim of writable === undefined ? [] : claims.filter(({ name }) => !coversKey(writable, name))) {
+      const why = `the right to write ${JSON.stringify(`${this.ensemble}/${claim.name}`)} was taken away`;
+      claim.revoked(new QuorateError("FORBIDDEN", why), this.#graceMs);
+    }
+    for (const { id, token } of granted) this.granted(id, token);
+    for (const id of oversized) this.#owned.get(id)?.leaderChanged();
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;
     for (const claim of [...this.#owned.values()]) claim.leaderChanged();
@@ -139,20 +170,36 @@ export class OpenSession implements Session {
   /** Renews it until it lives: the first answer can come after its time. */
   async open(options: CallOptions): Promise<void> {
     const { clock } = this.#ports;
-    const deadlineMs = clock.now() + (options.timeoutMs ?? this.ttlMs);
+    const deadlineMs = clock.now() + (options.timeoutMs ?? this.#ports.timeoutMs);
     do await this.renew({ ...options, timeoutMs: Math.max(1, deadlineMs - clock.now()) });
     while (!this.isAlive && !this.signal.aborted);
   }
 
-  async end(options: CallOptions = {}): Promise<void> {
-    if (this.signal.aborted) return;
+  async end(options?: CallOptions): Promise<void> {
+    const call = optionsIn(options);
+    if (this.isOver) return;
     this.#actor.send({ type: "end" });
-    // The leader ends it by itself if this does not arrive.
-    await this.#sendRenewal(0, [], options).catch(() => undefined);
+    await this.#sendEnd(call);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.end();
+  }
+
+  get #graceMs(): number {
+    return Math.min(this.ttlMs, revokedGraceMs);
+  }
+
+  /** The leader ends the session by itself if this does not arrive. */
+  async #sendEnd(options: CallOptions): Promise<void> {
+    await this.#sendRenewal(0, [], options).catch(() => undefined);
+  }
+
+  #revoke(refusal: QuorateError): void {
+    if (this.signal.aborted || this.#renewedAt === null) return;
+    this.#refusal = refusal;
+    for (const claim of [...this.#owned.values()]) claim.revoked(refusal, this.#graceMs);
+    if (!this.isOver) this.#actor.send({ type: "revoked", graceMs: this.#graceMs });
   }
 
   #sendRenewal(
@@ -160,9 +207,10 @@ export class OpenSession implements Session {
     knownGrants: readonly string[],
     options: CallOptions,
   ): Promise<{ readonly epoch: number; readonly renewed: Renewed }> {
-    const value = writeRenewal({ ttlMs, knownGrants });
+    const value = writeRenewal({ ttlMs, knownGrants, checksRights: true });
     const command = commandOf(this.ensemble, "renew", lockKey("session", this.id), { value });
     return this.#ports.requests.call(command, options, (response) => {
+      if (response.code === "FORBIDDEN") this.#revoke(new QuorateError("FORBIDDEN", response.message));
       throwFailure(response);
       return { epoch: response.epoch, renewed: fromJsonBytes(response.value) as Renewed };
     });
@@ -171,7 +219,16 @@ export class OpenSession implements Session {
   #giveSignal(): void {
     if (this.signal.aborted) return;
     const why = `the session ${this.id} of ensemble ${this.ensemble} has ended: its locks are lost`;
-    this.#controller.abort(new QuorateError("LOCK_LOST", why));
+    const cause = this.#refusal;
+    this.#controller.abort(
+      cause === null
+        ? new QuorateError("LOCK_LOST", why)
+        : new QuorateError("LOCK_LOST", `${why}; ${cause.message}`, { cause }),
+    );
+  }
+
+  #endClaims(): void {
+    this.#giveSignal();
     for (const claim of [...this.#owned.values()]) claim.sessionEnded();
   }
 }
@@ -188,13 +245,19 @@ export class Sessions {
     this.#ports = ports;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   async open(ensemble: EnsembleName, ttlMs: number, options: CallOptions): Promise<OpenSession> {
     if (this.#isClosed) throw closed();
     const session = new OpenSession(ensemble, ttlMs, this.#ports);
     await session.open(options);
-    if (this.#isClosed) throw closed();
+    if (this.#isClosed) {
+      await session.end({ timeoutMs: goodbyeMs });
+      throw closed();
+    }
     this.#open.set(session.id, session);
-    session.signal.addEventListener("abort", () => this.#open.delete(session.id), { once: true });
     this.#arm();
     return session;
   }
@@ -203,7 +266,7 @@ export class Sessions {
   shared(ensemble: EnsembleName, ttlMs: number): Promise<OpenSession> {
     const known = this.#shared.get(ensemble);
     if (known !== undefined) return known;
-    const opening = this.open(ensemble, ttlMs, {});
+    const opening = this.open(ensemble, ttlMs, { timeoutMs: ttlMs });
     this.#shared.set(ensemble, opening);
     const forget = (): void => void (this.#shared.get(ensemble) === opening && this.#shared.delete(ensemble));
     opening.then((session) => session.signal.addEventListener("abort", forget, { once: true }), forget);
@@ -226,7 +289,10 @@ export class Sessions {
     this.#timer = this.#ports.clock.setTimer(() => {
       this.#timer = null;
       // What fails is tried again in the next interval, while there is time.
-      for (const session of this.#open.values()) session.renew().catch(() => undefined);
+      for (const session of this.#open.values()) {
+        if (session.isOver) this.#open.delete(session.id);
+        else session.renew().catch(() => undefined);
+      }
       this.#arm();
     }, intervalMs);
   }

@@ -4,7 +4,7 @@ import { lockMachine } from "#machines/lock/machine";
 
 export const lockModel = defineModel(lockMachine, {
   name: "lock",
-  events: { granted: { now: { token: [1, 7] } } },
+  events: { granted: { now: { token: [1, 7] } }, revoked: { now: { graceMs: 3000 } } },
   // How long it pauses is seen from the first failures.
   abstract: ({ token, failures }) => ({ isGranted: token !== null, failures: Math.min(failures, 2) }),
 });

@@ -4,5 +4,5 @@ import { sessionMachine } from "#machines/session/machine";
 
 export const sessionModel = defineModel(sessionMachine, {
   name: "session",
-  events: { renewed: { long: { leftMs: 9800 }, short: { leftMs: 500 } } },
+  events: { renewed: { long: { leftMs: 9800 }, short: { leftMs: 500 } }, revoked: { now: { graceMs: 3000 } } },
 });

@@ -1,0 +1,21 @@
+/** Warnings about calls that work, but probably not as their caller intends. Refusing them would break programs that run. */
+import type { Log } from "#machines/protocol/ports";
+
+/** Reports each distinct message once. */
+export type Warn = (message: string) => void;
+
+export function warnOnce(log: Log | undefined): Warn {
+  const reported = new Set<string>();
+  return (message) => {
+    if (reported.has(message)) return;
+    reported.add(message);
+    log?.write("warn", message);
+  };
+}
+
+/** Warns of options or a function in a place where the call takes none. The index and the array that `map` passes are neither. */
+export function warnOfSurplus(warn: Warn, call: string, surplus: readonly unknown[], advice: string): void {
+  const isMeant = (argument: unknown): boolean =>
+    typeof argument === "function" || Object.prototype.toString.call(argument) === "[object Object]";
+  if (surplus.some(isMeant)) warn(`${call} ignores further arguments: ${advice}`);
+}
