@@ -1,14 +1,14 @@
 /** `quorate lock` and `quorate elect`: run another command only while this machine holds a lock, or leads. */
-import { type ChildProcess, spawn } from "node:child_process";
-import { constants, hostname } from "node:os";
+import { hostname } from "node:os";
 import process from "node:process";
+import { setTimeout as delay } from "node:timers/promises";
 import type { Command } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
 import { isPassing } from "#services/client/call-errors";
-import type { EnsembleClient, Lock, Term } from "#services/client/public-types";
-import { CommandEnded, type Terminal, UsageError } from "../output.ts";
+import type { EnsembleClient, Lock, Session } from "#services/client/public-types";
+import { CommandEnded, type Terminal } from "../output.ts";
 import { jsonOrText, wholeNumber } from "../parse.ts";
-import { endTree } from "./process-tree.ts";
+import { exitCodeOf, revocationOf, runWhileHeld, stopSignals } from "./locked-command.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
 
 interface LockFlags extends TargetOptions {
@@ -19,16 +19,15 @@ interface LockFlags extends TargetOptions {
   readonly value?: unknown;
 }
 
-/** A command that does not end on SIGTERM is killed then. */
-const killTimeoutMs = 10_000;
 /** Who waits for longer is told what for. */
 const quietMs = 1000;
 /** Before a machine that could not campaign tries again. */
 const retryMs = 1000;
 
 const lockHelp = `
-The command runs while the lock is held. Its number is in QUORATE_FENCING_TOKEN, and grows each time. If the lock is lost, the command gets
-SIGTERM, and SIGKILL 10 seconds later. On Linux, so does all that it has started. The exit code is that of the command.
+The lock is held until the command and all processes that it has started have ended. SIGTERM, SIGHUP, SIGINT and SIGQUIT are passed on
+to them. If the lock is lost, they get SIGTERM, and SIGKILL within 10 seconds. The exit code is that of the command, or 1 if the lock was lost.
+The number of the grant is in QUORATE_FENCING_TOKEN, and grows each time.
 
 Examples:
   quorate lock nightly -- node report.js
@@ -53,7 +52,7 @@ export function addLockCommands(program: Command, terminal: Terminal, connect: C
     .addHelpText("after", lockHelp)
     .action(async (name: string, command: string[], options: LockFlags) =>
       withClient(connect, options, terminal.env, async (client) =>
-        runLocked(client.ensemble(options.ensemble), name, command, options, terminal),
+        untilSignal((signal) => runLocked(client.ensemble(options.ensemble), name, command, options, terminal, signal)),
       ),
     );
   common(program.command("elect"), "run a command while this machine leads")
@@ -61,7 +60,9 @@ export function addLockCommands(program: Command, terminal: Terminal, connect: C
     .addHelpText("after", electHelp)
     .action(async (name: string, command: string[], options: LockFlags) =>
       withClient(connect, options, terminal.env, async (client) =>
-        runElected(client.ensemble(options.ensemble), name, command, options, terminal),
+        untilSignal((signal) =>
+          runElected(client.ensemble(options.ensemble), name, command, options, terminal, signal),
+        ),
       ),
     );
 }
@@ -75,115 +76,96 @@ function common(command: Command, does: string): Command {
     .option("--ttl <ms>", "how long it is kept for a machine that is gone", wholeNumber(3000, 86_400_000), 10_000);
 }
 
+/** @returns the exit code. */
 async function runLocked(
   ensemble: EnsembleClient,
   name: string,
   command: readonly string[],
-  { ttl, wait, shared }: LockFlags,
+  flags: LockFlags,
   terminal: Terminal,
-): Promise<never> {
-  const lock = await untilSignal(async (signal) => {
-    const session = await ensemble.session({ ttlMs: ttl, signal });
-    const noticeTimer = setTimeout(() => terminal.err(`waiting for the lock ${name}\n`), quietMs);
-    return ensemble
-      .acquire(name, {
-        session,
-        signal,
-        mode: shared === true ? "shared" : "exclusive",
-        ...(wait === undefined ? {} : wait === 0 ? { ifAvailable: true } : { timeoutMs: wait }),
-      })
-      .finally(() => clearTimeout(noticeTimer));
-  });
+  signal: AbortSignal,
+): Promise<number> {
+  const noticeTimer = setTimeout(() => terminal.err(`waiting for the lock ${name}\n`), quietMs);
+  const lock = await acquire(ensemble, name, flags, signal).finally(() => clearTimeout(noticeTimer));
   if (lock === undefined)
     throw new QuorateError("TIMEOUT", `somebody else holds the lock ${name}: the command was not run`);
-  const code = await runWhile(lock, command);
-  if (code === null) throw new QuorateError("LOCK_LOST", `the lock ${name} was lost, and the command was ended`);
+  signal.throwIfAborted();
+  const code = await runWhileHeld(lock, flags.ttl, command, terminal);
+  if (code === null)
+    throw new QuorateError("LOCK_LOST", `the lock ${name} was lost, and the command was ended${causeOf(lock)}`);
   await lock.release();
-  throw new CommandEnded(code);
+  return code;
 }
 
+/** A waiter whose session expires has lost nothing: it queues again with a new one. */
+async function acquire(
+  ensemble: EnsembleClient,
+  name: string,
+  { ttl, wait, shared }: LockFlags,
+  signal: AbortSignal,
+): Promise<Lock | undefined> {
+  const deadlineMs = performance.now() + (wait ?? 0);
+  const limit = (): { timeoutMs?: number } =>
+    wait === undefined || wait === 0 ? {} : { timeoutMs: Math.max(1, deadlineMs - performance.now()) };
+  const mode = shared === true ? "shared" : "exclusive";
+  for (;;) {
+    const session = await ensemble.session({ ttlMs: ttl, signal, ...limit() });
+    try {
+      return await ensemble.acquire(name, { session, signal, mode, ifAvailable: wait === 0, ...limit() });
+    } catch (error) {
+      if (!(error instanceof QuorateError && error.code === "LOCK_LOST")) throw error;
+    }
+  }
+}
+
+/** @returns the exit code. */
 async function runElected(
   ensemble: EnsembleClient,
   name: string,
   command: readonly string[],
   { ttl, value = `${hostname()} ${process.pid}` }: LockFlags,
   terminal: Terminal,
-): Promise<never> {
-  const campaign = async (signal: AbortSignal): Promise<Term> => {
-    const session = await ensemble.session({ ttlMs: ttl, signal });
-    return ensemble.election(name).campaign({ session, value, signal });
-  };
-  for (;;) {
-    const term = await untilSignal(campaign).catch(async (error: unknown) => {
+  signal: AbortSignal,
+): Promise<number> {
+  for (let session: Session | undefined; ; signal.throwIfAborted()) {
+    try {
+      if (session?.signal.aborted !== false) session = await ensemble.session({ ttlMs: ttl, signal });
+      const term = await ensemble.election(name).campaign({ session, value, signal });
+      signal.throwIfAborted();
+      terminal.err(`elected: term ${term.fencingToken}\n`);
+      const code = await runWhileHeld(term, ttl, command, terminal);
+      if (code === null) terminal.err(`the term was lost, and the command was ended${causeOf(term)}\n`);
+      await term.release();
+      if (code !== null) return code;
+    } catch (error) {
       if (!isPassing(error)) throw error;
       terminal.err(`not elected: ${(error as Error).message}; trying again\n`);
-      await new Promise((resolve) => setTimeout(resolve, retryMs));
-    });
-    if (term === undefined) continue;
-    terminal.err(`elected: term ${term.fencingToken}\n`);
-    const code = await runWhile(term, command);
-    if (code !== null) {
-      await term.release();
-      throw new CommandEnded(code);
+      await delay(retryMs, undefined, { signal });
     }
-    terminal.err("the term was lost, and the command was ended\n");
   }
 }
 
-/** Who is stopped while it waits leaves the queue: otherwise the lock would be granted to nobody. @throws CommandEnded */
-async function untilSignal<T>(wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
+function causeOf(lock: Lock): string {
+  const revocation = revocationOf(lock);
+  return revocation === undefined ? "" : `: ${revocation.message}`;
+}
+
+/**
+ * Handles the stop signals for the whole run: by default they would end this process and leave its command running. A waiter that gets one
+ * leaves the queue, or the lock would be granted to nobody.
+ * @throws CommandEnded with the exit code.
+ */
+async function untilSignal(run: (signal: AbortSignal) => Promise<number>): Promise<never> {
   const stopping = new AbortController();
-  const stop = (name: NodeJS.Signals): void => stopping.abort(new CommandEnded(codeOf(name)));
-  process.on("SIGTERM", stop).on("SIGHUP", stop).on("SIGINT", stop);
-  try {
-    return await wait(stopping.signal);
-  } catch (error) {
-    stopping.signal.throwIfAborted();
-    throw error;
-  } finally {
-    process.off("SIGTERM", stop).off("SIGHUP", stop).off("SIGINT", stop);
-  }
-}
-
-/** @returns its exit code; null when the lock was lost. @throws UsageError when it cannot be run. */
-async function runWhile(lock: Lock, [file = "", ...args]: readonly string[]): Promise<number | null> {
-  const child = spawn(file, args, {
-    stdio: "inherit",
-    env: { ...process.env, QUORATE_FENCING_TOKEN: lock.fencingToken.toString() },
-  });
-  let ending: Promise<void> | undefined;
-  const end = (): void => {
-    if (child.pid !== undefined) ending = endTree(child.pid, killTimeoutMs);
-  };
-  const pass = (signal: NodeJS.Signals): void => void child.kill(signal);
-  // A terminal sends Ctrl-C to both.
-  const interrupt = (): void => void (process.stdin.isTTY === true || child.kill("SIGINT"));
-  lock.signal.addEventListener("abort", end, { once: true });
-  process.on("SIGTERM", pass).on("SIGHUP", pass).on("SIGINT", interrupt);
-  try {
-    const code = await exitOf(child, file);
-    await ending;
-    return ending === undefined ? code : null;
-  } finally {
-    lock.signal.removeEventListener("abort", end);
-    process.off("SIGTERM", pass).off("SIGHUP", pass).off("SIGINT", interrupt);
-  }
-}
-
-/** As a shell says it. */
-function codeOf(signal: NodeJS.Signals | null): number {
-  return 128 + (signal === null ? 0 : constants.signals[signal]);
-}
-
-function exitOf(child: ChildProcess, file: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    child.once("error", (error) =>
-      reject(
-        new UsageError(
-          `${file} cannot be run: ${error.message}. The command follows the name; an ensemble needs --ensemble`,
-        ),
-      ),
-    );
-    child.once("exit", (code, signal) => resolve(code ?? codeOf(signal)));
-  });
+  const stop = (name: NodeJS.Signals): void => stopping.abort(new CommandEnded(exitCodeOf(name)));
+  for (const name of stopSignals) process.on(name, stop);
+  const code = await run(stopping.signal)
+    .catch((error: unknown) => {
+      if (!(error instanceof QuorateError && error.code === "LOCK_LOST")) stopping.signal.throwIfAborted();
+      throw error;
+    })
+    .finally(() => {
+      for (const name of stopSignals) process.off(name, stop);
+    });
+  throw new CommandEnded(code);
 }

@@ -1,45 +1,114 @@
-/** Ends a command together with what it has started: a shell does not pass SIGTERM on. Only Linux shows those processes. */
-import { readdirSync, readFileSync } from "node:fs";
+/**
+ * A command together with all processes that it has started, also those whose parent has ended.
+ *
+ * Without a controlling terminal, the command leads a session of its own, which its descendants inherit. On a terminal it must stay in the
+ * caller's process group, or it could not open /dev/tty and would not get Ctrl-C. Linux also shows the processes that have left the group:
+ * by their parents, and by a marker in their environment.
+ */
+import { type ChildProcess, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { closeSync, openSync } from "node:fs";
 import process from "node:process";
-import { setTimeout as delay } from "node:timers/promises";
+import { environmentOf, listProcesses, type ProcessInfo, processInfo } from "./process-table.ts";
 
-const lookMs = 50;
+/** It has the marker of each enclosing `quorate lock`, so that they can be nested. */
+const markerVariable = "QUORATE_LOCK_RUNS";
 
-/** Sends SIGTERM, and SIGKILL after `killTimeoutMs`. Resolves when all have ended, or were killed. */
-export async function endTree(root: number, killTimeoutMs: number): Promise<void> {
-  const untilMs = performance.now() + killTimeoutMs;
-  let left = withDescendants([root]).filter((pid) => send(pid, "SIGTERM"));
-  while (left.length > 0 && performance.now() < untilMs) {
-    await delay(lookMs);
-    left = withDescendants(left).filter((pid) => send(pid, 0) && statOf(pid)[0] !== "Z");
+export class ProcessTree {
+  readonly command: ChildProcess;
+  /** Whether the command leads a session and a process group of its own. */
+  readonly isDetached = process.platform !== "win32" && !hasTerminal();
+  readonly #marker = randomUUID();
+  /** No descendant has started earlier. */
+  readonly #startTime: number;
+  /** The start times of the members by pid, since a pid can be used again. */
+  #members = new Map<number, number>();
+  readonly #watchdog: ChildProcess | undefined;
+
+  constructor(file: string, args: readonly string[], env: NodeJS.ProcessEnv) {
+    const markers = `${env[markerVariable] ?? ""} ${this.#marker}`.trim();
+    this.command = spawn(file, args, {
+      stdio: "inherit",
+      detached: this.isDetached,
+      env: { ...env, [markerVariable]: markers },
+    });
+    const { pid } = this.command;
+    this.#startTime = (pid === undefined ? undefined : processInfo(pid)?.startTime) ?? Infinity;
+    if (pid === undefined) return;
+    this.#members.set(pid, this.#startTime);
+    if (this.isDetached) this.#watchdog = killWithCaller(pid);
   }
-  for (const pid of left) send(pid, "SIGKILL");
+
+  /** The processes that run now. Where the system lists none, a negative number stands for the command's process group. */
+  running(): number[] {
+    const { pid, exitCode, signalCode } = this.command;
+    if (pid === undefined) return [];
+    if (this.#startTime !== Infinity) return this.#scan(pid).map((member) => member.pid);
+    if (this.isDetached) return send(-pid, 0) ? [-pid] : [];
+    return exitCode === null && signalCode === null ? [pid] : [];
+  }
+
+  /** Sends the signal once to each process that runs, unless `except` has it. @returns those that were meant. */
+  signal(name: NodeJS.Signals, except: ReadonlySet<number> = new Set()): number[] {
+    const pids = this.running().filter((pid) => !except.has(pid));
+    for (const pid of pids) send(pid, name);
+    return pids;
+  }
+
+  /** Call it when all have ended. */
+  close(): void {
+    this.#watchdog?.stdin?.end("\n");
+  }
+
+  /** Parents first. */
+  #scan(root: number): ProcessInfo[] {
+    const all = listProcesses();
+    const candidates = all.filter(({ pid, startTime }) => startTime >= this.#startTime && pid !== process.pid);
+    const found = new Set(candidates.filter((one) => this.#isMember(one, root, all)));
+    for (const { pid } of found) for (const one of candidates) if (one.parent === pid) found.add(one);
+    this.#members = new Map([...found].map(({ pid, startTime }) => [pid, startTime]));
+    return [...found].filter(({ isZombie }) => !isZombie).toSorted((a, b) => a.startTime - b.startTime);
+  }
+
+  #isMember(
+    { pid, parent, group, session, startTime }: ProcessInfo,
+    root: number,
+    all: readonly ProcessInfo[],
+  ): boolean {
+    if (this.#members.get(pid) === startTime || (this.isDetached && session === root)) return true;
+    // An orphan in the job that this process leads. The other commands of a pipeline have the shell as their parent.
+    const isInJob = !this.isDetached && group === process.pid;
+    if (isInJob && all.find((one) => one.pid === parent)?.session !== session) return true;
+    return environmentOf(pid).includes(this.#marker);
+  }
 }
 
-/** Parents first. */
-function withDescendants(roots: readonly number[]): number[] {
-  const pids = process.platform === "linux" ? readdirSync("/proc").map(Number).filter(Number.isInteger) : [];
-  const parents = pids.map((pid) => ({ pid, parent: Number(statOf(pid)[1]) }));
-  const found = new Set(roots);
-  for (const known of found) for (const { pid, parent } of parents) if (parent === known) found.add(pid);
-  return [...found];
-}
-
-/** State, parent and more; nothing of a process that is gone. */
-function statOf(pid: number): string[] {
+function hasTerminal(): boolean {
   try {
-    return readFileSync(`/proc/${pid}/stat`, "utf8")
-      .replace(/^.*\) /s, "")
-      .split(" ");
+    closeSync(openSync("/dev/tty", "r"));
+    return true;
   } catch {
-    return [];
+    return false;
   }
 }
 
+/** A SIGKILL for the caller's process group misses a detached command. This shell kills that group unless the caller writes a line first. */
+function killWithCaller(group: number): ChildProcess {
+  const watchdog = spawn("/bin/sh", ["-c", 'read line || kill -s KILL -- "-$0"', String(group)], {
+    stdio: ["pipe", "ignore", "ignore"],
+    detached: true,
+  });
+  // An image without a shell has no watchdog.
+  watchdog.on("error", () => undefined).unref();
+  watchdog.stdin?.on("error", () => undefined);
+  return watchdog;
+}
+
+/** @returns whether the process exists. One of another user, as under sudo, exists and does not get the signal. */
 function send(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, signal);
-  } catch {
-    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EPERM";
   }
 }

@@ -1,5 +1,5 @@
 /** Locks over real processes: holders that are killed or stand still, and leaders that are killed. Source: docs/LOCKS.md. */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -58,8 +58,8 @@ it("a holder that is killed gives way, and one that does not wait leaves at once
   expect(await locked("job", "exit 0", "--wait", "0").ended).toBe(1);
   const next = store.acquire("job");
   holder.child.kill("SIGKILL");
-  // Nobody is left to end its command.
-  process.kill(Number(command.split(" ")[1]));
+  // On a terminal, nobody is left to end its command.
+  spawnSync("kill", [command.split(" ")[1] ?? ""]);
   const lock = await next;
   expect(lock.isHeld).toBe(true);
   await lock.release();
