@@ -110,10 +110,14 @@ it.runIf(process.platform === "linux")(
   "a command whose right is revoked is killed before another one gets its lock",
   async () => {
     const { admin } = await cluster.client();
+    // Rules are part of the cluster state, which nodes with fixed ensembles do not have yet.
+    const [first = "", ...others] = cluster.nodes;
+    await admin.enable(first, { timeoutMs: 60_000 });
+    for (const node of others) await admin.join(node, first, { timeoutMs: 60_000 });
     const one = run("lock", "sh job.sh slow; true", false, "--ttl", "3000", "--user", "dave");
     await one.written("pid");
     const wasWorking = store.acquire(one.name).then(() => one.isWorking());
-    await admin.setAccess("any", { write: ["*"] });
+    await admin.setAccess("any", { write: ["*"] }, { timeoutMs: 60_000 });
     await one.printed("the user dave may not write");
     expect([await one.ended, await wasWorking]).toEqual([1, false]);
   },
