@@ -1,7 +1,7 @@
 /** The calls of an ensemble about locks. What they need is loaded with the first of them: most clients use none. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type LockGranted, lockPermits, otherPermits } from "#machines/protocol/lock";
-import { checkKey, checkOptions, invalid } from "../arguments.ts";
+import { checkKey, checkOptions, invalid, shownNumber } from "../arguments.ts";
 import { isPassing } from "../call-errors.ts";
 import { inEitherOrder } from "../either-order.ts";
 import type {
@@ -163,7 +163,7 @@ async function* observe(
 
 function checkPermits(permits: number): number {
   if (Number.isInteger(permits) && permits >= 1 && permits < lockPermits) return permits;
-  throw invalid(`permits takes a whole number from 1 to ${lockPermits - 1}, not ${String(permits)}`);
+  throw invalid(`permits takes a whole number from 1 to ${lockPermits - 1}, not ${shownNumber(permits)}`);
 }
 
 function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, locks: LockAccess, warn: Warn): Semaphore {
@@ -176,7 +176,7 @@ function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, lock
       if (options.mode !== undefined) warn("a semaphore ignores the option mode: use weight to take several permits");
       const { weight = 1, ...rest } = options;
       if (!(Number.isInteger(weight) && weight >= 1 && weight <= permits))
-        throw invalid(`weight takes a whole number from 1 to ${permits}, not ${String(weight)}`);
+        throw invalid(`weight takes a whole number from 1 to ${permits}, not ${shownNumber(weight)}`);
       const size = { permits, weight };
       return (await locks.get()).acquire(ensemble, "semaphore", name, size, rest);
     },

@@ -18,7 +18,7 @@ import {
 import type { ClientResponse } from "#machines/protocol/messages";
 import { maxKeyBytes } from "#machines/protocol/object";
 import { onAbort } from "../abort.ts";
-import { checkKey, checkOptions, invalid } from "../arguments.ts";
+import { checkKey, checkOptions, invalid, shown, shownNumber } from "../arguments.ts";
 import { closed, isPassing } from "../call-errors.ts";
 import { commandOf, throwFailure } from "../command.ts";
 import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "../public-types.ts";
@@ -47,7 +47,9 @@ export class ClientLocks {
     checkOptions(options, longestTimeoutMs, ["ttlMs"]);
     const { ttlMs = defaultSessionMs } = options;
     if (!(Number.isInteger(ttlMs) && ttlMs >= minSessionMs && ttlMs <= maxSessionMs))
-      throw invalid(`ttlMs takes whole milliseconds from ${minSessionMs} to ${maxSessionMs}, not ${String(ttlMs)}`);
+      throw invalid(
+        `ttlMs takes whole milliseconds from ${minSessionMs} to ${maxSessionMs}, not ${shownNumber(ttlMs)}`,
+      );
     return this.sessions.open(ensemble, ttlMs, callOf(options));
   }
 
@@ -101,7 +103,7 @@ export class ClientLocks {
   }
 
   async add(ensemble: EnsembleName, name: string, by: number, once: string, options?: CallOptions): Promise<number> {
-    if (!Number.isSafeInteger(by)) throw invalid(`a counter adds whole numbers, not ${String(by)}`);
+    if (!Number.isSafeInteger(by)) throw invalid(`a counter adds whole numbers, not ${shownNumber(by)}`);
     if (typeof once !== "string" || once.length > 256) throw invalid("once takes a string of at most 256 characters");
     const value = toJsonBytes({ do: "add", by, once });
     return this.#ports.requests.call(commandOf(ensemble, "lock", keyOf("counter", name), { value }), options, countIn);
@@ -235,7 +237,7 @@ export function leaderOf(holder: ShownHolder | null): Leader | undefined {
 
 export function sizeOf({ mode = "exclusive" }: LockOptions): { readonly permits: number; readonly weight: number } {
   if (mode !== "exclusive" && mode !== "shared")
-    throw invalid(`mode takes "exclusive" or "shared", not ${String(mode)}`);
+    throw invalid(`mode takes "exclusive" or "shared", not ${shown(mode)}`);
   return { permits: lockPermits, weight: mode === "shared" ? 1 : lockPermits };
 }
 
