@@ -35,7 +35,7 @@ export async function assembleClient(options: ClientOptions, makeBus: MakeBus): 
   const log = logOf(options.log);
   const [bus, observe] = await Promise.all([makeBus(id, boot, log), findOpenTelemetry(options.cluster)]);
   try {
-    const timeoutMs = options.timeoutMs ?? 5000;
+    const { timeoutMs } = options;
     return createClient({
       cluster: options.cluster,
       id,

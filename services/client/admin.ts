@@ -14,6 +14,7 @@ import { checkName, checkOptions } from "./arguments.ts";
 import { checkChanges, checkNewEnsemble, checkRights } from "./cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
+import { ensureEnsemble } from "./ensure-ensemble.ts";
 import * as callErrors from "./call-errors.ts";
 import { commonFeatures, membershipIn, type Surveys } from "./surveys.ts";
 
@@ -67,6 +68,15 @@ export class Admin {
       const { members, options: json } = checkNewEnsemble(config);
       const parts: AdminParts = { command: "createEnsemble", ensemble, add: members, options: json };
       await this.#askMember(parts, options);
+    },
+    ensureEnsemble: (ensemble, config, options) => {
+      const create = (call: CallOptions): Promise<void> => this.calls.createEnsemble(ensemble, config, call);
+      return ensureEnsemble(
+        { clock: this.#ports.clock, surveys: this.#ports.surveys, create },
+        ensemble,
+        config,
+        options,
+      );
     },
     deleteEnsemble: async (ensemble, options) => {
       checkName("the ensemble", ensemble);

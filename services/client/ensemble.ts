@@ -221,12 +221,15 @@ async function modify<T>(
   const usage = "modify takes a function from the present value to the new one";
   const [change, options] = inEitherOrder<(value: T | undefined) => T, WriteOptions>(given, usage);
   warnOfSurplus(ports.warn, "modify", given.slice(2), oneObject);
-  const deadlineMs = clock.now() + checkOptions(options, ports.timeoutMs, writeOptions);
+  checkOptions(options, 1, writeOptions);
+  const beganMs = clock.now();
+  // The default timeout may change during the first read, when the client learns the nodes' setting.
+  const deadlineMs = (): number => beganMs + (options?.timeoutMs ?? ports.timeoutMs);
   const { signal } = options ?? {};
   let pauseMs = minContentionPauseMs;
-  for (;;) {
-    const rest = (): CallOptions => ({ timeoutMs: Math.max(1, deadlineMs - clock.now()), ...(signal && { signal }) });
-    const entry = await ensemble.get(key, rest());
+  for (let isFirst = true; ; isFirst = false) {
+    const rest = (): CallOptions => ({ timeoutMs: Math.max(1, deadlineMs() - clock.now()), ...(signal && { signal }) });
+    const entry = await ensemble.get(key, isFirst && options?.timeoutMs === undefined ? signal && { signal } : rest());
     const value = change(entry?.value);
     try {
       const writing = { ...options, ...rest() };
@@ -236,7 +239,7 @@ async function modify<T>(
       // Only a definite "somebody else was first" may be tried again (PROTOCOL R9).
       if (!(error instanceof QuorateError) || error.code !== "PRECONDITION_FAILED") throw error;
       const waitMs = 1 + random.below(pauseMs);
-      if (clock.now() + waitMs >= deadlineMs) {
+      if (clock.now() + waitMs >= deadlineMs()) {
         throw new QuorateError(
           "PRECONDITION_FAILED",
           `others kept writing ${JSON.stringify(key)} until the deadline: not applied`,

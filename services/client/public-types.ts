@@ -37,11 +37,11 @@ export interface NatsOptions {
   readonly user?: string;
   readonly pass?: string;
   readonly token?: string;
-  /** Path of a `.creds` file. It is read again at each connection. */
+  /** The contents of a `.creds` file, or its path. A file is read again at each connection. */
   readonly creds?: string;
-  /** Path of a file with the seed of an nkey. It is read again at each connection. */
+  /** The seed of an nkey, or the path of a file with it. A file is read again at each connection. */
   readonly nkey?: string;
-  /** `{ caFile, certFile, keyFile }` and other options of TLS. With it, even if it is empty, a server without TLS is refused. */
+  /** `{ caFile, certFile, keyFile }`, each a path or PEM text, and other options of TLS. With it, even if it is empty, a server without TLS is refused. */
   readonly tls?: object;
 }
 
@@ -169,7 +169,7 @@ export interface QuorateNode {
 
 export interface ClientOptions extends ConnectionOptions {
   readonly cluster: string;
-  /** Milliseconds that a call may take unless it says otherwise; default 5,000. */
+  /** Milliseconds that a call may take unless it says otherwise; default: the nodes' setting `requestTimeoutMs`. */
   readonly timeoutMs?: number;
 }
 
@@ -517,6 +517,13 @@ export interface AdminClient {
   join(node: NodeName, other: NodeName, options?: CallOptions): Promise<void>;
   remove(node: NodeName, options?: CallOptions): Promise<void>;
   createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
+  /**
+   * Creates the ensemble unless it exists, and resolves when it serves. An existing ensemble keeps its members. Many may call it at once, and at
+   * every start: it waits for the cluster to form, by default for 60,000 ms. Only the creation needs the rights of an operator.
+   * @throws QuorateError TIMEOUT (the message says what was missing), ENSEMBLE_EXISTS (the name is that of a deleted ensemble), NOT_IN_CLUSTER,
+   * INVALID_ARGUMENT, CANCELLED, CLOSED.
+   */
+  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void>;
   /** Who may read and write what; empty while everybody may do everything. */

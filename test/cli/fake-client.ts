@@ -58,6 +58,7 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
         join: async (node, other) => note(cluster, "join", `${node} ${other}`),
         remove: async (node) => note(cluster, "remove", node),
         createEnsemble: async (name, config) => note(cluster, "createEnsemble", `${name} ${JSON.stringify(config)}`),
+        ensureEnsemble: async (name) => note(cluster, "ensureEnsemble", name),
         deleteEnsemble: async (name) => note(cluster, "deleteEnsemble", name),
         updateMembers: async (name, changes) => note(cluster, "updateMembers", `${name} ${JSON.stringify(changes)}`),
         access: async () => ({}),

@@ -26,6 +26,7 @@ const get = (client: QuorateClient) => client.ensemble("demo").get("k");
 const calls: Record<string, (client: QuorateClient) => Promise<unknown>> = {
   get,
   put: (client) => client.ensemble("demo").put("k", 1),
+  modify: (client) => client.ensemble("demo").modify("k", () => 1),
   list: (client) => client.ensemble("demo").list().toArray(),
   ring: (client) => client.ring("b").get("k"),
   admin: (client) => client.admin.deleteEnsemble("other"),
