@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
 import { errorCatalogue } from "#machines/protocol/errors";
-import { defaultSettings, settingRelations } from "#machines/protocol/settings";
+import { defaultSettings, makeSettings, settingRelations } from "#machines/protocol/settings";
 
 const root = join(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
@@ -178,4 +178,10 @@ describe("README.md and the other pages", () => {
       }
     }
   });
+});
+
+it.each(["docs/SETTINGS.md", "docs/CLI.md"])("a node accepts the settings in the examples of %s", (page) => {
+  const examples = [...read(page).matchAll(/(?:settings: \{ |"set": \{ "|--set )([a-z]\w+)(?:"?: |=)(\d+)/g)];
+  expect(examples.length).toBeGreaterThan(0);
+  for (const [, name = "", value] of examples) expect(() => makeSettings({ [name]: Number(value) })).not.toThrow();
 });
