@@ -136,6 +136,7 @@ export class ClusterCalls {
     const { clock, membership, waitFor } = this.#ports;
     const ports: RemovalPorts = {
       ...{ clock, waitFor },
+      isMember: () => (this.#ports.manager()?.state ?? null) !== null,
       state: () => this.#member().state,
       sync: () => this.#exchange(this.#member().state),
       change: (command, call) => this.#change(command, call),

@@ -16,7 +16,9 @@ import { movesFrom, type PeerChange } from "./membership.ts";
 
 export interface RemovalPorts {
   readonly clock: Clock;
-  /** The cluster state as this node knows it. */
+  /** Whether this node runs, and is in the cluster. */
+  isMember(): boolean;
+  /** The cluster state as this node knows it. @throws QuorateError unless `isMember`. */
   state(): ClusterState;
   /** Merges the cluster state with that of the root ensemble, and returns the result. */
   sync(): Promise<ClusterState>;
@@ -54,6 +56,7 @@ export async function removeNode(
     try {
       return await attempt(ports, node, rest);
     } catch (error) {
+      if (!ports.isMember()) throw error;
       // The last step may have succeeded without an answer.
       if (memberNamed(ports.state(), node) === undefined) return undefined;
       const isOutdated = error instanceof QuorateError && outdatedPlan.includes(error.code);
@@ -70,7 +73,8 @@ async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOpti
     // The root ensemble's leader changes its own members.
     if (ensemble !== rootEnsemble) await ports.updateMembers(ensemble, changes, rest());
   }
-  const isClear = (): boolean => heldBy(ports.state(), node).length === 0;
+  // The condition runs within steps of the manager, so it must not throw when this node is removed itself meanwhile.
+  const isClear = (): boolean => !ports.isMember() || heldBy(ports.state(), node).length === 0;
   const { timeoutMs = 0, signal } = rest();
   if (!(await ports.waitFor(isClear, Math.min(timeoutMs, 8 * replanMs), signal))) throw stillHolds(ports.state(), node);
   await ports.change({ type: "remove", node, known: ports.state() }, rest());

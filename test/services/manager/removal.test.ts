@@ -19,3 +19,13 @@ it("a node is removed although one of its peers has just left its ensemble", asy
   expect(await endOf(cluster, () => cluster.member("n1").node.remove("n4"))).toBe("ok");
   expect(membership(cluster, "n1").nodes).toEqual(["n1", "n2", "n3"]);
 });
+
+it("a node that is removed itself while it removes another one ends the call with a code", async () => {
+  const cluster = await formed(["n1", "n2", "n3", "n4", "n5"]);
+  await cluster.clock.advance(5000);
+  const first = endOf(cluster, () => cluster.member("n4").node.remove("n5"));
+  const second = cluster.member("n1").node.remove("n4");
+  expect(["ok", "NOT_A_MEMBER", "UNKNOWN_OUTCOME"]).toContain(await first);
+  await cluster.result(second);
+  expect(cluster.logs.filter((line) => line.includes("manager failed"))).toEqual([]);
+});
