@@ -59,6 +59,7 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
     .addOption(
       new Option("--nemesis <list>", `faults to choose from, with commas: ${faultKinds.join(",")}`).argParser(kindsOf),
     )
+    .option("--fsync-ms <min[,max]>", "most nodes get a slow disk, with this time for each fsync", fsyncRange)
     .option("--jobs <n>", "seeds to run side by side", wholeNumber(1, 256), availableParallelism())
     .option(
       "--results <file>",
@@ -147,7 +148,7 @@ async function runMany(options: SimulateFlags, terminal: Terminal, version: stri
   return progress.failed;
 }
 
-function flagsOf({ minutes, nodes, members, sharers, fixed, theme, nemesis }: SimulateFlags): SeedFlags {
+function flagsOf({ minutes, nodes, members, sharers, fixed, theme, nemesis, fsyncMs }: SimulateFlags): SeedFlags {
   return {
     minutes,
     nodes,
@@ -156,6 +157,7 @@ function flagsOf({ minutes, nodes, members, sharers, fixed, theme, nemesis }: Si
     ...(fixed === undefined ? {} : { fixed }),
     ...(theme === undefined ? {} : { theme }),
     ...(nemesis === undefined ? {} : { nemesis }),
+    ...(fsyncMs === undefined ? {} : { fsyncMs }),
   };
 }
 
@@ -168,9 +170,10 @@ async function reportFailure(
   const { seed, violations } = failing;
   const print = (text: string): void => terminal.err(`${text}\n`);
   for (const { judge, what, atMs } of violations) print(`seed ${seed}: ${judge} at ${atMs.toFixed(3)} ms: ${what}`);
-  const { members, sharers, fixed, theme, nemesis } = options;
+  const { members, sharers, fixed, theme, nemesis, fsyncMs } = options;
   const about = `${members === undefined ? "" : ` --members ${members}`}${sharers === undefined ? "" : ` --sharers ${sharers}`}${fixed === true ? " --fixed" : ""}${theme === undefined ? "" : ` --theme ${theme}`}`;
-  const faults = `${about}${nemesis === undefined ? "" : ` --nemesis ${nemesis.join(",")}`}`;
+  const disks = fsyncMs === undefined ? "" : ` --fsync-ms ${fsyncMs.join(",")}`;
+  const faults = `${about}${disks}${nemesis === undefined ? "" : ` --nemesis ${nemesis.join(",")}`}`;
   print(
     `replay: quorate simulate --seed ${seed} --nodes ${nodesOf(seed, options)} --minutes ${minutesOf(seed, options)}${faults}`,
   );
@@ -278,6 +281,13 @@ function kindsOf(text: string): FaultKind[] {
       throw new InvalidArgumentError(`${JSON.stringify(name)} is none of ${faultKinds.join(", ")}.`);
     return kind;
   });
+}
+
+function fsyncRange(text: string): [min: number, max: number] {
+  const [min = 0, max = min, ...more] = text.split(",").map((part) => wholeNumber(1, 2000)(part.trim()));
+  if (more.length > 0 || max < min)
+    throw new InvalidArgumentError("Give one time, or the shortest and the longest, like 100,1000.");
+  return [min, max];
 }
 
 function nodeCounts(text: string): number[] {

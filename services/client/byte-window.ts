@@ -10,11 +10,16 @@ import type { ClientOperation } from "./operation.ts";
 /** A request is sent while fewer bytes than this are in flight, so a value of any size fits. */
 export const maxInFlightBytes = 4 * 1024 * 1024;
 /** Smaller requests are limited by their number alone. */
-const smallBytes = 1024;
+export const smallBytes = 1024;
+
+/** The size that the next read is expected to return. It follows a large response at once, and small ones gradually. */
+export function nextReadBytes(expectedBytes: number, receivedBytes: number): number {
+  return Math.max(receivedBytes, Math.floor((7 * expectedBytes) / 8));
+}
 
 interface NodeWindow {
   inFlightBytes: number;
-  /** The size that the next read is expected to return. It follows large responses at once, and small ones gradually. */
+  /** The size that the next read is expected to return. */
   readBytes: number;
   readonly waiting: Set<ClientOperation>;
 }
@@ -69,7 +74,7 @@ export class ByteWindow {
   /** A response has carried a value of this size. */
   received(node: NodeName, bytes: number): void {
     const window = bytes > smallBytes ? this.#windowOf(node) : this.#nodes.get(node);
-    if (window !== undefined) window.readBytes = Math.max(bytes, Math.floor((7 * window.readBytes) / 8));
+    if (window !== undefined) window.readBytes = nextReadBytes(window.readBytes, bytes);
   }
 
   #costOf(node: NodeName, { command: { op, value } }: ClientOperation): number {

@@ -11,6 +11,7 @@ import type { RingReply, RingRequest, RingResponse } from "#machines/protocol/ri
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { QuorateError } from "#machines/protocol/errors";
 import { onAbort } from "./abort.ts";
+import { maxInFlightBytes, nextReadBytes, smallBytes } from "./byte-window.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
 import * as callErrors from "./call-errors.ts";
 
@@ -24,6 +25,8 @@ const signOfLifeMs = 250;
 /** The node ends its request so much before the caller's timeout, that its answer with all it knows is there in time. */
 const answerMarginMs = 250;
 const requestOverheadBytes = 256;
+/** A node passes each value on to this many replicas, so the window is that much smaller (byte-window.ts). */
+const usualReplicas = 3;
 
 export type RingQuestion = Omit<RingRequest, "type" | "id" | "timeoutMs">;
 
@@ -59,6 +62,8 @@ interface PendingRingCall {
   /** Whom it was sent to: the last in which frames, and when. */
   readonly asked: Set<NodeName>;
   sent: SentRingRequest | undefined;
+  /** Its share of the bytes in flight. */
+  chargedBytes: number;
   /** Parts that have come, by number. */
   parts: { readonly from: NodeName; readonly byNumber: Map<number, RingResponse> } | undefined;
 }
@@ -69,6 +74,9 @@ export class RingRequests {
   /** Nodes that were heard of and not found silent, and when they were heard of last. */
   readonly #nodes = new Map<NodeName, number>();
   #ready: number[] = [];
+  #inFlightBytes = 0;
+  /** The size that the next read is expected to return. A first burst of reads is sent in parts, because their size is unknown. */
+  #readBytes = 16 * 1024;
   #scheduled = false;
   #nextLocate: Deadline | undefined;
   #locatedAtMs = Number.NEGATIVE_INFINITY;
@@ -103,7 +111,7 @@ export class RingRequests {
       };
       const open: PendingRingCall = {
         ...{ question, deadlineMs, settle, fail: reject, deadline, asked: new Set() },
-        ...{ wake: undefined, sent: undefined, parts: undefined },
+        ...{ wake: undefined, sent: undefined, parts: undefined, chargedBytes: 0 },
       };
       this.#open.set(id, open);
       const forgetSignal = onAbort(signal, abort);
@@ -192,6 +200,11 @@ export class RingRequests {
 
   #settle(id: number, response: RingResponse, replies: readonly RingReply[]): void {
     const { end, partitions, missing, message } = response;
+    if (this.#open.get(id)?.question.op === "get")
+      this.#readBytes = nextReadBytes(
+        this.#readBytes,
+        Math.max(0, ...replies.map(({ body }) => ("value" in body ? body.value.length : 0))),
+      );
     this.#forget(id)?.settle({ end, partitions, missing, message, replies });
   }
 
@@ -205,6 +218,8 @@ export class RingRequests {
     const open = this.#open.get(id);
     if (open === undefined) return undefined;
     this.#open.delete(id);
+    this.#inFlightBytes -= open.chargedBytes;
+    if (open.chargedBytes > 0 && this.#ready.length > 0) this.#schedule();
     this.#ports.deadlines.cancel(open.deadline);
     this.#ports.deadlines.cancel(open.wake);
     return open;
@@ -245,6 +260,10 @@ export class RingRequests {
     let load: RingRequest[] = [];
     let bytes = 0;
     for (const id of ids) {
+      if (!this.#admit(this.#open.get(id) as PendingRingCall)) {
+        this.#ready.push(id);
+        continue;
+      }
       const request = this.#request(id);
       const size = requestOverheadBytes + (request.value?.length ?? 0) + 3 * 2048;
       // One frame a publish, so that an undelivered frame names the requests that were in it.
@@ -256,7 +275,18 @@ export class RingRequests {
       load.push(request);
       bytes += size;
     }
-    this.#publish(node, load);
+    if (load.length > 0) this.#publish(node, load);
+  }
+
+  /** Charges a large request to the window, unless that is full. A request that is sent again keeps its charge. */
+  #admit(open: PendingRingCall): boolean {
+    const { op, value } = open.question;
+    const bytes = op === "get" ? this.#readBytes : (value?.length ?? 0);
+    if (open.chargedBytes > 0 || bytes <= smallBytes) return true;
+    if (this.#inFlightBytes >= maxInFlightBytes / usualReplicas) return false;
+    open.chargedBytes = bytes;
+    this.#inFlightBytes += bytes;
+    return true;
   }
 
   #request(id: number): RingRequest {

@@ -29,12 +29,16 @@ export interface LeaderPorts {
   readonly objects: PeerObjects;
   readonly modifiers: ModifierTable;
   settings(): Settings;
+  /** The settings with the timeouts that apply now (services/peer/timeouts.ts). It costs more than `settings`. */
+  timeouts(): Settings;
   /**
    * Whether a member has taken the views in force, in this epoch. Nothing is replicated to one that has not: should it lose
    * its data, it must know whom to fetch from what it acknowledged.
    */
   knowsViews(peer: PeerId): boolean;
   nextReq(): number;
+  /** Runs code for this peer. An error in it stops this peer only. */
+  guard(run: () => void): void;
   /** Leaves before this leader's own disk has it: see Outbox.sendEarly. */
   sendPut(to: PeerId, req: number, object: StoredObject): void;
   sendCheck(to: PeerId, req: number): void;

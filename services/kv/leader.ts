@@ -51,7 +51,8 @@ import { repairDivergent } from "./read-repair.ts";
 import { Replication } from "./replication.ts";
 import { type RoundEnd, Rounds } from "./rounds.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
-import { uncountedBytes } from "../runtime/byte-budget.ts";
+import { isWriteOp } from "../client/write-ops.ts";
+import { objectOverheadBytes } from "../runtime/byte-budget.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 
 /** How a write of the leader's went. `damaged`: it was not begun. */
@@ -79,6 +80,8 @@ export class KvLeader {
   /** Keys that are being repaired without a client asking. */
   readonly #repairing = new Set<string>();
   #seq = 0;
+  /** This leader's share of the node's budget. */
+  #replicatingBytes = 0;
   /** Rounds whose own write becomes durable with what is being collected. */
   #voting: { readonly number: number; readonly reqs: number[] } | null = null;
   readonly #drain: Drain;
@@ -96,7 +99,7 @@ export class KvLeader {
       clock: ports.clock,
       epoch: ports.epoch,
       nextReq: () => ports.nextReq(),
-      timeoutMs: () => ports.settings().quorumTimeoutMs,
+      timeoutMs: () => ports.timeouts().quorumTimeoutMs,
       sweepMs: () => ports.settings().tickMs / 2,
       higherEpochSeen: (epoch) => ports.higherEpochSeen(epoch),
     });
@@ -104,7 +107,7 @@ export class KvLeader {
       electorate: () => this.#electorate,
       rounds: this.#rounds,
       clock: ports.clock,
-      timeoutMs: () => ports.settings().quorumTimeoutMs,
+      timeoutMs: () => ports.timeouts().quorumTimeoutMs,
       send: (to, req) => ports.sendCheck(to, req),
       failed: () => {
         if (!ports.lease.isValid()) ports.leaseLost();
@@ -120,7 +123,7 @@ export class KvLeader {
       electorate: () => (ports.isSettled() ? this.#electorate : null),
       isBusy: (key) => this.#lanes.isBusy(key) || this.#unsettled.has(key),
       pauseMs: () => ports.settings().tickMs,
-      timeoutMs: () => ports.settings().quorumTimeoutMs,
+      timeoutMs: () => ports.timeouts().quorumTimeoutMs,
       sendCheck: (to, req, tombstones) => ports.sendReapCheck(to, req, tombstones),
       sendReap: (to, tombstones) => ports.sendReap(to, tombstones),
       reaped: (count) => ports.reaped(count),
@@ -159,7 +162,7 @@ export class KvLeader {
     this.#drain = new Drain({
       clock: ports.clock,
       isIdle: () => this.#lanes.isIdle,
-      patienceMs: () => drainTimeoutMs(ports.settings()),
+      patienceMs: () => drainTimeoutMs(ports.timeouts()),
     });
   }
 
@@ -220,9 +223,9 @@ export class KvLeader {
   /** An operation that no client has asked for; a read unless it says otherwise. */
   #submitOwn(parts: Partial<ClientRequest> & { readonly key: string }, answer: (answer: Answer) => void): void {
     if (this.#stopped || this.isDraining) return answer(steppedDown);
-    const { clock, settings, epoch } = this.#ports;
+    const { clock, timeouts, epoch } = this.#ports;
     // Not for long: requests for the key wait behind it.
-    const { quorumTimeoutMs, tickMs, maxQueuedPerKey } = settings();
+    const { quorumTimeoutMs, tickMs, maxQueuedPerKey } = timeouts();
     const timeoutMs = quorumTimeoutMs + tickMs;
     const request = { ...internalGet, epoch, timeoutMs, ...parts };
     const operation: Operation = { request, deadline: clock.now() + timeoutMs, answer };
@@ -232,6 +235,8 @@ export class KvLeader {
 
   /** PROTOCOL R6, R8: rounds in flight end in doubt, waiting requests end as never begun. */
   stop(): void {
+    // All at once, because a leader that has crashed may never end its rounds.
+    this.#release(this.#replicatingBytes);
     this.#stopped = true;
     this.#drain.stop();
     this.locks.close();
@@ -277,26 +282,18 @@ export class KvLeader {
       this.#lanes.done(lane);
       this.#drain.note();
     };
-    const bytes = operation.request.value?.length ?? 0;
-    return bytes <= uncountedBytes ? this.#execute(operation, finish) : this.#executeLarge(operation, bytes, finish);
+    // A lock does not wait behind bulk writes, because its holder's session could end meanwhile.
+    const { op } = operation.request;
+    if (!this.#ports.budget.isExhausted || !isWriteOp(op) || op === "lock") return this.#execute(operation, finish);
+    return this.#awaitBudget((isAdmitted) => (isAdmitted ? this.#execute(operation, finish) : finish(steppedDown)));
   }
 
-  /** The operation keeps its lane while it waits for the node's budget, so the order of its key holds. */
-  #executeLarge(operation: Operation, bytes: number, finish: (answer: Answer) => void): void {
-    const { budget, clock } = this.#ports;
-    let hasWaited = false;
-    const execute = (release: (() => void) | null): void => {
-      if (release === null || this.#stopped || this.isDraining) return finish(steppedDown);
-      return this.#execute(operation, (answer) => {
-        release();
-        finish(answer);
-      });
-    };
-    // Another peer's write may free the budget. Its call must not run this peer's operation, or an error here would stop that peer.
-    const run = (release: (() => void) | null): void =>
-      hasWaited && release !== null ? clock.defer(() => execute(release)) : execute(release);
-    budget.acquire({ owner: this, bytes, run });
-    hasWaited = true;
+  /** The operation keeps its lane while it waits, so nothing else writes its key. */
+  #awaitBudget(then: (isAdmitted: boolean) => void): void {
+    if (this.#stopped || this.isDraining) return then(false);
+    return this.#ports.budget.wait(this, (isAdmitted) =>
+      isAdmitted ? this.#ports.guard(() => then(true)) : then(false),
+    );
   }
 
   #execute(operation: Operation, finish: (answer: Answer) => void): void {
@@ -474,7 +471,9 @@ export class KvLeader {
   // --------------------------------------------------------------------------------------------------------- settling
 
   /** PROTOCOL R1, R17: makes the key's object one that a quorum has acknowledged in this epoch. */
-  #settle({ request: { key, readRepair }, deadline }: Operation, then: (settled: Settled) => void): void {
+  #settle(operation: Operation, then: (settled: Settled) => void, isAdmitted = false): void {
+    const { key, readRepair } = operation.request;
+    const { deadline } = operation;
     const result = this.#ports.objects.read(key);
     if (result.kind === "absent") return then({ kind: "absent" });
     if (result.kind === "damaged" && result.part === "tree") {
@@ -489,6 +488,13 @@ export class KvLeader {
     if (this.#expiries.isOver(object)) return this.#expire(key, deadline, then);
     const settlement = this.#settlementOf(object, readRepair);
     if (settlement === "settled") return then({ kind: "object", object });
+    // After a change of leader every read may have to write its object again.
+    if (!isAdmitted && this.#ports.budget.isExhausted)
+      return this.#awaitBudget((mayRun) =>
+        mayRun && this.#ports.clock.now() < deadline
+          ? this.#settle(operation, then, true)
+          : then({ kind: "failed", answer: unavailable("the leader was too busy to settle the key; ask again") }),
+      );
     const settling = settlement === "resend" ? object : { ...object, ballot: this.#nextBallot() };
     return this.#settleWith(settling, deadline, settlement, then);
   }
@@ -533,7 +539,10 @@ export class KvLeader {
     this.#unsettled.set(key, object.ballot.seq);
     if (present?.kind === "absent") this.#lists.created(key);
     this.#watches.written(object);
+    const bytes = objectOverheadBytes + (object.value?.length ?? 0);
+    this.#charge(bytes);
     const ended = (end: RoundEnd): void => {
+      this.#release(bytes);
       if (end === "met") {
         this.#unsettled.delete(key);
         this.#lists.settled(key);
@@ -543,6 +552,18 @@ export class KvLeader {
     };
     const req = this.#rounds.start(new Replication(this.#ports, this.#electorate, object, deadline, ended));
     return this.#voteWhenDurable(req);
+  }
+
+  #charge(bytes: number): void {
+    if (this.#stopped) return;
+    this.#replicatingBytes += bytes;
+    this.#ports.budget.charge(bytes);
+  }
+
+  #release(bytes: number): void {
+    if (this.#stopped) return;
+    this.#replicatingBytes -= bytes;
+    this.#ports.budget.release(bytes);
   }
 
   /** Its own vote is its disk's: not before this write is durable (R7, R15). One callback for all that becomes durable together. */

@@ -10,7 +10,7 @@ import type { Rounds } from "./rounds.ts";
 /** Source: riak_ensemble `count_quorum`: whoever answers in time counts, so it takes that time when somebody does not. */
 export function countQuorum(
   operation: Operation,
-  { clock, settings, self, sendCheck }: LeaderPorts,
+  { clock, timeouts, self, sendCheck }: LeaderPorts,
   electorate: Electorate,
   rounds: Rounds,
 ): void {
@@ -18,7 +18,7 @@ export function countQuorum(
   rounds.start({
     electorate: { ...electorate, required: "all" },
     countsSelf: true,
-    deadline: Math.min(operation.deadline, clock.now() + settings().quorumTimeoutMs),
+    deadline: Math.min(operation.deadline, clock.now() + timeouts().quorumTimeoutMs),
     retries: true,
     send: (to, req) => sendCheck(to, req),
     isVote: (body) => body.kind === "ok",

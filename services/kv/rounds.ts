@@ -180,8 +180,9 @@ export class Rounds {
 
   #sweep(): void {
     const now = this.#ports.clock.now();
+    const timeoutMs = this.#ports.timeoutMs();
     for (const [req, round] of this.#open) {
-      const isSilent = now - round.sentAt >= this.#ports.timeoutMs();
+      const isSilent = now - round.sentAt >= timeoutMs;
       if (now >= round.task.deadline || (isSilent && !round.task.retries)) this.#end(req, round, "failed");
       else if (isSilent || round.stuck) this.#again(req, round, now);
       if (this.#stopped) return;

@@ -68,6 +68,7 @@ class Node implements RunningNode {
   readonly #supervisor: Supervisor;
   readonly #liveness: Liveness;
   readonly #peers: PeerSet;
+  readonly #quota: Quota;
   readonly #router: Router;
   readonly #access: AccessControl;
   readonly #calls: ClusterCalls;
@@ -117,10 +118,12 @@ class Node implements RunningNode {
       settings: () => this.#timeouts(),
       crashed: (error) => this.#supervisor.failed("peers", error),
     });
+    this.#quota = new Quota(clock, () => deps.bus.flush());
     this.#peers = new PeerSet({
       ...{ clock, random, storage, tracer, log, settings, outbox, liveness: this.#liveness, metrics: this.#metrics },
       modifiers: modifierTable(deps.modifiers ?? {}),
       maxFrameBytes: () => bus.maxFrameBytes,
+      isBusy: () => this.#quota.isBusy,
       // Nobody knows the versions of fixed members.
       uses: (ensemble, feature) => !this.#isFixed(ensemble) && this.#manager?.uses(feature) === true,
       report: () => this.#report,
@@ -181,7 +184,7 @@ class Node implements RunningNode {
       storeFailure: () => this.#storeFailure,
       uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
       commands: new PeerCommands(name, this.#peers, this.#waits),
-      quota: new Quota(clock, () => this.#deps.bus.flush()),
+      quota: this.#quota,
       access: this.#access,
       sent: this.#sent,
       metrics: this.#metrics,

@@ -10,6 +10,7 @@ import type { ModifierTable } from "../kv/modifiers.ts";
 import { rootModifiers } from "./user-modifiers.ts";
 import type { Liveness } from "../liveness/beats.ts";
 import type { PeerPlacement } from "../manager/membership.ts";
+import { PeerTimeouts } from "../peer/timeouts.ts";
 import { ByteBudget } from "../runtime/byte-budget.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
@@ -37,6 +38,8 @@ export interface PeerSetOptions {
   /** Whether all members of the ensemble know this feature. */
   uses(ensemble: EnsembleName, feature: string): boolean;
   settings(): Settings;
+  /** See `Quota.isBusy`. */
+  isBusy(): boolean;
   /** Null while the store is closed. */
   outbox(): Outbox | null;
   report(): OpenReport;
@@ -64,12 +67,13 @@ export class PeerSet {
   /** The store's findings at its last open that still apply, by label. */
   #distrusted: { readonly report: OpenReport; readonly reasons: Map<string, string> } | null = null;
   readonly #pages = new PageCache();
-  readonly #budget = new ByteBudget();
+  readonly #budget: ByteBudget;
   readonly #background: Pacer<() => void>;
   readonly #elections: ElectionQueue;
 
   constructor(options: PeerSetOptions) {
     this.#elections = new ElectionQueue(options.clock, options.random);
+    this.#budget = new ByteBudget(options.clock);
     this.#background = backgroundWork(options.clock);
     this.#options = options;
   }
@@ -218,6 +222,11 @@ export class PeerSet {
       elections: this.#elections,
       pages: this.#pages,
       budget: this.#budget,
+      timeouts: new PeerTimeouts({
+        ...{ clock, settings },
+        writeMs: () => outbox.writeMs,
+        isBusyLeader: () => host.gate.state === "leading" && this.#options.isBusy(),
+      }),
       background: this.#background,
       log,
       metrics,

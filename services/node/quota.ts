@@ -13,6 +13,11 @@ const intervalMs = 100;
 const mostAnswerBytes = 64 * 1024 * 1024;
 /** Bytes of large answers, of all users, that may wait in the node's connection. Heartbeats wait behind them. */
 const maxUnflushedBytes = 12 * 1024 * 1024;
+/** A node counts as busy for this time after clients have moved `busyBytes` within it, or one user has taken `busyWorkMs` of an interval. */
+const busyMs = 2000;
+const busyBytes = 1024 * 1024;
+const busyWorkMs = 40;
+const requestOverheadBytes = 256;
 /** Questions who leads that are answered in an interval. */
 const mostLocated = 1000;
 /** Of the node's time in an interval, while others ask for something too. */
@@ -38,6 +43,10 @@ export class Quota {
   /** Bytes of large answers that the NATS server has not confirmed yet. */
   #unflushedBytes = 0;
   #isFlushing = false;
+  /** Bytes of requests and of large answers since `#loadSinceMs`. */
+  #loadBytes = 0;
+  #loadSinceMs = -Infinity;
+  #busyUntilMs = -Infinity;
 
   /** @param flush resolves when the NATS server has received all that was published before. */
   constructor(clock: Clock, flush: () => Promise<void>) {
@@ -48,6 +57,7 @@ export class Quota {
   /** @returns what is to be called when the request has ended, if anything; null when this user has too much under way there. */
   begin(peer: object, user: string, value: Uint8Array | null): (() => void) | null | undefined {
     const bytes = value?.length ?? 0;
+    this.#loadBytes += requestOverheadBytes + bytes;
     if (!this.#hasTime(user)) return null;
     if (bytes <= smallBytes) return undefined;
     let users = this.#open.get(peer);
@@ -64,7 +74,18 @@ export class Quota {
 
   /** The node was busy with messages of this user for so long. */
   worked(user: string, ms: number): void {
-    this.#interval(user).workMs += ms;
+    const interval = this.#interval(user);
+    interval.workMs += ms;
+    if (this.#loadBytes < busyBytes && interval.workMs < busyWorkMs) return;
+    const nowMs = this.#clock.now();
+    if (nowMs - this.#loadSinceMs <= busyMs || interval.workMs >= busyWorkMs) this.#busyUntilMs = nowMs + busyMs;
+    this.#loadSinceMs = nowMs;
+    this.#loadBytes = 0;
+  }
+
+  /** Whether clients have lately sent or read so much that replies of other nodes may wait behind their requests. */
+  get isBusy(): boolean {
+    return this.#clock.now() < this.#busyUntilMs;
   }
 
   #hasTime(user: string): boolean {
@@ -83,6 +104,7 @@ export class Quota {
     if (interval.answerBytes > 0 && interval.answerBytes + bytes > mostAnswerBytes) return false;
     interval.answerBytes += bytes;
     this.#unflushedBytes += bytes;
+    this.#loadBytes += bytes;
     this.#confirmAnswers();
     return true;
   }

@@ -12,6 +12,7 @@ import type { Outbox } from "../runtime/outbox.ts";
 import type { Pacer } from "../runtime/pacer.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import type { ElectionQueue } from "./election-queue.ts";
+import type { Timeouts } from "./timeouts.ts";
 
 export interface PeerHostOptions {
   readonly ensemble: EnsembleName;
@@ -23,6 +24,7 @@ export interface PeerHostOptions {
   readonly outbox: Outbox;
   readonly liveness: Liveness;
   readonly elections: ElectionQueue;
+  readonly timeouts: Timeouts;
   readonly pages: PageCache;
   readonly budget: ByteBudget;
   /** Runs the work of key indexes that nobody waits for. */

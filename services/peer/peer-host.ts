@@ -43,7 +43,6 @@ import { PeerBeats } from "./carried.ts";
 import { CopyProgress } from "./copy-progress.ts";
 import { PeerDamage } from "./damage.ts";
 import { isComplete, readinessOf, type Readiness } from "./readiness.ts";
-import { PeerTimeouts } from "./timeouts.ts";
 import { peerDelays } from "./ticks.ts";
 import { offlineNack } from "./offline.ts";
 
@@ -72,7 +71,6 @@ export class PeerHost {
   readonly #beats: PeerBeats;
   readonly #damage: PeerDamage;
   readonly #copy: CopyProgress;
-  readonly #timeouts: PeerTimeouts;
   readonly #changes = new MemberChanges(() => this.#gate.leader);
   #kv: KvLeader | null = null;
   #gate: Gate = closedGate;
@@ -101,7 +99,6 @@ export class PeerHost {
     this.#nextKvReq = options.firstReq + kvReqs;
     this.#objects = new PeerObjects(ensemble, storage, outbox, clock, options.background);
     this.#isRecovering = options.isRecovered === true;
-    this.#timeouts = new PeerTimeouts({ clock, settings: options.settings, writeMs: () => outbox.writeMs });
     this.#copy = new CopyProgress(this.label, clock, options.log);
     this.#damage = new PeerDamage({
       ...{ label: this.label, clock, objects: this.#objects, log: options.log, metrics: options.metrics },
@@ -181,7 +178,7 @@ export class PeerHost {
 
   /** The settings, with the timeouts that apply to this peer now. */
   get timeouts(): Settings {
-    return this.#timeouts.current();
+    return this.#options.timeouts.current();
   }
 
   /** The successor a leader would name; empty when there is nobody else. */
@@ -307,7 +304,7 @@ export class PeerHost {
         // Not within the chart's own step.
         notifyRemoved: () => this.#clock.defer(() => options.removed()),
       },
-      delays: peerDelays(this.#clock, options.elections, () => this.timeouts),
+      delays: peerDelays(this.#clock, options.elections, this.#options.timeouts),
     });
     return makeChart(machine, {
       id: `peer:${this.label}`,
@@ -357,7 +354,7 @@ export class PeerHost {
     this.#kv?.changeViews(dataViews(fact, leadership.committedSeq));
     if (this.#kv === null) this.#previousEpoch = fact.epoch;
     else this.#beats.lead(snapshot.context);
-    this.#timeouts.observe(snapshot.context, this.#gate.replicating && !this.#gate.exchanging);
+    this.#options.timeouts.observe(snapshot.context, this.#gate.replicating && !this.#gate.exchanging);
     this.#damage.fetchAsLeader();
     if (!this.#noteReadiness() && !hasMoved(before, this.#gate)) return;
     this.#options.elections.moved(this.#beats, this.#gate.state, this.#gate.serving);
@@ -421,8 +418,8 @@ export class PeerHost {
     if (req >= firstReq + kvReqs) this.#kv?.reply(from, req, epoch, body);
     else if (req >= firstReq + exchangeReqs) this.#exchange.reply(from, req, epoch, body);
     else {
-      const sent = this.#gate.state === "probe" ? this.#sentAt.find((round) => round.req === req) : undefined;
-      if (sent?.ask.type === "probe") this.#timeouts.probeAnswered(clock.now() - sent.at.now);
+      const sent = this.#gate.serving ? undefined : this.#sentAt.find((round) => round.req === req);
+      if (sent !== undefined) this.#options.timeouts.replied(clock.now() - sent.at.now);
       this.#send({ type: "reply", from, req, epoch, body, at: clock.now() });
     }
   }
@@ -444,13 +441,15 @@ export class PeerHost {
       lease: this.#lease,
       objects: this.#objects,
       modifiers: this.#options.modifiers,
-      settings: () => this.timeouts,
+      settings: () => this.#options.settings(),
+      timeouts: () => this.timeouts,
       maxReplyBytes: () => this.#options.maxReplyBytes(),
       nextReq: () => {
         metrics.quorumRounds += 1;
         return this.#nextKvReq++;
       },
       whenDurable: (callback) => this.#whenDurable(callback),
+      guard: (run) => this.#guard(run),
       collecting: () => outbox.number,
       higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
       leaseLost: () => this.#send({ type: "leaseLost", epoch }),

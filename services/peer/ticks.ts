@@ -5,8 +5,9 @@
 import { electionDelayMs } from "#machines/peer/context";
 import type { PeerContext } from "#machines/peer/types";
 import type { Clock } from "#machines/protocol/ports";
-import { drainTimeoutMs, type Settings } from "#machines/protocol/settings";
+import { drainTimeoutMs } from "#machines/protocol/settings";
 import type { ElectionQueue } from "./election-queue.ts";
+import type { Timeouts } from "./timeouts.ts";
 
 /** A timer may fire a moment early, and its tick must not come again at once. */
 const leastShare = 1 / 4;
@@ -19,24 +20,21 @@ export function pauseUntilTick(nowMs: number, tickMs: number): number {
 
 type DelayArgs = { readonly context: PeerContext };
 
-/**
- * The delays of a peer's chart that depend on its node.
- * @param timeouts gives the settings with the timeouts that apply now (timeouts.ts).
- */
+/** The delays of a peer's chart that depend on its node. */
 export function peerDelays(
   clock: Clock,
   elections: ElectionQueue,
-  timeouts: () => Settings,
+  timeouts: Timeouts,
 ): Record<string, (args: DelayArgs) => number> {
   return {
     probeDelay: ({ context }) => elections.probeDelayMs(context.settings.probeDelayMs),
     tick: ({ context: { settings } }) =>
       pauseUntilTick(clock.now(), settings.tickMs) + (elections.isCrowded ? settings.tickMs : 0),
-    quorumTimeout: () => timeouts().quorumTimeoutMs,
-    electionTimeout: ({ context }) => electionDelayMs({ ...context, settings: timeouts() }),
-    prefollowTimeout: () => timeouts().prefollowTimeoutMs,
-    followerTimeout: () => timeouts().followerTimeoutMs,
-    drainTimeout: () => drainTimeoutMs(timeouts()),
-    changeTimeout: () => timeouts().changeTimeoutMs,
+    quorumTimeout: () => timeouts.current().quorumTimeoutMs,
+    electionTimeout: ({ context }) => electionDelayMs(context) + timeouts.candidacyDelayMs(context),
+    prefollowTimeout: () => timeouts.current().prefollowTimeoutMs,
+    followerTimeout: () => timeouts.current().followerTimeoutMs,
+    drainTimeout: () => drainTimeoutMs(timeouts.current()),
+    changeTimeout: () => timeouts.current().changeTimeoutMs,
   };
 }

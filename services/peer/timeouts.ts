@@ -3,6 +3,7 @@
  * progress, so no rule of safety depends on this file. Leases are never extended. See docs/SETTINGS.md, "Slow disks and networks".
  */
 import type { PeerContext } from "#machines/peer/types";
+import { membersOf } from "#machines/protocol/fact";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 
@@ -10,7 +11,13 @@ import type { Settings } from "#machines/protocol/settings";
 const writesPerRound = 4;
 /** The configured timeouts cover this much disk time in a round. */
 const coveredDiskMs = 200;
+/** The length of one member's turn to stand for election, as a share of the extension. */
+const turnShare = 0.5;
 const firstBackoffMs = 250;
+/** A follower drops its backoff when its leader has lasted this many times as long. */
+const stableBackoffs = 4;
+/** A leader that waits longer for its quorum delays no election, because its followers have their own timeouts. */
+const busyLeaderMs = 3000;
 const maxExtensionMs = 30_000;
 
 /** How much longer a node waits whose durable writes take `writeMs`. */
@@ -27,8 +34,6 @@ export function extendTimeouts(settings: Settings, extensionMs: number): Setting
     prefollowTimeoutMs: settings.prefollowTimeoutMs + extensionMs,
     followerTimeoutMs: settings.followerTimeoutMs + extensionMs,
     exchangeTimeoutMs: settings.exchangeTimeoutMs + extensionMs,
-    // Candidates collide if they stand within one write of each other.
-    electionJitterMs: settings.electionJitterMs + extensionMs / 2,
     // A new member starts, promises and accepts the proposal, each with a round trip.
     changeTimeoutMs: settings.changeTimeoutMs + 3 * extensionMs,
   };
@@ -39,27 +44,38 @@ export interface PeerTimeoutPorts {
   settings(): Settings;
   /** The expected duration of a durable write on this node. */
   writeMs(): number;
+  /** Whether this peer leads, and replies to it may wait behind the requests of clients. */
+  isBusyLeader(): boolean;
 }
+
+export type Timeouts = Pick<PeerTimeouts, "current" | "candidacyDelayMs" | "observe" | "replied">;
 
 export class PeerTimeouts {
   readonly #ports: PeerTimeoutPorts;
-  #cached: { readonly configured: Settings; readonly extensionMs: number; readonly extended: Settings } | null = null;
   #backoffMs = 0;
   #promisedEpoch: number | null = null;
   /** The time at which this peer promised its epoch; null once the epoch's first commit has succeeded. */
   #electingSinceMs: number | null = null;
+  /** Since when this peer has followed a leader that it has copied; else null. */
+  #inSyncSinceMs: number | null = null;
 
   constructor(ports: PeerTimeoutPorts) {
     this.#ports = ports;
   }
 
-  /** The configured settings, with the timeouts that apply now. A leader calls this for each request, so the result is cached. */
+  /** The configured settings, with the timeouts that apply now. */
   current(): Settings {
-    const configured = this.#ports.settings();
-    const extensionMs = this.#extensionMs();
-    if (this.#cached?.configured !== configured || this.#cached.extensionMs !== extensionMs)
-      this.#cached = { configured, extensionMs, extended: extendTimeouts(configured, extensionMs) };
-    return this.#cached.extended;
+    return extendTimeouts(this.#ports.settings(), this.#extensionMs());
+  }
+
+  /**
+   * How much longer than its random jitter this peer waits before it stands for election. Candidates collide if they stand within a write of
+   * each other, which on slow disks is longer than the jitter. So the members take turns, in an order that changes with each epoch.
+   */
+  candidacyDelayMs({ self, promised, fact }: PeerContext): number {
+    const members = membersOf(fact.views);
+    const turn = (Math.max(0, members.indexOf(self)) + promised.epoch) % Math.max(1, members.length);
+    return Math.ceil(turn * turnShare * this.#extensionMs());
   }
 
   /**
@@ -74,21 +90,30 @@ export class PeerTimeouts {
     }
     const isCommitted = fact.epoch === promised.epoch && (fact.leader !== self || leadership.committedSeq > 0);
     if (isCommitted && this.#electingSinceMs !== null) this.#elected(this.#ports.clock.now() - this.#electingSinceMs);
-    // A follower's timeout decides how fast a lost leader is replaced, so it must not stay extended.
-    if (isInSync) this.#backoffMs = 0;
+    if (!isInSync) this.#expireBackoff();
+    this.#inSyncSinceMs = isInSync ? (this.#inSyncSinceMs ?? this.#ports.clock.now()) : null;
   }
 
-  /** A probe that times out begins no epoch. Only its late reply shows that the timeout is too short. */
-  probeAnswered(roundTripMs: number): void {
-    if (roundTripMs > this.current().quorumTimeoutMs) this.#backOff();
+  /** A reply to a round of an election has arrived. If it is late, it shows at once how long the timeouts must be. */
+  replied(roundTripMs: number): void {
+    if (roundTripMs > this.current().quorumTimeoutMs)
+      this.#backoffMs = Math.min(maxExtensionMs, Math.max(this.#backoffMs, Math.ceil(roundTripMs)));
   }
 
   #extensionMs(): number {
-    return Math.max(this.#backoffMs, diskExtensionMs(this.#ports.writeMs()));
+    this.#expireBackoff();
+    const { writeMs, isBusyLeader } = this.#ports;
+    return this.#backoffMs + diskExtensionMs(writeMs()) + (isBusyLeader() ? busyLeaderMs : 0);
+  }
+
+  /** A follower's timeouts decide how fast a lost leader is replaced, so they do not stay extended under a leader that lasts. */
+  #expireBackoff(): void {
+    if (this.#backoffMs === 0 || this.#inSyncSinceMs === null) return;
+    if (this.#ports.clock.now() - this.#inSyncSinceMs > stableBackoffs * this.#backoffMs) this.#backoffMs = 0;
   }
 
   #backOff(): void {
-    this.#backoffMs = Math.min(maxExtensionMs, Math.max(firstBackoffMs, 2 * this.#extensionMs()));
+    this.#backoffMs = Math.min(maxExtensionMs, Math.max(firstBackoffMs, 2 * this.#backoffMs));
   }
 
   /** A quick election shows that the earlier ones failed for another reason. After a slow one, later rounds need a margin too. */

@@ -207,9 +207,11 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         crashed: (error) => void crashes.push(error),
       });
       liveness.open();
-      const host = new PeerHost({
+      const host: PeerHost = new PeerHost({
+        // The plan advances time by the chart's own delays. test/scenarios/slow-disks.test.ts covers their extension.
+        timeouts: { current: () => host.context.settings, candidacyDelayMs: () => 0, observe() {}, replied() {} },
         pages: new PageCache(),
-        budget: new ByteBudget(),
+        budget: new ByteBudget(clock),
         ensemble: "demo",
         self: "a",
         members,
@@ -340,7 +342,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
 
     observe() {
       if (peer.crashes.length > 0) throw peer.crashes[0];
-      const { state, epoch, leader, trusted } = peer.host.status();
+      const { state, epoch, leader, trusted } = peer.host.gate;
       const sent = peer.sent.splice(0);
       const facts = peer.storage.isHeld ? undefined : peer.inner.record(label);
       // Once it has stopped it does not matter whom it followed.

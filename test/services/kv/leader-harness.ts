@@ -60,7 +60,9 @@ export class LeaderHarness {
     this.objects = new PeerObjects("demo", this.storage, outbox, this.clock);
     this.leader = new KvLeader({
       pages: new PageCache(),
-      budget: new ByteBudget(),
+      guard: (run) => run(),
+      timeouts: () => this.settings,
+      budget: new ByteBudget(this.clock),
       previousEpoch: leaderEpoch - 1,
       self: "a",
       epoch: leaderEpoch,

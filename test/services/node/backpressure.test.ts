@@ -1,6 +1,7 @@
 /** Large values are limited by bytes at the client and at the leader, so that heartbeats never wait behind many of them. */
 import { expect, it } from "vitest";
 import type { Message } from "#machines/protocol/messages";
+import { startRing } from "../ring/ring-cluster.ts";
 import { TestCluster } from "./cluster.ts";
 
 const value = new Uint8Array(500_000);
@@ -64,4 +65,36 @@ it("writes that wait for the budget are sent to the next leader when theirs step
   await cluster.clock.advance(5);
   await cluster.result(cluster.client("ops").admin.stepDown("demo"));
   expect(await cluster.result(puts)).toHaveLength(30);
+});
+
+it("reads that write their objects again after a change of leader keep to the budget", async () => {
+  const cluster = new TestCluster(["n1", "n2", "n3"]);
+  cluster.start();
+  const store = cluster.client().ensemble("demo");
+  await cluster.result(times(30, (n) => store.put(`k${n}`, value)));
+  cluster.kill((await cluster.serving()).name);
+  await cluster.serving();
+  cluster.commitMs = 20;
+  const reader = cluster.client("reader").ensemble("demo");
+  // Each object is sent to two members, one of which is down.
+  expect(await largestBurst(cluster, "put", () => times(30, (n) => reader.get(`k${n}`)))).toBeLessThan(10 * mebibyte);
+});
+
+it("a leader keeps its office while replies to it wait behind the requests of clients", async () => {
+  const cluster = await begin();
+  const leader = await cluster.serving();
+  const store = cluster.client().ensemble("demo");
+  await cluster.result(times(8, (n) => store.put(`k${n}`, value)));
+  const { epoch } = leader.node.status().peers[0]!;
+  cluster.meddle = (_from, channel) => [channel.kind === "peer" && channel.node === leader.name ? 1000 : 0];
+  await cluster.result(times(8, (n) => store.put(`k${n}`, value)));
+  expect(leader.node.status().peers[0]).toMatchObject({ epoch, serving: true });
+});
+
+it("a client sends large values to the ring in parts", async () => {
+  const cluster = await startRing(["n1", "n2", "n3"]);
+  const ring = cluster.client().ring("bucket");
+  expect(await largestBurst(cluster, "ringRequest", () => times(12, (n) => ring.put(`k${n}`, value)))).toBeLessThan(
+    2 * mebibyte,
+  );
 });

@@ -10,6 +10,7 @@ import { Liveness } from "#services/liveness/beats";
 import type { Outbox } from "#services/runtime/outbox";
 import { ElectionQueue } from "#services/peer/election-queue";
 import { PeerHost } from "#services/peer/peer-host";
+import { PeerTimeouts } from "#services/peer/timeouts";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeBus, FakeStorage, objectOf, quietOutbox } from "../core/fakes.ts";
@@ -53,8 +54,14 @@ class HostHarness {
       crashed: (error) => void this.crashes.push(error),
     });
     this.host = new PeerHost({
+      timeouts: new PeerTimeouts({
+        clock: this.clock,
+        settings: () => this.settings,
+        writeMs: () => 0,
+        isBusyLeader: () => false,
+      }),
       pages: new PageCache(),
-      budget: new ByteBudget(),
+      budget: new ByteBudget(this.clock),
       modifiers: new Map(),
       uses: () => true,
       elections: new ElectionQueue(this.clock, { below: () => 0 }),
