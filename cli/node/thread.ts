@@ -104,6 +104,8 @@ class ThreadNode implements QuorateNode {
   remove = (node: string, options?: CallOptions) => this.#ask("remove", [node], options);
   createEnsemble: QuorateNode["createEnsemble"] = (...[ensemble, config, options]) =>
     this.#ask("createEnsemble", [ensemble, config], options);
+  ensureEnsemble: QuorateNode["ensureEnsemble"] = (...[ensemble, config, options]) =>
+    this.#ask("ensureEnsemble", [ensemble, config], options);
   deleteEnsemble = (ensemble: string, options?: CallOptions) => this.#ask("deleteEnsemble", [ensemble], options);
   updateMembers: QuorateNode["updateMembers"] = (...[ensemble, changes, options]) =>
     this.#ask("updateMembers", [ensemble, changes], options);

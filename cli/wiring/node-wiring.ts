@@ -100,6 +100,7 @@ function closingBus(node: QuorateNode, bus: Bus, unwatch: () => void): QuorateNo
     join: (other, options) => node.join(other, options),
     remove: (other, options) => node.remove(other, options),
     createEnsemble: (ensemble, config, options) => node.createEnsemble(ensemble, config, options),
+    ensureEnsemble: (ensemble, config, options) => node.ensureEnsemble(ensemble, config, options),
     deleteEnsemble: (ensemble, options) => node.deleteEnsemble(ensemble, options),
     updateMembers: (ensemble, changes, options) => node.updateMembers(ensemble, changes, options),
     whenJoined: (options) => node.whenJoined(options),

@@ -27,7 +27,7 @@ const transient: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   ...(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"] as const),
 ]);
 
-/** See `QuorateNode.ensureEnsemble`. */
+/** See `AdminClient.ensureEnsemble`. */
 export async function ensureEnsemble(
   ports: EnsurePorts,
   ensemble: EnsembleName,

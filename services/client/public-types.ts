@@ -148,6 +148,8 @@ export interface QuorateNode {
   remove(node: NodeName, options?: CallOptions): Promise<void>;
   /** @throws QuorateError NOT_ENABLED, ENSEMBLE_EXISTS, NOT_IN_CLUSTER, INVALID_ARGUMENT, UNAVAILABLE, UNKNOWN_OUTCOME. */
   createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
+  /** Creates the ensemble unless it exists, and resolves when it serves: see `AdminClient.ensureEnsemble`. */
+  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
   /** Its name is not used again. @throws QuorateError NOT_ENABLED, NO_SUCH_ENSEMBLE, INVALID_ARGUMENT, UNAVAILABLE, UNKNOWN_OUTCOME. */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   /**

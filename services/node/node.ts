@@ -269,6 +269,10 @@ class Node implements RunningNode {
     return this.#calls.createEnsemble(ensemble, config, options);
   }
 
+  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
+    return this.#calls.ensureEnsemble(ensemble, config, options);
+  }
+
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {
     return this.#calls.deleteEnsemble(ensemble, options);
   }
