@@ -33,6 +33,8 @@ export interface AccessPorts {
   manager(): Pick<Manager, "access" | "state"> | undefined;
   /** Resolves when the manager has merged a linearizable read of the cluster state. */
   readRules(): Promise<unknown>;
+  /** The node has begun to serve clients. */
+  confirmed(): void;
 }
 
 const reading: ReadonlySet<ClientRequest["op"]> = new Set(["get", "holders", "list", "watch"]);
@@ -157,6 +159,7 @@ export class AccessControl {
   #confirm(): void {
     this.#isCurrent = true;
     this.#endReading();
+    this.#ports.confirmed();
   }
 
   #endReading(): void {

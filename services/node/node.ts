@@ -135,6 +135,7 @@ class Node implements RunningNode {
       isFixed: (ensemble) => this.#isFixed(ensemble),
       isStopped: () => this.#stopping !== null,
       refusal: () => this.#finalError,
+      awaitsRules: () => this.#awaitsRules(),
       storeFailure: () => this.#storeFailure,
     });
     this.#root = new RootClient({
@@ -154,7 +155,11 @@ class Node implements RunningNode {
       placements: () => this.#placements(),
       waitFor: (...wait) => this.#waits.untilTimeout(...wait),
     });
-    this.#access = new AccessControl({ name, clock, settings, manager, readRules: () => this.#calls.access() });
+    this.#access = new AccessControl({
+      ...{ name, clock, settings, manager },
+      readRules: () => this.#calls.access(),
+      confirmed: () => this.#waits.check(),
+    });
     this.#ring = this.#makeRing();
     this.#router = this.#makeRouter();
     this.#supervisor = new Supervisor({
@@ -241,7 +246,18 @@ class Node implements RunningNode {
 
   #facts(membership: NodeStatus["membership"]): NodeFacts {
     const peers = [...this.#peers.hosts()];
-    return { node: this.name, connected: this.#connected, peers, membership, fixed: [...this.#wanted.keys()] };
+    return {
+      node: this.name,
+      connected: this.#connected,
+      peers,
+      membership,
+      fixed: [...this.#wanted.keys()],
+      awaitsRules: this.#awaitsRules(),
+    };
+  }
+
+  #awaitsRules(): string | null {
+    return this.#manager === undefined || this.#access.isCurrent ? null : this.#access.reason;
   }
 
   isTrusted(ensemble: EnsembleName): boolean {

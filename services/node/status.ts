@@ -9,6 +9,8 @@ export interface NodeFacts extends Pick<NodeStatus, "node" | "connected" | "memb
   readonly peers: readonly PeerFacts[];
   /** The ensembles with fixed members of which this node is one. */
   readonly fixed: readonly EnsembleName[];
+  /** Why the node serves no client although it runs; null if it does. */
+  readonly awaitsRules: string | null;
 }
 
 /** While no manager runs. */
@@ -30,6 +32,7 @@ export function problemsOf(facts: NodeFacts): string[] {
   return [
     ...(connected ? [] : [`${node} has no connection to NATS`]),
     ...(isIn || isAlone ? [] : [`${node} is in no cluster: ${waitsFor === "" ? `its state is ${state}` : waitsFor}`]),
+    ...(facts.awaitsRules === null ? [] : [facts.awaitsRules]),
     ...notRunning(facts).map((ensemble) => `${ensemble} does not run here`),
     ...peers.flatMap((peer) => problemOf(peer) ?? []),
   ];

@@ -24,6 +24,8 @@ export interface NodeWaitPorts {
   isStopped(): boolean;
   /** Why the node cannot go on. */
   refusal(): QuorateError | null;
+  /** Why the node serves no client although it runs; null if it does. */
+  awaitsRules(): string | null;
   /** Why the store is closed, if it has failed; else null. */
   storeFailure(): string | null;
 }
@@ -100,12 +102,13 @@ export class NodeWaits {
       const state = manager()?.state ?? null;
       return isFixed(ensemble) || (state !== null && ensembleNamed(state, ensemble) !== undefined);
     };
-    const isReady = (): boolean => peers.get(ensemble)?.readiness === "ready";
+    const isReady = (): boolean => peers.get(ensemble)?.readiness === "ready" && this.#ports.awaitsRules() === null;
     const cause = (): string => {
       const peer = peers.get(ensemble);
       return (
         this.#ports.storeFailure() ??
         (peer && problemOf(peer)) ??
+        this.#ports.awaitsRules() ??
         "it runs no peer here; is this node one of its members?"
       );
     };

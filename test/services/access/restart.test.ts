@@ -41,6 +41,8 @@ it.each([
   const put = ops.ensemble("demo").put("k", 1, { timeoutMs: 2000 });
   expect(await codeOf(cluster, put)).toBe(code);
   if (rules !== null) await expect(put).rejects.toThrow("has not read the access rules");
+  const { problems } = cluster.member("n3").node.status();
+  expect(problems.join().includes("has not read the access rules")).toBe(rules !== null);
   expect(await codeOf(cluster, ops.ring("b", { n: 3, w: 1, pw: 0 }).put("k", 1))).toBe(code);
   await startNodes(cluster, "n1", "n2");
   expect(await codeOf(cluster, ops.ensemble("demo").put("k", 2))).toBe("ok");
