@@ -3,7 +3,7 @@
  * docs/API.md describes it all.
  */
 import "./wiring/bundled-require.ts";
-import type { ClientOptions, QuorateClient } from "#services/client/public-types";
+import type { ClientOptions, QuorateClient, WithServers } from "#services/client/public-types";
 import { assembleClient, natsBus } from "./wiring/client-wiring.ts";
 import { checkClientOptions } from "./wiring/validate.ts";
 
@@ -58,7 +58,7 @@ export { RingError } from "#services/client/ring-error";
  * Connects a client. It reconnects by itself for as long as it is open.
  * @throws QuorateError CONFIG (an option), UNAVAILABLE (no NATS server answers).
  */
-export async function connect(options: ClientOptions): Promise<QuorateClient> {
+export async function connect(options: WithServers<ClientOptions>): Promise<QuorateClient> {
   checkClientOptions(options);
   return assembleClient(options, natsBus(options));
 }

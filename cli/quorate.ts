@@ -1,6 +1,6 @@
 /** The package's entry: runs a node in this process, or connects a client to a cluster. docs/API.md describes it all. */
 import "./wiring/bundled-require.ts";
-import type { NodeOptions, QuorateNode } from "#services/client/public-types";
+import type { NodeOptions, QuorateNode, WithServers } from "#services/client/public-types";
 import { natsBus } from "./wiring/client-wiring.ts";
 import { checkNodeOptions } from "./wiring/validate.ts";
 
@@ -60,7 +60,7 @@ export type {
  * @throws QuorateError CONFIG (an option or setting), UNAVAILABLE (no NATS server answers), LOCKED (another process uses
  * `dataDir`), CORRUPT (what the store holds does not verify and cannot be repaired).
  */
-export async function startNode(options: NodeOptions): Promise<QuorateNode> {
+export async function startNode(options: WithServers<NodeOptions>): Promise<QuorateNode> {
   checkNodeOptions(options);
   if (options.thread === true) return (await import("./node/thread.ts")).startInThread(options);
   const makeBus = natsBus(options);

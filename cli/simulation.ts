@@ -4,6 +4,7 @@
  */
 import { QuorateError } from "#machines/protocol/errors";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
+import { givenNames } from "#services/client/shared-options";
 import { faultKinds, type FaultKind } from "#simulation/nemesis";
 import { type Schedule, simulate as run, type SimulationResult } from "#simulation/run";
 import { shrink as makeSmaller } from "#simulation/shrink";
@@ -61,7 +62,7 @@ export async function shrink(
 
 function toRunOptions(options: SimulationOptions): Parameters<typeof run>[0] {
   if (typeof options !== "object" || options === null) refuse("simulate takes an object of options");
-  for (const name of Object.keys(options)) {
+  for (const name of givenNames(options)) {
     if (!optionNames.includes(name))
       refuse(`simulate has no option ${JSON.stringify(name)}; it takes ${optionNames.join(", ")}`);
   }

@@ -4,11 +4,13 @@ import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { nodeOf } from "#machines/protocol/identifiers";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/client/public-types";
 import { type Terminal, table, toJson, UsageError } from "../output.ts";
-import { nameList } from "../parse.ts";
+import { jsonObject, nameList } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 
 interface ClusterFlags extends TargetOptions {
   readonly members?: readonly string[];
+  readonly backend?: string;
+  readonly options?: Readonly<Record<string, unknown>>;
   readonly add?: readonly string[];
   readonly remove?: readonly string[];
   readonly node?: string;
@@ -91,10 +93,13 @@ const commands: readonly ClusterCommand[] = [
     does: "create an ensemble with a peer on each of the nodes",
     takes: [["ensemble", "its name, which no other ever had"]],
     shape: (command) =>
-      command.requiredOption("--members <nodes>", "nodes that hold a peer each, like n1,n2,n3", nameList),
+      command
+        .requiredOption("--members <nodes>", "nodes that hold a peer each, like n1,n2,n3", nameList)
+        .option("--backend <name>", "the kind of ensemble; kv is the only one", "kv")
+        .option("--options <json>", "a JSON object for the backend; kv ignores it", jsonObject),
     example: "quorate cluster create-ensemble accounts --members n1,n2,n3",
-    run: async (client, [ensemble = ""], { members = [], timeout }) => {
-      await client.admin.createEnsemble(ensemble, { members }, within(timeout));
+    run: async (client, [ensemble = ""], { members = [], backend = "kv", options = {}, timeout }) => {
+      await client.admin.createEnsemble(ensemble, { members, backend, options }, within(timeout));
       return done(`${ensemble} was created`);
     },
   },

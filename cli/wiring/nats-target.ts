@@ -8,6 +8,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { anyUser, isName, nodesUser } from "#machines/protocol/identifiers";
 import { redact, seedIn } from "#machines/protocol/secrets";
 import type { ConnectionOptions, NatsOptions } from "#services/client/public-types";
+import { givenNames } from "#services/client/shared-options";
 import type { NatsCredentials } from "#transport/nats-bus";
 import { credentialReader, isContents, readNamedFile, tlsFiles, tlsOptions } from "./credential-files.ts";
 import { descriptorOf, parseJson, textOf } from "./input-files.ts";
@@ -33,12 +34,22 @@ export const localServer = "nats://127.0.0.1:4222";
 const configurationKeys: readonly string[] = ["servers", "cluster", "user", "nats", "node"];
 const credentialKeys = ["user", "pass", "token", "creds", "nkey"] as const;
 const natsKeys: readonly string[] = [...credentialKeys, "tls"];
+/**
+ * These options of the NATS client change neither where nor as whom it connects. They are accepted and ignored, so that a program can pass the
+ * object of its own connection.
+ */
+const ignoredNatsKeys: readonly string[] = [
+  ...["name", "debug", "verbose", "pedantic", "noEcho", "noRandomize", "noAsyncTraces", "inboxPrefix"],
+  ...["timeout", "pingInterval", "maxPingOut", "waitOnFirstConnect", "ignoreAuthErrorAbort"],
+  ...["reconnect", "maxReconnectAttempts", "reconnectTimeWait", "reconnectDelayHandler"],
+  ...["reconnectJitter", "reconnectJitterTLS"],
+];
 
 /** @throws QuorateError CONFIG that names what is wrong, but no secret. */
 export function natsTarget(options: ConnectionOptions, env: Environment = process.env): NatsTarget {
   const file = readConfiguration(options.config, env);
   const { urls, login } = parseServers(options.servers ?? given(env, "NATS_URL") ?? file.servers ?? localServer);
-  const sources = [options.nats, login, environmentOptions(env), file.nats].map((one) => one ?? {});
+  const sources = [withoutOwnServers(options), login, environmentOptions(env), file.nats].map((one) => one ?? {});
   for (const source of sources) checkNatsOptions(source);
   // The first source that names credentials gives all of them: half of one and half of another would be nobody's.
   const named = sources.find(hasCredentials) ?? {};
@@ -52,9 +63,15 @@ export function natsTarget(options: ConnectionOptions, env: Environment = proces
       ...(creds === undefined ? {} : { creds: credentialReader("creds", creds) }),
       ...(nkey === undefined ? {} : { nkeySeed: credentialReader("nkey", nkey) }),
       // With these options, even empty ones, the NATS client refuses a server without TLS.
-      ...(tls === undefined && !urls.some((url) => url.startsWith("tls:")) ? {} : { tls: tlsOptions(tls ?? {}) }),
+      ...(tls || urls.some((url) => url.startsWith("tls:")) ? { tls: tlsOptions(tls || {}) } : {}),
     },
   };
+}
+
+/** The object of a program's own connection also names the servers. That is accepted if `servers` names the same ones. */
+function withoutOwnServers({ nats, servers }: ConnectionOptions): NatsOptions | undefined {
+  const { servers: repeated, ...rest } = (nats ?? {}) as NatsOptions & Pick<ConnectionOptions, "servers">;
+  return repeated !== undefined && String(repeated) === String(servers) ? rest : nats;
 }
 
 function hasCredentials(source: NatsOptions): boolean {
@@ -211,17 +228,18 @@ function environmentOptions(env: Environment): NatsOptions {
 
 /** @throws QuorateError CONFIG */
 function checkNatsOptions(nats: unknown): void {
-  checkKeys("nats", nats, natsKeys);
-  const { tls, ...texts } = nats as Readonly<Record<string, unknown>>;
-  const wrong = Object.entries(texts).find(([, value]) => value !== undefined && typeof value !== "string");
-  if (wrong !== undefined) refuse(`nats.${wrong[0]} takes a string`);
-  if (tls !== undefined && (typeof tls !== "object" || tls === null)) refuse("nats.tls takes an object");
+  checkKeys("nats", nats, natsKeys, ignoredNatsKeys);
+  const fields = nats as Readonly<Record<string, unknown>>;
+  const wrong = credentialKeys.find((key) => fields[key] !== undefined && typeof fields[key] !== "string");
+  if (wrong !== undefined) refuse(`nats.${wrong} takes a string`);
+  if (!["undefined", "object", "boolean"].includes(typeof fields["tls"]))
+    refuse("nats.tls takes an object, true or false");
 }
 
-function checkKeys(what: string, value: unknown, known: readonly string[]): void {
+function checkKeys(what: string, value: unknown, known: readonly string[], ignored: readonly string[] = []): void {
   if (typeof value !== "object" || value === null || Array.isArray(value))
     refuse(`${what} takes an object with ${known.join(", ")}`);
-  const unknown = Object.keys(value as object).find((key) => !known.includes(key));
+  const unknown = givenNames(value as object).find((key) => !known.includes(key) && !ignored.includes(key));
   if (unknown === undefined) return;
   // A field that is no plain word may be a secret whose name was left out.
   const shown = /^[A-Za-z_]{1,24}$/.test(unknown) ? JSON.stringify(unknown) : "such field";

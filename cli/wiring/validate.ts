@@ -4,6 +4,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import { redact, seedIn } from "#machines/protocol/secrets";
 import type { ClientOptions, EnsembleConfig, NodeOptions } from "#services/client/public-types";
+import { givenNames } from "#services/client/shared-options";
 
 const nodeKeys = [
   "name",
@@ -71,7 +72,7 @@ function shown(value: unknown): string {
 
 function checkShape(call: string, options: unknown, keys: readonly string[]): void {
   if (typeof options !== "object" || options === null) refuse(`${call} takes an object of options`);
-  for (const key of Object.keys(options)) {
+  for (const key of givenNames(options)) {
     if (!keys.includes(key)) refuse(`${call} has no option ${JSON.stringify(key)}; it takes ${keys.join(", ")}`);
   }
 }

@@ -5,6 +5,7 @@ import { maxKeyBytes } from "#machines/protocol/object";
 import { storedKey } from "#machines/protocol/stored-key";
 import { redact } from "#machines/protocol/secrets";
 import type { CallOptions } from "./public-types.ts";
+import { givenNames, ignoredByAll } from "./shared-options.ts";
 
 /** The longest version token a caller may hand in, in characters. */
 export const maxVersionLength = 64;
@@ -71,18 +72,24 @@ export function checkVersion(version: unknown): asserts version is string {
   );
 }
 
-/** @param others options that this call takes beside `timeoutMs` and `signal`. @returns how long the call may take, in milliseconds. */
+/**
+ * @param others options that this call takes beside `timeoutMs` and `signal`.
+ * @param ignored options of other calls that it accepts: a list of shared-options.ts.
+ * @returns how long the call may take, in milliseconds.
+ */
 export function checkOptions(
   options: CallOptions | undefined,
   defaultTimeoutMs: number,
   others: readonly string[] = [],
+  ignored: readonly string[] = ignoredByAll,
 ): number {
   if (options === undefined) return defaultTimeoutMs;
   if (typeof options !== "object" || options === null)
     throw invalid(`the options must be an object, not ${shown(options)}`);
   const known = ["timeoutMs", "signal", ...others];
-  for (const name of Object.keys(options))
-    if (!known.includes(name)) throw invalid(`there is no option ${shown(name)}: this call takes ${known.join(", ")}`);
+  for (const name of givenNames(options))
+    if (!known.includes(name) && !ignored.includes(name))
+      throw invalid(`there is no option ${shown(name)}: this call takes ${known.join(", ")}`);
   const { timeoutMs, signal } = options;
   if (signal !== undefined && !(signal instanceof AbortSignal))
     throw invalid("the option signal must be an AbortSignal");

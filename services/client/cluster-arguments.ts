@@ -6,18 +6,27 @@ import { maxMembers } from "#machines/protocol/quorum";
 import { isFirstEpoch, mostFirstEpoch } from "#machines/protocol/recovery";
 import type { MemberChange, NewEnsemble, UserRights } from "./public-types.ts";
 import { checkName, invalid, shown } from "./arguments.ts";
+import { givenNames } from "./shared-options.ts";
 
 /** Checks the argument of `createEnsemble`. @returns the members, and the JSON for `EnsembleInfo.options`. */
 export function checkNewEnsemble(config: NewEnsemble): { members: readonly NodeName[]; options: string } {
-  const usage = "createEnsemble takes { members, firstEpoch? }";
+  const usage = "createEnsemble takes { members, firstEpoch?, backend?, options? }";
   if (typeof config !== "object" || config === null) throw invalid(usage);
-  const { members, firstEpoch, ...others } = config;
+  const { members, firstEpoch, backend = "kv", options = {}, ...others } = config;
   checkNames("members", members);
-  const [unknown] = Object.keys(others);
+  const [unknown] = givenNames(others);
   if (unknown !== undefined) throw invalid(`${usage}, not ${shown(unknown)}`);
   if (firstEpoch !== undefined && !isFirstEpoch(firstEpoch))
     throw invalid(`firstEpoch takes a whole number from 0 to ${mostFirstEpoch}, not ${shown(firstEpoch)}`);
+  if (backend !== "kv") throw invalid(`there is no backend ${shown(backend)}: the only one is "kv"`);
+  checkBackendOptions(options);
   return { members, options: JSON.stringify({ firstEpoch }) };
+}
+
+/** The backend `kv` reads no options. They are not sent to the nodes, because nodes of b3d3653 refuse every field but `firstEpoch`. */
+function checkBackendOptions(options: unknown): void {
+  if (typeof options !== "object" || options === null || Array.isArray(options))
+    throw invalid(`options must be an object, not ${Array.isArray(options) ? "an array" : shown(options)}`);
 }
 
 function checkNames(what: string, names: unknown): asserts names is readonly NodeName[] {

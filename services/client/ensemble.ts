@@ -20,6 +20,7 @@ import { commandOf, nameOf, throwFailure } from "./command.ts";
 import type { Command } from "./command.ts";
 import type { Requests } from "./requests.ts";
 import { entryOf, ttlBytes, withOptions, writeOptions } from "./expiry.ts";
+import { ignoredByKeyWrites, ignoredByRangeReads } from "./shared-options.ts";
 import { snapshotOf } from "./snapshot.ts";
 import { encodeValue } from "./values.ts";
 import { type Warn, warnOfSurplus } from "./warnings.ts";
@@ -67,7 +68,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
   };
   const remove = async (op: Guarded["op"], key: string, version: string, options?: WriteOptions): Promise<void> => {
     const stored = checkedStoredKey(key);
-    checkOptions(options, 1, op === "delete" ? ["guard"] : []);
+    checkOptions(options, 1, op === "delete" ? ["guard"] : [], ignoredByKeyWrites);
     const command = guarded(commandOf(name, op, stored, { version }), options, warn);
     return requests.call(command, options, (response) => removed(response, command));
   };
@@ -137,10 +138,12 @@ function manyCalls<T>(
   return {
     getMany: async (keys, options) => {
       if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
+      checkOptions(options, 1, ["readRepair"], ignoredByRangeReads);
       return Promise.all(keys.map((key: string) => get(key, options)));
     },
     list: (selector, options) => listingOf<T>(ports, name, selector, options),
-    snapshot: async (options) => snapshotOf<T>(name, ports, checkOptions(options, longestCopyMs), options?.signal),
+    snapshot: async (options) =>
+      snapshotOf<T>(name, ports, checkOptions(options, longestCopyMs, [], ignoredByRangeReads), options?.signal),
     clear: async (selector, options) => {
       checkOptions(options, 1);
       if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
@@ -168,7 +171,7 @@ function manyCalls<T>(
       return new OpenWatch<T>(name, selector, options, ports);
     },
     mirror: async (selector, options) => {
-      const timeoutMs = checkOptions(options, longestCopyMs);
+      const timeoutMs = checkOptions(options, longestCopyMs, [], ignoredByRangeReads);
       return mirrorOf(new OpenWatch<T>(name, selector, {}, ports), ports, timeoutMs, options?.signal);
     },
   };
@@ -221,7 +224,7 @@ async function modify<T>(
   const usage = "modify takes a function from the present value to the new one";
   const [change, options] = inEitherOrder<(value: T | undefined) => T, WriteOptions>(given, usage);
   warnOfSurplus(ports.warn, "modify", given.slice(2), oneObject);
-  checkOptions(options, 1, writeOptions);
+  checkOptions(options, 1, writeOptions, ignoredByKeyWrites);
   const beganMs = clock.now();
   // The default timeout may change during the first read, when the client learns the nodes' setting.
   const deadlineMs = (): number => beganMs + (options?.timeoutMs ?? ports.timeoutMs);

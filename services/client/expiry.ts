@@ -3,6 +3,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { expiryIn, type Expiry, maxTtlMs, valueIn, withExpiry } from "#machines/protocol/expiry";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { checkOptions, invalid, shownNumber } from "./arguments.ts";
+import { ignoredByKeyWrites } from "./shared-options.ts";
 import type { Entry, Session, WriteOptions } from "./public-types.ts";
 import { decodeValue } from "./values.ts";
 
@@ -27,7 +28,7 @@ function checkTtl(ttlMs: unknown): number {
 /** The value with what the options say of its expiry. @throws QuorateError INVALID_ARGUMENT, LOCK_LOST */
 export function withOptions(value: Uint8Array, ensemble: EnsembleName, options: WriteOptions | undefined): Uint8Array {
   if (options?.ttlMs === undefined && options?.session === undefined) return value;
-  checkOptions(options, 1, writeOptions);
+  checkOptions(options, 1, writeOptions, ignoredByKeyWrites);
   const ttlMs = options.ttlMs === undefined ? 0 : checkTtl(options.ttlMs);
   return withExpiry({ ttlMs, ...sessionOf(options.session, ensemble) }, value);
 }

@@ -14,6 +14,7 @@ import { compareKeys, keyAfter } from "#machines/protocol/key-order";
 import type { Clock } from "#machines/protocol/ports";
 import { firstUserKey, isEscapedKey, storedKey, userKeyOf } from "#machines/protocol/stored-key";
 import { checkKey, checkOptions, invalid, shown, shownNumber } from "./arguments.ts";
+import { ignoredByRangeReads } from "./shared-options.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import type { CallOptions, Entry, Listing, ListOptions, Selector } from "./public-types.ts";
 import type { Requests } from "./requests.ts";
@@ -119,7 +120,7 @@ export function listingOf<T>(
   options: ListOptions = {},
   purpose: Pick<PageOptions, "clears"> = {},
 ): Listing<T> {
-  checkOptions(options, 1, ["limit", "reverse", "cursor", "values"]);
+  checkOptions(options, 1, ["limit", "reverse", "cursor", "values"], ignoredByRangeReads);
   const range = rangeOf(selector);
   const { limit = Infinity, reverse = false, values = true, cursor, timeoutMs, signal } = options;
   if (limit !== Infinity && !(Number.isInteger(limit) && limit >= 0))

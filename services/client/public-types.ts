@@ -30,6 +30,10 @@ export interface NewEnsemble {
   readonly members: readonly NodeName[];
   /** Versions and fencing tokens of the new ensemble are above all of this epoch. A restore sets it. Default: 0. */
   readonly firstEpoch?: number;
+  /** The kind of ensemble. The only one is `kv`, the default. */
+  readonly backend?: string;
+  /** Options for the backend. The backend `kv` has none, so they are ignored. */
+  readonly options?: Readonly<Record<string, unknown>>;
 }
 
 /** Credentials of a NATS server: a user with a password, a token, or a file. And TLS. */
@@ -65,7 +69,13 @@ export interface ConnectionOptions {
   readonly log?: Logger;
 }
 
+/** The options as `connect` and `startNode` take them: with the type of `servers` checked. */
+export type WithServers<Options> = Omit<Options, "servers"> & Pick<ConnectionOptions, "servers">;
+
 export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
+  /** As in `ConnectionOptions`. It has no type here, so that a program can both leave it out and read it without a check for `undefined`. */
+  // oxlint-disable-next-line typescript/no-explicit-any
+  readonly servers?: any;
   readonly name: NodeName;
   readonly cluster: string;
   /** Made when it does not exist; one process at a time may use it. */
@@ -161,7 +171,9 @@ export interface QuorateNode {
   /**
    * Resolves when this node serves nothing any more, with the reason: NOT_A_MEMBER (the cluster has removed it), DUPLICATE_NODE (another
    * process has its name), STALE_DATA (its data directory is an old copy), SPLIT_CLUSTER (it has made a second cluster).
+   * The result can also be used as a `Promise<void>`.
    */
+  whenRemoved<Reason extends QuorateError | void = QuorateError>(): Promise<Reason>;
   whenRemoved(): Promise<QuorateError>;
   /** Resolves when the named ensemble's peer on this node leads or follows. */
   ready(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
@@ -170,6 +182,9 @@ export interface QuorateNode {
 }
 
 export interface ClientOptions extends ConnectionOptions {
+  /** As in `ConnectionOptions`. It has no type here, so that a program can both leave it out and read it without a check for `undefined`. */
+  // oxlint-disable-next-line typescript/no-explicit-any
+  readonly servers?: any;
   readonly cluster: string;
   /** Milliseconds that a call may take unless it says otherwise; default: the nodes' setting `requestTimeoutMs`. */
   readonly timeoutMs?: number;

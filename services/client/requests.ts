@@ -27,6 +27,8 @@ import type { Observers } from "./observers.ts";
 import { type RequestAttempt, ClientOperation, type Overseer, type PublishedRequests } from "./operation.ts";
 import * as callErrors from "./call-errors.ts";
 import { writeOptions } from "./expiry.ts";
+import { isWriteOp } from "./write-ops.ts";
+import { ignoredByKeyReads, ignoredByKeyWrites } from "./shared-options.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 
 /** Requests that may be without an answer at a time; further ones wait in order. */
@@ -115,7 +117,7 @@ export class Requests {
     result: (response: ClientResponse, leader: KnownLeader) => T,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      const timeoutMs = checkOptions(options, this.#ports.timeoutMs, optionsOf[command.op]);
+      const timeoutMs = checkOptions(options, this.#ports.timeoutMs, optionsOf[command.op], ignoredBy(command.op));
       const signal = options?.signal;
       if (this.#closed) throw callErrors.closed();
       if (signal?.aborted === true) throw callErrors.cancelled(command, "not-sent");
@@ -560,6 +562,10 @@ const optionsOf: Readonly<Partial<Record<ClientOp, readonly string[]>>> = {
   delete: ["guard"],
   ...Object.fromEntries(["put", "create", "update", "guarded"].map((op) => [op, writeOptions])),
 };
+
+function ignoredBy(op: ClientOp): readonly string[] {
+  return isWriteOp(op) ? ignoredByKeyWrites : ignoredByKeyReads;
+}
 
 /** Reads that are asked again when a leader could not answer them. */
 const repeated: ReadonlySet<ClientOp> = new Set(["get", "holders", "renew", "list", "watch"]);

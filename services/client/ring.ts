@@ -8,6 +8,7 @@ import { isAtom, type RingTerm } from "#machines/protocol/ring-key";
 import type { QuorateClient, RingCallOptions, RingClient, RingOptions, VnodeAnswer } from "./public-types.ts";
 import { RingError } from "./ring-error.ts";
 import { checkKey, checkOptions, invalid, shown, shownNumber } from "./arguments.ts";
+import { givenNames, ignoredByKeyReads, ignoredByKeyWrites } from "./shared-options.ts";
 import { type RingQuestion, type RingRequestPorts, RingRequests, type RingResult } from "./ring-requests.ts";
 import { decodeValue, encodeValue } from "./values.ts";
 
@@ -89,7 +90,7 @@ const optionNames = ["n", "r", "w", "pr", "pw"];
 
 function checkShape(options: unknown): void {
   if (typeof options !== "object" || options === null) throw invalid("a ring takes an object of options");
-  for (const name of Object.keys(options))
+  for (const name of givenNames(options))
     if (!optionNames.includes(name))
       throw invalid(`a ring has no option ${shown(name)}; it takes ${optionNames.join(", ")}`);
 }
@@ -150,11 +151,11 @@ async function ask<T>(
   call: RingCallOptions | undefined,
 ): Promise<VnodeAnswer<T>[]> {
   const { requests, stamps, clock } = ports;
-  checkOptions(call, 1, [...optionNames, "resolve"]);
+  const isWrite = asked.op === "put" || asked.op === "delete";
+  checkOptions(call, 1, [...optionNames, "resolve"], isWrite ? ignoredByKeyWrites : ignoredByKeyReads);
   const beganMs = clock.now();
   const timeoutMs = (): number => call?.timeoutMs ?? ports.defaultTimeoutMs();
   const deadlineMs = (): number => beganMs + timeoutMs();
-  const isWrite = asked.op === "put" || asked.op === "delete";
   for (let attempt = 1; ; attempt += 1) {
     const question: RingQuestion = { ...asked, ...counts, stamp: isWrite ? stamps.next() : null };
     const result = await requests.ask(question, deadlineMs, call?.signal);

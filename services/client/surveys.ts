@@ -8,6 +8,7 @@ import type { Located, Membership, PeerStatus } from "#machines/protocol/message
 import type { Bus, Clock } from "#machines/protocol/ports";
 import type { CallOptions } from "./public-types.ts";
 import { checkOptions } from "./arguments.ts";
+import { ignoredByKeyReads } from "./shared-options.ts";
 import type { Deadlines } from "./deadlines.ts";
 import type { StoreFailures } from "./store-failures.ts";
 import * as callErrors from "./call-errors.ts";
@@ -77,7 +78,7 @@ export class Surveys {
    */
   async answered(what: string, ensemble: EnsembleName | null, options: CallOptions | undefined): Promise<Answers> {
     const { clock, cluster } = this.#ports;
-    const deadlineMs = clock.now() + checkOptions(options, this.#ports.timeoutMs);
+    const deadlineMs = clock.now() + checkOptions(options, this.#ports.timeoutMs, [], ignoredByKeyReads);
     for (;;) {
       if (this.#closed) throw callErrors.closed();
       if (options?.signal?.aborted === true) throw new QuorateError("CANCELLED", `${what} was cancelled`);

@@ -21,6 +21,7 @@ import {
 } from "#machines/protocol/watch";
 import { drawId } from "../identity/draw-id.ts";
 import { checkOptions, invalid } from "./arguments.ts";
+import { ignoredByRangeReads } from "./shared-options.ts";
 import { onAbort } from "./abort.ts";
 import { commandOf, throwFailure } from "./command.ts";
 import { type PageOptions, type Range, rangeOf, readPage, startOf } from "./list.ts";
@@ -109,7 +110,7 @@ export class OpenWatch<T> implements Watch<T> {
   readonly #forget: () => void;
 
   constructor(ensemble: EnsembleName, selector: Selector | undefined, options: WatchOptions, ports: ClientWatchPorts) {
-    checkOptions(options, 1, ["from", "values", "changes"]);
+    checkOptions(options, 1, ["from", "values", "changes"], ignoredByRangeReads);
     const { from = "all", values = true, changes = "latest", signal } = options;
     const isCursor = typeof from === "object" && from !== null && typeof from.cursor === "string";
     if (from !== "all" && from !== "now" && !isCursor)

@@ -21,6 +21,31 @@ function file(name: string, text: string): string {
 const target = (options: ConnectionOptions, env = {}) => natsTarget(options, env);
 const local = "nats://127.0.0.1:4222";
 
+describe("the options of a program's own NATS connection", () => {
+  it.each([
+    { name: "mine" },
+    { tls: false },
+    { tls: null },
+    { maxReconnectAttempts: -1 },
+    { port: undefined },
+    { servers: [local] },
+  ])("are accepted: %j", (more) => {
+    expect(target({ servers: local, nats: { user: "app", ...more } as never }).credentials).toEqual({ user: "app" });
+  });
+
+  it("require TLS with tls: true, and with a tls:// URL even beside tls: false", () => {
+    expect(target({ nats: { tls: true } as never }).credentials).toEqual({ tls: {} });
+    expect(target({ servers: "tls://127.0.0.1", nats: { tls: false } as never }).credentials).toEqual({ tls: {} });
+  });
+
+  it.each([{ port: 4223 }, { servers: "nats://127.0.0.1:4223" }, { authenticator: () => ({}) }, { password: "x" }])(
+    "are refused where ignoring them would change the server or the login: %j",
+    (nats) => {
+      expect(() => target({ servers: local, nats: nats as never })).toThrow(/nats has no/);
+    },
+  );
+});
+
 describe("servers", () => {
   it.each<[string | string[], string[]]>([
     ["127.0.0.1", ["nats://127.0.0.1"]],

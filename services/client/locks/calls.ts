@@ -2,6 +2,7 @@
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type LockGranted, lockPermits, otherPermits } from "#machines/protocol/lock";
 import { checkKey, checkOptions, invalid, shownNumber } from "../arguments.ts";
+import { ignoredByRangeReads } from "../shared-options.ts";
 import { isPassing } from "../call-errors.ts";
 import { inEitherOrder } from "../either-order.ts";
 import type {
@@ -141,7 +142,7 @@ async function* observe(
   locks: LockAccess,
   options: CallOptions,
 ): AsyncGenerator<Leader | undefined, void> {
-  checkOptions(options, longestMs);
+  checkOptions(options, longestMs, [], ignoredByRangeReads);
   const [client, { leaderOf }] = await Promise.all([locks.get(), loadLocks()]);
   let [last, cursor] = ["", ""];
   while (options.signal?.aborted !== true) {

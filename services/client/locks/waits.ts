@@ -4,6 +4,7 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import { onAbort } from "../abort.ts";
 import { checkOptions } from "../arguments.ts";
+import { givenNames, ignoredByAll } from "../shared-options.ts";
 import type { Locator } from "../locator.ts";
 import type { CallOptions } from "../public-types.ts";
 
@@ -92,7 +93,7 @@ export class Wait {
  */
 export function optionsIn(argument: unknown): CallOptions {
   const isPlain = Object.prototype.toString.call(argument) === "[object Object]";
-  const names = isPlain ? Object.keys(argument as object) : [];
+  const names = isPlain ? givenNames(argument as object).filter((name) => !ignoredByAll.includes(name)) : [];
   if (names.length === 0 || !names.every((name) => name === "timeoutMs" || name === "signal")) return {};
   checkOptions(argument as CallOptions, 1);
   return argument as CallOptions;

@@ -57,8 +57,8 @@ const kinds = {
       ],
       ...[{ members: [long] }, { members: ["n1", "n1"] }, { members: Array.from({ length: 31 }, (_, at) => `n${at}`) }],
       ...[-1, 1.5, 2 ** 31, "1", null, 10n].map((firstEpoch) => ({ members: ["n1"], firstEpoch })),
-      { members: ["n1"], backend: "kv" },
-      { members: ["n1"], options: { firstEpoch: 1 } },
+      { members: ["n1"], backend: "sql" },
+      { members: ["n1"], options: [] },
     ],
   },
   changes: {
