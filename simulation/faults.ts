@@ -58,6 +58,8 @@ export type Who = NodeName | FaultRole;
 export interface Scene {
   readonly id: number;
   readonly atMs: number;
+  /** These nodes get the last of the roles `other1`, `other2`, and so on. */
+  readonly last?: readonly NodeName[];
 }
 
 /** That such a frame is sent. */

@@ -191,11 +191,13 @@ export class Nemesis {
     return { [leaderRole]: this.#cluster.leader() ?? this.#random.pick(this.#cluster.nodeNames) };
   }
 
-  #cast({ id }: Scene): Cast {
+  #cast({ id, last = [] }: Scene): Cast {
     const random = streamOf(this.#seed, `scene/${id}`);
     const names = random.shuffle(this.#cluster.nodeNames);
     const leader = this.#cluster.leader() ?? random.pick(names);
-    const others = names.filter((name) => name !== leader);
+    const others = names
+      .filter((name) => name !== leader)
+      .sort((a, b) => Number(last.includes(a)) - Number(last.includes(b)));
     return { [leaderRole]: leader, ...Object.fromEntries(others.map((name, index) => [`other${index + 1}`, name])) };
   }
 

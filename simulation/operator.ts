@@ -46,6 +46,13 @@ export class SimulatedOperator {
     return isFormed();
   }
 
+  /** How the calls of one command ended. */
+  countsOf(command: string): Record<string, number> {
+    const prefix = `${command}: `;
+    const own = Object.entries(this.counts).filter(([name]) => name.startsWith(prefix));
+    return Object.fromEntries(own.map(([name, count]) => [name.slice(prefix.length), count]));
+  }
+
   /** Until there is such an ensemble. */
   #create(ensemble: EnsembleName, members: readonly NodeName[]): void {
     this.#ask(

@@ -136,7 +136,11 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
     options.fixed === true
       ? names.slice(0, options.members ?? nodes)
       : random.shuffle(names).slice(0, options.members ?? random.pick([3, 3, 3, 5]));
-  const keys = Array.from({ length: load.keys }, (_, key) => keyName(key, load));
+  // A schedule without a setup brings operations that this seed has not drawn. The judges must know their keys, and their clients must exist.
+  const given = schedule?.operations ?? [];
+  const drawnKeys = Array.from({ length: load.keys }, (_, key) => keyName(key, load));
+  const keys = [...new Set([...drawnKeys, ...given.map(({ key }) => key)])];
+  const clients = given.reduce((most, { client }) => Math.max(most, client + 1), load.clients);
   const firstMembers = names.slice(0, random.pick([3, nodes]));
   const sharers =
     options.sharers ?? (isSized(options) || (options.nemesis ?? options.fsyncMs) !== undefined ? 0 : drawSharers(seed));
@@ -146,7 +150,7 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
     nodes,
     firstMembers,
     members,
-    clients: load.clients,
+    clients,
     sharers,
     upgradedAtMs,
     keys,

@@ -43,6 +43,8 @@ export interface SimulationStats {
   /** How often a new view came to stand alone, and what the operator was told. */
   readonly viewsSettled: number;
   readonly operator: Readonly<Record<string, number>>;
+  /** How the operator's changes of members ended: `ok`, an error code, or the reason why none was asked for. */
+  readonly changes: Readonly<Record<string, number>>;
   /** How often clients got the lock, read pages of lists, and heard of changes. */
   readonly sharing: Readonly<Record<string, number>>;
   /** Keys whose history the judge gave up on: neither possible nor impossible, as far as it looked. */
@@ -275,6 +277,7 @@ function statsOf(
     disk,
     viewsSettled: cluster.ledger.viewsSettled,
     operator: nemesis.operator.counts,
+    changes: nemesis.operator.countsOf("updateMembers"),
     frames: cluster.network.rules.byKind,
   };
 }

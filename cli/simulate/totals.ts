@@ -15,6 +15,8 @@ export interface Totals {
    * they carry, and how an operator's calls ended.
    */
   readonly fired: Readonly<Record<string, Readonly<Record<string, number>>>>;
+  /** The planned faults, and what the network and the disks did, in one flat list. */
+  readonly faults: Readonly<Record<string, number>>;
 }
 
 export class Tally {
@@ -56,6 +58,7 @@ export class Tally {
       simulatedMs: Math.round(this.#simulatedMs),
       undecidedKeys: this.#undecidedKeys,
       fired: this.#fired,
+      faults: flatFaults(this.#fired),
     };
   }
 
@@ -75,6 +78,15 @@ export class Tally {
       .map(([group, counts]) => [`${group}:`, ...linesOf(counts)].join("\n"))
       .join("\n");
   }
+}
+
+function flatFaults({ fault = {}, disk = {}, frames = {} }: Totals["fired"]): Totals["faults"] {
+  const frameName = (what: string): string => (what === "falseOffline" ? "false offline" : `frames ${what}`);
+  return {
+    ...fault,
+    ...Object.fromEntries(Object.entries(disk).map(([what, count]) => [`disk ${what}`, count])),
+    ...Object.fromEntries(Object.entries(frames).map(([what, count]) => [frameName(what), count])),
+  };
 }
 
 const lineWidth = 120;
