@@ -151,7 +151,7 @@ export class NodeProcesses {
     if (plan === undefined || !isOurs()) return;
     let error = node.failure();
     const isLast = (): boolean => this.#killed.has(node) || (error !== undefined && lastErrors.has(error.code));
-    if (!isLast()) reporter.nodeEnded(node, how);
+    if (!isLast()) reporter.nodeEnded(node, how, commandFor(plan), true);
     while (!isLast()) {
       await this.#pause(name);
       if (!isOurs()) return;
@@ -161,7 +161,7 @@ export class NodeProcesses {
         error = reason instanceof QuorateError ? reason : undefined;
       }
     }
-    if (isOurs()) reporter.nodeEnded(node, error?.message ?? how, commandFor(plan));
+    if (isOurs()) reporter.nodeEnded(node, error?.message ?? how, commandFor(plan), false);
   }
 }
 

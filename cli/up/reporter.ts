@@ -7,8 +7,8 @@ export interface UpReporter {
   readonly progress: (text: string) => void;
   readonly nats: (url: string | null, pid: number | undefined, how: string) => void;
   readonly nodeReady: (node: UpNode) => void;
-  /** @param command starts it again; left out if `up` does it. */
-  readonly nodeEnded: (node: UpNode, how: string, command?: string) => void;
+  /** @param command starts it again by hand. @param restarts whether `up` starts it again itself. */
+  readonly nodeEnded: (node: UpNode, how: string, command: string, restarts: boolean) => void;
   readonly natsEnded: (how: string) => void;
   readonly inspector: (url: string) => void;
   readonly waiting: (names: readonly string[]) => void;
@@ -26,10 +26,8 @@ function plainReporter({ out, err }: Terminal): UpReporter {
     progress: (text) => err(`${text}\n`),
     nats: (url, pid, how) => line("nats", url ?? "none", ...(pid === undefined ? [] : [`pid ${pid}`]), how),
     nodeReady: ({ name, pid, dataDir }) => line(name, "ready", `pid ${pid}`, dataDir),
-    nodeEnded: ({ name }, how, command) =>
-      err(
-        `${name} ended (${how}); ${command === undefined ? "it is started again" : `start it again with: ${command}`}\n`,
-      ),
+    nodeEnded: ({ name }, how, command, restarts) =>
+      err(`${name} ended (${how}); ${restarts ? "it is started again" : `start it again with: ${command}`}\n`),
     natsEnded: (how) =>
       err(`nats-server ended (${how}); the nodes wait for it to come back, or stop and start "quorate up"\n`),
     inspector: (url) => line("inspector", url),
@@ -48,8 +46,8 @@ function jsonReporter({ out }: Terminal): UpReporter {
     progress: (message) => event("progress", { message }),
     nats: (url, pid, how) => event("nats", { url, pid, how }),
     nodeReady: ({ name, pid, dataDir }) => event("node", { name, pid, dataDir, state: "ready" }),
-    nodeEnded: ({ name, pid }, how, command) =>
-      event("node", { name, pid, state: "ended", how, ...(command !== undefined && { command }) }),
+    nodeEnded: ({ name, pid }, how, command, restarts) =>
+      event("node", { name, pid, state: "ended", how, command, restarts }),
     natsEnded: (how) => event("nats-ended", { how }),
     inspector: (url) => event("inspector", { url }),
     waiting: (names) => event("waiting", { nodes: names }),
