@@ -29,12 +29,14 @@ class BareChart {
   readonly #machine: AnyStateMachine;
   readonly #names = new Map<AnyTransitionDefinition, string>();
   readonly #ids = new Set<string>();
+  readonly #paths = new Set<string>();
   #allowed: ReadonlySet<string> = new Set();
 
   constructor(machine: AnyStateMachine) {
     this.#machine = machine.provide({}) as AnyStateMachine;
     const nodes = nodesBelow(this.#machine.root as AnyStateNode);
     for (const node of nodes) {
+      this.#paths.add(node.path.join("."));
       for (const definition of definitionsOf(node)) {
         const id = nameTransition(definition);
         this.#names.set(definition, id);
@@ -46,6 +48,10 @@ class BareChart {
 
   has(id: string): boolean {
     return this.#ids.has(id);
+  }
+
+  hasState(path: string): boolean {
+    return this.#paths.has(path);
   }
 
   /** Innermost states after the transitions, or what is wrong. */
@@ -158,6 +164,8 @@ function faultOf(record: TraceRecord, chart: BareChart, place: readonly string[]
   if (foreign !== undefined) return `the chart has no transition ${foreign}`;
   if (transitions.length === 0)
     return same(before, after) || before.length === 0 ? null : "it moved without a transition";
+  const unknown = before.find((path) => !chart.hasState(path));
+  if (unknown !== undefined) return `the chart has no state ${unknown}`;
   const found = chart.next(before, event, transitions);
   if (typeof found === "string") return found;
   return same(found, after) ? null : `the chart would be in ${found.join(", ")}, the record says ${after.join(", ")}`;

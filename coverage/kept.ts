@@ -1,8 +1,14 @@
 /** Reads a written test file back. */
 import type { KeptTest } from "./plan.ts";
 
+/** Whether a file has the form that release 5ade1a5 wrote: it brings its own harness, and imports nothing of this package. */
+export function isStandalone(text: string): boolean {
+  return text.startsWith("// @ts-nocheck: written by quorate coverage, do not edit.");
+}
+
 /** The inputs of the tests in an emitted file, for `PlanOptions.keep`. */
 export function readKept(text: string): KeptTest[] {
+  if (isStandalone(text)) return readStandalone(text);
   const quoted = /"(?:[^"\\]|\\.)*"/g;
   const textsIn = (code: string): string[] => [...code.matchAll(quoted)].map(([one]) => JSON.parse(one) as string);
   const kept = text
@@ -30,4 +36,18 @@ export function readKept(text: string): KeptTest[] {
   const isPart = ({ start, labels }: KeptTest, at: number): boolean =>
     kept.slice(at + 1).some((other) => other.start === start && labels.every((label, n) => other.labels[n] === label));
   return kept.filter((test, at) => !isPart(test, at));
+}
+
+function readStandalone(text: string): KeptTest[] {
+  return text
+    .split(/^ {2}it\(/m)
+    .slice(1)
+    .map((body) => {
+      const start = /\); \/\/ start ("(?:[^"\\]|\\.)*")$/m.exec(body)?.[1] ?? '""';
+      const steps = [...body.matchAll(/^ {4}chart\.(?:advance\(|(?:send|ignore|settle)\(("(?:[^"\\]|\\.)*"))/gm)];
+      return {
+        start: JSON.parse(start) as string,
+        labels: steps.map(([, label = '"advance"']) => JSON.parse(label) as string),
+      };
+    });
 }

@@ -228,7 +228,10 @@ function wantedAfter(before: Wanted | null, expect: Expectation): Wanted {
 // ------------------------------------------------------------------------------------------------------ chart as a SUT
 
 /** The chart itself, or a changed copy of it, as the system under test. */
-export function chartSut(model: AnyModel, chart: Chart = readChart(model.machine)): Sut {
+export function chartSut(
+  model: AnyModel,
+  chart: Chart = readChart(model.machine),
+): Sut & Required<Pick<Sut, "advance" | "observe">> {
   const stepper = new Stepper(chart, model);
   const inputs = new Inputs(chart, model);
   let world: World;

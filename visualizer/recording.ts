@@ -5,16 +5,19 @@
 import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { createInterface } from "node:readline";
+import { catalogue } from "#machines/catalogue";
 import { QuorateError } from "#machines/protocol/errors";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { isChartList } from "./application-frames.ts";
+import { chartDefinition } from "./chart/definition.ts";
 import { LiveState } from "./live-state.ts";
+import { releasedCharts } from "./released-charts/releases.ts";
 import { type Definitions, type Delta, type HelloFrame, type SnapshotFrame, streamVersion } from "./stream.ts";
 
 export interface Recording {
   readonly live: LiveState;
   readonly cluster: string;
-  /** The charts as they were when it was recorded; null for one of the simulator: they are those of this version. */
+  /** The charts as they were when it was recorded; null if they are those of this version. */
   readonly definitions: Definitions | null;
 }
 
@@ -76,10 +79,39 @@ function isViolation(one: unknown): one is RecordedViolation {
   return typeof judge === "string" && typeof what === "string" && typeof atMs === "number";
 }
 
+/** Release 5ade1a5 saved a drawing beside each chart. It is left out, since drawings are made when a page asks for them. */
+function chartsIn({ machines }: Definitions): Definitions["machines"] {
+  const charts: unknown = Array.isArray(machines)
+    ? machines.map((one: Partial<Definitions["machines"][number]> | null) => ({
+        name: one?.name,
+        definition: one?.definition,
+      }))
+    : null;
+  if (!isChartList(charts)) throw new Error("a chart is malformed");
+  return charts as Definitions["machines"];
+}
+
+/** The states and transitions that a recording names, by machine. */
+type NamedParts = ReadonlyMap<string, ReadonlySet<string>>;
+
+/** Returns the charts of the newest release that has all the named parts, or null if that is this version or none. */
+async function earlierCharts(named: NamedParts): Promise<Definitions | null> {
+  const hasAll = (charts: Definitions["machines"]): boolean =>
+    charts.every(({ name, definition: { states, transitions } }) => {
+      const parts = new Set([...states.map(({ path }) => path), ...transitions.map(({ id }) => id)]);
+      return [...(named.get(name) ?? [])].every((part) => parts.has(part));
+    });
+  if (hasAll(Object.entries(catalogue).map(([name, machine]) => ({ name, definition: chartDefinition(machine) }))))
+    return null;
+  const found = (await releasedCharts()).find(({ machines }) => hasAll(machines));
+  return found === undefined ? null : { type: "definitions", machines: found.machines };
+}
+
 class RecordingReader {
   readonly #live: LiveState;
   readonly #violations: RecordedViolation[];
   readonly #time = new CommonTime();
+  readonly #named = new Map<string, Set<string>>();
   #kind: "unknown" | "records" | "frames" = "unknown";
   #hello: HelloFrame | null = null;
   #definitions: Definitions | null = null;
@@ -98,13 +130,13 @@ class RecordingReader {
     return this.#record(value as TraceRecord);
   }
 
-  end(path: string): Recording {
+  async end(path: string): Promise<Recording> {
     if (this.#kind === "unknown") throw new QuorateError("CONFIG", `${path} is empty: nothing was recorded`);
     for (const violation of this.#violations) this.#violation(violation);
     return {
       live: this.#live,
       cluster: this.#hello?.cluster ?? "recording",
-      definitions: this.#definitions,
+      definitions: this.#definitions ?? (await earlierCharts(this.#named)),
     };
   }
 
@@ -116,8 +148,7 @@ class RecordingReader {
         this.#hello = frame;
         return;
       case "definitions":
-        if (!isChartList(frame.machines)) throw new Error("a chart is malformed");
-        this.#definitions = frame;
+        this.#definitions = { ...frame, machines: chartsIn(frame) };
         return;
       case "snapshot":
         this.#live.retention.begin(frame.base);
@@ -130,6 +161,9 @@ class RecordingReader {
   }
 
   #record(record: TraceRecord): void {
+    const named = this.#named.get(record.machine) ?? new Set();
+    this.#named.set(record.machine, named);
+    for (const part of [...record.after, ...record.transitions]) named.add(part);
     const sinceStartMs = this.#time.of(record);
     if (this.#startTime === 0) this.#startTime = record.at;
     while ((this.#violations[0]?.atMs ?? Infinity) < sinceStartMs) this.#violation(this.#violations.shift()!);

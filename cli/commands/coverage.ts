@@ -30,6 +30,8 @@ import { chartDefinition } from "#visualizer/chart/definition";
 import { chartSvg } from "#visualizer/chart/svg";
 import { loadModel, type LoadedModel } from "../coverage/load.ts";
 import { reachOf, searchModel } from "../coverage/search.ts";
+import { coversChart } from "../coverage/standalone-file.ts";
+import { isStandalone } from "#coverage/kept";
 import { runWritten } from "../coverage/written.ts";
 import type { RecordingOptions } from "../coverage/recording.ts";
 import { type Terminal, toJson, UsageError } from "../output.ts";
@@ -268,7 +270,9 @@ async function planAndReport(target: string, options: CoverageFlags, terminal: T
   let written: Report["written"] = null;
   if (path !== null) {
     const text = testFile(plan, loaded, path, target, options, search === null ? "" : reachOf(search, plan));
-    const stale = writeOrCheck(path, old, text, options, terminal);
+    const isKept =
+      options.check === true && old !== null && isStandalone(old) && coversChart(old, loaded.model, options.criterion);
+    const stale = isKept ? [] : writeOrCheck(path, old, text, options, terminal);
     faults.push(...stale);
     if (stale.length === 0) {
       // The tests load the same file: what it listens on must be free again.

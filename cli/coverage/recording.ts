@@ -4,12 +4,13 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { AnyStateMachine } from "xstate";
-import { checkConformance, CoverageRecorder } from "#coverage/coverage";
+import { checkConformance, type ConformanceReport, CoverageRecorder } from "#coverage/coverage";
 import { seenHtml, seenText } from "#coverage/seen";
 import { catalogue } from "#machines/catalogue";
 import { emptyCells } from "#machines/cells";
 import { QuorateError } from "#machines/protocol/errors";
 import type { TraceRecord } from "#machines/protocol/trace";
+import { releasedCharts, skeletonOf } from "#visualizer/released-charts/releases";
 import { addEarlier, type MergeOptions, reportMerged, writeCounts } from "./merge.ts";
 import { makeLog } from "../wiring/log.ts";
 import { makeId, systemClock, systemRandom } from "../wiring/system-ports.ts";
@@ -31,14 +32,13 @@ const renewEveryMs = 1000;
 export async function reportRecordings(options: RecordingOptions, terminal: Terminal): Promise<void> {
   const records = (options.recording ?? []).map(readRecording);
   if (options.live !== undefined) records.push(await watch(options, options.live, terminal));
-  const recorder = new CoverageRecorder(machines);
+  const { release, charts, checks } = await checkAgainstOwnRelease(records);
+  if (release !== null) terminal.err(`recorded by release ${release}: this report is about its statecharts\n`);
+  const recorder = new CoverageRecorder(charts);
   addEarlier(recorder, options.counts);
-  const checks = records.map((list) => {
-    for (const record of list) recorder.add(record);
-    return checkConformance(list, machines);
-  });
+  for (const list of records) for (const record of list) recorder.add(record);
   writeCounts(recorder, options.counts);
-  const found = recorder.coverage(emptyCells);
+  const found = recorder.coverage(release === null ? emptyCells : {});
   const faults = checks.flatMap(({ faults: list }) => list);
   const steps = checks.reduce((sum, check) => sum + check.steps, 0);
   const gaps = checks.reduce((sum, check) => sum + check.gaps, 0);
@@ -54,6 +54,32 @@ export async function reportRecordings(options: RecordingOptions, terminal: Term
       `${faults.length} recorded steps are none of the charts'; the first: ${node} ${actor} #${n} ${event}: ${first.what}`,
     );
   }
+}
+
+interface CheckedRecordings {
+  /** Null for this version. */
+  readonly release: string | null;
+  readonly charts: typeof machines;
+  readonly checks: readonly ConformanceReport[];
+}
+
+/** Takes the newest charts that explain every step. If none do, the faults are those against this version. @throws UsageError */
+async function checkAgainstOwnRelease(recordings: readonly TraceRecord[][]): Promise<CheckedRecordings> {
+  const check = (release: string | null, charts: typeof machines): CheckedRecordings => ({
+    ...{ release, charts },
+    checks: recordings.map((records) => checkConformance(records, charts)),
+  });
+  const conforms = ({ checks }: CheckedRecordings): boolean => checks.every(({ faults }) => faults.length === 0);
+  const current = check(null, machines);
+  if (conforms(current)) return current;
+  const earlier = (await releasedCharts()).map(({ release, machines: list }) =>
+    check(release, Object.fromEntries(list.map(({ name, definition }) => [name, skeletonOf(definition)]))),
+  );
+  const found = earlier.find(conforms);
+  if (found !== undefined) return found;
+  if (recordings.every((_, at) => [current, ...earlier].some(({ checks }) => checks[at]?.faults.length === 0)))
+    throw new UsageError("these recordings are of releases with different statecharts: report on each release alone");
+  return current;
 }
 
 /** What Quorate's own machines went through, also those that nobody ran. */
