@@ -1,7 +1,8 @@
 /**
- * Nodes of two builds work together, and so do their clients. The other build is in a directory of its own:
- * `QUORATE_OTHER_BUILD=DIR npx vitest run test/acceptance/upgrade.test.ts`. Without it, this one takes its place.
+ * Nodes of two builds work together, and so do their clients. `npm run test:upgrade` builds the last release, and names it in
+ * `QUORATE_OTHER_BUILD`. Without that variable both builds are this one, so the test only checks a rolling restart.
  */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterEach, expect, test } from "vitest";
@@ -12,7 +13,38 @@ import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
 
-const directory = process.env["QUORATE_OTHER_BUILD"] ?? fileURLToPath(new URL("../..", import.meta.url));
+const root = fileURLToPath(new URL("../..", import.meta.url));
+const directory = process.env["QUORATE_OTHER_BUILD"] ?? root;
+
+function pathsOf(checkout: string) {
+  const { bin, exports } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"));
+  return { command: join(checkout, bin.quorate), entry: join(checkout, exports["."].default) };
+}
+
+/** Clients of both builds compete for one lock, add to one counter, and see each other's writes in a mirror and a list. */
+async function share(clients: readonly QuorateClient[], ensemble: string) {
+  const call = { timeoutMs: 60_000 };
+  const stores = clients.map((client) => client.ensemble<number>(ensemble));
+  const mirrors = await Promise.all(stores.map((store) => store.mirror({ prefix: "shared/" }, call)));
+  let turns = 0;
+  return async () => {
+    await Promise.all(
+      stores.map((store) =>
+        store.lock("turn", call, async (guard) => {
+          const before = (await store.get("shared/turns", call))?.value ?? 0;
+          await store.put("shared/turns", before + 1, { ...call, guard, ttlMs: 600_000 });
+          await store.counter("turns").add(1, call);
+        }),
+      ),
+    );
+    turns += stores.length;
+    for (const [at, store] of stores.entries()) {
+      expect(await store.counter("turns").get(call)).toBe(turns);
+      expect(await store.list({ prefix: "shared/" }, call).toArray()).toMatchObject([{ value: turns }]);
+      await expect.poll(() => mirrors[at]?.get("shared/turns")?.value, { timeout: call.timeoutMs }).toBe(turns);
+    }
+  };
+}
 
 let cluster: ProcessCluster | undefined;
 let otherClient: QuorateClient | undefined;
@@ -34,15 +66,15 @@ function own<T extends object>(ensemble: T, client: number): T {
   });
 }
 
-test.skipIf(findNatsServer() === undefined)(
+// A run that asks for another build must not pass by being skipped.
+test.skipIf(findNatsServer() === undefined && directory === root)(
   "nodes of another build are replaced one at a time by those of this one, and back, under load",
   async () => {
-    const otherBuild = join(directory, "dist/cli/main.js");
-    const thisBuild = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
+    const [otherBuild, thisBuild] = [pathsOf(directory).command, pathsOf(root).command];
     const running = (cluster = await ProcessCluster.form(["n1", "n2", "n3"], otherBuild));
     await (await running.client(60_000)).admin.createEnsemble(running.ensemble, { members: running.nodes });
     await running.allInPlace();
-    const { connect } = (await import(pathToFileURL(join(directory, "dist/cli/quorate.js")).href)) as {
+    const { connect } = (await import(pathToFileURL(pathsOf(directory).entry).href)) as {
       connect: (options: object) => Promise<QuorateClient>;
     };
     otherClient = await connect({ cluster: running.name, servers: running.url, timeoutMs: 5000 });
@@ -52,18 +84,23 @@ test.skipIf(findNatsServer() === undefined)(
       const load = new Load({ history, ensemble, processes: 2, keys: 6, timeoutMs: 5000, pauseMs: 5 });
       return { history, ensemble, load };
     });
-    for (const build of [thisBuild, otherBuild]) {
+    const takeTurns = await share(clients, running.ensemble);
+    for (const build of directory === root ? [thisBuild] : [thisBuild, otherBuild, thisBuild]) {
       running.build = build;
       for (const node of running.nodes) {
         await running.kill(node, "SIGTERM");
         running.startNode(node);
         await running.allInPlace();
+        await takeTurns();
         for (const { load } of work) {
           await load.moreWrites(20);
           load.nextKeys();
         }
       }
     }
+    // Clients of the other build keep working when the cluster uses all features of this one.
+    await clients[0]?.admin.finalize({ timeoutMs: 60_000 });
+    await takeTurns();
     for (const { history, ensemble, load } of work) {
       await load.stop();
       for (const key of history.perKey().keys()) await history.readBack(ensemble, key);

@@ -26,9 +26,17 @@ export function factsOf(release: string): { versions: Record<string, string>; to
 
 /** A directory that is removed when the test ends. */
 export function scratch(): string {
-  const root = mkdtempSync(join(tmpdir(), "quorate-release-"));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  return root;
+  const dir = mkdtempSync(join(tmpdir(), "quorate-release-"));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  return dir;
+}
+
+export const root = join(import.meta.dirname, "../..");
+const { installInto } = await import(join(import.meta.dirname, "public-api/project.mjs"));
+
+/** A user's project with the built package installed. */
+export function installed(): { dir: string; entries: string[]; command: string } {
+  return installInto(scratch(), root);
 }
 
 export function copyOf(release: string): string {

@@ -1,0 +1,113 @@
+/** The recordings, schedules and generated tests that each release has written: see test/fixtures/releases/README.md. */
+import { execFile } from "node:child_process";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
+import { describe, expect, it } from "vitest";
+import { readKept } from "#coverage/coverage";
+import { catalogue } from "#machines/catalogue";
+import { chartDefinition } from "#visualizer/chart/definition";
+import { readRecording } from "#visualizer/recording";
+import { fixtures, installed, offline, scratch } from "./fixtures.ts";
+
+function unpacked(release: string, name: string): string {
+  const path = join(scratch(), name);
+  writeFileSync(path, gunzipSync(readFileSync(join(fixtures, "files", release, `${name}.gz`))));
+  return path;
+}
+
+const linesOf = (text: string) =>
+  text
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+
+/** A user's project with the generated tests of a release. `check` runs `coverage --check`, which also runs those tests. */
+function projectOf(release: string) {
+  const { dir, command } = installed();
+  cpSync(join(fixtures, "files", release), dir, { recursive: true });
+  const charts = readFileSync(join(fixtures, "charts.mjs"), "utf8");
+  return (exported: string, [before, after] = ["", ""]) => {
+    writeFileSync(join(dir, "charts.mjs"), charts.replace(before, after));
+    const args = ["coverage", `charts.mjs#${exported}`, "--out", `of-${exported}`, "--runner", "node:test", "--check"];
+    return new Promise<{ code: unknown; err: string }>((resolve) => {
+      execFile(process.execPath, [command, ...args], { cwd: dir }, (error, _out, err) =>
+        resolve({ code: error?.code ?? 0, err }),
+      );
+    });
+  };
+}
+
+describe.each(readdirSync(join(fixtures, "files")))("release %s", (release) => {
+  it.each(["simulator.ndjson", "page.ndjson"])(
+    "the inspector opens %s with charts that have its transitions",
+    async (name) => {
+      const { live, definitions } = await readRecording(unpacked(release, name));
+      const records = linesOf(readFileSync(unpacked(release, "simulator.ndjson"), "utf8"));
+      expect([...live.retention.all()].flatMap(({ entries }) => entries).length).toBeGreaterThanOrEqual(records.length);
+      const peer =
+        definitions?.machines.find((one) => one.name === "peer")?.definition ?? chartDefinition(catalogue["peer"]!);
+      const taken = records.filter(({ machine }) => machine === "peer").flatMap(({ transitions }) => transitions);
+      expect(peer.transitions.map(({ id }) => id)).toEqual(expect.arrayContaining(taken));
+    },
+  );
+
+  it("coverage --recording checks every step, and finds one that was altered", async () => {
+    const path = unpacked(release, "simulator.ndjson");
+    const records = linesOf(readFileSync(path, "utf8"));
+    const steps = records.filter(({ kind, machine }) => kind === "step" && machine in catalogue);
+    const { code, out } = await offline("coverage", "--recording", path, "--json");
+    expect([code, JSON.parse(out).conformance]).toEqual([0, { steps: steps.length, gaps: 0, faults: [] }]);
+    steps.at(-1).after = ["nowhere"];
+    writeFileSync(path, JSON.stringify(records));
+    expect(await offline("coverage", "--recording", path)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining("none of the charts'"),
+    });
+  });
+
+  it("the simulator runs the schedule, and reports every field that the releases did", async () => {
+    const path = unpacked(release, "schedule.json");
+    const flags = "--seed 17 --nodes 3 --minutes 0.05 --no-shrink --json".split(" ");
+    const [run, totals] = linesOf((await offline("simulate", ...flags, "--schedule", path)).out);
+    expect(run.violations).toEqual([]);
+    expect(totals.operations).toBeGreaterThan(100);
+    expect(run.stats.changes).toBeTypeOf("object");
+    expect(totals.faults).toMatchObject({
+      ...run.stats.faults,
+      "frames lost": run.stats.network.lost,
+      "false offline": run.stats.network.falseOffline,
+    });
+  });
+
+  it.each(["model", "door"])("coverage --check accepts the tests of the unchanged %s", async (exported) => {
+    expect(await projectOf(release)(exported)).toEqual({ code: 0, err: "" });
+  });
+});
+
+describe("a standalone test file of 5ade1a5", () => {
+  it.each([
+    ["a new transition", "open: { after", 'open: { on: { slam: "shut" }, after', "is stale"],
+    ["a renamed payload", "weak:", "gentle:", "is stale"],
+    ["another delay", "500:", "400:", "does not pass"],
+  ])("fails --check after %s", async (_change, before, after, message) => {
+    expect(await projectOf("5ade1a5")("model", [before, after])).toEqual({
+      code: 1,
+      err: expect.stringContaining(message),
+    });
+  });
+
+  it("gives its tests to readKept", () => {
+    const text = readFileSync(join(fixtures, "files/5ade1a5/of-model/door.coverage.test.mjs"), "utf8");
+    const labels = readKept(text).flatMap((test) => test.labels);
+    expect(labels).toEqual(expect.arrayContaining(["push:strong", "advance", "locksmith=bad"]));
+  });
+});
+
+it("coverage --recording refuses to add up recordings of different statecharts", async () => {
+  const paths = ["5ade1a5", "b3d3653"].map((release) => unpacked(release, "simulator.ndjson"));
+  expect(await offline("coverage", "--recording", ...paths)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining("each release alone"),
+  });
+});

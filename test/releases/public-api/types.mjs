@@ -1,0 +1,109 @@
+/**
+ * The declarations of a package as paths. A path begins at an export, and each step leads into its type:
+ * `.name` a member, `(0)` a parameter, `()` a result, `<0>` a type argument, `[]` an element, `=x` a literal or a primitive type.
+ */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { API, SignatureKind, SymbolFlags, TypeFlags } from "typescript/unstable/sync";
+
+const primitive = TypeFlags.String | TypeFlags.Number | TypeFlags.BigInt | TypeFlags.Null | TypeFlags.Void;
+/** Types that the package does not export are listed down to this many steps. */
+const maxSteps = 5;
+
+/** Calls `use` with `list()`, which gives all paths, and `has(path)`. */
+export function withTypes({ dir, entries }, use) {
+  const [file, config] = [join(dir, "entries.ts"), join(dir, "tsconfig.json")];
+  const source = entries.map((entry, at) => `import * as entry${at} from "${entry}";\n`).join("");
+  writeFileSync(file, source);
+  const api = new API({ cwd: dir });
+  try {
+    const { checker } = api.updateSnapshot({ openProjects: [config] }).getProject(config);
+    const roots = new Map();
+    for (const entry of entries) {
+      const module = checker.getSymbolAtPosition(file, source.indexOf(`"${entry}"`) + 1);
+      for (const exported of module === undefined ? [] : checker.getExportsOfModule(module)) {
+        const symbol = exported.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+        const name = `${entry} ${exported.name}`;
+        if (symbol.flags & SymbolFlags.Type) roots.set(`type ${name}`, checker.getDeclaredTypeOfSymbol(symbol));
+        if (symbol.flags & SymbolFlags.Value) roots.set(`value ${name}`, checker.getTypeOfSymbol(symbol));
+      }
+    }
+    return use(pathsOf(roots, stepper(checker)));
+  } finally {
+    api.close();
+  }
+}
+
+function pathsOf(roots, stepsOf) {
+  const exported = new Set([...roots].filter(([name]) => name.startsWith("type ")).map(([, type]) => nameOf(type)));
+  exported.delete(undefined);
+  const below = (path, type, above) => {
+    const isListedElsewhere = above.length > 0 && exported.has(nameOf(type));
+    if (type === undefined || isListedElsewhere || above.includes(type) || above.length === maxSteps) return [path];
+    const paths = stepsOf(type, exported).flatMap(([step, next]) => below(`${path} ${step}`, next, [...above, type]));
+    return paths.length === 0 ? [path] : paths;
+  };
+  // A path is followed through exported types too, so it stays valid when one of its types gets a name or an export.
+  const leads = (type, [step, ...rest]) => {
+    if (step === undefined) return true;
+    if (type === undefined) return false;
+    // A type may become wider: `any` has every step, and `string` has every string literal.
+    const matches = (one) => one === step || (one === "=string" && step.startsWith('="'));
+    return (
+      (type.flags & TypeFlags.Any && !type.isErrorType()) ||
+      stepsOf(type).some(([one, next]) => matches(one) && leads(next, rest))
+    );
+  };
+  const firstNames = new Map([...roots].toReversed().map(([name, type]) => [type, name]));
+  return {
+    // What several entries export is listed in full under the first of them.
+    list: () => [...roots].flatMap(([name, type]) => (firstNames.get(type) === name ? below(name, type, []) : [name])),
+    has: (path) => {
+      const words = path.split(" ");
+      const root = roots.get(words.splice(0, 3).join(" "));
+      return root !== undefined && leads(root, words);
+    },
+  };
+}
+
+const nameOf = (type) => type?.getAliasSymbol() ?? type?.getSymbol();
+const isOwn = (symbol) => !symbol.declarations.some(({ path }) => /\/node_modules\/(?!quorate\/)/.test(path));
+
+/** Returns a function from a type to its steps, each with the type that it leads to. Alternatives whose name is in `omitted` are left out. */
+function stepper(checker) {
+  const known = new Map();
+  const stepsOf = (type, omitted) => {
+    if (type.isUnionType() || type.isIntersectionType())
+      return type.getTypes().flatMap((one) => (omitted?.has(nameOf(one)) ? [] : stepsOf(one, omitted)));
+    if (!known.has(type)) known.set(type, ownSteps(type));
+    return known.get(type);
+  };
+  const ownSteps = (type) => {
+    if (type.isLiteralType() || type.flags & primitive)
+      return [[`=${checker.typeToString(type).replaceAll(" ", "_")}`]];
+    if (type.isTypeParameter())
+      return [checker.getConstraintOfTypeParameter(type) ?? []].flat().flatMap((bound) => stepsOf(bound));
+    if (!type.isObjectType()) return [];
+    const typeArguments = () => (type.isTypeReference() ? checker.getTypeArguments(type) : []);
+    if (checker.isArrayType(type) || checker.isTupleType(type))
+      return typeArguments().map((element) => ["[]", element]);
+    const symbol = type.getSymbol();
+    // A mapped type such as Partial<T> is declared by TypeScript, but its members are ours.
+    if (symbol !== undefined && symbol.name !== "__type" && !isOwn(symbol))
+      return typeArguments().map((argument, at) => [`<${at}>`, argument]);
+    const members = checker.getPropertiesOfType(type).filter((member) => isOwn(member) && !member.name.includes("#"));
+    const signatures = [SignatureKind.Call, SignatureKind.Construct].flatMap((kind) =>
+      checker.getSignaturesOfType(type, kind),
+    );
+    return [
+      // The name of a member whose key is a symbol ends with a number that differs from run to run.
+      ...members.map((member) => [`.${member.name.replace(/^__(@\w+)@\d+$/, "$1")}`, checker.getTypeOfSymbol(member)]),
+      ...checker.getIndexInfosOfType(type).map(({ valueType }) => ["[]", valueType]),
+      ...signatures.flatMap((signature) => [
+        ...signature.getParameters().map((parameter, at) => [`(${at})`, checker.getTypeOfSymbol(parameter)]),
+        ["()", checker.getReturnTypeOfSignature(signature)],
+      ]),
+    ];
+  };
+  return stepsOf;
+}
