@@ -107,7 +107,13 @@ it("an exported type has a name of its own", () => {
 
 it("replaced words do not occur", () => {
   const words = Object.keys(replaced).map((word) => `\\b${word}`);
-  const places = [".", ":!test/gates/words.test.ts", ":!CHANGELOG.md", ":!package-lock.json"];
+  // What earlier releases have written keeps their words.
+  const released = [
+    ":!visualizer/released-charts/*.json",
+    ":!test/fixtures/releases/files",
+    ":!test/fixtures/releases/public-api.txt",
+  ];
+  const places = [".", ":!test/gates/words.test.ts", ":!CHANGELOG.md", ":!package-lock.json", ...released];
   const { stdout } = spawnSync("git", ["grep", "-nP", words.join("|"), "--", ...places], {
     cwd: root,
     encoding: "utf8",
