@@ -10,6 +10,14 @@ const files = ["node:fs", "node:fs/promises"];
 
 /** @type {readonly { path: RegExp, name: string, layers: readonly string[], packages: readonly string[] | "any", up?: false }[]} */
 export const layerTable = [
+  // One module loads msgpackr, in the build that an application's extensions do not reach.
+  {
+    name: "machines/protocol",
+    path: /^machines\/protocol\/msgpack(\.ts|r-no-eval\.d\.ts)$/,
+    layers: [],
+    packages: ["msgpackr"],
+    up: false,
+  },
   { name: "machines/protocol", path: /^machines\/protocol\//, layers: [], packages: [], up: false },
   { name: "machines", path: /^machines\//, layers: ["#machines/protocol/"], packages: ["xstate"] },
   {
@@ -19,7 +27,6 @@ export const layerTable = [
     packages: [
       "level",
       "abstract-level",
-      "msgpackr",
       "node:crypto",
       "node:net",
       "node:readline",
@@ -41,13 +48,13 @@ export const layerTable = [
     name: "services",
     path: /^services\//,
     layers: ["#machines/"],
-    packages: ["xstate", "msgpackr", "abstract-level", "node:crypto", "node:zlib", "node:path", "node:buffer"],
+    packages: ["xstate", "abstract-level", "node:crypto", "node:zlib", "node:path", "node:buffer"],
   },
   {
     name: "transport",
     path: /^transport\//,
     layers: ["#machines/protocol/"],
-    packages: ["@nats-io/nats-core", "@nats-io/transport-node", "msgpackr", "node:buffer", "node:diagnostics_channel"],
+    packages: ["@nats-io/nats-core", "@nats-io/transport-node", "node:buffer", "node:diagnostics_channel"],
   },
   {
     name: "visualizer/page",
@@ -86,7 +93,7 @@ export const layerTable = [
     name: "simulation",
     path: /^simulation\//,
     layers: ["#machines/", "#services/", "#transport/memory-bus"],
-    packages: ["xstate", "msgpackr", "node:crypto", "node:path", "node:buffer"],
+    packages: ["xstate", "node:crypto", "node:path", "node:buffer"],
   },
   {
     name: "cli",

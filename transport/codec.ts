@@ -15,6 +15,7 @@
 import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import type { Message } from "#machines/protocol/messages";
+import type { BomString } from "#machines/protocol/msgpack";
 import type { Batch, Clock } from "#machines/protocol/ports";
 import { ownVersions } from "#machines/protocol/features";
 import { Malformed, takeExtraFields, unknownNumber } from "./fields.ts";
@@ -188,10 +189,11 @@ export function decodeFrame(bytes: Uint8Array, maxFrameBytes: number, user = "")
 type Safely<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
 function decodeSafely<T>(bytes: Uint8Array, decode: (wire: unknown) => T): Safely<T> {
-  const fault = scanFrame(bytes);
+  const bomStrings: BomString[] = [];
+  const fault = scanFrame(bytes, bomStrings);
   if (fault !== null) return { ok: false, reason: fault };
   try {
-    return { ok: true, value: decode(unpackFrame(bytes)) };
+    return { ok: true, value: decode(unpackFrame(bytes, bomStrings)) };
   } catch (error) {
     return { ok: false, reason: error instanceof Malformed ? `expected ${error.message}` : "not msgpack" };
   }

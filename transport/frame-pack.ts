@@ -1,62 +1,40 @@
 /** The MessagePack of frames: nested arrays of null, booleans, numbers, strings and bytes. */
-import { MessagePackReader } from "#machines/protocol/msgpack-reader";
-import { MessagePackWriter } from "#machines/protocol/msgpack-writer";
+import { type BomString, createPackr, localBytes, negativeZero, withSpareBoms } from "#machines/protocol/msgpack";
 
-const writer = new MessagePackWriter((bytes) => Buffer.allocUnsafeSlow(bytes));
+const packr = createPackr({ int64AsType: "number" });
 
 export function packFrame(wire: readonly unknown[]): Uint8Array {
-  writer.discard();
-  write(wire);
-  return writer.take();
+  return packr.pack(packable(wire));
 }
 
-function write(wire: unknown): void {
-  if (typeof wire === "number") writer.number(wire);
-  else if (typeof wire === "string") writer.string(wire);
-  else if (wire === null) writer.byte(0xc0);
-  else if (typeof wire === "boolean") writer.byte(wire ? 0xc3 : 0xc2);
-  else if (Array.isArray(wire)) {
-    writer.arrayHead(wire.length);
-    for (const item of wire) write(item);
-  } else if (ArrayBuffer.isView(wire)) writer.binary(wire as Uint8Array);
-  else throw new TypeError(`a frame cannot carry a value of the type ${typeof wire}`);
-}
-
-/** Byte strings come out as plain Uint8Arrays that share the frame's memory. @param bytes have passed `scanFrame`. */
-export function unpackFrame(bytes: Uint8Array): unknown {
-  return new FrameUnpacker(bytes).value();
-}
-
-class FrameUnpacker extends MessagePackReader {
-  // The getters of a typed array are slow.
-  readonly #memory = this.bytes.buffer;
-  readonly #offset = this.bytes.byteOffset;
-  #buffer: Buffer | undefined;
-
-  protected utf8(start: number, end: number): string {
-    this.#buffer ??= Buffer.from(this.#memory, this.#offset, this.bytes.length);
-    return this.#buffer.toString(undefined, start, end);
-  }
-
-  value(): unknown {
-    const type = this.byte();
-    if (type < 0x80) return type;
-    if (type >= 0xe0) return type - 0x100;
-    if (type < 0xa0) return this.#array(type & 0x0f);
-    if (type < 0xc0) return this.string(type & 0x1f);
-    if (type >= 0xc4 && type <= 0xc6) {
-      const length = this.uint(1 << (type - 0xc4));
-      return new Uint8Array(this.#memory, this.#offset + this.skip(length), length);
+/** Replaces what msgpackr would change. An array is copied only if it holds such an item. */
+function packable(items: readonly unknown[]): readonly unknown[] {
+  let copy: unknown[] | undefined;
+  for (let index = 0; index < items.length; index += 1) {
+    const item = items[index];
+    if (typeof item === "number") {
+      if (Object.is(item, -0)) (copy ??= [...items])[index] = negativeZero;
+    } else if (typeof item !== "string" && typeof item !== "boolean" && item !== null) {
+      const packed = packableObject(item);
+      if (packed !== item) (copy ??= [...items])[index] = packed;
     }
-    if (type >= 0xdc) return this.#array(this.uint(type === 0xdc ? 2 : 4));
-    if (type === 0xcf) return this.uint(4) * 2 ** 32 + this.uint(4);
-    if (type === 0xd3) return (this.uint(4) | 0) * 2 ** 32 + this.uint(4);
-    return this.scalar(type);
   }
+  return copy ?? items;
+}
 
-  #array(count: number): unknown[] {
-    const items = new Array<unknown>(count);
-    for (let index = 0; index < count; index += 1) items[index] = this.value();
-    return items;
-  }
+function packableObject(item: unknown): unknown {
+  if (Array.isArray(item)) return packable(item);
+  if (ArrayBuffer.isView(item)) return localBytes(item);
+  throw new TypeError(`a frame cannot carry a value of the type ${typeof item}`);
+}
+
+/**
+ * Byte strings come out as plain Uint8Arrays that may share the frame's memory.
+ * @param bytes have passed `scanFrame`.
+ * @param bomStrings as `scanFrame` collected them.
+ */
+export function unpackFrame(bytes: Uint8Array, bomStrings: readonly BomString[] = []): unknown {
+  if (bomStrings.length > 0) return packr.unpack(withSpareBoms(bytes, bomStrings));
+  // msgpackr returns views of the class that it is given, and the `slice` of a Buffer is no copy.
+  return packr.unpack(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
 }

@@ -1,7 +1,8 @@
 /**
  * Looks a frame over before it is decoded. HAZARDS "Bus and decoding": forty bytes of nested array headers cost an unguarded
- * decoder gigabytes. This walk allocates nothing and ends after as many steps as the frame has bytes.
+ * decoder gigabytes. This walk builds no values and ends after as many steps as the frame has bytes.
  */
+import { type BomString, losesBom } from "#machines/protocol/msgpack";
 
 /** Frames nest at most: frame, messages, message, list, entry, view list, view. */
 const maxDepth = 8;
@@ -47,8 +48,11 @@ for (const [byte, width] of lengthWidths) widthOf[byte] = width;
 /** Elements that are still to come, by depth: a walk never waits, so one is enough for all. */
 const pending = new Int32Array(maxDepth + 1);
 
-/** @returns null when the bytes are one whole msgpack value of arrays, scalars, strings and bytes; else what is wrong. */
-export function scanFrame(bytes: Uint8Array): string | null {
+/**
+ * @param bomStrings receives the strings that `unpackFrame` has to protect.
+ * @returns null when the bytes are one whole msgpack value of arrays, scalars, strings and bytes; else what is wrong.
+ */
+export function scanFrame(bytes: Uint8Array, bomStrings?: BomString[]): string | null {
   let depth = 0;
   let position = 0;
   let elements = 0;
@@ -76,7 +80,11 @@ export function scanFrame(bytes: Uint8Array): string | null {
       for (let index = 0; index < width; index += 1) length = length * 256 + (bytes[position + index] as number);
       position += width;
       if (type >= 0xdc) count = length;
-      else position += length;
+      else {
+        if (type >= 0xd9 && losesBom(bytes, position, length))
+          bomStrings?.push({ head: position - width - 1, start: position, length });
+        position += length;
+      }
     }
     if (position > bytes.length) return "cut short";
     if (count > 0) {

@@ -1,11 +1,8 @@
 /** Values as users see them, and the opaque bytes that nodes keep. docs/API.md lists the stored form of each kind of value. */
 import { QuorateError } from "#machines/protocol/errors";
 import { invalid, shown } from "./arguments.ts";
-import { readValue } from "./value-reader.ts";
-import { Unstorable, ValueWriter } from "./value-writer.ts";
-
-/** Null while it is in use: a getter or a `toJSON` of the value may encode another value. */
-let idleWriter: ValueWriter | null = null;
+import { packValue, unpackValue } from "./value-pack.ts";
+import { Unstorable, ValueWalk } from "./value-walk.ts";
 
 /** The longest path that a message shows. */
 const maxPathLength = 200;
@@ -16,15 +13,12 @@ const maxPathLength = 200;
  */
 export function encodeValue(value: unknown, maxBytes: number): Uint8Array {
   if (value === undefined) throw invalid("the value is undefined: use null for an empty value, or delete the key");
-  const writer = idleWriter ?? new ValueWriter();
-  idleWriter = null;
   let bytes: Uint8Array;
   try {
-    bytes = writer.write(value, maxBytes);
-  } catch (error) {
+    bytes = packValue(new ValueWalk(maxBytes).packable(value));
+  } catch (thrown) {
+    const error = Unstorable.at("value", thrown);
     throw error instanceof Unstorable ? refusal(error) : tooLarge(maxBytes);
-  } finally {
-    idleWriter = writer;
   }
   if (bytes.length > maxBytes) throw tooLarge(maxBytes);
   return bytes;
@@ -53,7 +47,7 @@ export function decodeValue(bytes: Uint8Array, key: string, isOwn = false): unkn
       : Buffer.from(bytes.subarray(head));
   }
   try {
-    return readValue(bytes);
+    return unpackValue(bytes);
   } catch (cause) {
     throw corrupt(key, cause instanceof Error ? cause.message : String(cause), cause);
   }

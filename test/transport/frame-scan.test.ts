@@ -1,5 +1,6 @@
 /** Source: HAZARDS "Bus and decoding": forty bytes of nested array headers cost an unguarded decoder gigabytes. */
 import fc from "fast-check";
+import { runInNewContext } from "node:vm";
 import { Packr, Unpackr } from "msgpackr";
 import { describe, expect, it } from "vitest";
 import { packFrame, unpackFrame } from "#transport/frame-pack";
@@ -55,12 +56,25 @@ describe("scanFrame", () => {
       fc.property(nested, (value) => {
         const packed = Uint8Array.from(packr.pack([value]));
         expect(scanFrame(packed)).toBeNull();
-        // Releases up to 0.1.0 use msgpackr for their frames.
         expect(unpackFrame(packed)).toStrictEqual(unpackr.unpack(packed));
         expect(unpackr.unpack(Uint8Array.from(packFrame([value])))).toStrictEqual([value]);
       }),
       { numRuns: 500 },
     );
+  });
+
+  it("finds the strings whose leading U+FEFF the decoder has to keep", () => {
+    const texts = [0, 61, 62, 253, 65_533].map((length) => `\ufeff${"x".repeat(length)}`);
+    const wire = texts.map((text) => [text, new TextEncoder().encode(text), `\ufeff${text}`]);
+    const packed = packFrame(wire);
+    const bomStrings: never[] = [];
+    expect(scanFrame(packed, bomStrings)).toBeNull();
+    expect(unpackFrame(packed, bomStrings)).toStrictEqual(wire);
+  });
+
+  it("carries -0, and bytes of another realm", () => {
+    const packed = packFrame([[-0, runInNewContext("new Uint8Array([1, 2])")]]);
+    expect(unpackFrame(packed)).toStrictEqual([[-0, new Uint8Array([1, 2])]]);
   });
 
   it("lets nothing through that cannot be read to its end", () => {

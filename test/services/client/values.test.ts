@@ -50,6 +50,15 @@ describe("values come back as they were", () => {
     ["the deepest nesting", nested(99)],
     ["negative zero", [-0]],
     ["a leading U+FEFF", { [marked]: [marked, "\ufeff"] }],
+    [
+      "U+FEFF at each size of a string's head, and bytes that look like it",
+      [61, 62, 252, 253, 65_532, 65_533].map((length) => {
+        const text = `\ufeff${"x".repeat(length)}`;
+        return new Map([[text, new Set([`\ufeff${text}`, Buffer.from(text)])]]);
+      }),
+    ],
+    ["buffers at each size of their head", [0, 255, 256, 65_535, 65_536].map((length) => Buffer.alloc(length, 7))],
+    ["empty and tiny typed arrays", [0, 1, 3, 7, 15].map((length) => new Int8Array(length))],
     ["strings whose head grows", [15, 16, 127, 128, 32_767, 32_768].map((length) => "é".repeat(length))],
     ["extreme dates", [new Date(8.64e15), new Date(-8.64e15 + 1), new Date(2 ** 32 * 1000), new Date(Number.NaN)]],
     ["the longest bigints", [2n ** 8191n - 1n, -(2n ** 8191n), 2n ** 64n, -(2n ** 63n) - 1n]],
@@ -98,6 +107,18 @@ describe("values come back as they were", () => {
     expect(roundTrip(value)).toEqual({ before: "a", now: { inner: 1 } });
   });
 
+  test("a field may have the name of a read-only property of Object.prototype", () => {
+    const value = [{ valueOf: new Map([[{ a: 1 }, new Set([{ valueOf: marked }])]]) }];
+    let result: unknown;
+    Reflect.defineProperty(Object.prototype, "valueOf", { writable: false });
+    try {
+      result = roundTrip(value);
+    } finally {
+      Reflect.defineProperty(Object.prototype, "valueOf", { writable: true });
+    }
+    expect(result).toStrictEqual(value);
+  });
+
   test("a toJSON method does not decide what is stored if the fields hold the content", () => {
     class Account {
       amount = 5;
@@ -122,7 +143,7 @@ function fail(): never {
   throw new Error("no");
 }
 
-describe("the format is that of 0.1.0, which used msgpackr", () => {
+describe("the format is that of 0.1.0", () => {
   const packr = new Packr({ useRecords: false, mapsAsObjects: true, moreTypes: true, copyBuffers: true });
 
   test("each reads what the other writes", () => {

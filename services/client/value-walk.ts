@@ -1,12 +1,12 @@
 /**
- * Writes a value in its stored format, or refuses it. Checking and writing are one pass, so a getter or proxy cannot show one thing to the
- * check and another to the encoder. docs/API.md lists the stored form of each kind of value.
+ * Copies a value into the form that msgpackr packs without loss, or refuses it. Each part is read once and only the copy is packed, so a
+ * getter or proxy cannot show one thing to the check and another to the encoder. docs/API.md lists the stored form of each kind of value.
  */
-import { MessagePackWriter } from "#machines/protocol/msgpack-writer";
+import { localBytes, negativeZero } from "#machines/protocol/msgpack";
 import { shown } from "./arguments.ts";
 import { hasSymbolField, hiddenContent } from "./hidden-content.ts";
-import { arrayBufferCode, dataViewCode, extensions, maxBigIntBytes, maxDepth, typedArrays } from "./value-format.ts";
-import { readValue } from "./value-reader.ts";
+import { arrayBufferCode, dataViewCode, maxBigIntBytes, maxDepth, typedArrays } from "./value-format.ts";
+import { PackedMap, PackedSet, PackedView } from "./value-pack.ts";
 
 /** A part of the value cannot be stored. The message follows the path of that part in a sentence. */
 export class Unstorable extends Error {
@@ -54,51 +54,45 @@ const refusedKinds = new Map([
 
 const typedArrayPrototype = Object.getPrototypeOf(Uint8Array.prototype) as object;
 
-export class ValueWriter {
-  readonly #out = new MessagePackWriter((bytes) => Buffer.allocUnsafeSlow(bytes));
-  #maxBytes = 0;
+export class ValueWalk {
+  /** The walk counts a lower bound of the packed size, so the caller checks the exact one. */
+  #bytesLeft: number;
   /** How often `toJSON` was called. */
   #conversions = 0;
 
-  /** The result may exceed `maxBytes` by its last part. @throws Unstorable, TooLarge */
-  write(value: unknown, maxBytes: number): Uint8Array {
-    this.#maxBytes = maxBytes;
-    try {
-      this.#value(value, 1);
-      return this.#out.take();
-    } catch (error) {
-      this.#out.discard();
-      throw Unstorable.at("value", error);
-    }
+  constructor(maxBytes: number) {
+    this.#bytesLeft = maxBytes;
+  }
+
+  /** @throws Unstorable, TooLarge, or what the application's code throws. */
+  packable(value: unknown): unknown {
+    return this.#value(value, 1);
   }
 
   /** Each part takes at least one byte, so this also bounds the time for a value that shares parts many times over. */
-  #need(bytes: number): void {
-    if (this.#out.length + bytes > this.#maxBytes) throw new TooLarge();
+  #spend(bytes: number): void {
+    this.#bytesLeft -= bytes;
+    if (this.#bytesLeft < 0) throw new TooLarge();
   }
 
-  #value(value: unknown, depth: number): void {
+  /** The container has spent the first byte of this part. */
+  #value(value: unknown, depth: number): unknown {
     if (depth > maxDepth) throw tooDeep();
-    const out = this.#out;
-    if (typeof value === "string") this.#string(value, "holds");
-    else if (typeof value === "number") out.number(value);
-    else if (typeof value === "boolean") out.byte(value ? 0xc3 : 0xc2);
-    else if (value === null) out.byte(0xc0);
-    else if (typeof value === "object") this.#object(value, depth);
-    else if (value === undefined) this.#marker(extensions.undefined);
-    else if (typeof value === "bigint") this.#bigInt(value);
-    else throw new Unstorable(`is a ${typeof value}, which cannot be stored: values are data`);
+    if (typeof value === "string") return this.#string(value, "holds");
+    if (typeof value === "number") return Object.is(value, -0) ? negativeZero : value;
+    if (typeof value === "boolean" || value === null || value === undefined) return value;
+    if (typeof value === "object") return this.#object(value, depth);
+    if (typeof value === "bigint") return this.#bigInt(value);
+    throw new Unstorable(`is a ${typeof value}, which cannot be stored: values are data`);
   }
 
-  #string(text: string, verb: string): void {
-    if (this.#out.shortAscii(text)) return;
-    this.#need(text.length);
+  #string(text: string, verb: string): string {
+    this.#spend(text.length);
     if (!text.isWellFormed()) throw new Unstorable(`${verb} half a surrogate pair, which UTF-8 cannot carry`);
-    this.#out.utf8(text);
+    return text;
   }
 
-  #object(value: object, depth: number): void {
-    this.#need(1);
+  #object(value: object, depth: number): unknown {
     if (Array.isArray(value)) return this.#array(value, depth);
     if (ArrayBuffer.isView(value)) return this.#view(value);
     if (Object.getPrototypeOf(value) === Object.prototype) return this.#fields(value, depth);
@@ -106,7 +100,8 @@ export class ValueWriter {
     if (kind === "Map" || kind === "Set" || kind === "Date") {
       const [field] = Object.keys(value);
       if (field !== undefined) return this.#converted(value, `the additional field ${shown(field)}`, depth);
-      if (kind === "Date") return this.#date((value as Date).getTime());
+      // eslint-disable-next-line no-restricted-globals -- a stored date, not the clock
+      if (kind === "Date") return new Date((value as Date).getTime());
       return this.#collection(value as Iterable<unknown>, kind === "Map", depth);
     }
     // The constructor of DataView throws for anything but a real ArrayBuffer.
@@ -115,40 +110,42 @@ export class ValueWriter {
     return this.#fields(value, depth);
   }
 
-  #array(items: readonly unknown[], depth: number): void {
+  #array(items: readonly unknown[], depth: number): unknown {
     const { length } = items;
-    this.#need(length);
+    if (length > this.#bytesLeft) throw new TooLarge();
     const field = namedFieldOf(items);
     if (field !== undefined) return this.#converted(items, `the additional field ${field}`, depth);
-    this.#out.arrayHead(length);
+    this.#spend(length);
+    const copy = new Array<unknown>(length);
     let index = 0;
     try {
-      for (; index < length; index += 1) this.#value(items[index], depth + 1);
+      for (; index < length; index += 1) copy[index] = this.#value(items[index], depth + 1);
     } catch (error) {
       throw Unstorable.at(`[${index}]`, error);
     }
-    return undefined;
+    return copy;
   }
 
-  #fields(object: object, depth: number): void {
+  #fields(object: object, depth: number): unknown {
     const names = Object.keys(object);
     const hidden = hiddenContent(object, names.length);
     if (hidden !== null) return this.#converted(object, hidden, depth);
-    this.#out.mapHead(names.length);
+    this.#spend(2 * names.length);
+    const copy: Record<string, unknown> = {};
     for (const name of names) {
       if (name === "__proto__") throw new Unstorable('has a field named "__proto__", which cannot be stored');
       this.#string(name, "has a field whose name holds");
       try {
-        this.#value((object as Record<string, unknown>)[name], depth + 1);
+        setField(copy, name, this.#value((object as Record<string, unknown>)[name], depth + 1));
       } catch (error) {
         throw Unstorable.at(/^[\w$]{1,60}$/.test(name) ? `.${name}` : `[${shown(name)}]`, error);
       }
     }
-    return undefined;
+    return copy;
   }
 
-  /** Writes the result of `toJSON` in place of an object that would otherwise lose content. */
-  #converted(object: object, hidden: string, depth: number): void {
+  /** Takes the result of `toJSON` in place of an object that would otherwise lose content. */
+  #converted(object: object, hidden: string, depth: number): unknown {
     const { toJSON, constructor } = object as { readonly toJSON?: unknown; readonly constructor?: unknown };
     // The method of a Date leaves out additional fields as well.
     if (typeof toJSON !== "function" || tagOf(object) === "Date") {
@@ -161,52 +158,46 @@ export class ValueWriter {
     try {
       const data: unknown = toJSON.call(object, "");
       if (data === undefined) throw new Unstorable("is undefined");
-      this.#value(data, depth + 1);
+      return this.#value(data, depth + 1);
     } catch (error) {
       throw Unstorable.at(".toJSON()", error);
     }
   }
 
-  #collection(collection: Iterable<unknown>, isMap: boolean, depth: number): void {
+  #collection(collection: Iterable<unknown>, isMap: boolean, depth: number): unknown {
     if (depth + 1 > maxDepth) throw tooDeep();
-    const out = this.#out;
-    const [start, conversions] = [out.length, this.#conversions];
+    const conversions = this.#conversions;
     const items: unknown[] = [];
-    for (const item of collection) this.#need(items.push(item));
-    this.#marker(isMap ? extensions.map : extensions.set);
-    out.arrayHead(items.length);
-    for (const [index, item] of items.entries()) {
-      if (!isMap) {
-        this.#part(item, depth + 2, () => `.values()[${index}]`);
-        continue;
-      }
-      const [key, value] = item as readonly [unknown, unknown];
-      out.arrayHead(2);
-      this.#part(key, depth + 3, () => `.keys()[${index}]`);
-      this.#part(value, depth + 3, () => (typeof key === "string" ? `.get(${shown(key)})` : `.values()[${index}]`));
+    for (const item of collection) {
+      this.#spend(isMap ? 3 : 1);
+      items.push(item);
     }
+    const copy = items.map((item, index) => {
+      if (!isMap) return this.#part(item, depth + 2, () => `.values()[${index}]`);
+      const [key, value] = item as readonly [unknown, unknown];
+      return [
+        this.#part(key, depth + 3, () => `.keys()[${index}]`),
+        this.#part(value, depth + 3, () => (typeof key === "string" ? `.get(${shown(key)})` : `.values()[${index}]`)),
+      ];
+    });
     // Two objects are distinct keys, but the strings that their `toJSON` returns may be equal.
-    if (this.#conversions !== conversions && (readValue(out.since(start)) as Set<unknown>).size < items.length)
+    if (this.#conversions !== conversions && hasDuplicates(isMap ? (copy as unknown[][]).map(([key]) => key) : copy))
       throw new Unstorable("has keys or members that toJSON makes equal, so one of them would be lost");
+    return isMap ? new PackedMap(copy) : new PackedSet(copy);
   }
 
-  #part(value: unknown, depth: number, step: () => string): void {
+  #part(value: unknown, depth: number, step: () => string): unknown {
     try {
-      this.#value(value, depth);
+      return this.#value(value, depth);
     } catch (error) {
       throw Unstorable.at(step(), error);
     }
   }
 
-  /** An extension whose one byte has no meaning. */
-  #marker(extension: number): void {
-    this.#out.head(0xd4, extension << 8, 2);
-  }
-
-  #view(view: ArrayBufferView): void {
+  #view(view: ArrayBufferView): unknown {
     if (Buffer.isBuffer(view)) {
-      this.#need(view.length);
-      return this.#out.binary(view);
+      this.#spend(view.length);
+      return localBytes(view);
     }
     // This getter names the built-in kind, also for a subclass and for another realm. It is undefined for a DataView.
     const kind = Reflect.get(typedArrayPrototype, Symbol.toStringTag, view) as string | undefined;
@@ -215,45 +206,31 @@ export class ValueWriter {
     return this.#typedArray(code, view);
   }
 
-  #typedArray(code: number, view: ArrayBufferView): void {
-    const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
-    this.#need(bytes.length);
-    this.#out.sized(0xc7, 1 + bytes.length);
-    this.#out.head(extensions.typedArray, code, 1);
-    this.#out.raw(bytes);
+  #typedArray(code: number, view: ArrayBufferView): PackedView {
+    this.#spend(view.byteLength);
+    return new PackedView(code, localBytes(view));
   }
 
-  #date(ms: number): void {
-    const out = this.#out;
-    if (Number.isNaN(ms)) return out.head(0xd4, (extensions.timestamp << 8) | 0xff, 2);
-    const rest = ((ms % 1000) + 1000) % 1000;
-    const seconds = (ms - rest) / 1000;
-    if (seconds >>> 0 !== seconds) {
-      out.head(0xc7, 12, 1);
-      out.head(extensions.timestamp, rest * 1e6, 4);
-      return out.uint64(BigInt(seconds));
-    }
-    out.head(rest === 0 ? 0xd6 : 0xd7, extensions.timestamp, 1);
-    if (rest !== 0) out.uint(rest * 4e6, 4);
-    return out.uint(seconds, 4);
+  #bigInt(value: bigint): bigint {
+    if (BigInt.asIntN(64, value) === value) return value;
+    if (BigInt.asIntN(8 * maxBigIntBytes, value) !== value)
+      throw new Unstorable(`is a whole number of more than ${maxBigIntBytes} bytes`);
+    this.#spend(value.toString(16).length >> 1);
+    return value;
   }
+}
 
-  #bigInt(value: bigint): void {
-    const out = this.#out;
-    const isSigned64 = BigInt.asIntN(64, value) === value;
-    if (isSigned64 || BigInt.asUintN(64, value) === value) {
-      out.byte(isSigned64 ? 0xd3 : 0xcf);
-      return out.uint64(value);
-    }
-    let words = 2;
-    for (; BigInt.asIntN(64 * words, value) !== value; words += 1)
-      if (8 * words >= maxBigIntBytes) throw new Unstorable(`is a whole number of more than ${maxBigIntBytes} bytes`);
-    this.#need(8 * words);
-    out.sized(0xc7, 8 * words);
-    out.byte(extensions.bigInt);
-    while (words-- > 0) out.uint64(value >> BigInt(64 * words));
-    return undefined;
+function setField(object: Record<string, unknown>, name: string, value: unknown): void {
+  try {
+    object[name] = value;
+  } catch {
+    // The application has frozen Object.prototype, and the name is one of its properties.
+    Object.defineProperty(object, name, { value, enumerable: true });
   }
+}
+
+function hasDuplicates(keys: readonly unknown[]): boolean {
+  return new Set(keys.map((key) => (key === negativeZero ? 0 : key))).size < keys.length;
 }
 
 function tooDeep(): Unstorable {

@@ -1,0 +1,111 @@
+/**
+ * The only module that imports msgpackr. It loads the self-contained build `index-no-eval`, which has its own table of extensions:
+ * an application's `addExtension` from "msgpackr" does not reach it. See docs/decisions/0027-values.md.
+ */
+import { addExtension, Packr } from "msgpackr/index-no-eval";
+
+const common = { useRecords: false, variableMapSize: true, useBigIntExtension: true, useToJSON: false };
+
+export function createPackr(options: ConstructorParameters<typeof Packr>[0]): Packr {
+  return new Packr({ ...common, ...options });
+}
+
+/** Reserves room in msgpackr's output. Its own extensions get this as their second argument, which its declarations omit. */
+type Allocate = (bytes: number) => {
+  readonly target: Uint8Array;
+  readonly targetView: DataView;
+  readonly position: number;
+};
+
+/** msgpackr requires a type of every extension. An extension that uses `Allocate` never writes it. */
+const unusedType = 0x7f;
+
+function packBytes(bytes: Uint8Array, allocate: Allocate): void {
+  const { length } = bytes;
+  const width = length < 0x100 ? 1 : length < 0x1_00_00 ? 2 : 4;
+  const { target, position } = allocate(1 + width + length);
+  target[position] = 0xc4 + (width >> 1);
+  for (let index = 0; index < width; index += 1) target[position + width - index] = length >>> (8 * index);
+  target.set(bytes, position + 1 + width);
+}
+
+/**
+ * msgpackr tries extensions by `instanceof`, the newest first, and its own for bytes almost last. Bytes are the most frequent objects in
+ * frames, so they get an extension in front of all others.
+ */
+export function addExtensions(...extensions: Parameters<typeof addExtension>[0][]): void {
+  for (const extension of extensions) addExtension(extension);
+  addExtension({ Class: Uint8Array, type: unusedType, pack: packBytes as never });
+}
+
+class NegativeZero {
+  readonly value = -0;
+}
+
+/** msgpackr writes -0 as the integer 0. It writes this stand-in as the float -0. */
+export const negativeZero: object = new NegativeZero();
+
+function packNegativeZero({ value }: NegativeZero, allocate: Allocate): void {
+  const { targetView, position } = allocate(9);
+  targetView.setUint8(position, 0xcb);
+  targetView.setFloat64(position + 1, value);
+}
+
+addExtensions({ Class: NegativeZero, type: unusedType, pack: packNegativeZero as never });
+
+/** msgpackr recognizes bytes by `instanceof`, which fails for those of another realm, such as a Buffer under Jest. */
+export function localBytes(view: ArrayBufferView): Uint8Array {
+  return view instanceof Uint8Array ? view : new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+}
+
+/** msgpackr decodes longer strings with a TextDecoder, which drops one leading U+FEFF (a byte order mark, BOM). */
+const longestIntactBytes = 64;
+const bom = [0xef, 0xbb, 0xbf];
+
+/** False where msgpackr finds no TextDecoder, or if a later version keeps the character. */
+const dropsBom = ((): boolean => {
+  const packr = createPackr({});
+  const text = "\ufeff".padEnd(longestIntactBytes, "x");
+  return packr.unpack(packr.pack(text)) !== text;
+})();
+
+/** A string that would lose its first character: the offsets of its type byte and of its text, and the text's length in bytes. */
+export interface BomString {
+  readonly head: number;
+  readonly start: number;
+  readonly length: number;
+}
+
+/** Whether msgpackr would drop the first character of the string whose text is at `start`. */
+export function losesBom(bytes: Uint8Array, start: number, length: number): boolean {
+  return (
+    length > longestIntactBytes &&
+    bytes[start] === bom[0] &&
+    bytes[start + 1] === bom[1] &&
+    bytes[start + 2] === bom[2] &&
+    dropsBom
+  );
+}
+
+/**
+ * Returns a copy in which each of these strings begins with a second BOM, for the decoder to drop. Arrays and maps count elements,
+ * not bytes, so only the heads of the strings change.
+ */
+export function withSpareBoms(bytes: Uint8Array, strings: readonly BomString[]): Uint8Array {
+  const str32HeadBytes = 5;
+  const copy = new Uint8Array(bytes.length + strings.length * (str32HeadBytes + bom.length));
+  const view = new DataView(copy.buffer);
+  let from = 0;
+  let to = 0;
+  for (const { head, start, length } of strings) {
+    copy.set(bytes.subarray(from, head), to);
+    to += head - from;
+    view.setUint8(to, 0xdb);
+    view.setUint32(to + 1, bom.length + length);
+    copy.set(bom, to + str32HeadBytes);
+    to += str32HeadBytes + bom.length;
+    from = start;
+  }
+  copy.set(bytes.subarray(from), to);
+  return copy.subarray(0, to + bytes.length - from);
+}
