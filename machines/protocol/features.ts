@@ -22,5 +22,5 @@ export const ownVersions: Versions = {
   oldest: 3,
   newest: 3,
   features: ["exact-copies", "expiry", "nul-keys", "parts", "value-log"],
-  release: "0.1.0",
+  release: "0.2.0",
 };
