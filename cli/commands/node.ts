@@ -180,7 +180,7 @@ async function startWithNats(
   }
 }
 
-/** Says so once it is in its cluster, and every ensemble of this node has a leader to follow or is led here; waits as long as that takes. */
+/** Prints the ready line once the node is in its cluster and each of its peers is ready. It waits as long as that takes. */
 async function announce(
   node: QuorateNode,
   ensembles: readonly string[],
@@ -197,6 +197,9 @@ async function announce(
     if (!signal.aborted) throw error;
     return;
   }
+  // Scripts wait for the line below before they call enable or join, so a node without a cluster prints it too.
+  if (node.status().membership.state === "disabled" && ensembles.length === 0)
+    terminal.err(`${node.name} is in no cluster and holds no data: it waits for "quorate cluster enable" or "join"\n`);
   notify({ type: "ready" });
   terminal.out(options.json === true ? `${toJson({ event: "ready", node: node.name })}\n` : `${node.name} ready\n`);
 }

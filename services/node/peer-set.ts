@@ -8,6 +8,7 @@ import type { Clock, Log, OpenReport, Random, Storage } from "#machines/protocol
 import type { Settings } from "#machines/protocol/settings";
 import type { ModifierTable } from "../kv/modifiers.ts";
 import { rootModifiers } from "./user-modifiers.ts";
+import { settingsFor } from "./value-limit.ts";
 import type { Liveness } from "../liveness/beats.ts";
 import type { PeerPlacement } from "../manager/membership.ts";
 import { PeerTimeouts } from "../peer/timeouts.ts";
@@ -238,7 +239,7 @@ export class PeerSet {
       uses: (feature) => this.#options.uses(ensemble, feature),
       maxReplyBytes: () => Math.floor(maxFrameBytes() / 2),
       modifiers: ensemble === rootEnsemble ? rootModifiers : modifiers,
-      settings,
+      settings: () => settingsFor(ensemble, settings()),
       crashed: (error) => {
         this.#hosts.delete(ensemble);
         supervisor.failed(label, error);

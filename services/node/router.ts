@@ -49,6 +49,7 @@ import type { PeerCommands } from "./peer-commands.ts";
 import type { PeerSet } from "./peer-set.ts";
 import type { Quota } from "./quota.ts";
 import { nodeTimeOf, type RequestMemories } from "./request-memory.ts";
+import { settingsFor } from "./value-limit.ts";
 import type { RingHost } from "../ring/ring-host.ts";
 import { publishAll } from "../runtime/publish.ts";
 import type { SentFrames } from "../runtime/sent-frames.ts";
@@ -356,7 +357,7 @@ export class Router {
       if (forbidden !== null) return answer(refused("FORBIDDEN", forbidden));
     }
     const fault =
-      faultOf(request, this.#ports.settings().maxValueBytes, bus.maxMessageBytes) ??
+      faultOf(request, settingsFor(request.ensemble, this.#ports.settings()).maxValueBytes, bus.maxMessageBytes) ??
       heldBack(request, bus.maxFrameBytes, (feature) => this.#ports.manager()?.uses(feature) ?? true);
     if (fault !== null) return answer(refused("INVALID_ARGUMENT", fault));
     const end = this.#ports.quota.begin(peer, asker.user, request.value);

@@ -34,7 +34,10 @@ export function readinessOf({ gate, context, hasUnfinishedCopy, isFetchingDamage
   // A new peer is trusted while it is empty, because it has acknowledged nothing (decision 0015).
   if (!gate.serving && !gate.replicating) return isMember(context.self, context.fact.views) ? "leaderless" : "copying";
   if (isFetchingDamage) return "repairing";
-  return stageOf(context.fact) === "stable" ? "ready" : "changing";
+  // A proposal changes nothing for the present members. It may wait for nodes that are gone, and be repeated for ever.
+  const stage = stageOf(context.fact);
+  const isSettled = stage === "stable" || (stage === "proposed" && isMember(context.self, context.fact.views));
+  return isSettled ? "ready" : "changing";
 }
 
 /** What a status shows as `trusted`: nothing but a leader may be missing for the peer to be ready. */

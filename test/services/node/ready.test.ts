@@ -75,3 +75,22 @@ it("no member is ready while a change of the members is under way", async () => 
   cluster.loses = () => false;
   await cluster.until(() => problems(cluster, "n1").length + problems(cluster, "n2").length === 0);
 });
+
+it("a member stays ready while a proposal waits for nodes that do not run", async () => {
+  const cluster = new TestCluster(["n1", "n2", "n3"], { members: ["n1"] });
+  cluster.start(["n1"]);
+  await cluster.serving();
+  const changes = ["n2", "n3"].map((peer) => ({ op: "add", peer }) as const);
+  cluster.member("n1").node.changeMembers("demo", changes, () => undefined);
+  await cluster.clock.advance(1000);
+  expect(problems(cluster, "n1")).toEqual([]);
+});
+
+it("a small maxValueBytes limits users' values, and not the cluster state", async () => {
+  const cluster = new TestCluster(["n1"], { ensembles: [], first: ["n1"], settings: { maxValueBytes: 100 } });
+  cluster.start();
+  const client = cluster.client();
+  await cluster.until(() => problems(cluster, "n1").length === 0);
+  await cluster.result(client.admin.ensureEnsemble("e", { members: ["n1"] }));
+  expect(await endOf(cluster, () => client.ensemble("e").put("k", "x".repeat(200)))).toBe("INVALID_ARGUMENT");
+});

@@ -1,0 +1,11 @@
+/** The size limit of values in each ensemble. */
+import { rootEnsemble } from "#machines/protocol/cluster-state";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { defaultMaxValueBytes } from "#machines/protocol/object";
+import type { Settings } from "#machines/protocol/settings";
+
+/** A small `maxValueBytes` is meant for users' values. Applied to the cluster state, it would keep nodes from joining and from being removed. */
+export function settingsFor(ensemble: EnsembleName, settings: Settings): Settings {
+  const isTooSmall = ensemble === rootEnsemble && settings.maxValueBytes < defaultMaxValueBytes;
+  return isTooSmall ? { ...settings, maxValueBytes: defaultMaxValueBytes } : settings;
+}
