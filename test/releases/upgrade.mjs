@@ -1,9 +1,7 @@
-/**
- * `npm run test:upgrade [-- COMMIT]`: runs the rolling upgrade against the last release. That release is built from the git history, once, into
- * node_modules/.cache.
- */
+/** `npm run test:upgrade [-- COMMIT]`: builds the last release from the git history in a temporary folder, and runs the rolling upgrade against it. */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const lastRelease = "b3d3653";
@@ -21,14 +19,9 @@ function commitOf(name) {
   }
 }
 
-function built(commit) {
-  const checkout = join(root, "node_modules/.cache/quorate-releases", commit);
-  const stamp = join(checkout, ".built");
-  if (existsSync(stamp)) return checkout;
+function build(commit, checkout) {
   const npm = process.env.npm_execpath;
   if (npm === undefined) throw new Error('start this script with "npm run test:upgrade"');
-  rmSync(checkout, { recursive: true, force: true });
-  mkdirSync(checkout, { recursive: true });
   run("git", ["clone", "--quiet", "--no-checkout", ".", checkout]);
   run("git", ["checkout", "--quiet", "--detach", commit], { cwd: checkout });
   for (const args of [
@@ -36,14 +29,16 @@ function built(commit) {
     ["run", "build"],
   ])
     run(process.execPath, [npm, ...args], { cwd: checkout });
-  writeFileSync(stamp, "");
-  return checkout;
 }
 
+const checkout = mkdtempSync(join(tmpdir(), "quorate-last-release-"));
 try {
-  const env = { ...process.env, QUORATE_OTHER_BUILD: built(commitOf(process.argv[2] ?? lastRelease)) };
+  build(commitOf(process.argv[2] ?? lastRelease), checkout);
+  const env = { ...process.env, QUORATE_OTHER_BUILD: checkout };
   run(process.execPath, ["test/acceptance/run.mjs", "test/acceptance/upgrade.test.ts"], { env });
 } catch (error) {
   console.error(`the upgrade test has failed: ${error.message}`);
   process.exitCode = 1;
+} finally {
+  rmSync(checkout, { recursive: true, force: true });
 }
