@@ -17,6 +17,7 @@ import type {
   Term,
 } from "../public-types.ts";
 import { type Warn, warnOfSurplus } from "../warnings.ts";
+import { CallOrder } from "./call-order.ts";
 import type { ClientLocks } from "./locks.ts";
 import type { SessionPorts } from "./session.ts";
 
@@ -170,16 +171,23 @@ function checkPermits(permits: number): number {
 function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, locks: LockAccess, warn: Warn): Semaphore {
   checkKey(name);
   let permits = checkPermits(initial);
+  const order = new CallOrder();
   return {
     acquire: async (options = {}, surplus?: unknown) => {
       refuseWork("acquire", [options, surplus], "do the work after it, and then release the permit");
       checkOptions(options, longestMs, [...lockOptions, "weight"]);
       if (options.mode !== undefined) warn("a semaphore ignores the option mode: use weight to take several permits");
       const { weight = 1, ...rest } = options;
-      if (!(Number.isInteger(weight) && weight >= 1 && weight <= permits))
+      const read = (): { permits: number; weight: number } => {
+        if (Number.isInteger(weight) && weight >= 1 && weight <= permits) return { permits, weight };
         throw invalid(`weight takes a whole number from 1 to ${permits}, not ${shownNumber(weight)}`);
-      const size = { permits, weight };
-      return (await locks.get()).acquire(ensemble, "semaphore", name, size, rest);
+      };
+      const turn = order.claim();
+      try {
+        return await (await locks.get()).acquire(ensemble, "semaphore", name, { turn, read }, rest);
+      } finally {
+        turn.end();
+      }
     },
     available: async (options) => {
       const expected = permits;
@@ -190,8 +198,13 @@ function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, lock
     },
     resize: async (next, options) => {
       checkPermits(next);
-      await (await locks.get()).resize(ensemble, name, next, options);
-      permits = next;
+      const turn = order.resize();
+      try {
+        await (await locks.get()).resize(ensemble, name, next, turn, options);
+        permits = next;
+      } finally {
+        turn.end();
+      }
     },
   };
 }

@@ -118,6 +118,12 @@ export class ClientClaim {
     return this.state;
   }
 
+  /** Resolves when it has a place in the queue, or needs none any more. */
+  async placed(): Promise<void> {
+    while (this.#error === undefined && this.state === "claiming" && !this.wasQueued)
+      await new Promise<void>((resolve) => this.#changed.add(resolve));
+  }
+
   release(): Promise<string> {
     this.#send({ type: "release" });
     this.interrupt();

@@ -23,6 +23,7 @@ import { closed, isPassing } from "../call-errors.ts";
 import { commandOf, throwFailure } from "../command.ts";
 import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "../public-types.ts";
 import { decodeValue, encodeValue } from "../values.ts";
+import type { Turn } from "./call-order.ts";
 import { type Candidacy, runCandidate } from "./candidate.ts";
 import { ClientClaim, type WantedLock } from "./claim.ts";
 import { noteLock } from "./guarded-write.ts";
@@ -33,6 +34,14 @@ const defaultSessionMs = 10_000;
 /** The pause after a session could not be opened. */
 const reopenMs = 100;
 const longestTimeoutMs = 2 ** 31 - 1;
+
+type Size = Pick<WantedLock, "permits" | "weight">;
+
+/** A semaphore's size can change, so it is read only when the claim's turn has come. */
+interface SizeInTurn {
+  readonly turn: Turn;
+  read(): Size;
+}
 
 export class ClientLocks {
   readonly sessions: Sessions;
@@ -57,7 +66,7 @@ export class ClientLocks {
     ensemble: EnsembleName,
     kind: LockKind,
     name: string,
-    size: { readonly permits: number; readonly weight: number },
+    size: Size | SizeInTurn,
     options: LockOptions,
     value: unknown = null,
   ): Promise<Term | undefined> {
@@ -65,13 +74,16 @@ export class ClientLocks {
     // Without a time of its own, a claim waits for as long as it takes. One that does not queue is a call like any other.
     const limits = { ...(ifAvailable && { timeoutMs: this.#ports.timeoutMs }), ...callOf(options) };
     const wait = new Wait(this.#ports, ensemble, name, limits);
-    const wanted: WantedLock = { key: keyOf(kind, name), ...size, waits: !ifAvailable, value: published(value) };
+    const fixed = { key: keyOf(kind, name), waits: !ifAvailable, value: published(value) };
+    if ("turn" in size) await wait.until(size.turn.ready);
     // The client's own session can expire while no leader answers. A waiter has lost nothing then, and goes on with the next one.
     for (;;) {
       wait.throwIfOver();
+      const wanted: WantedLock = { ...fixed, ...("turn" in size ? size.read() : size) };
       const session = given === undefined ? await this.#sharedSession(ensemble, wait) : checkSession(given, ensemble);
       if (session === null) continue;
       const claim = new ClientClaim(session, wanted, this.#ports);
+      if ("turn" in size) void claim.placed().then(() => size.turn.end());
       const state = await this.#claimed(claim, wait);
       // The process may have stood still since the lock was granted.
       session.endIfOver();
@@ -109,10 +121,25 @@ export class ClientLocks {
     return this.#ports.requests.call(commandOf(ensemble, "lock", keyOf("counter", name), { value }), options, countIn);
   }
 
-  async resize(ensemble: EnsembleName, name: string, permits: number, options?: CallOptions): Promise<void> {
+  async resize(
+    ensemble: EnsembleName,
+    name: string,
+    permits: number,
+    turn: Turn,
+    options?: CallOptions,
+  ): Promise<void> {
     const value = toJsonBytes({ do: "resize", permits });
     const command = commandOf(ensemble, "lock", keyOf("semaphore", name), { value });
-    return this.#ports.requests.call(command, options, (response) => {
+    const timeoutMs = checkOptions(options, this.#ports.timeoutMs);
+    const deadlineMs = this.#ports.clock.now() + timeoutMs;
+    await new Wait(this.#ports, ensemble, `the resize of ${name}`, { ...callOf(options ?? {}), timeoutMs }).until(
+      turn.ready,
+    );
+    const rest =
+      options?.timeoutMs === undefined
+        ? options
+        : { ...callOf(options), timeoutMs: Math.max(1, deadlineMs - this.#ports.clock.now()) };
+    return this.#ports.requests.call(command, rest, (response) => {
       // The arguments were checked here, so only a leader that does not know the command calls it malformed.
       if (response.code === "INVALID_ARGUMENT" && response.message.includes("malformed"))
         throw invalid(`the leader of ensemble ${ensemble} is too old to resize a semaphore: upgrade its nodes`);

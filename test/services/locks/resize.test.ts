@@ -45,3 +45,27 @@ it("with a smaller number, holders keep their permits, and waiters their places 
   await ended(cluster, held[1]!.release());
   expect((await ended(cluster, light.call, 100))?.isHeld).toBe(true);
 });
+
+it("calls of one object keep their order around its resize", async () => {
+  const cluster = await serving();
+  const semaphore = clientOf(cluster, "a").store.semaphore("gpu", 2);
+  const held = await ended(cluster, Promise.all([semaphore.acquire(), semaphore.acquire()]));
+  const before = semaphore.acquire({ timeoutMs: 8000 });
+  const resized = semaphore.resize(3);
+  const during = watched(semaphore.acquire());
+  const after = watched(resized.then(() => semaphore.acquire()));
+  expect((await ended(cluster, before))?.isHeld).toBe(true);
+  await ended(cluster, held[0]!.release());
+  expect((await ended(cluster, during.call))?.isHeld).toBe(true);
+  expect(after.isOver()).toBe(false);
+});
+
+it("a resize waits for the first claim of a client, and does not check the old number", async () => {
+  const cluster = await serving();
+  const { store } = clientOf(cluster, "a");
+  const semaphore = store.semaphore("gpu", 2);
+  const [permit] = await ended(cluster, Promise.all([semaphore.acquire(), semaphore.resize(3)]));
+  expect(permit?.isHeld).toBe(true);
+  await ended(cluster, store.semaphore("gpu", 7).resize(9));
+  expect(await ended(cluster, store.semaphore("gpu", 9).available())).toBe(8);
+});

@@ -1,0 +1,34 @@
+/**
+ * Keeps the calls of one semaphore object in order around its resizes. A claim names the number of permits, so the leader would refuse one that
+ * a resize has overtaken, or that was sent before the resize had ended. Claims do not wait for each other.
+ */
+export interface Turn {
+  /** Resolves when the call may be sent. */
+  readonly ready: Promise<unknown>;
+  /** Lets later calls go on. A claim calls it as soon as it has a place in the queue. */
+  end(): void;
+}
+
+export class CallOrder {
+  #lastResize: Promise<unknown> = Promise.resolve();
+  readonly #unplaced = new Set<Promise<void>>();
+
+  claim(): Turn {
+    let resolve: () => void;
+    const placed = new Promise<void>((given) => (resolve = given));
+    this.#unplaced.add(placed);
+    const end = (): void => {
+      this.#unplaced.delete(placed);
+      resolve();
+    };
+    return { ready: this.#lastResize, end };
+  }
+
+  resize(): Turn {
+    const earlierResize = this.#lastResize;
+    let resolve: () => void;
+    const ended = new Promise<void>((given) => (resolve = given));
+    this.#lastResize = earlierResize.then(() => ended);
+    return { ready: Promise.all([earlierResize, ...this.#unplaced]), end: () => resolve() };
+  }
+}
