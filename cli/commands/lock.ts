@@ -6,7 +6,7 @@ import type { Command } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
 import { isPassing } from "#services/client/call-errors";
 import type { EnsembleClient, Lock, Session } from "#services/client/public-types";
-import { CommandEnded, type Terminal } from "../output.ts";
+import { CommandEnded, type Terminal, UsageError } from "../output.ts";
 import { jsonOrText, wholeNumber } from "../parse.ts";
 import { exitCodeOf, revocationOf, runWhileHeld, stopSignals } from "./locked-command.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
@@ -73,7 +73,10 @@ function common(command: Command, does: string): Command {
     .argument("<name>", "of the lock, or of the election")
     .argument("<command...>", "after --: what is run, with its arguments")
     .option("--ensemble <name>", "where the lock is kept", "demo")
-    .option("--ttl <ms>", "how long it is kept for a machine that is gone", wholeNumber(3000, 86_400_000), 10_000);
+    .option("--ttl <ms>", "how long it is kept for a machine that is gone", wholeNumber(3000, 86_400_000), 10_000)
+    .hook("preAction", ({ args: [, file] }) => {
+      if (file === "") throw new UsageError("the name of the command is empty: nothing was run");
+    });
 }
 
 /** @returns the exit code. */
