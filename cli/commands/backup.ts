@@ -14,7 +14,8 @@ import {
   writeBackup,
 } from "./backup-file.ts";
 import { isStandardOutput } from "./output-file.ts";
-import { type Terminal, toJson, UsageError } from "../output.ts";
+import { checkUserEnsemble } from "./user-data.ts";
+import { describeError, type Terminal, toJson, UsageError } from "../output.ts";
 import { nameList, renaming } from "../parse.ts";
 import { type Connect, findTarget, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
 
@@ -81,17 +82,20 @@ async function backup(
   connect: Connect,
 ): Promise<void> {
   const { out, timeout: timeoutMs } = options;
+  for (const ensemble of wanted) checkUserEnsemble(ensemble);
   const { cluster } = findTarget(options, terminal.env);
   await withClient(connect, options, terminal.env, async (client) => {
     const ensembles = wanted.length > 0 ? [...new Set(wanted)] : await client.ensembles({ timeoutMs });
     // A node that has not joined yet knows no ensemble, and an empty backup would replace a good one.
     if (ensembles.length === 0 && !(await client.status({ timeoutMs })).enabled)
       throw new QuorateError("NOT_ENABLED", "no node that answered is in a cluster: no backup was written");
-    const lines = await writeBackup(out, cluster, linesOf(client, ensembles, timeoutMs));
+    const unfinished = new Set<string>();
+    const lines = await writeBackup(out, cluster, notingMarks(linesOf(client, ensembles, timeoutMs), unfinished));
     printReport(await reportTerminal(terminal, out), options, {
       file: out,
       ensembles,
       entries: lines - ensembles.length,
+      ...warnOfUnfinished(terminal, unfinished),
     });
   });
 }
@@ -108,6 +112,26 @@ async function* linesOf(
     for (const [counter, count] of Object.entries(counters)) yield { counter, count };
     for (const { key, value, expiresInMs } of entries) yield lineOf(key, encodeValue(value, Infinity), expiresInMs);
   }
+}
+
+/** Passes all lines on, and adds to `unfinished` each ensemble that has the mark of a restore. */
+async function* notingMarks(lines: AsyncIterable<BackupLine>, unfinished: Set<string>): AsyncGenerator<BackupLine> {
+  let ensemble = "";
+  for await (const line of lines) {
+    if ("ensemble" in line) ({ ensemble } = line);
+    else if ("key" in line && isMark(line)) unfinished.add(ensemble);
+    yield line;
+  }
+}
+
+/** It is no failure, since one such ensemble must not stop the backups of all others. @returns the field for the report. */
+function warnOfUnfinished(terminal: Terminal, ensembles: ReadonlySet<string>): Pick<BackupReport, "unfinished"> {
+  for (const ensemble of ensembles)
+    terminal.err(
+      `warning: the restore of ${ensemble} is not finished, so this file may have only a part of its data. ` +
+        "Finish it with quorate restore --continue, and make a new backup\n",
+    );
+  return ensembles.size === 0 ? {} : { unfinished: [...ensembles] };
 }
 
 function lineOf(key: string, bytes: Uint8Array, ttlMs: number | undefined): EntryLine {
@@ -156,14 +180,27 @@ async function restoreFrom(
     if (options.continue === true) await checkUnfinished(client, existing, file, sha256, timeoutMs);
     else if (existing[0] !== undefined) throw exists(existing[0]);
     const missing = found.filter(({ ensemble }) => !existing.includes(nameOf(ensemble)));
-    await create(client, missing, nameOf, options);
-    // Where it stands, the restore has not ended. Nothing else is written before all have it.
-    const mark = { key: unfinishedKey(sha256), value: toBase64(encodeValue(sha256, Infinity)) };
-    await Promise.all(targets.map((target) => write(client, target, mark, timeoutMs)));
-    for (const target of existing) await removeOlderMark(client, target, sha256, timeoutMs);
-    const entries = await writeAll(client, checked.lines(), nameOf, timeoutMs);
-    await Promise.all(targets.map((target) => repeat(() => client.ensemble(target).delete(mark.key), timeoutMs)));
-    printReport(terminal, options, { file, ensembles: targets, entries });
+    const unfinished = new Set(existing);
+    try {
+      for (const line of missing) {
+        await create(client, line, nameOf(line.ensemble), options);
+        unfinished.add(nameOf(line.ensemble));
+      }
+      // Where it stands, the restore has not ended. Nothing else is written before all have it.
+      const mark = { key: unfinishedKey(sha256), value: toBase64(encodeValue(sha256, Infinity)) };
+      await Promise.all(targets.map((target) => write(client, target, mark, timeoutMs)));
+      for (const target of existing) await removeOlderMark(client, target, sha256, timeoutMs);
+      const entries = await writeAll(client, checked.lines(), nameOf, timeoutMs);
+      await Promise.all(
+        targets.map(async (target) => {
+          await repeat(() => client.ensemble(target).delete(mark.key), timeoutMs);
+          unfinished.delete(target);
+        }),
+      );
+      printReport(terminal, options, { file, ensembles: targets, entries });
+    } catch (error) {
+      throw unfinished.size === 0 ? error : notFinished(error, [...unfinished]);
+    }
   });
 }
 
@@ -205,6 +242,23 @@ const olderUnfinishedKey = "quorate restore is not finished";
 /** The key of an entry that an ensemble has while a restore writes to it. No file contains its own hash, so no restored entry has this key. */
 function unfinishedKey(sha256: string): string {
   return `${olderUnfinishedKey}: ${sha256}`;
+}
+
+function isMark({ key, value }: EntryLine): boolean {
+  if (!key.startsWith(olderUnfinishedKey)) return false;
+  // The value is a hash as a string, whose encoding ends with its text.
+  const sha256 = Buffer.from(value, "base64").toString("latin1").slice(-64);
+  return /^[0-9a-f]{64}$/.test(sha256) && (key === olderUnfinishedKey || key === unfinishedKey(sha256));
+}
+
+/** The command line was accepted and data may have been written, so the code is never INVALID_ARGUMENT. */
+function notFinished(cause: unknown, ensembles: readonly string[]): QuorateError {
+  const { code, message } = describeError(cause);
+  return new QuorateError(
+    code === "INVALID_ARGUMENT" ? "CONFIG" : code,
+    `${message}. The restore of ${ensembles.join(", ")} is not finished: remove the cause, and repeat the command with --continue`,
+    { cause },
+  );
 }
 
 async function removeOlderMark(
@@ -255,16 +309,14 @@ function exists(ensemble: string): QuorateError {
 /** Versions and fencing tokens go on above all that were ever given, also since the backup: nobody elects a leader each second for years. */
 async function create(
   client: QuorateClient,
-  found: readonly EnsembleLine[],
-  nameOf: (ensemble: string) => string,
+  { members: before, epoch }: EnsembleLine,
+  name: string,
   { members, timeout: timeoutMs }: RestoreOptions,
 ): Promise<void> {
   const seconds = Math.floor((Date.now() - startOf2020) / 1000);
-  for (const { ensemble, members: before, epoch } of found) {
-    const firstEpoch = epoch < seconds ? seconds : epoch + 2 ** 20;
-    const config = { members: members ?? before, firstEpoch };
-    await client.admin.createEnsemble(nameOf(ensemble), config, { timeoutMs });
-  }
+  const firstEpoch = epoch < seconds ? seconds : epoch + 2 ** 20;
+  const config = { members: members ?? before, firstEpoch };
+  await client.admin.createEnsemble(name, config, { timeoutMs });
 }
 
 async function write(client: QuorateClient, ensemble: string, line: DataLine, timeoutMs: number): Promise<void> {
@@ -278,7 +330,12 @@ async function write(client: QuorateClient, ensemble: string, line: DataLine, ti
       // With an id it is added once, however often it is asked for.
       if (missing !== 0) await store.counter(line.counter).add(missing, { once: `restore to ${line.count}` });
     }
-  }, timeoutMs);
+  }, timeoutMs).catch((cause: unknown) => {
+    const { code, message } = describeError(cause);
+    const name = JSON.stringify("key" in line ? line.key : line.counter);
+    if (message.includes(name)) throw cause;
+    throw new QuorateError(code, `writing ${name} to ${ensemble} failed: ${message}`, { cause });
+  });
 }
 
 /** Nobody else writes here yet. So it does no harm to repeat a write whose outcome is not known. */
@@ -318,12 +375,14 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
     }
   }
   try {
-    const count = await writeBackup(options.out, directory.cluster, lines());
+    const unfinished = new Set<string>();
+    const count = await writeBackup(options.out, directory.cluster, notingMarks(lines(), unfinished));
     printReport(await reportTerminal(terminal, options.out), options, {
       file: options.out,
       ensembles,
       entries: count - ensembles.length,
       damaged,
+      ...warnOfUnfinished(terminal, unfinished),
     });
   } finally {
     await directory.close();
@@ -340,6 +399,8 @@ interface BackupReport {
   readonly ensembles: readonly string[];
   readonly entries: number;
   readonly damaged?: number;
+  /** The ensembles whose restore had not ended; absent if there are none. */
+  readonly unfinished?: readonly string[];
 }
 
 /** Where the backup itself goes to standard output, its report goes to standard error. */

@@ -7,6 +7,7 @@ import { type Terminal, table } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 import { parseValue, showText, showValue, valueJson } from "../value-text.ts";
+import { checkUserEnsemble } from "./user-data.ts";
 
 interface KvOptions extends TargetOptions {
   readonly version: string;
@@ -156,6 +157,7 @@ function addList(kv: Command, terminal: Terminal, connect: Connect): void {
     .action(async (ensemble: string, prefix: string, options: ManyOptions) =>
       withClient(connect, options, terminal.env, async (client) => {
         const { limit, reverse = false, keys, timeout } = options;
+        if (keys !== true) checkUserEnsemble(ensemble);
         const wanted = {
           reverse,
           values: keys !== true,
@@ -173,6 +175,7 @@ function addWatch(kv: Command, terminal: Terminal, connect: Connect): void {
     .addHelpText("after", "\nExample:\n  quorate kv watch demo jobs/\n")
     .action(async (ensemble: string, prefix: string, options: ManyOptions) =>
       withClient(connect, options, terminal.env, async (client) => {
+        if (options.keys !== true) checkUserEnsemble(ensemble);
         // A watch would wait for ever for a cluster with a wrong name.
         await client.leader(ensemble);
         const watch = client.ensemble(ensemble).watch({ prefix }, { values: options.keys !== true });
@@ -210,6 +213,7 @@ function addOne(kv: Command, one: KvCommand, terminal: Terminal, connect: Connec
   withTargetOptions(command);
   command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
   command.action(async (ensemble: string, key: string, ...rest: unknown[]) => {
+    checkUserEnsemble(ensemble);
     const value = one.takesValue ? parseValue(rest[0] as string) : undefined;
     const options = command.opts<KvOptions>();
     const entry = await withClient(connect, options, terminal.env, (client) =>

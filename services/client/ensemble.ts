@@ -1,4 +1,5 @@
 /** The K/V operations of one ensemble, as users call them. */
+import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { type EnsembleName, isName } from "#machines/protocol/identifiers";
 import { encodeGuarded, type Guarded } from "#machines/protocol/lock";
@@ -194,6 +195,8 @@ function read<T>(response: ClientResponse, command: Command): Entry<T> | undefin
   if (response.code === "absent") return undefined;
   throwFailure(response, command);
   if (response.value === null) throw new QuorateError("CORRUPT", `${nameOf(command)}: the answer holds no value`);
+  if (command.ensemble === rootEnsemble)
+    throw invalid(`the ensemble ${rootEnsemble} holds the cluster's own state, not your data`);
   return entryOf(userKeyOf(command.key), response.value, response.version, true);
 }
 

@@ -188,7 +188,10 @@ it("the disk of a stopped node becomes such a file, too", async () => {
     expect(Object.fromEntries(entries.map(({ key, value }) => [key, value]))).toEqual(values);
     expect(await client.ensemble(name).counter("visits").get()).toBe(7);
   }
-  expect((await quorate("dump", directory, "--out", file)).err).toContain("CORRUPT");
+  expect(await quorate("dump", directory, "--out", file)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining("is not the data directory of a node (INVALID_ARGUMENT)"),
+  });
 });
 
 it("a restore bounds the bytes that it has in flight", async () => {
@@ -242,4 +245,39 @@ it("a restore that 0.1.0 has left unfinished goes on", async () => {
   await putSurely(client.ensemble("older"), "quorate restore is not finished", sha256);
   expect((await quorate("restore", file, "--as", "orders=older", "--continue")).code).toBe(0);
   expect(await client.ensemble("older").list({ prefix: "quorate" }).toArray()).toEqual([]);
+});
+
+it("a restore that fails in the middle says so, and so does a backup of its ensemble", async () => {
+  const file = join(directory, "half.backup");
+  async function* lines() {
+    yield { ensemble: "half", members: ["n1"], epoch: 1 };
+    yield { key: "huge", value: Buffer.from(encodeValue(Buffer.alloc(2 ** 22), Infinity)).toString("base64") };
+  }
+  await writeBackup(file, "shop", lines());
+  const refused = await quorate("restore", file, "--as", "half=a b");
+  expect([refused.code, refused.err]).toEqual([2, expect.not.stringContaining("--continue")]);
+  expect.soft(await quorate("restore", file)).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/"huge".*are allowed.*restore of half is not finished.*--continue/),
+  });
+  const { err, out } = await quorate("backup", "half", "orders", "--out", join(directory, "copy.backup"), "--json");
+  expect(err).toMatch(/^warning: the restore of half is not finished/);
+  expect(JSON.parse(out)).toMatchObject({ unfinished: ["half"] });
+});
+
+it("the root ensemble is not taken for damaged data", async () => {
+  const out = ["--out", join(directory, "root.backup")];
+  const own = expect.stringContaining("the cluster's own state");
+  for (const args of [
+    ["kv", "get", "root", "cluster"],
+    ["kv", "list", "root"],
+    ["backup", "root", ...out],
+  ])
+    expect(await quorate(...args)).toMatchObject({ code: 2, err: own });
+  await expect(client.ensemble("root").get("cluster")).rejects.toMatchObject({
+    code: "INVALID_ARGUMENT",
+    message: own,
+  });
+  expect(await quorate("kv", "watch", "root")).toMatchObject({ code: 2, err: own });
+  expect(await quorate("kv", "list", "root", "--keys")).toMatchObject({ code: 0, out: "cluster\n" });
 });

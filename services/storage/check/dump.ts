@@ -26,9 +26,9 @@ export interface Directory {
   close(): Promise<void>;
 }
 
-/** @throws QuorateError LOCKED when a node uses the directory; CORRUPT when nothing says what it holds. */
+/** @throws QuorateError INVALID_ARGUMENT when it is no data directory; LOCKED when a node uses it; CORRUPT when nothing says what it holds. */
 export async function readDirectory(dir: string): Promise<Directory> {
-  if (!(await isStore(dir))) throw noFacts(dir);
+  if (!(await isStore(dir))) throw new QuorateError("INVALID_ARGUMENT", `${dir} is not the data directory of a node`);
   const workbench = await openWorkbench(dir);
   try {
     const objects = await findObjects(nodeFiles, dir);
