@@ -1,13 +1,12 @@
 /** Runs a function of a TypeScript source file in a process of its own, so that whatever ends that process ends no test. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 const program = `
   import { defaultServerConditions, runnerImport } from "vite";
   const conditions = ["quorate-source", ...defaultServerConditions];
-  const [file, name, ...args] = process.argv.slice(1);
-  const { module } = await runnerImport(file, { configFile: false, resolve: { conditions }, environments: { inline: { resolve: { conditions } } } });
-  await module[name](...args);
+  await runnerImport(${JSON.stringify(join(import.meta.dirname, "source-entry.ts"))}, { configFile: false, resolve: { conditions }, environments: { inline: { resolve: { conditions } } } });
 `;
 
 export interface SourceChild {

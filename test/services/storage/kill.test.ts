@@ -1,35 +1,21 @@
 /** kill -9 of a real process in the middle of its commits. Source: HAZARDS P8. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { expect, it } from "vitest";
 import { openStorage } from "#services/storage/open";
 import { shown, sound } from "#test/suites/storage-parts";
-
-const program = `
-  import { defaultServerConditions, runnerImport } from "vite";
-  const conditions = ["quorate-source", ...defaultServerConditions];
-  const { module } = await runnerImport(process.argv[1], { configFile: false, resolve: { conditions }, environments: { inline: { resolve: { conditions } } } });
-  await module.commitUntilKilled(process.argv[2]);
-`;
+import { spawnSource } from "#test/support/source-child";
 
 /** Runs the child until it has acknowledged some turns, kills it, and returns everything it printed. */
 async function runAndKill(dir: string, acknowledged: number): Promise<string[]> {
   const source = resolve(import.meta.dirname, "committing-child.ts");
-  const child = spawn(process.execPath, ["--input-type=module", "-e", program, source, dir], {
-    stdio: ["ignore", "pipe", "inherit"],
+  const lines: string[] = [];
+  const child = spawnSource(source, "commitUntilKilled", [dir], (line) => {
+    if (lines.push(line) >= acknowledged) child.process.kill("SIGKILL");
   });
-  let text = "";
-  child.stdout.on("data", (chunk: Buffer) => {
-    text += chunk.toString();
-    if (text.split("\n").length > acknowledged) child.kill("SIGKILL");
-  });
-  const [code, signal] = (await once(child, "close")) as [number | null, string | null];
-  expect({ code, signal }).toEqual({ code: null, signal: "SIGKILL" });
-  // The last line may be cut.
-  return text.split("\n").slice(0, -1);
+  expect(await child.ended).toBe("SIGKILL");
+  return lines;
 }
 
 it("keeps every acknowledged turn over kill -9, and its trust", async () => {
