@@ -365,7 +365,13 @@ export class PeerHost {
   #noteReadiness(): boolean {
     const before = this.#readiness;
     const [hasUnfinishedCopy, isFetchingDamage] = [this.#copy.isUnfinished, this.#damage.isRepairing];
-    this.#readiness = readinessOf({ gate: this.#gate, context: this.context, hasUnfinishedCopy, isFetchingDamage });
+    this.#readiness = readinessOf({
+      ensemble: this.ensemble,
+      gate: this.#gate,
+      context: this.context,
+      hasUnfinishedCopy,
+      isFetchingDamage,
+    });
     return this.#readiness !== before;
   }
 

@@ -3,6 +3,7 @@
  * `status().problems`, the `trusted` field of a status and the metrics all derive from it.
  */
 import type { PeerContext } from "#machines/peer/types";
+import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { isMember } from "#machines/protocol/fact";
 import { stageOf } from "#machines/protocol/views";
 import type { Gate } from "../kv/gate.ts";
@@ -21,6 +22,7 @@ export type Readiness =
   | "changing";
 
 export interface PeerProgress {
+  readonly ensemble: string;
   readonly gate: Gate;
   readonly context: PeerContext;
   /** A copy has fetched objects, and has not finished. That stays so if its leader is lost. */
@@ -28,7 +30,7 @@ export interface PeerProgress {
   readonly isFetchingDamage: boolean;
 }
 
-export function readinessOf({ gate, context, hasUnfinishedCopy, isFetchingDamage }: PeerProgress): Readiness {
+export function readinessOf({ ensemble, gate, context, hasUnfinishedCopy, isFetchingDamage }: PeerProgress): Readiness {
   if (gate.state === "setup" || gate.state === "repair") return "checking";
   if (!gate.trusted || hasUnfinishedCopy || (gate.replicating && gate.exchanging)) return "copying";
   // A new peer is trusted while it is empty, because it has acknowledged nothing (decision 0015).
@@ -37,7 +39,18 @@ export function readinessOf({ gate, context, hasUnfinishedCopy, isFetchingDamage
   // A proposal changes nothing for the present members. It may wait for nodes that are gone, and be repeated for ever.
   const stage = stageOf(context.fact);
   const isSettled = stage === "stable" || (stage === "proposed" && isMember(context.self, context.fact.views));
-  return isSettled ? "ready" : "changing";
+  return isSettled || (ensemble === rootEnsemble && onlyAddsOthers(context)) ? "ready" : "changing";
+}
+
+/**
+ * The root ensemble adds a node by itself, some time after `join` has resolved. That must not make healthy nodes report a problem at a moment that no
+ * caller can foresee. The node that is added is not ready until it is a member.
+ */
+function onlyAddsOthers({ self, fact: { views, pending } }: PeerContext): boolean {
+  const oldest = views.at(-1) ?? [];
+  return (
+    oldest.includes(self) && [...views, ...pending.views].every((view) => oldest.every((peer) => view.includes(peer)))
+  );
 }
 
 /** What a status shows as `trusted`: nothing but a leader may be missing for the peer to be ready. */

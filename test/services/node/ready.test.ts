@@ -76,6 +76,22 @@ it("no member is ready while a change of the members is under way", async () => 
   await cluster.until(() => problems(cluster, "n1").length + problems(cluster, "n2").length === 0);
 });
 
+it("a node stays ready while root adds a node that has joined, and only that node is not ready", async () => {
+  const cluster = new TestCluster(["n1", "n2"], { ensembles: [], first: ["n1"] });
+  cluster.start(["n1"]);
+  await cluster.until(() => problems(cluster, "n1").length === 0);
+  cluster.loses = (_, batch) => fetches(batch);
+  cluster.start(["n2"]);
+  await cluster.until(() => problems(cluster, "n2").includes("root still copies its data"));
+  cluster.loses = () => false;
+  const seen = new Set<string>();
+  await cluster.until(() => {
+    for (const problem of problems(cluster, "n1")) seen.add(problem);
+    return problems(cluster, "n2").length === 0;
+  });
+  expect([...seen]).toEqual([]);
+});
+
 it("a member stays ready while a proposal waits for nodes that do not run", async () => {
   const cluster = new TestCluster(["n1", "n2", "n3"], { members: ["n1"] });
   cluster.start(["n1"]);
