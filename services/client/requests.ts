@@ -31,8 +31,8 @@ import { isWriteOp } from "./write-ops.ts";
 import { ignoredByKeyReads, ignoredByKeyWrites } from "./shared-options.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 
-/** Requests that may be without an answer at a time; further ones wait in order. */
-export const maxInFlight = 4096;
+/** Requests that may be without an answer at a time; further ones wait in order. A leader reads them in one turn, and sends no heartbeat meanwhile. */
+export const maxInFlight = 1024;
 /** How long a leader's time may be used. Nodes refuse writes that name one older than `clientMemoryMs` (30,000 ms). */
 const nodeTimeMs = 10_000;
 /** The shortest silence after which a request looks for a newer leader. */

@@ -6,7 +6,7 @@ import type { Clock } from "#machines/protocol/ports";
 
 const maxReplicatingBytes = 4 * 1024 * 1024;
 /** An object counts this much more than its value, for the work that it costs. */
-export const objectOverheadBytes = 2048;
+export const objectOverheadBytes = 4096;
 
 interface BudgetWaiter {
   readonly owner: object;

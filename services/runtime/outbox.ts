@@ -217,7 +217,7 @@ export class Outbox {
 
   /** The expected duration of a durable write. */
   get writeMs(): number {
-    return this.#latency.estimateMs;
+    return this.#latency.estimateMs(this.#options.clock.now());
   }
 
   /** Runs when everything collected so far is durable. */
@@ -321,7 +321,9 @@ export class Outbox {
   async #commit(turn: OutboxTurn): Promise<void> {
     const { storage, clock, metrics } = this.#options;
     const sinceMs = clock.now();
-    await storage.commit(toBatch(turn, this.#options.mayUseValueLog?.() === true));
+    const batch = toBatch(turn, this.#options.mayUseValueLog?.() === true);
+    this.#latency.began(batch, sinceMs);
+    await storage.commit(batch);
     const durationMs = clock.now() - sinceMs;
     this.#latency.record(durationMs);
     metrics?.stored(durationMs);

@@ -98,3 +98,16 @@ it("a client sends large values to the ring in parts", async () => {
     2 * mebibyte,
   );
 });
+
+it("followers wait for a leader that a burst of small writes keeps silent for a second", async () => {
+  const cluster = new TestCluster(["n1", "n2", "n3"]);
+  cluster.start();
+  const leader = await cluster.serving();
+  await cluster.clock.advance(1000);
+  const store = cluster.client().ensemble("demo");
+  await cluster.result(times(800, (n) => store.put(`k${n}`, n)));
+  const resume = cluster.pause(leader);
+  await cluster.clock.advance(1000);
+  resume();
+  expect(Object.values(cluster.states()).toSorted()).toEqual(["following", "following", "leading"]);
+});
