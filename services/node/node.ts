@@ -162,9 +162,14 @@ class Node implements RunningNode {
     });
     this.#ring = this.#makeRing();
     this.#router = this.#makeRouter();
-    this.#supervisor = new Supervisor({
+    this.#supervisor = this.#makeSupervisor();
+  }
+
+  #makeSupervisor(): Supervisor {
+    const { name, clock, log } = this.#deps;
+    return new Supervisor({
       id: `supervisor:${name}`,
-      ...{ clock, log, tracer, settings },
+      ...{ clock, log, tracer: this.#tracer, settings: () => this.#settings },
       changed: () => this.#waits.check(),
       children: [
         { name: "router", start: async () => this.#router.open(), stop: async () => this.#router.close() },
