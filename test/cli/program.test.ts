@@ -204,7 +204,10 @@ describe("cluster", () => {
     [["enable", "n1"], "enable n1"],
     [["join", "n4", "n1"], "join n4 n1"],
     [["remove", "n4"], "remove n4"],
-    [["create-ensemble", "a", "--members", "n1,n2"], 'createEnsemble a {"members":["n1","n2"]}'],
+    [
+      ["create-ensemble", "a", "--members", "n1,n2"],
+      'createEnsemble a {"members":["n1","n2"],"backend":"kv","options":{}}',
+    ],
     [["delete-ensemble", "a"], "deleteEnsemble a"],
     [
       ["members", "a", "--add", "n4,n5", "--remove", "n1"],
@@ -257,7 +260,7 @@ describe("cluster", () => {
     ["create-ensemble", "a"],
     ["create-ensemble", "a", "--members", ""],
     ["create-ensemble", "a", "--members", "n1,n1"],
-    ["create-ensemble", "a", "--members", "n1", "--options", "{}"],
+    ["create-ensemble", "a", "--members", "n1", "--options", "{"],
     ["members", "a", "--add", "n 4"],
     ["join", "n4"],
   ])("refuses %j %j %j %j as usage", async (...args) => {
