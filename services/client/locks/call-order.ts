@@ -2,7 +2,7 @@
  * Keeps the calls of one semaphore object in order around its resizes. A claim names the number of permits, so the leader would refuse one that
  * a resize has overtaken, or that was sent before the resize had ended. Claims do not wait for each other.
  */
-export interface Turn {
+export interface CallTurn {
   /** Resolves when the call may be sent. */
   readonly ready: Promise<unknown>;
   /** Lets later calls go on. A claim calls it as soon as it has a place in the queue. */
@@ -13,7 +13,7 @@ export class CallOrder {
   #lastResize: Promise<unknown> = Promise.resolve();
   readonly #unplaced = new Set<Promise<void>>();
 
-  claim(): Turn {
+  claim(): CallTurn {
     let resolve: () => void;
     const placed = new Promise<void>((given) => (resolve = given));
     this.#unplaced.add(placed);
@@ -24,7 +24,7 @@ export class CallOrder {
     return { ready: this.#lastResize, end };
   }
 
-  resize(): Turn {
+  resize(): CallTurn {
     const earlierResize = this.#lastResize;
     let resolve: () => void;
     const ended = new Promise<void>((given) => (resolve = given));

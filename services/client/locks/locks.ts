@@ -23,7 +23,7 @@ import { closed, isPassing } from "../call-errors.ts";
 import { commandOf, throwFailure } from "../command.ts";
 import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "../public-types.ts";
 import { decodeValue, encodeValue } from "../values.ts";
-import type { Turn } from "./call-order.ts";
+import type { CallTurn } from "./call-order.ts";
 import { type Candidacy, runCandidate } from "./candidate.ts";
 import { ClientClaim, type WantedLock } from "./claim.ts";
 import { noteLock } from "./guarded-write.ts";
@@ -39,7 +39,7 @@ type Size = Pick<WantedLock, "permits" | "weight">;
 
 /** A semaphore's size can change, so it is read only when the claim's turn has come. */
 interface SizeInTurn {
-  readonly turn: Turn;
+  readonly turn: CallTurn;
   read(): Size;
 }
 
@@ -125,7 +125,7 @@ export class ClientLocks {
     ensemble: EnsembleName,
     name: string,
     permits: number,
-    turn: Turn,
+    turn: CallTurn,
     options?: CallOptions,
   ): Promise<void> {
     const value = toJsonBytes({ do: "resize", permits });
