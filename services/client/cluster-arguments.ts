@@ -23,7 +23,7 @@ export function checkNewEnsemble(config: NewEnsemble): { members: readonly NodeN
   return { members, options: JSON.stringify({ firstEpoch }) };
 }
 
-/** The backend `kv` reads no options. They are not sent to the nodes, because nodes of b3d3653 refuse every field but `firstEpoch`. */
+/** The backend `kv` reads no options. They are not sent to the nodes, because nodes of 0.1.0 refuse every field but `firstEpoch`. */
 function checkBackendOptions(options: unknown): void {
   if (typeof options !== "object" || options === null || Array.isArray(options))
     throw invalid(`options must be an object, not ${Array.isArray(options) ? "an array" : shown(options)}`);
