@@ -43,7 +43,8 @@ const bannedImports = [
 
 /** Files that implement ports, and layers that are not part of a node. Each entry has its reason. */
 const portFiles = [
-  "cli/**", // the composition root: holds the production ports
+  "api/**", // the composition root: holds the production ports
+  "cli/**", // runs in a terminal, for people
   "visualizer/page/**", // runs in a browser, for people
   "coverage/waiting.ts", // waits for systems that are no part of a node
   "coverage/freeze.ts", // makes time and chance of others stand still
@@ -51,13 +52,24 @@ const portFiles = [
   "bench/**",
 ];
 
-const layers = ["machines", "services", "transport", "visualizer", "coverage", "simulation", "cli", "test", "bench"];
+const layers = [
+  "machines",
+  "services",
+  "transport",
+  "visualizer",
+  "coverage",
+  "simulation",
+  "api",
+  "cli",
+  "test",
+  "bench",
+];
 /** A planted file below test/fixtures/gates/ is judged as if it stood at the root. */
 const everywhere = (paths) => paths.flatMap((path) => [path, `test/fixtures/gates/${path}`]);
 
 /** Planted files are judged by the layer they stand for, not as tests. */
 const planted = layers
-  .filter((layer) => !["cli", "test", "bench"].includes(layer))
+  .filter((layer) => !["api", "cli", "test", "bench"].includes(layer))
   .map((layer) => `test/fixtures/gates/${layer}/**`);
 
 export default {
@@ -135,7 +147,11 @@ export default {
         ],
       },
     },
-    { files: ["cli/**", "bench/**", "test/**"], excludeFiles: planted, rules: { "no-console": "off" } },
+    {
+      files: ["api/inspector-browser.ts", "cli/**", "bench/**", "test/**"],
+      excludeFiles: planted,
+      rules: { "no-console": "off" },
+    },
     { files: ["test/**", "bench/**"], excludeFiles: planted, rules: { "max-lines-per-function": "off" } },
     { files: ["**/*.config.*", ".oxlint/**"], rules: { "import/no-default-export": "off" } },
   ],

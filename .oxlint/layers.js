@@ -21,6 +21,12 @@ export const layerTable = [
   { name: "machines/protocol", path: /^machines\/protocol\//, layers: [], packages: [], up: false },
   { name: "machines", path: /^machines\//, layers: ["#machines/protocol/"], packages: ["xstate"] },
   {
+    name: "services/storage/tree",
+    path: /^services\/storage\/tree\//,
+    layers: ["#machines/"],
+    packages: ["node:crypto", "node:zlib", "node:buffer"],
+  },
+  {
     name: "services/storage",
     path: /^services\/storage\//,
     layers: ["#machines/"],
@@ -37,12 +43,6 @@ export const layerTable = [
       "node:buffer",
       ...files,
     ],
-  },
-  {
-    name: "services/tree",
-    path: /^services\/tree\//,
-    layers: ["#machines/"],
-    packages: ["node:crypto", "node:zlib", "node:buffer"],
   },
   {
     name: "services",
@@ -96,9 +96,15 @@ export const layerTable = [
     packages: ["xstate", "node:crypto", "node:path", "node:buffer"],
   },
   {
+    name: "api",
+    path: /^api\//,
+    layers: ["#machines/", "#services/", "#transport/", "#visualizer/", "#coverage/", "#simulation/"],
+    packages: "any",
+  },
+  {
     name: "cli",
     path: /^cli\//,
-    layers: ["#machines/", "#services/", "#transport/", "#visualizer/", "#coverage/", "#simulation/"],
+    layers: ["#api/", "#machines/", "#services/", "#transport/", "#visualizer/", "#coverage/", "#simulation/"],
     packages: "any",
   },
   { name: "test", path: /^(test|bench)\//, layers: ["#"], packages: "any" },
@@ -159,7 +165,7 @@ const imports = {
       ExportNamedDeclaration: (node) => check(node.source),
       ExportAllDeclaration: (node) => {
         check(node.source);
-        if (/^(machines|services|transport|coverage|simulation|cli|visualizer)\//.test(path))
+        if (/^(machines|services|transport|coverage|simulation|api|cli|visualizer)\//.test(path))
           context.report({ node, message: "no barrels: name what is exported" });
       },
       ImportExpression: (node) => check(node.source),

@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { connect, type QuorateClient } from "#cli/quorate";
+import { connect, type QuorateClient } from "#api/quorate";
 import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
 
 export interface BenchCluster {

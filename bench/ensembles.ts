@@ -5,7 +5,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { forEachOf, round } from "#cli/commands/bench-load";
-import type { QuorateClient } from "#cli/quorate";
+import type { QuorateClient } from "#api/quorate";
 import { residentOf, restOf, untilQuiet } from "./processes.ts";
 import type { Member } from "./systems/member.ts";
 import { startQuorate } from "./systems/quorate.ts";

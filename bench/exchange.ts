@@ -18,7 +18,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { systemClock, systemRandom } from "#cli/wiring/system-ports";
+import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { Message } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";

@@ -9,10 +9,10 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { Put } from "#machines/protocol/messages";
 import type { Bus } from "#machines/protocol/ports";
-import { systemClock } from "#cli/wiring/system-ports";
-import { replicate, type ReplicaPorts } from "#services/kv/replica";
+import { systemClock } from "#api/wiring/system-ports";
+import { replicate, type ReplicaPorts } from "#services/consensus/follower";
 import { Outbox } from "#services/runtime/outbox";
-import { PeerObjects } from "#services/peer/objects";
+import { PeerObjects } from "#services/consensus/objects";
 import { contentHash } from "#services/storage/content-hash";
 import { openStorage } from "#services/storage/open";
 import { decodeFrame, encodeFrame, splitMessages } from "#transport/codec";
@@ -27,7 +27,7 @@ const { values } = parseArgs({
 });
 
 const [frames, puts] = [Number(values.frames), Number(values.puts)];
-const mostBytes = 1024 * 1024;
+const maxBytes = 1024 * 1024;
 const header = { cluster: "c0123456789ab", sender: "n1", boot: "b0123456789abcdef", frame: 1 };
 
 function putOf(seq: number): Put {
@@ -39,7 +39,7 @@ function putOf(seq: number): Put {
 
 function frameOf(number: number): Uint8Array {
   const all = Array.from({ length: puts }, (_, n) => putOf(number * puts + n + 1));
-  const [messages = []] = splitMessages(all, mostBytes);
+  const [messages = []] = splitMessages(all, maxBytes);
   return encodeFrame({ ...header, frame: number + 1 }, messages);
 }
 
@@ -54,7 +54,7 @@ async function main(): Promise<void> {
   let bytes = 0;
   const bus: Pick<Bus, "publish"> = {
     publish: (_, messages) => {
-      for (const one of splitMessages(messages, mostBytes)) bytes += encodeFrame(header, one).length;
+      for (const one of splitMessages(messages, maxBytes)) bytes += encodeFrame(header, one).length;
       return { frame: 1, frames: 1 };
     },
   };
@@ -79,7 +79,7 @@ async function main(): Promise<void> {
     reply: (to, req, body) => outbox.send({ type: "reply", ensemble: "bench", from: "n2", to, req, epoch: 1, body }),
     damaged: fail,
     damagedKey: fail,
-    maxReplyBytes: () => mostBytes,
+    maxReplyBytes: () => maxBytes,
   };
   const all = Array.from({ length: frames }, (_, number) => frameOf(number));
   // Code that has not run yet is slow, and is not what is measured.
@@ -87,7 +87,7 @@ async function main(): Promise<void> {
   let began = 0;
   for (const [number, frame] of all.entries()) {
     if (number === first) began = await mainThreadSeconds();
-    const decoded = decodeFrame(frame, mostBytes);
+    const decoded = decodeFrame(frame, maxBytes);
     if (!decoded.ok) throw new Error(decoded.reason);
     for (const message of decoded.batch.messages) replicate(ports, message as Put);
     await outbox.drained();

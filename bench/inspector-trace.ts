@@ -1,7 +1,7 @@
 /** What the page costs the browser, from Chromium's own trace: beside three nodes under load, and with a machine of 1,000 states. */
 import type { Browser, Page } from "playwright-core";
 import { createActor } from "xstate";
-import { inspectActor } from "#cli/inspector";
+import { inspectActor } from "#api/inspector";
 import { median, round } from "#cli/commands/bench-load";
 import { ensemble, startCluster } from "./cluster.ts";
 import { makeLoad, slowTimeouts, startInspector } from "./inspector-cost.ts";

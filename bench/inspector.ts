@@ -11,7 +11,7 @@ import { gzipSync } from "node:zlib";
 import { chromium, type Browser, type Page } from "playwright-core";
 import { catalogue } from "#machines/catalogue";
 import type { TraceRecord } from "#machines/protocol/trace";
-import { systemClock, systemRandom } from "#cli/wiring/system-ports";
+import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { countCrossings, findFaults } from "#visualizer/chart/geometry";
 import { drawingOf } from "#visualizer/drawings";

@@ -1,7 +1,7 @@
 /** The watching process of bench/lists.ts. Arguments: URL of NATS, ensemble, number of clients. */
 import { subscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
-import { connect, type QuorateClient, type Watch } from "#cli/quorate";
+import { connect, type QuorateClient, type Watch } from "#api/quorate";
 import { untilTrue } from "./systems/system.ts";
 
 /** Opens so many watches, lists all keys, or waits until so many changes were read. Keys of the load do not count. */

@@ -12,7 +12,7 @@ import { promisify } from "node:util";
 import { setTimeout as delay } from "node:timers/promises";
 import { chromium, type Page } from "playwright-core";
 import { createActor } from "xstate";
-import { inspectActor } from "#cli/inspector";
+import { inspectActor } from "#api/inspector";
 import { player } from "./inspector-machines.ts";
 
 const target = resolve(import.meta.dirname, "../../docs/pictures");

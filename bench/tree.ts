@@ -6,9 +6,9 @@
  */
 import { pathToFileURL } from "node:url";
 import { contentHash } from "#services/storage/content-hash";
-import { MemoryPages } from "#services/tree/memory-pages";
-import type { TreePages } from "#services/tree/pages";
-import { Tree } from "#services/tree/tree";
+import { MemoryPages } from "#services/storage/tree/memory-pages";
+import type { TreePages } from "#services/storage/tree/pages";
+import { Tree } from "#services/storage/tree/tree";
 
 const perFlush = 64;
 

@@ -1,7 +1,7 @@
 /** All commands, and what they need. */
 import process from "node:process";
 import type { Parent, StartNode } from "./commands/node.ts";
-import { connect } from "./client.ts";
+import { connect } from "#api/client";
 import type { Inspect } from "./commands/inspect.ts";
 import { runCli } from "./program.ts";
 import { runProcess } from "./run-process.ts";
@@ -29,7 +29,7 @@ const parent: Parent | undefined =
 const startNode: StartNode = async (options) => {
   (await import("./node/heap-growth.ts")).tuneHeapGrowth();
   return parent === undefined
-    ? (await import("./quorate.ts")).startNode(options)
+    ? (await import("#api/quorate")).startNode(options)
     : (await import("./up/fault-bus.ts")).startNodeWithFaults(options);
 };
 const up: Up = async (...args) => (await import("./up/up.ts")).up(...args);

@@ -1,7 +1,7 @@
 /** What the command line prints, and how it ends: results on stdout, errors on stderr, one exit code a kind of end. */
-import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+import { type CodedError, toCodedError } from "#api/wiring/coded-error";
 import { redact } from "#machines/protocol/secrets";
-import { RingError } from "#services/client/ring-error";
+import { RingError } from "#services/features/ring/client/ring-error";
 
 /** Where a command writes and what it reads of its surroundings; tests hand in their own. */
 export interface Terminal {
@@ -30,19 +30,10 @@ export class CommandEnded extends Error {
   }
 }
 
-export interface CodedError {
-  readonly code: ErrorCode;
-  readonly message: string;
-}
-
-/** Every error as code and message. One that nobody foresaw may have come after a write was sent. */
 export function describeError(error: unknown): CodedError {
-  if (error instanceof QuorateError) return { code: error.code, message: error.message };
-  if (error instanceof UsageError) return { code: "INVALID_ARGUMENT", message: redact(error.message) };
-  const message = redact(error instanceof Error ? error.message : String(error));
-  // What the operating system refuses (a directory, a port) is for the user to change.
-  const isSystem = error instanceof Error && "syscall" in error;
-  return { code: isSystem ? "CONFIG" : "UNKNOWN_OUTCOME", message };
+  return error instanceof UsageError
+    ? { code: "INVALID_ARGUMENT", message: redact(error.message) }
+    : toCodedError(error);
 }
 
 export function exitCodeOf(error: unknown): number {

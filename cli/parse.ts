@@ -2,7 +2,7 @@
 import { InvalidArgumentError } from "commander";
 import { isName } from "#machines/protocol/identifiers";
 import { seedIn } from "#machines/protocol/secrets";
-import type { EnsembleConfig } from "#services/client/public-types";
+import type { EnsembleConfig } from "#machines/protocol/public-types";
 
 export function wholeNumber(least: number, most: number): (text: string) => number {
   return (text) => {

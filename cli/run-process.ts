@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { QuorateError } from "#machines/protocol/errors";
-import { shownArguments } from "./wiring/nats-target.ts";
+import { shownArguments } from "#api/wiring/nats-target";
 import { exitCodes, printError, type Terminal } from "./output.ts";
 import { StandardOutput } from "./standard-output.ts";
 

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
 import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
-import type { ClientOptions, ConnectionOptions, QuorateClient } from "#services/client/public-types";
-import { type Environment, localServer, parseServers, readConfiguration } from "./wiring/nats-target.ts";
+import type { ClientOptions, ConnectionOptions, QuorateClient } from "#machines/protocol/public-types";
+import { type Environment, localServer, parseServers, readConfiguration } from "#api/wiring/nats-target";
 import type { Terminal } from "./output.ts";
 import { name, wholeNumber } from "./parse.ts";
 import { readClusterFile, readUpFile, type UpFile } from "./up/up-file.ts";

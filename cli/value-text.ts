@@ -1,6 +1,6 @@
 /** Values as people type and read them, on the command line, in the shell and in the inspector. No number is rounded in either direction. */
 import { randomUUID } from "node:crypto";
-import { invalid, shown } from "#services/client/arguments";
+import { invalid, formatArgument } from "#services/rpc/arguments";
 
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
@@ -39,7 +39,7 @@ export function exactNumber(literal: string): number | bigint {
   // C prints 0.1 as 0.10000000000000001, which names the same float.
   if (digits.length <= floatDigits && significantDigits(value.toPrecision(digits.length)) === digits) return value;
   throw invalid(
-    `the number ${shown(literal).slice(1, -1)} would be stored as ${value}: to keep it as text, put it in double quotes`,
+    `the number ${formatArgument(literal).slice(1, -1)} would be stored as ${value}: to keep it as text, put it in double quotes`,
   );
 }
 

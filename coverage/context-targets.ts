@@ -2,7 +2,7 @@
 import type { Chart, TransitionInfo } from "./chart.ts";
 import type { Cases } from "./found-cases.ts";
 import { freeze } from "./freeze.ts";
-import type { Flow, Lessons } from "./learn.ts";
+import type { Flow, UsageAnalysis } from "./learn.ts";
 import { isPlain, join, spy } from "./phantom.ts";
 import type { RepeatableRandom } from "./random.ts";
 import { candidates, valueAt, type PayloadSlot, type Sample, type Samples } from "./samples.ts";
@@ -27,11 +27,11 @@ const maxBases = 4;
 
 export class ContextTargets {
   readonly #chart: Chart;
-  readonly #lessons: Lessons;
+  readonly #lessons: UsageAnalysis;
   readonly #cases: Cases;
   readonly #random: RepeatableRandom;
 
-  constructor(chart: Chart, lessons: Lessons, cases: Cases, random: RepeatableRandom) {
+  constructor(chart: Chart, lessons: UsageAnalysis, cases: Cases, random: RepeatableRandom) {
     this.#chart = chart;
     this.#lessons = lessons;
     this.#cases = cases;

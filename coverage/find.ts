@@ -9,7 +9,7 @@ import { answersOf, answerText, asks } from "./inputs.ts";
 import { Cases, type Case } from "./found-cases.ts";
 import { declaredFor } from "./declared.ts";
 import { configurationOf, criterionOf, isIn, item, itemsOf } from "./items.ts";
-import { Lessons, type LearningMove } from "./learn.ts";
+import { UsageAnalysis, type LearningMove } from "./learn.ts";
 import { defineModel, type Model, type ModelOptions } from "./model.ts";
 import { attempt, phantom, spy, useAt } from "./phantom.ts";
 import type { KeptTest } from "./plan.ts";
@@ -74,7 +74,7 @@ class Finder {
   readonly #options: FindOptions;
   readonly #chart: Chart;
   readonly #stepper: Stepper;
-  readonly #lessons: Lessons;
+  readonly #lessons: UsageAnalysis;
   readonly #cases: Cases;
   readonly #random = new RepeatableRandom(1);
   readonly #covered = new Set<string>();
@@ -107,7 +107,7 @@ class Finder {
     this.#chart = readChart(machine);
     const input = phantom(new Map());
     this.#stepper = new Stepper(this.#chart, { ...defineModel(machine), input } as never);
-    this.#lessons = new Lessons(this.#chart, this.#stepper, options.source ?? "");
+    this.#lessons = new UsageAnalysis(this.#chart, this.#stepper, options.source ?? "");
     this.#cases = new Cases(this.#lessons);
     this.#targets = new ContextTargets(this.#chart, this.#lessons, this.#cases, this.#random);
     const { transitions, guardOf } = this.#chart;

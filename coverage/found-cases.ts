@@ -1,6 +1,6 @@
 /** Payloads that were found: what is sent, what actors answer, what the machine starts with. Each has a name that says why it is there. */
 import { usualCase } from "./inputs.ts";
-import type { Lessons, LearningMove } from "./learn.ts";
+import type { UsageAnalysis, LearningMove } from "./learn.ts";
 import type { Outcome } from "./model.ts";
 import { valueAt, type Samples } from "./samples.ts";
 import { Expression, literal, withText } from "./values.ts";
@@ -12,10 +12,10 @@ export interface Case {
 }
 
 export class Cases {
-  readonly #lessons: Lessons;
+  readonly #lessons: UsageAnalysis;
   readonly #cases = new Map<string, Case[]>();
 
-  constructor(lessons: Lessons) {
+  constructor(lessons: UsageAnalysis) {
     this.#lessons = lessons;
   }
 

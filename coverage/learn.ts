@@ -51,7 +51,7 @@ const maxLiterals = 160;
 const maxSteps = 3;
 const isSmall = (value: unknown): value is number => typeof value === "number" && value <= 1000;
 
-export class Lessons {
+export class UsageAnalysis {
   readonly #chart: Chart;
   readonly #stepper: Stepper;
   readonly #uses = new Map<string, Uses>();

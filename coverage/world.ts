@@ -106,7 +106,7 @@ export class Stepper {
   readonly #self: AnyActorRef;
   readonly #parent: AnyActorRef;
   readonly #scope: object;
-  readonly #habits: Habits;
+  readonly #habits: MutationFlags;
   #actions: ExecutableAction[] = [];
   #draft: WorldDraft | null = null;
   /** Steps taken so far. */
@@ -380,17 +380,17 @@ export class Stepper {
 }
 
 /** Whether a machine changes its context in place, as far as was seen. */
-interface Habits {
+interface MutationFlags {
   isInPlace: boolean;
   readonly tried: Map<string, number>;
 }
 
-const habits = new WeakMap<object, Habits>();
+const habits = new WeakMap<object, MutationFlags>();
 const triesForHabit = 3;
 /** To see whether a machine does it, so many objects are enough. */
 const maxTried = 2000;
 
-function habitsOf(machine: object): Habits {
+function habitsOf(machine: object): MutationFlags {
   const known = habits.get(machine) ?? { isInPlace: false, tried: new Map<string, number>() };
   habits.set(machine, known);
   return known;

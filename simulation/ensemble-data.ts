@@ -3,9 +3,15 @@
  * a mark stands for what a checksum would find.
  */
 import type { StoredObject } from "#machines/protocol/object";
-import { nothing, type NodeWrite, type PageRead, type SegmentWrite, type TreePages } from "#services/tree/pages";
-import { pageNumber, placeOf, segmentOf } from "#services/tree/shape";
-import type { TreeState } from "#services/tree/tree";
+import {
+  nothing,
+  type NodeWrite,
+  type PageRead,
+  type SegmentWrite,
+  type TreePages,
+} from "#services/storage/tree/pages";
+import { pageNumber, placeOf, segmentOf } from "#services/storage/tree/shape";
+import type { TreeState } from "#services/storage/tree/tree";
 
 const mismatch = "its checksum does not match";
 
@@ -17,14 +23,14 @@ interface Replaced {
 }
 
 /** So many commits can be lost at most. */
-const mostReplaced = 400;
+const maxReplaced = 400;
 
 export class StoredEnsemble implements TreePages {
   readonly objects = new Map<string, StoredObject>();
   /** Keys whose object does not verify, with what is wrong. */
   readonly damaged = new Map<string, string>();
   readonly damagedSegments = new Set<number>();
-  /** By page number (services/tree/shape). */
+  /** By page number (services/storage/tree/shape). */
   readonly damagedPages = new Set<number>();
   /** The running sum of the tree, as the last turn tells it: of the segments that should be here. */
   sum: Uint8Array = new Uint8Array(16);
@@ -149,7 +155,7 @@ export class StoredEnsemble implements TreePages {
       segments: segments.map((index) => [index, this.#segments.get(index) ?? null]),
       objects: keys.map((key) => [key, this.objects.get(key) ?? null]),
     });
-    if (this.#replaced.length > 2 * mostReplaced) this.#replaced.splice(0, mostReplaced);
+    if (this.#replaced.length > 2 * maxReplaced) this.#replaced.splice(0, maxReplaced);
   }
 
   /** The store has lost what commits from that one on wrote to these segments, and what it replaced is back. The sum knows. */

@@ -52,7 +52,7 @@ export type FaultKind = (typeof faultKinds)[number];
  */
 export const leaderRole = "leader";
 export type FaultRole = typeof leaderRole | `other${number}` | "sender" | "receiver";
-export type Who = NodeName | FaultRole;
+export type FaultTarget = NodeName | FaultRole;
 
 /** Faults that belong together agree on who is who: decided at `atMs`. */
 export interface Scene {
@@ -74,7 +74,7 @@ export interface Fault {
   readonly atMs: number;
   readonly forMs: number;
   /** Whom it happens to; for `split` one of the two sides, for `cut` one and those that it is cut from. */
-  readonly nodes: readonly Who[];
+  readonly nodes: readonly FaultTarget[];
   /** How much of it: a share, a rate, milliseconds; see `inflict`. */
   readonly amount: number;
   /** For `weather`. */
@@ -199,7 +199,7 @@ function singleFault(
 }
 
 /** Some kinds: from somebody, to somebody, or all of them. */
-function someFrames(nodes: readonly Who[], all: readonly NodeName[], random: SeededRandom): FramePick {
+function someFrames(nodes: readonly FaultTarget[], all: readonly NodeName[], random: SeededRandom): FramePick {
   const kinds = random.shuffle(frameKinds).slice(0, random.between(1, 4));
   const other = random.chance(0.5) ? undefined : [random.pick(all)];
   return random.pick<FramePick>([
@@ -209,7 +209,7 @@ function someFrames(nodes: readonly Who[], all: readonly NodeName[], random: See
   ]);
 }
 
-function someNodes(kind: FaultKind, nodes: readonly NodeName[], random: SeededRandom): Who[] {
+function someNodes(kind: FaultKind, nodes: readonly NodeName[], random: SeededRandom): FaultTarget[] {
   if (kind === "powerCut" || kind === "untrustedLease" || kind === "weather") return [...nodes];
   if (kind === "split") return random.shuffle(nodes).slice(0, 1 + random.below(nodes.length - 1));
   if (kind === "depose") return [leaderRole];

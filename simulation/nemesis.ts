@@ -12,10 +12,10 @@ import {
   type FaultKind,
   type Scene,
   type Trigger,
-  type Who,
+  type FaultTarget,
 } from "./faults.ts";
 import type { FramePick } from "./frame-rules.ts";
-import { Losses } from "./losses.ts";
+import { Losses } from "./data-loss-budget.ts";
 import { calmNetwork, type LinkConditions } from "./network.ts";
 import { isKnownAsOld } from "./old-copies.ts";
 import { SimulatedOperator } from "./operator.ts";
@@ -181,7 +181,7 @@ export class Nemesis {
   }
 
   /** The nodes behind roles; roles that nobody has are left out. */
-  #named({ scene }: Fault, nodes: readonly Who[], frame: Cast): NodeName[] {
+  #named({ scene }: Fault, nodes: readonly FaultTarget[], frame: Cast): NodeName[] {
     const cast = { ...(scene === undefined ? this.#castNow() : this.#casts.get(scene.id)), ...frame };
     const names = this.#cluster.nodeNames;
     return nodes.map((who) => (names.includes(who) ? who : (cast[who] ?? ""))).filter((name) => name !== "");

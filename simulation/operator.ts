@@ -4,9 +4,9 @@
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
-import type { AdminClient } from "#services/client/public-types";
+import type { AdminClient } from "#machines/protocol/public-types";
 import type { Cluster, SimulatedClient } from "./cluster.ts";
-import type { Losses } from "./losses.ts";
+import type { Losses } from "./data-loss-budget.ts";
 
 const lookEveryMs = 250;
 /** In an upgrade, from one node to the next. */

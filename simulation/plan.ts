@@ -16,7 +16,7 @@ import {
 import { calmNetwork, type LinkConditions } from "./network.ts";
 import { planOperator } from "./operator-plan.ts";
 import { streamOf, type SeededRandom } from "./random.ts";
-import { themeOf, type Theme } from "./themes.ts";
+import { themeOf, type Theme } from "./profiles.ts";
 import { keyName, planWorkload, sizesOf, type PlannedOperation } from "./workload.ts";
 
 /** The cluster and its clients, before anything happens. */

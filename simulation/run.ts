@@ -2,18 +2,18 @@
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Batch } from "#machines/protocol/ports";
 import type { TraceRecord } from "#machines/protocol/trace";
-import { loadLocks } from "#services/client/locks/calls";
+import { loadLocks } from "#services/features/locks/client/calls";
 import { Cluster, ensembleName, spareEnsemble, type LogLine } from "./cluster.ts";
-import type { RecordedOperation } from "./judges/history.ts";
-import { explainFault, judgeHistory, type LinearizabilityFault } from "./judges/linearizability.ts";
-import type { Violation } from "./judges/verdict.ts";
+import type { RecordedOperation } from "./checkers/history.ts";
+import { explainFault, judgeHistory, type LinearizabilityFault } from "./checkers/linearizability.ts";
+import type { Violation } from "./checkers/verdict.ts";
 import type { FaultKind } from "./faults.ts";
 import type { FrameKind } from "./frame-rules.ts";
-import { ServiceJudge, type ServiceWitness } from "./judges/service.ts";
+import { ServiceJudge, type ServiceWitness } from "./checkers/service.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { NetworkCounts } from "./network.ts";
 import { planOf, warmUpMs, type RunPlanOptions, type Schedule } from "./plan.ts";
-import { Sharers } from "./sharers.ts";
+import { Sharers } from "./coordination-workload.ts";
 import { ensembleOf, modifiers, Workload, type WorkloadCounts } from "./workload.ts";
 
 export type { Schedule } from "./plan.ts";

@@ -5,7 +5,7 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/object";
 import type {
   DamageReport,
-  Kept,
+  SpillHandle,
   KeyScan,
   LeafResult,
   OpenReport,
@@ -18,7 +18,7 @@ import { type InnerPage, type SegmentPage, treeHeight, type TreeDamage, type Tre
 import { sameHash } from "#services/storage/content-hash";
 import { inScanOrder } from "#services/storage/memory-storage";
 import { damagedTree, isNamedBy } from "#services/storage/object-codec";
-import { Forest } from "#services/tree/forest";
+import { Forest } from "#services/storage/tree/forest";
 import type { ProcessClock } from "./clock.ts";
 import { rehashNow, type SimulatedDisk, type TreeWrite } from "./disk.ts";
 import type { StoredEnsemble } from "./ensemble-data.ts";
@@ -93,7 +93,7 @@ export class SimulatedStorage implements Storage {
       if (!damaged.has(key) && !visit({ key, ballot: object.ballot, isDeleted: object.value === null, object })) return;
   }
 
-  keep(bytes: Uint8Array): Kept {
+  spill(bytes: Uint8Array): SpillHandle {
     return () => bytes;
   }
 

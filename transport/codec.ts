@@ -22,7 +22,7 @@ import { Malformed, takeExtraFields, unknownNumber } from "./fields.ts";
 import { packFrame, unpackFrame } from "./frame-pack.ts";
 import { maxElements, scanFrame } from "./frame-scan.ts";
 import { cut, maxMessageBytes, type Part, partIn, PartJoiner } from "./parts.ts";
-import { decodeRun, type Run, runOf } from "./runs.ts";
+import { decodeRun, type Run, runOf } from "./batch-encoding.ts";
 import { fromTuple, toTuple } from "./schema.ts";
 import { addressOf } from "./subjects.ts";
 
@@ -60,7 +60,7 @@ function measure(wire: unknown, size: EncodedSize): void {
 const runListBytes = 10;
 
 /** A frame that is being filled. */
-class Filling {
+class FrameBuilder {
   readonly frames: unknown[][] = [];
   #frame: unknown[] = [];
   #bytes = headerBytes;
@@ -156,7 +156,7 @@ class Filling {
  * @throws QuorateError INVALID_ARGUMENT when a message is larger than `maxMessageBytes`.
  */
 export function splitMessages(messages: readonly Message[], maxFrameBytes: number): unknown[][] {
-  const filling = new Filling(maxFrameBytes);
+  const filling = new FrameBuilder(maxFrameBytes);
   for (const message of messages) filling.add(message);
   return filling.end();
 }
@@ -186,9 +186,9 @@ export function decodeFrame(bytes: Uint8Array, maxFrameBytes: number, user = "")
   return decoded.ok ? decoded.value : decoded;
 }
 
-type Safely<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
+type Result<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
-function decodeSafely<T>(bytes: Uint8Array, decode: (wire: unknown) => T): Safely<T> {
+function decodeSafely<T>(bytes: Uint8Array, decode: (wire: unknown) => T): Result<T> {
   const bomStrings: BomString[] = [];
   const fault = scanFrame(bytes, bomStrings);
   if (fault !== null) return { ok: false, reason: fault };

@@ -220,7 +220,7 @@ function entriesOf(fields: object): Entries {
 }
 
 /** How many fields every version sends. */
-function leastOf(entries: Entries): number {
+function minOf(entries: Entries): number {
   return entries.filter(([, field]) => field.isNew !== true).length;
 }
 
@@ -243,7 +243,7 @@ function decodeInto(into: Loose, entries: Entries, wire: readonly unknown[], sta
 /** Fields in a fixed order. A newer version may add some at the end. */
 export function tuple<T extends object>(fields: TupleFields<T>): Field<T> {
   const entries = entriesOf(fields);
-  const least = leastOf(entries);
+  const least = minOf(entries);
   return {
     encode: (value) => encodeInto([], entries, value as Loose),
     decode: (wire) => {
@@ -265,7 +265,7 @@ export function tagged<T extends object>(
   const names = Object.keys(shapes);
   const numberOf = new Map(names.map((one, number) => [one, number]));
   const all = names.map((one) => entriesOf(shapes[one] as object));
-  const least = all.map(leastOf);
+  const least = all.map(minOf);
   return {
     encode: (value) => {
       const number = numberOf.get((value as Loose)[tag] as string) as number;

@@ -7,7 +7,7 @@ import type { ApplicationFrame, SendFrame, SendOutcome } from "./application-fra
 import type { Charts } from "./charts.ts";
 import type { CommandArgs } from "./commands.ts";
 import type { Hub } from "./hub.ts";
-import { freeName, nameOf } from "./place.ts";
+import { freeName, nameOf } from "./active-state.ts";
 
 /** An application's way into the inspector. */
 export interface ApplicationLink {

@@ -3,7 +3,7 @@
  * and request id; the record that sent it lists it in `data.sent` (services/runtime/tracer), the record that it caused names it in
  * `cause`.
  */
-import { groupOf, messageMachine, ownerOf } from "./place.ts";
+import { groupOf, messageMachine, ownerOf } from "./active-state.ts";
 import type { StreamEntry, LogEntry } from "./stream.ts";
 
 export interface SentMessage {

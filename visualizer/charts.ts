@@ -6,7 +6,7 @@ import type { ChartView, Drawing } from "./chart/drawing.ts";
 import { LayoutThread } from "./chart/layout-thread.ts";
 import { overviewOf, wholeView } from "./chart/parts.ts";
 import { drawingKey, readDrawings } from "./drawings.ts";
-import { freeName } from "./place.ts";
+import { freeName } from "./active-state.ts";
 import type { Definitions, Opening } from "./stream.ts";
 
 export interface ChartsOptions {

@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
-import { placeOf } from "./place.ts";
+import { placeOf } from "./active-state.ts";
 import type { MachineCounts } from "./stream.ts";
 
 export interface CountsFile {

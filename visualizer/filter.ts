@@ -2,7 +2,7 @@
  * Filters of log and sequence: `ensemble:demo event:commit to:probe`, words that all must hold. A word without a colon is
  * looked for anywhere; `-` before a word means that it must not hold.
  */
-import { groupOfRecord, placeOf } from "./place.ts";
+import { groupOfRecord, placeOf } from "./active-state.ts";
 import type { StreamEntry, LogEntry } from "./stream.ts";
 
 export const filterFields = [

@@ -13,7 +13,7 @@ import {
   sessionCookie,
   targetOf,
 } from "./access.ts";
-import { withOpening, withStyles } from "./opening.ts";
+import { withOpening, withStyles } from "./initial-html.ts";
 import type { PageFile } from "./page-files.ts";
 import type { Opening } from "./stream.ts";
 

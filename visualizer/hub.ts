@@ -3,7 +3,7 @@ import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
 import { type LiveState } from "./live-state.ts";
 import type { PageLink } from "./page-link.ts";
-import { isMove } from "./place.ts";
+import { isMove } from "./active-state.ts";
 import type {
   AskWindow,
   Definitions,

@@ -3,7 +3,7 @@ import type { Batch } from "#machines/protocol/ports";
 import type { TraceBatch } from "#machines/protocol/messages";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { TraceCounts } from "./counts.ts";
-import { isMove } from "./place.ts";
+import { isMove } from "./active-state.ts";
 import { Retention } from "./retention.ts";
 import type { StreamEntry, Gap, LogEntry, TimelineMark, NodeNow, NoteEntry } from "./stream.ts";
 import { markOf } from "./world.ts";

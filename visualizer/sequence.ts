@@ -4,7 +4,7 @@
  * reached the inspector first; no clock is asked.
  */
 import { Causes, isMessageRecord, sentBy } from "./causes.ts";
-import { groupOfRecord, isMove, messageMachine, placeOf } from "./place.ts";
+import { groupOfRecord, isMove, messageMachine, placeOf } from "./active-state.ts";
 import type { StreamEntry, LogEntry } from "./stream.ts";
 
 export interface SequenceRow {

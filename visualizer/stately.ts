@@ -6,7 +6,7 @@ import type { StatelyInspectionEvent } from "@statelyai/inspect";
 import type { AnyStateMachine } from "xstate";
 import type { TraceRecord } from "#machines/protocol/trace";
 import type { ActorNow, StreamEntry } from "./stream.ts";
-import { locksMachine, messageMachine } from "./place.ts";
+import { locksMachine, messageMachine } from "./active-state.ts";
 
 /** Of the package whose events these are. */
 const protocolVersion = "0.7.2";

@@ -1,5 +1,5 @@
 /** The world at one moment, and how an entry changes it: the one place that folds entries. Shared by the server and the page. */
-import { groupOf, isElection, isMove, messageMachine } from "./place.ts";
+import { groupOf, isElection, isMove, messageMachine } from "./active-state.ts";
 import type { ActorNow, StreamEntry, LogEntry, TimelineMark, NodeNow, WorldData } from "./stream.ts";
 
 const maxActors = 4096;

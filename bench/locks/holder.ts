@@ -1,5 +1,5 @@
 /** A process of the lock benchmark. Each of its clients takes a lock; the parent hears what happens. */
-import { connect } from "#cli/client";
+import { connect } from "#api/client";
 
 const [role, servers = "", name = "", count = "1"] = process.argv.slice(2);
 const report = (text: string): void => void process.send?.(text);

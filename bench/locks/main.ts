@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { forEachOf } from "#cli/commands/bench-load";
-import type { Lock } from "#services/client/public-types";
+import type { Lock } from "#machines/protocol/public-types";
 import { type BenchCluster, ensemble, startCluster } from "../cluster.ts";
 import { restOf } from "../processes.ts";
 import { untilTrue } from "../systems/system.ts";

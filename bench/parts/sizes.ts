@@ -9,7 +9,7 @@ const callers = 64;
 /** For values above 16 KiB: 64 of them would fill what NATS holds for a client. */
 const fewCallers = 8;
 /** Of all values together. */
-const mostBytes = 2 ** 24;
+const maxBytes = 2 ** 24;
 
 export async function measureSizes(
   system: System,
@@ -26,7 +26,7 @@ export async function measureSizes(
     for (const size of task.bytes) {
       const bytes = bytesOf(size);
       const concurrency = size > 16_384 ? fewCallers : callers;
-      const keys = Math.min(keyCount, Math.ceil(mostBytes / size));
+      const keys = Math.min(keyCount, Math.ceil(maxBytes / size));
       await forEachOf(0, keys, concurrency, (n) => untilItWorks(() => put(keyOf(n), bytes)));
       for (const [operation, once] of [
         ["put", (n: number) => put(keyOf(n % keys), bytes)],

@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import { forEachOf } from "#cli/commands/bench-load";
 import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
 import { nodeFlags } from "#cli/node/v8-flags";
-import { connect, QuorateError, type EnsembleClient, type QuorateClient } from "#cli/quorate";
+import { connect, QuorateError, type EnsembleClient, type QuorateClient } from "#api/quorate";
 import { firstPutAfter } from "../writer.ts";
 import { Member, startProcess } from "./member.ts";
 import { requestTimeoutMs, untilItWorks, untilTrue, value, type Cluster, type Running, type System } from "./system.ts";

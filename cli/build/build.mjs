@@ -10,7 +10,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 
 const root = join(import.meta.dirname, "../..");
-const sources = ["machines", "services", "transport", "visualizer", "coverage", "simulation", "cli", "bench"];
+const sources = ["machines", "services", "transport", "visualizer", "coverage", "simulation", "api", "cli", "bench"];
 /** The coverage package gets copies of the last two. */
 const otherInputs = [
   "package.json",

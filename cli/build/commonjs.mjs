@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, "../..");
 const dist = join(root, "dist");
 const out = join(dist, "cjs");
 
-/** Paths below dist/ without their extension, such as `cli/client`. */
+/** Paths below dist/ without their extension, such as `api/client`. */
 const entries = Object.values(JSON.parse(readFileSync(join(root, "package.json"), "utf8")).exports)
   .filter((entry) => entry.require !== undefined)
   .map((entry) => entry.default.slice("./dist/".length, -".js".length));

@@ -9,7 +9,7 @@ const root = join(import.meta.dirname, "../..");
 const dist = join(root, "dist");
 const out = join(dist, "quorate-coverage");
 const name = "quorate-coverage";
-const entries = ["cli/coverage/main.js", "cli/record.js", "coverage/coverage.js", "coverage/browser.js"];
+const entries = ["cli/coverage/main.js", "api/record.js", "coverage/coverage.js", "coverage/browser.js"];
 /** What needs a cluster. The command says so. */
 const left = new Set(["cli/coverage/recording.js"]);
 
@@ -18,7 +18,7 @@ function add(file) {
   if (files.has(file) || left.has(file)) return;
   files.add(file);
   // Nobody imports the command.
-  const isTyped = !file.startsWith("cli/") || file === "cli/record.js";
+  const isTyped = !file.startsWith("cli/");
   for (const one of [file, ...(isTyped ? [file.replace(/\.js$/, ".d.ts")] : [])]) {
     const path = join(dist, one);
     if (!existsSync(path)) continue;
@@ -55,7 +55,7 @@ const manifest = {
   exports: {
     ".": entry("coverage/coverage"),
     "./browser": entry("coverage/browser"),
-    "./record": entry("cli/record"),
+    "./record": entry("api/record"),
     "./package.json": "./package.json",
   },
   imports: Object.fromEntries([...folders].map((folder) => [`#${folder}/*`, `./${folder}/*.js`])),

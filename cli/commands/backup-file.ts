@@ -7,7 +7,7 @@ import { type FileHandle, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
-import { isStream, openInput } from "../wiring/input-files.ts";
+import { isStream, openInput } from "#api/wiring/input-files";
 import { writeOutput, type WriteText } from "./output-file.ts";
 
 const format = 1;

@@ -2,8 +2,8 @@
 import type { Command } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
 import { nodeOf } from "#machines/protocol/identifiers";
-import type { QuorateClient } from "#services/client/public-types";
-import { decodeValue, encodeValue } from "#services/client/values";
+import type { QuorateClient } from "#machines/protocol/public-types";
+import { decodeValue, encodeValue } from "#services/rpc/values/values";
 import {
   type BackupLine,
   type CheckedBackup,

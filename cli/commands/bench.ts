@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
 import { maxKeyBytes } from "#machines/protocol/object";
-import type { EnsembleClient, QuorateClient } from "#services/client/public-types";
+import type { EnsembleClient, QuorateClient } from "#machines/protocol/public-types";
 import { bytesOf, forEachOf, measure, type Measured, Pool } from "./bench-load.ts";
 import { table, type Terminal, toJson } from "../output.ts";
 import { name, wholeNumber } from "../parse.ts";

@@ -2,7 +2,7 @@
 import { type Command, Option } from "commander";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { nodeOf } from "#machines/protocol/identifiers";
-import type { ClusterStatus, MemberChange, QuorateClient } from "#services/client/public-types";
+import type { ClusterStatus, MemberChange, QuorateClient } from "#machines/protocol/public-types";
 import { type Terminal, table, toJson, UsageError } from "../output.ts";
 import { jsonObject, nameList } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";

@@ -2,7 +2,7 @@
 import process from "node:process";
 import { type Command, Option } from "commander";
 import { maxTtlMs } from "#machines/protocol/expiry";
-import type { EnsembleClient, Entry, WriteOptions } from "#services/client/public-types";
+import type { EnsembleClient, Entry, WriteOptions } from "#machines/protocol/public-types";
 import { type Terminal, table } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";

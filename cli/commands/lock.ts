@@ -4,8 +4,8 @@ import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Command } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
-import { isPassing } from "#services/client/call-errors";
-import type { EnsembleClient, Lock, Session } from "#services/client/public-types";
+import { isRetryable } from "#services/rpc/call-errors";
+import type { EnsembleClient, Lock, Session } from "#machines/protocol/public-types";
 import { CommandEnded, type Terminal, UsageError } from "../output.ts";
 import { jsonOrText, wholeNumber } from "../parse.ts";
 import { exitCodeOf, revocationOf, runWhileHeld, stopSignals } from "./locked-command.ts";
@@ -141,7 +141,7 @@ async function runElected(
       await term.release();
       if (code !== null) return code;
     } catch (error) {
-      if (!isPassing(error)) throw error;
+      if (!isRetryable(error)) throw error;
       terminal.err(`not elected: ${(error as Error).message}; trying again\n`);
       await delay(retryMs, undefined, { signal });
     }

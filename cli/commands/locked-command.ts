@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import { revokedGraceMs } from "#machines/protocol/lock";
-import type { Lock } from "#services/client/public-types";
+import type { Lock } from "#machines/protocol/public-types";
 import { type Terminal, UsageError } from "../output.ts";
 import { ProcessTree } from "./process-tree.ts";
 

@@ -3,13 +3,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Settings } from "#machines/protocol/settings";
-import { type Entrance, enterCluster, peersReady } from "#services/node/join-cluster";
-import type { EnsembleConfig, NodeOptions, QuorateNode } from "#services/client/public-types";
+import { type JoinMode, enterCluster, peersReady } from "#services/node/join-cluster";
+import type { EnsembleConfig, NodeOptions, QuorateNode } from "#machines/protocol/public-types";
 import { type Health, serveHealth } from "../node/health.ts";
 import { completeOptions } from "../node/config.ts";
 import { describeError, type Terminal, toJson } from "../output.ts";
 import { type Address, address, ensembleOption, name, nameList, oneOf, settingOption } from "../parse.ts";
-import { systemClock } from "../wiring/system-ports.ts";
+import { systemClock } from "#api/wiring/system-ports";
 import { connectionOf, type NatsFlags, withNatsFlags } from "../target.ts";
 
 export type StartNode = (options: NodeOptions) => Promise<QuorateNode>;
@@ -204,7 +204,7 @@ async function announce(
   terminal.out(options.json === true ? `${toJson({ event: "ready", node: node.name })}\n` : `${node.name} ready\n`);
 }
 
-function entranceOf({ enable, join, members }: NodeCommandOptions): Entrance {
+function entranceOf({ enable, join, members }: NodeCommandOptions): JoinMode {
   if (members !== undefined) return { kind: "members" };
   if (enable === true) return { kind: "enable" };
   return join === undefined ? { kind: "stay" } : { kind: "join", nodes: join };

@@ -4,7 +4,7 @@ import { open, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Writable } from "node:stream";
 import { QuorateError } from "#machines/protocol/errors";
-import { descriptorOf } from "../wiring/input-files.ts";
+import { descriptorOf } from "#api/wiring/input-files";
 
 /** Resolves when the operating system has taken all of `text`. */
 export type WriteText = (text: string) => Promise<void>;

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { maxPartitions } from "#machines/protocol/ring";
 import { atom, type RingTerm } from "#machines/protocol/ring-key";
-import type { RingCallOptions, RingClient, VnodeAnswer } from "#services/client/public-types";
+import type { RingCallOptions, RingClient, VnodeAnswer } from "#machines/protocol/public-types";
 import { table, type Terminal } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";

@@ -5,7 +5,7 @@ import { createInterface, type Interface } from "node:readline";
 import type { Command } from "commander";
 import { maxPartitions } from "#machines/protocol/ring";
 import { redact } from "#machines/protocol/secrets";
-import type { QuorateClient } from "#services/client/public-types";
+import type { QuorateClient } from "#machines/protocol/public-types";
 import { QuorateError } from "#machines/protocol/errors";
 import { type Terminal, UsageError } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
@@ -19,8 +19,8 @@ import {
   within,
   withTargetOptions,
 } from "../target.ts";
-import { isStdinDrained } from "../wiring/input-files.ts";
-import { localServer, parseServers, shownArguments } from "../wiring/nats-target.ts";
+import { isStdinDrained } from "#api/wiring/input-files";
+import { localServer, parseServers, shownArguments } from "#api/wiring/nats-target";
 
 /** Where lines come from: a person's terminal, or a file. */
 export interface ShellInput {

@@ -7,15 +7,15 @@ import { QuorateError } from "#machines/protocol/errors";
 import { faultKinds, type FaultKind } from "#simulation/nemesis";
 import { simulate, type Schedule, type SimulateOptions, type SimulationResult } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";
-import { themes } from "#simulation/themes";
+import { themes } from "#simulation/profiles";
 import { type Terminal, toJson, UsageError } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { buildName, Results } from "../simulate/results.ts";
 import { runSeeds } from "../simulate/pool.ts";
 import { linesOf } from "../simulate/schedule.ts";
-import { minutesOf, nodesOf, optionsOf, toRun, type Seed, type SeedFlags, type SeedRun } from "../simulate/seed.ts";
+import { minutesOf, nodesOf, optionsOf, toRun, type Seed, type SeedFlags, type SeedRun } from "#api/simulation-seed";
 import { Tally } from "../simulate/totals.ts";
-import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "../wiring/input-files.ts";
+import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "#api/wiring/input-files";
 import { refuseFlags } from "./unused-flags.ts";
 
 interface SimulateFlags extends SeedFlags {

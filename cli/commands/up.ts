@@ -1,11 +1,11 @@
 /** `quorate up`: its options; cli/up/up.ts does the work. */
 import { type Command, Option } from "commander";
 import { isName } from "#machines/protocol/identifiers";
-import type { NodeOptions } from "#services/client/public-types";
+import type { NodeOptions } from "#machines/protocol/public-types";
 import { type Terminal, UsageError } from "../output.ts";
 import { name, oneOf, settingOption, wholeNumber } from "../parse.ts";
 import { namedCluster, namedServers, type NatsFlags, upDirectory } from "../target.ts";
-import { parseServers } from "../wiring/nats-target.ts";
+import { parseServers } from "#api/wiring/nats-target";
 import { warnOfFlags } from "./unused-flags.ts";
 
 export interface UpOptions extends NatsFlags {

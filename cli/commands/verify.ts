@@ -10,7 +10,7 @@ interface VerifyFlags {
 }
 
 /** Findings that a person is shown; --json lists all. */
-const mostShown = 40;
+const maxShown = 40;
 
 const details = `
 It reads everything and changes nothing: promises in all copies, tables, logs, the chain of turns against the
@@ -83,9 +83,9 @@ function show(report: StoreReport): string {
     ["trees", `${counts.ensembles}, with ${counts.pages} pages and ${counts.segments} segments`],
     ["objects", `${counts.objects}, ${counts.tombstones} of them deleted keys`],
   ]);
-  const rows = findings.slice(0, mostShown).map(({ part, severity, where, what }) => [part, severity, where, what]);
+  const rows = findings.slice(0, maxShown).map(({ part, severity, where, what }) => [part, severity, where, what]);
   const found = rows.length === 0 ? "" : `\n${table([["PART", "", "WHERE", "WHAT"], ...rows])}`;
-  const more = findings.length > mostShown ? `and ${findings.length - mostShown} more: see --json\n` : "";
+  const more = findings.length > maxShown ? `and ${findings.length - maxShown} more: see --json\n` : "";
   const verdict = report.sound ? "sound" : `damaged: ${damages(report).length} of ${findings.length} findings`;
   return `${head}${found}${more}\n${verdict}\n`;
 }

@@ -14,7 +14,7 @@ import type { AnyStateMachine } from "xstate";
 import { CoverageRecorder, type Recorded } from "#coverage/coverage";
 import { seenHtml, seenText } from "#coverage/seen";
 import { type Terminal, toJson, UsageError } from "../output.ts";
-import { isStream, parseJson, textOf } from "../wiring/input-files.ts";
+import { isStream, parseJson, textOf } from "#api/wiring/input-files";
 
 export interface MergeOptions {
   /** A file of counts: added to, and written again. */

@@ -12,12 +12,12 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { releasedCharts, skeletonOf } from "#visualizer/released-charts/releases";
 import { addEarlier, type MergeOptions, reportMerged, writeCounts } from "./merge.ts";
-import { makeLog } from "../wiring/log.ts";
-import { makeId, systemClock, systemRandom } from "../wiring/system-ports.ts";
+import { makeLog } from "#api/wiring/log";
+import { makeId, systemClock, systemRandom } from "#api/wiring/system-ports";
 import { type Terminal, toJson, UsageError } from "../output.ts";
-import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "../wiring/input-files.ts";
+import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "#api/wiring/input-files";
 import { describeTarget, findTarget, namedCluster, type NatsFlags, upDirectory } from "../target.ts";
-import { natsBus } from "../wiring/client-wiring.ts";
+import { natsBus } from "#api/wiring/client-wiring";
 
 export interface RecordingOptions extends NatsFlags, MergeOptions {
   readonly recording?: readonly string[];

@@ -2,7 +2,7 @@
 import type { Plan, Report } from "#coverage/coverage";
 import { playedTests } from "#coverage/played";
 import { chartDefinition } from "#visualizer/chart/definition";
-import { boxesOf } from "#visualizer/place";
+import { boxesOf } from "#visualizer/active-state";
 import { type Definitions, type HelloFrame, type PlannedTest, streamVersion } from "#visualizer/stream";
 
 export function testRecording(plan: Plan, { taken, visited, uncovered }: Report): string {

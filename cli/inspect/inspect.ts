@@ -2,7 +2,7 @@
 import { catalogue } from "#machines/catalogue";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Bus } from "#machines/protocol/ports";
-import type { QuorateClient } from "#services/client/public-types";
+import type { QuorateClient } from "#machines/protocol/public-types";
 import type { CommandPort } from "#visualizer/commands";
 import { type CountsFile, readCountsFile } from "#visualizer/counts-file";
 import { readRecording } from "#visualizer/recording";
@@ -10,11 +10,11 @@ import { forApplications, type Inspector, startInspector } from "#visualizer/ser
 import type { InspectOptions } from "../commands/inspect.ts";
 import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
 import { type Terminal, toJson } from "../output.ts";
-import { maxDocumentBytes, openInput, readInput, textOf } from "../wiring/input-files.ts";
-import { makeLog } from "../wiring/log.ts";
-import { makeId, systemClock, systemRandom } from "../wiring/system-ports.ts";
+import { maxDocumentBytes, openInput, readInput, textOf } from "#api/wiring/input-files";
+import { makeLog } from "#api/wiring/log";
+import { makeId, systemClock, systemRandom } from "#api/wiring/system-ports";
 import { findTarget } from "../target.ts";
-import { assembleClient, type MakeBus, natsBus } from "../wiring/client-wiring.ts";
+import { assembleClient, type MakeBus, natsBus } from "#api/wiring/client-wiring";
 
 /** @throws QuorateError CONFIG, UNAVAILABLE with what to do. */
 export async function inspect(options: InspectOptions, terminal: Terminal): Promise<void> {

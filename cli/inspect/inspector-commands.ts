@@ -4,7 +4,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { adminRequest } from "#machines/protocol/messages";
 import type { Bus, Clock } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
-import type { EnsembleClient, QuorateClient } from "#services/client/public-types";
+import type { EnsembleClient, QuorateClient } from "#machines/protocol/public-types";
 import type { CommandArgs, CommandPort } from "#visualizer/commands";
 import type { NodeFaults } from "../up/fault-bus.ts";
 import { parseValue, valueJson } from "../value-text.ts";

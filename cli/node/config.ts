@@ -1,7 +1,7 @@
 /** What the command line does not say of a node comes from the environment, or else from the configuration file. */
 import { resolve } from "node:path";
 import { type Command, CommanderError, InvalidArgumentError } from "commander";
-import { directoryOf, type Environment, isInlineConfiguration, readConfiguration } from "../wiring/nats-target.ts";
+import { directoryOf, type Environment, isInlineConfiguration, readConfiguration } from "#api/wiring/nats-target";
 import { UsageError } from "../output.ts";
 
 /** They say how a node comes into its cluster. The first source that has one of them decides. */

@@ -1,7 +1,7 @@
 /** What Kubernetes, Prometheus and people ask a node over HTTP: `/live`, `/ready` and `/metrics`. */
 import { createServer, type ServerResponse } from "node:http";
 import { QuorateError } from "#machines/protocol/errors";
-import type { QuorateNode } from "#services/client/public-types";
+import type { QuorateNode } from "#machines/protocol/public-types";
 import type { Address } from "../parse.ts";
 
 export interface Health {

@@ -7,16 +7,16 @@ import { runInNewContext } from "node:vm";
 import { sentFrameBytes } from "#transport/nats-bus";
 
 const spareBytes = 80 * 2 ** 20;
-const leastPercent = 40;
+const minPercent = 40;
 const largeFrameBytes = 32 * 1024;
 /** With 1 MiB, large puts were a tenth slower. */
-const mostGarbageBytes = 8 * 2 ** 20;
+const maxGarbageBytes = 8 * 2 ** 20;
 
 export function tuneHeapGrowth(): void {
   const tune = (): void => {
     const old = getHeapSpaceStatistics().find((space) => space.space_name === "old_space");
     const percent = Math.round((100 * spareBytes) / (old?.space_used_size ?? spareBytes));
-    setFlagsFromString(`--heap-growing-percent=${Math.max(leastPercent, percent)}`);
+    setFlagsFromString(`--heap-growing-percent=${Math.max(minPercent, percent)}`);
   };
   // Not at once: after a change of its flags, V8 refuses the compiled code that Node.js has of its own modules.
   setInterval(tune, 1000).unref();
@@ -29,7 +29,7 @@ function freeSentFrames(): void {
   let collect: ((options: { readonly type: "minor" }) => void) | undefined;
   sentFrameBytes.subscribe((length) => {
     if ((length as number) >= largeFrameBytes) bytes += length as number;
-    if (bytes < mostGarbageBytes) return;
+    if (bytes < maxGarbageBytes) return;
     bytes = 0;
     if (collect === undefined) {
       setFlagsFromString("--expose-gc");

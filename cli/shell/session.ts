@@ -4,8 +4,8 @@
  */
 import { QuorateError } from "#machines/protocol/errors";
 import { isAtomText, type RingTerm } from "#machines/protocol/ring-key";
-import type { QuorateClient, RingCallOptions, RingClient, VnodeAnswer } from "#services/client/public-types";
-import { RingError } from "#services/client/ring-error";
+import type { QuorateClient, RingCallOptions, RingClient, VnodeAnswer } from "#machines/protocol/public-types";
+import { RingError } from "#services/features/ring/client/ring-error";
 import { clusterCommandNames } from "../commands/cluster.ts";
 import { type ShellExpression, parseStatements, type Statement, SyntaxFault, Unfinished } from "./parser.ts";
 import {

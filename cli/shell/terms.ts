@@ -2,7 +2,7 @@
  * Erlang terms, as far as the shell needs them: reading, printing, and what they are as stored values. An atom is stored as
  * `{ "atom": "v1" }` and a tuple as `{ "tuple": [..] }`; strings and binaries are strings.
  */
-import { invalid } from "#services/client/arguments";
+import { invalid } from "#services/rpc/arguments";
 import { bytesOf } from "../value-text.ts";
 
 export type ShellTerm =

@@ -1,7 +1,7 @@
 /** Runs many seeds, on this thread or on several. Results arrive in the order in which runs end. */
 import { Worker } from "node:worker_threads";
 import { InvariantError } from "#machines/protocol/errors";
-import { runSeed, type Seed, type SeedFlags, type SeedRun } from "./seed.ts";
+import { runSeed, type Seed, type SeedFlags, type SeedRun } from "#api/simulation-seed";
 
 export interface PoolOptions {
   readonly flags: SeedFlags;

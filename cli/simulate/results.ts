@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { appendFileSync, existsSync, readFileSync, truncateSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { UsageError } from "../output.ts";
-import type { SeedFlags, SeedRun } from "./seed.ts";
+import type { SeedFlags, SeedRun } from "#api/simulation-seed";
 
 interface ResultLine {
   readonly build: string;

@@ -1,5 +1,5 @@
 /** Totals over the seeds of `quorate simulate`: what is shown on the way, and in the end. */
-import type { SeedRun } from "./seed.ts";
+import type { SeedRun } from "#api/simulation-seed";
 
 /** What a run of many seeds comes to. */
 export interface Totals {

@@ -1,6 +1,6 @@
 /** A worker thread of `quorate simulate`: runs the seeds it is given, one after the other, until it is told that there are no more. */
 import { parentPort, workerData } from "node:worker_threads";
-import { runSeed, type Seed, type SeedFlags } from "./seed.ts";
+import { runSeed, type Seed, type SeedFlags } from "#api/simulation-seed";
 
 const flags = workerData as SeedFlags;
 

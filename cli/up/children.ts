@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { isErrorCode, QuorateError } from "#machines/protocol/errors";
 import type { NodeFaults } from "./fault-bus.ts";
 import type { NodeReport } from "../commands/node.ts";
-import type { Environment } from "../wiring/nats-target.ts";
+import type { Environment } from "#api/wiring/nats-target";
 import { nodeFlags } from "../node/v8-flags.ts";
 import { ownProcessGroup, sendSignal, shellWord, stopGracefully } from "./platform.ts";
 

@@ -3,10 +3,10 @@
  * lose what goes between them. Clients and inspectors are not touched.
  */
 import type { Batch, Bus, Channel, Clock, Random } from "#machines/protocol/ports";
-import type { NodeOptions, QuorateNode } from "#services/client/public-types";
-import { systemClock, systemRandom } from "../wiring/system-ports.ts";
-import { type MakeBus, natsBus } from "../wiring/client-wiring.ts";
-import { assembleNode } from "../wiring/node-wiring.ts";
+import type { NodeOptions, QuorateNode } from "#machines/protocol/public-types";
+import { systemClock, systemRandom } from "#api/wiring/system-ports";
+import { type MakeBus, natsBus } from "#api/wiring/client-wiring";
+import { assembleNode } from "#api/wiring/node-wiring";
 
 export interface NodeFaults {
   /** Nodes that this one neither hears nor reaches. */

@@ -2,18 +2,18 @@
 import { spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { join, resolve } from "node:path";
-import type { ConnectionOptions } from "#services/client/public-types";
+import type { ConnectionOptions } from "#machines/protocol/public-types";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { findNatsServer, startNatsServer } from "./nats-server.ts";
 import { installCommand, ownProcessGroup } from "./platform.ts";
-import { type Environment, isInlineConfiguration, natsTarget, readConfiguration } from "../wiring/nats-target.ts";
-import { isStream } from "../wiring/input-files.ts";
+import { type Environment, isInlineConfiguration, natsTarget, readConfiguration } from "#api/wiring/nats-target";
+import { isStream } from "#api/wiring/input-files";
 import type { Terminal } from "../output.ts";
-import { systemClock } from "../wiring/system-ports.ts";
+import { systemClock } from "#api/wiring/system-ports";
 import { connectionOf, namedServers } from "../target.ts";
 import type { UpOptions } from "../commands/up.ts";
 import type { UpReporter } from "./reporter.ts";
-import { type MakeBus, natsBus } from "../wiring/client-wiring.ts";
+import { type MakeBus, natsBus } from "#api/wiring/client-wiring";
 
 export interface UpNetwork {
   /** Without credentials; null when there is no NATS: all nodes share this process. */

@@ -2,15 +2,15 @@
 import { join } from "node:path";
 import type { Settings } from "#machines/protocol/settings";
 import { enterCluster, peersReady } from "#services/node/join-cluster";
-import type { NodeOptions, QuorateNode } from "#services/client/public-types";
+import type { NodeOptions, QuorateNode } from "#machines/protocol/public-types";
 import type { NodePlan } from "./children.ts";
 import type { LocalControls } from "../inspect/inspector-commands.ts";
 import { NodeProcesses } from "./node-processes.ts";
-import { systemClock } from "../wiring/system-ports.ts";
+import { systemClock } from "#api/wiring/system-ports";
 import type { ClusterFile, UpNode } from "./up-file.ts";
 import type { UpNetwork } from "./network.ts";
 import type { UpReporter } from "./reporter.ts";
-import { assembleNode } from "../wiring/node-wiring.ts";
+import { assembleNode } from "#api/wiring/node-wiring";
 
 export interface UpNodes {
   readonly list: readonly UpNode[];

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { QuorateError } from "#machines/protocol/errors";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
-import type { QuorateClient } from "#services/client/public-types";
+import type { QuorateClient } from "#machines/protocol/public-types";
 import { openInspector } from "../inspect/inspect.ts";
 import { localCommands } from "../inspect/inspector-commands.ts";
 import type { Terminal } from "../output.ts";
@@ -22,7 +22,7 @@ import { ownUpDirectory } from "./up-lock.ts";
 import { chooseNetwork, type UpNetwork } from "./network.ts";
 import { startNodes, type UpNodes } from "./nodes.ts";
 import { upReporter, type UpReporter } from "./reporter.ts";
-import { assembleClient } from "../wiring/client-wiring.ts";
+import { assembleClient } from "#api/wiring/client-wiring";
 
 const ensemble = "demo";
 /** How long the whole cluster may take to serve. */

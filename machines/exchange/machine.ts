@@ -163,12 +163,12 @@ const askForObjects = {
   params: ({ context }: { context: ExchangeContext }): ExchangeAsk => ({
     req: context.req,
     to: context.peers.slice(0, 1),
-    ask: { type: "fetch", epoch: context.input.epoch, keys: context.wanted.slice(0, mostFetched) },
+    ask: { type: "fetch", epoch: context.input.epoch, keys: context.wanted.slice(0, maxFetched) },
   }),
 } as const;
 
 /** Keys in one question for objects: what fits no frame would be lost for ever. */
-const mostFetched = 512;
+const maxFetched = 512;
 
 const readOwnPages = {
   type: "readPages",

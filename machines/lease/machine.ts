@@ -2,7 +2,7 @@
  * A leader's lease: while it is held, reads are answered without asking anybody. Source: riak_ensemble "Leader leases";
  * PROTOCOL R19, HAZARDS P4, P23.
  *
- * The machine is the lifecycle; the deadline itself is read from two clocks at each use by services/kv/lease, which sends the
+ * The machine is the lifecycle; the deadline itself is read from two clocks at each use by services/consensus/lease/lease.ts, which sends the
  * events. `durationMs` is what is left of it when the event is sent, so the drawn state is never ahead of the truth by more
  * than a timer's lateness, and no read trusts the drawn state.
  */
@@ -53,7 +53,7 @@ export const leaseMachine = setup({
         released: { target: "vacant" },
       },
     },
-    /** Renewed by beats: a read computes until when (services/lease). */
+    /** Renewed by beats: a read computes until when (services/consensus/lease). */
     carried: {
       tags: ["valid"],
       on: {

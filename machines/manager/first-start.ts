@@ -100,7 +100,7 @@ function isTorn({ record, self, instance }: ManagerContext, answer: ClusterAnswe
 }
 
 /** Why there is no cluster yet, for people. */
-export function whatIsMissing(context: ManagerContext): string {
+export function describeBlocker(context: ManagerContext): string {
   const { answers, members, record } = context;
   const all = shownList(members);
   const made = madeClusters(context).map(({ name, state }) => `${name} is in ${state?.id}`);

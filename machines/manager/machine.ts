@@ -13,7 +13,7 @@ import { assign, setup } from "xstate";
 import type { ClusterState } from "#machines/protocol/cluster-state";
 import type { ErrorCode } from "#machines/protocol/errors";
 import * as c from "./context.ts";
-import { clusterToJoin, haveAllAccepted, mayAccept, mayPropose, whatIsMissing, withAnswer } from "./first-start.ts";
+import { clusterToJoin, haveAllAccepted, mayAccept, mayPropose, describeBlocker, withAnswer } from "./first-start.ts";
 import type {
   CallAnswerParams,
   AskClusterParams,
@@ -192,7 +192,7 @@ const proposeOrAsk = [
     target: "#manager.forming",
     reenter: true,
     actions: [
-      { type: "reportWait", params: ({ context }: ManagerArgs): WaitParams => ({ reason: whatIsMissing(context) }) },
+      { type: "reportWait", params: ({ context }: ManagerArgs): WaitParams => ({ reason: describeBlocker(context) }) },
     ],
   },
 ] as const;

@@ -4,7 +4,7 @@
  *   election -> prepare -> prelead -> (leading)     a candidate
  *   prefollow -> (following)                        a member that has promised to follow a candidate
  *
- * guards.ts decides who may promise, and who may lead. services/peer/election-queue.ts limits the elections that a node runs at a time.
+ * guards.ts decides who may promise, and who may lead. services/consensus/election-queue.ts limits the elections that a node runs at a time.
  */
 import * as effect from "./effects.ts";
 import {

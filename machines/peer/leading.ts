@@ -15,7 +15,7 @@ import type { AnswerParams, ChangeAnswer } from "./types.ts";
 
 const refuseChange = {
   type: "answerChange",
-  params: on<"updateMembers", ChangeAnswer>(members.refusalOf),
+  params: on<"updateMembers", ChangeAnswer>(members.rejectChangeReason),
 } as const;
 const answerChange = (answer: (context: PeerArgs["context"]) => ChangeAnswer) =>
   ({ type: "answerChange", params: ({ context }: PeerArgs) => answer(context) }) as const;

@@ -6,7 +6,7 @@
  * the leader. Answers that come after their round has ended count too: it is the slowest member that matters here.
  */
 import { isMember, membersOf, type View } from "#machines/protocol/fact";
-import { nodeOf, notedOf, type PeerId } from "#machines/protocol/identifiers";
+import { nodeOf, getOrZero, type PeerId } from "#machines/protocol/identifiers";
 import type { MembersCode } from "#machines/protocol/messages";
 import * as views from "#machines/protocol/views";
 import type { ChangeAnswer, Leadership, PeerContext, PeerEventOf, PeerUpdate } from "./types.ts";
@@ -41,7 +41,7 @@ function hasQuorum(view: View, counts: (peer: PeerId) => boolean): boolean {
 }
 
 function hasTaken(context: PeerContext, peer: PeerId, seq: number): boolean {
-  return peer === context.self || notedOf(context.leadership.ackedSeqByPeer, peer) >= seq;
+  return peer === context.self || getOrZero(context.leadership.ackedSeqByPeer, peer) >= seq;
 }
 
 // -------------------------------------------------------------------------------------------------------------- guards
@@ -69,7 +69,7 @@ export function isProposalTaken(context: PeerContext): boolean {
 
 /** Whether a member has copied this leader since it accepted the views in force; the leader itself has read a quorum. */
 function hasCopied({ self, fact, leadership }: PeerContext, peer: PeerId): boolean {
-  return peer === self ? leadership.synced : notedOf(leadership.copied, peer) >= views.seqSince(fact, fact.viewVsn);
+  return peer === self ? leadership.synced : getOrZero(leadership.copied, peer) >= views.seqSince(fact, fact.viewVsn);
 }
 
 /** PROTOCOL R12: the joint views are committed, and a quorum of the new view has everything. */
@@ -94,7 +94,7 @@ export function isOutside(context: PeerContext): boolean {
  * acknowledged it can then find again, should it lose its data: its own fact says whom to ask.
  */
 export function holdsViews({ fact, leadership }: PeerContext, peer: PeerId): boolean {
-  return notedOf(leadership.ackedSeqByPeer, peer) >= views.seqSince(fact, fact.viewVsn);
+  return getOrZero(leadership.ackedSeqByPeer, peer) >= views.seqSince(fact, fact.viewVsn);
 }
 
 /**
@@ -106,7 +106,7 @@ export function carriedMembers({ self, fact, leadership }: PeerContext): readonl
   if (views.stageOf(fact) !== "stable") return [];
   return views
     .newestView(fact)
-    .filter((peer) => peer !== self && notedOf(ackedSeqByPeer, peer) === fact.seq && notedOf(copied, peer) > 0);
+    .filter((peer) => peer !== self && getOrZero(ackedSeqByPeer, peer) === fact.seq && getOrZero(copied, peer) > 0);
 }
 
 /** Whether every member has copied this leader. Then they all hold exactly its objects of earlier epochs (PROTOCOL R17). */
@@ -139,11 +139,11 @@ export function noteGrant(context: PeerContext, { from, req, body }: PeerEventOf
   if (body.kind !== "granted") return {};
   const { fact } = context;
   const { ackedSeqByPeer, copied, removedPeers, granted } = context.leadership;
-  const known = notedOf(ackedSeqByPeer, from);
+  const known = getOrZero(ackedSeqByPeer, from);
   const change: { -readonly [K in keyof Leadership]?: Leadership[K] } = {};
-  if (req > notedOf(granted, from)) change.granted = withEntry(granted, from, req);
+  if (req > getOrZero(granted, from)) change.granted = withEntry(granted, from, req);
   if (body.seq > known) change.ackedSeqByPeer = withEntry(ackedSeqByPeer, from, body.seq);
-  if (body.copied !== notedOf(copied, from) && req >= notedOf(granted, from))
+  if (body.copied !== getOrZero(copied, from) && req >= getOrZero(granted, from))
     change.copied = withEntry(copied, from, body.copied);
   if (removedPeers.includes(from) && body.seq >= views.seqSince(fact, fact.pending.vsn))
     change.removedPeers = removedPeers.filter((peer) => peer !== from);
@@ -231,9 +231,9 @@ export function successorOf(context: PeerContext): PeerId | "" {
   const others = views.newestView(fact).filter((peer) => peer !== self);
   const since = views.seqSince(fact, fact.viewVsn);
   const merits = (peer: PeerId): readonly number[] => [
-    notedOf(ackedSeqByPeer, peer) >= since ? 1 : 0,
+    getOrZero(ackedSeqByPeer, peer) >= since ? 1 : 0,
     hasCopied(context, peer) ? 1 : 0,
-    notedOf(granted, peer),
+    getOrZero(granted, peer),
   ];
   const isBetter = (one: readonly number[], other: readonly number[]): boolean => {
     const at = one.findIndex((merit, index) => merit !== other[index]);
@@ -245,7 +245,7 @@ export function successorOf(context: PeerContext): PeerId | "" {
   );
 }
 
-export function refusalOf({ fact }: PeerContext, event: PeerEventOf<"updateMembers">): ChangeAnswer {
+export function rejectChangeReason({ fact }: PeerContext, event: PeerEventOf<"updateMembers">): ChangeAnswer {
   const refuse = (code: MembersCode, message: string): ChangeAnswer => ({ id: event.id, code, message });
   if (views.stageOf(fact) !== "stable")
     return refuse("CHANGE_IN_PROGRESS", "another change of the members is under way: wait until it has ended");

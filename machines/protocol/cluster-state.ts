@@ -394,7 +394,7 @@ export function digestOf({ id, members, ensembles, pending, removed }: ClusterSt
 }
 
 /** What `state` knows that whoever sent `digest` does not. Null when there is nothing, or it is another cluster's. */
-export function newsFor(state: ClusterState, digest: ClusterDigest): ClusterState | null {
+export function deltaSince(state: ClusterState, digest: ClusterDigest): ClusterState | null {
   if (state.id !== digest.id) return null;
   const hasMembers = compareBallots(state.members.vsn, digest.members) > 0;
   const ensembles = newerIn(state.ensembles, digest.ensembles, (a, b) =>
@@ -434,7 +434,7 @@ function newerIn<A extends Named, B extends Named>(
 }
 
 /** A state in pieces of at most `most` entries each, for frames: each merges by itself. */
-export function piecesOf(state: ClusterState, most: number): readonly ClusterState[] {
+export function splitState(state: ClusterState, most: number): readonly ClusterState[] {
   const { id, enabled } = state;
   const first = {
     ...emptyState(id, enabled),

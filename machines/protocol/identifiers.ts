@@ -30,7 +30,7 @@ export function isPeerId(value: unknown): value is PeerId {
 }
 
 /** What is noted of a peer, or 0: a peer may be named `constructor`, which every object has from elsewhere. */
-export function notedOf(notes: Readonly<Record<PeerId, number>>, peer: PeerId): number {
+export function getOrZero(notes: Readonly<Record<PeerId, number>>, peer: PeerId): number {
   return Object.hasOwn(notes, peer) ? (notes[peer] as number) : 0;
 }
 

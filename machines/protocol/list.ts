@@ -41,7 +41,7 @@ export interface ListPage {
   readonly isSame?: boolean;
 }
 
-export const mostListed = 1000;
+export const maxListed = 1000;
 /** Reading a key takes up to 0.1 ms, and others wait meanwhile: a leader reads so many in a turn one by one. */
 export const keysAtOnce = 200;
 
@@ -55,8 +55,8 @@ export function readListRequest(bytes: Uint8Array | null): ListRequest | null {
   const { start, end, after, reverse, limit, values, unless = "", spans = [] } = found;
   if (![start, end, after, unless].every(isBound)) return null;
   if (typeof reverse !== "boolean" || typeof values !== "boolean") return null;
-  if (!Number.isInteger(limit) || (limit as number) < 1 || (limit as number) > mostListed) return null;
-  if (!Array.isArray(spans) || spans.length > mostListed || !spans.every(isSpan)) return null;
+  if (!Number.isInteger(limit) || (limit as number) < 1 || (limit as number) > maxListed) return null;
+  if (!Array.isArray(spans) || spans.length > maxListed || !spans.every(isSpan)) return null;
   // In order and disjoint, so that a leader adds up each of its ranges once at most.
   const bounds = spans.flatMap(([from, last]) => [from, last]);
   const isInOrder = bounds.every((bound, at) => compareKeys(bounds[at - 1] ?? "", bound) <= 0);

@@ -188,7 +188,7 @@ export interface ScannedKey {
 }
 
 /** Reads bytes that a store has kept; null if they are gone. */
-export type Kept = () => Uint8Array | null;
+export type SpillHandle = () => Uint8Array | null;
 
 export interface DamageReport {
   /** Keys whose object is missing or damaged, in sound segments: the tree says which object it was. */
@@ -218,7 +218,7 @@ export interface Storage {
    */
   scan?(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void>;
   /** Keeps a copy of these bytes for a while, outside the memory of the process. Null if it cannot. */
-  keep?(bytes: Uint8Array): Kept | null;
+  spill?(bytes: Uint8Array): SpillHandle | null;
   /** Whether `open` has found damaged objects in a correct tree. `verify` names them. */
   hasDamage?(ensemble: EnsembleName): boolean;
   /** Of the whole tree; zero bytes when it is empty. */

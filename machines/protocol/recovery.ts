@@ -6,10 +6,10 @@ import type { PeerId } from "./identifiers.ts";
 const epochJump = 2 ** 20;
 
 /** Fencing tokens have 31 bits for the epoch; some are left for later leaders. */
-export const mostFirstEpoch = 2 ** 31 - 2 ** 28;
+export const maxFirstEpoch = 2 ** 31 - 2 ** 28;
 
 export function isFirstEpoch(value: unknown): value is number {
-  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= mostFirstEpoch;
+  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= maxFirstEpoch;
 }
 
 /**

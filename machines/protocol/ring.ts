@@ -2,7 +2,7 @@
  * The ring: the 160-bit space of SHA-1 in equal partitions, each owned by a node. A key's preference list is the partition
  * after the one its hash falls into, and those that follow. Source: riak_core; riak_core "Quorum Requests".
  *
- * Pure: a ring is plain data and part of the cluster state; hashing is the caller's (services/ring/key-hash.ts).
+ * Pure: a ring is plain data and part of the cluster state; hashing is the caller's (services/features/ring/key-hash.ts).
  */
 import { invariant } from "./errors.ts";
 import type { NodeName } from "./identifiers.ts";

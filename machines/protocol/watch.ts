@@ -15,7 +15,7 @@ export interface WatchRequest {
   readonly latest?: boolean;
   /** Nobody watches any more. */
   readonly isOver: boolean;
-  /** The leader may collect changes for so long, and send them together. At most `mostLingerMs`. */
+  /** The leader may collect changes for so long, and send them together. At most `maxLingerMs`. */
   readonly lingerMs?: number;
   /** Asks for the changes after this position, too. */
   readonly since?: number;
@@ -23,7 +23,7 @@ export interface WatchRequest {
   readonly inherit?: Progress;
 }
 
-export const mostLingerMs = 50;
+export const maxLingerMs = 50;
 
 /** How far a watch has come in the ballots of one epoch. */
 export interface Progress {

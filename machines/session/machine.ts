@@ -1,6 +1,6 @@
 /**
  * A client's session: it lives as long as the client renews it in time. The signal of the session is given when it may have ended, by the client's
- * own clocks (services/client/locks/session).
+ * own clocks (services/features/locks/client/session).
  */
 import { assign, setup } from "xstate";
 

@@ -8,18 +8,16 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { type AdminDone, type AdminParts, adminRequest } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
-import type { AccessRules, AdminClient, CallOptions, MemberChange } from "./public-types.ts";
-import { onAbort } from "./abort.ts";
-import { checkName, checkOptions } from "./arguments.ts";
-import { checkChanges, checkNewEnsemble, checkRights } from "./cluster-arguments.ts";
+import type { AccessRules, AdminClient, CallOptions, MemberChange } from "#machines/protocol/public-types";
+import { onAbort } from "../rpc/abort.ts";
+import { checkName, checkOptions } from "../rpc/arguments.ts";
+import { checkChanges, checkNewEnsemble, checkRights, moveTimeoutMs } from "../cluster/cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
-import type { Deadline, Deadlines } from "./deadlines.ts";
-import { ensureEnsemble } from "./ensure-ensemble.ts";
-import * as callErrors from "./call-errors.ts";
-import { commonFeatures, membershipIn, type Surveys } from "./surveys.ts";
+import type { Deadline, Deadlines } from "../rpc/deadlines.ts";
+import { ensureEnsemble } from "../cluster/ensure-ensemble.ts";
+import * as callErrors from "../rpc/call-errors.ts";
+import { commonFeatures, membershipIn, type Discovery } from "../rpc/discovery.ts";
 
-/** Moving data takes a while: `remove`, `updateMembers` and `recover` wait this long unless they are told how long. */
-export const moveTimeoutMs = 60_000;
 /** The answer of a node that has itself waited until the timeout is still worth waiting for. */
 const graceMs = 500;
 
@@ -27,7 +25,7 @@ export interface AdminPorts {
   readonly bus: Bus;
   readonly clock: Clock;
   readonly deadlines: Deadlines;
-  readonly surveys: Surveys;
+  readonly surveys: Discovery;
   readonly timeoutMs: number;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The client: K/V calls, and what a client can tell of the cluster. It is wired from ports alone; cli/quorate.ts hands in
+ * The client: K/V calls, and what a client can tell of the cluster. It is wired from ports alone; api/quorate.ts hands in
  * NATS, the simulator its own.
  */
 import type { QuorateError } from "#machines/protocol/errors";
@@ -7,28 +7,28 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import { largestValueBytes } from "#machines/protocol/object";
 import type { Batch, Bus, BusStatus, Channel, Clock, Log, Random } from "#machines/protocol/ports";
 import { Admin } from "./admin.ts";
-import { checkName, checkTimeout } from "./arguments.ts";
+import { checkName, checkTimeout } from "../rpc/arguments.ts";
 import { ConnectionWatch } from "./connection-watch.ts";
 import { clusterStatus, currentLeader, ensembleNames } from "./cluster-view.ts";
-import { Deadlines } from "./deadlines.ts";
-import { DefaultTimeout } from "./default-timeout.ts";
+import { Deadlines } from "../rpc/deadlines.ts";
+import { DefaultTimeout } from "../rpc/default-timeout.ts";
 import { type EnsemblePorts, makeEnsemble } from "./ensemble.ts";
 import { LeaderWatch } from "./leader-watch.ts";
-import { Locator } from "./locator.ts";
-import { LockAccess } from "./locks/calls.ts";
+import { Locator } from "../rpc/locator.ts";
+import { LockAccess } from "../features/locks/client/calls.ts";
 import { ClientMetrics } from "./metrics.ts";
-import { type Observe, Observers } from "./observers.ts";
+import { type Observe, Observers } from "../rpc/observers.ts";
 import { quorumCalls } from "./quorum-calls.ts";
-import { Requests } from "./requests.ts";
-import { OneCluster } from "./one-cluster.ts";
-import { MissingPermissions } from "./permissions.ts";
-import { makeRings } from "./ring.ts";
-import type { RingRequests } from "./ring-requests.ts";
-import { StoreFailures } from "./store-failures.ts";
-import { Surveys } from "./surveys.ts";
-import type { QuorateClient } from "./public-types.ts";
-import { OpenWatches } from "./open-watches.ts";
-import { warnOfSurplus, warnOnce } from "./warnings.ts";
+import { Requests } from "../rpc/requests.ts";
+import { ClusterPin } from "../rpc/cluster-pin.ts";
+import { MissingPermissions } from "../rpc/permissions.ts";
+import { makeRings } from "../features/ring/client/ring.ts";
+import type { RingRequests } from "../features/ring/client/ring-requests.ts";
+import { StoreFailures } from "../rpc/store-failures.ts";
+import { Discovery } from "../rpc/discovery.ts";
+import type { QuorateClient } from "#machines/protocol/public-types";
+import { OpenWatches } from "../features/watches/client/open-watches.ts";
+import { warnOfSurplus, warnOnce } from "../rpc/warnings.ts";
 
 export interface ClientPorts {
   readonly cluster: string;
@@ -61,12 +61,12 @@ export function createClient(options: ClientPorts): QuorateClient {
   const deadlines = new Deadlines(clock);
   let lastId = 0;
   const nextId = (): number => (lastId += 1);
-  const one = new OneCluster({ cluster, bus, clock, nextId });
+  const one = new ClusterPin({ cluster, bus, clock, nextId });
   const permissions = new MissingPermissions(clock);
   const refusal = (): QuorateError | null => one.refusal() ?? permissions.refusal();
   const failures = new StoreFailures(clock);
   const locator = new Locator({ cluster, bus, clock, random, deadlines, failures, nextId });
-  const surveys = new Surveys(timeout.addTo({ cluster, bus, clock, deadlines, failures, nextId, refusal }));
+  const surveys = new Discovery(timeout.addTo({ cluster, bus, clock, deadlines, failures, nextId, refusal }));
   const observers = new Observers(options.observe);
   const requests = new Requests(timeout.addTo({ bus, clock, random, deadlines, locator, refusal, observers }));
   const connection = new ConnectionWatch(clock, log);
@@ -137,7 +137,7 @@ export function createClient(options: ClientPorts): QuorateClient {
 interface ReplyHandlers {
   readonly requests: Requests;
   readonly locator: Locator;
-  readonly surveys: Surveys;
+  readonly surveys: Discovery;
   readonly admin: Admin;
   readonly ringRequests: RingRequests;
   readonly locks: LockAccess;

@@ -4,8 +4,8 @@ import { QuorateError } from "#machines/protocol/errors";
 import { membersOf } from "#machines/protocol/fact";
 import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
 import type { PeerStatus } from "#machines/protocol/messages";
-import type { CallOptions, ClusterStatus, EnsembleStatus } from "./public-types.ts";
-import { type Answers, membershipIn, servingPeer, statusesOf, type Surveys } from "./surveys.ts";
+import type { CallOptions, ClusterStatus, EnsembleStatus } from "#machines/protocol/public-types";
+import { type Answers, membershipIn, servingPeer, statusesOf, type Discovery } from "../rpc/discovery.ts";
 
 /** The state shown of a member whose node did not answer. */
 const unansweredState = "offline";
@@ -14,7 +14,7 @@ const unansweredState = "offline";
 const unknownAfterSurveys = 2;
 
 export async function clusterStatus(
-  surveys: Surveys,
+  surveys: Discovery,
   cluster: string,
   options: CallOptions | undefined,
 ): Promise<ClusterStatus> {
@@ -22,13 +22,13 @@ export async function clusterStatus(
 }
 
 /** The root ensemble is the cluster's own. */
-export async function ensembleNames(surveys: Surveys, options: CallOptions | undefined): Promise<EnsembleName[]> {
+export async function ensembleNames(surveys: Discovery, options: CallOptions | undefined): Promise<EnsembleName[]> {
   return namesIn(await surveys.answered("ensembles", null, options)).filter((name) => name !== rootEnsemble);
 }
 
 /** Whether the members of an ensemble are not being changed, as its leader says. @throws QuorateError as `currentLeader` */
 export async function hasStableViews(
-  surveys: Surveys,
+  surveys: Discovery,
   ensemble: EnsembleName,
   options: CallOptions | undefined,
 ): Promise<boolean> {
@@ -38,7 +38,7 @@ export async function hasStableViews(
 
 /** @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE */
 export async function currentLeader(
-  surveys: Surveys,
+  surveys: Discovery,
   ensemble: EnsembleName,
   options: CallOptions | undefined,
 ): Promise<NodeName | null> {

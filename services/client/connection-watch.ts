@@ -1,8 +1,8 @@
 /** Tells listeners whether the client is connected to NATS: the present state first, then each change. */
 import type { Clock, Log } from "#machines/protocol/ports";
-import { checkListener } from "./arguments.ts";
-import { closed } from "./call-errors.ts";
-import type { ConnectionEvent } from "./public-types.ts";
+import { checkListener } from "../rpc/arguments.ts";
+import { closed } from "../rpc/call-errors.ts";
+import type { ConnectionEvent } from "#machines/protocol/public-types";
 
 type ConnectionListener = (event: ConnectionEvent) => void;
 

@@ -6,25 +6,25 @@ import { encodeGuarded, type Guarded } from "#machines/protocol/lock";
 import type { ClientResponse } from "#machines/protocol/messages";
 import type { Clock, Log, Random } from "#machines/protocol/ports";
 import { storedKey, userKeyOf } from "#machines/protocol/stored-key";
-import type { CallOptions, EnsembleClient, Entry, WriteOptions } from "./public-types.ts";
-import { encodeModification } from "../kv/modifiers.ts";
-import { checkedStoredKey, checkOptions, checkVersion, invalid, shown } from "./arguments.ts";
-import * as callErrors from "./call-errors.ts";
-import { inEitherOrder } from "./either-order.ts";
-import { listingOf } from "./list.ts";
-import { mirrorOf } from "./mirror.ts";
-import type { OpenWatches } from "./open-watches.ts";
-import { OpenWatch } from "./watch.ts";
-import { lockCalls, type LockAccess } from "./locks/calls.ts";
-import { guardOf } from "./locks/guarded-write.ts";
-import { commandOf, nameOf, throwFailure } from "./command.ts";
-import type { Command } from "./command.ts";
-import type { Requests } from "./requests.ts";
-import { entryOf, ttlBytes, withOptions, writeOptions } from "./expiry.ts";
-import { ignoredByKeyWrites, ignoredByRangeReads } from "./shared-options.ts";
-import { snapshotOf } from "./snapshot.ts";
-import { encodeValue } from "./values.ts";
-import { type Warn, warnOfSurplus } from "./warnings.ts";
+import type { CallOptions, EnsembleClient, Entry, WriteOptions } from "#machines/protocol/public-types";
+import { encodeModification } from "../consensus/leader/modifiers.ts";
+import { checkedStoredKey, checkOptions, checkVersion, invalid, formatArgument } from "../rpc/arguments.ts";
+import * as callErrors from "../rpc/call-errors.ts";
+import { inEitherOrder } from "../rpc/either-order.ts";
+import { listingOf } from "../features/lists/client/list.ts";
+import { mirrorOf } from "../features/watches/client/mirror.ts";
+import type { OpenWatches } from "../features/watches/client/open-watches.ts";
+import { OpenWatch } from "../features/watches/client/watch.ts";
+import { lockCalls, type LockAccess } from "../features/locks/client/calls.ts";
+import { guardOf } from "../features/locks/client/guarded-write.ts";
+import { commandOf, nameOf, throwFailure } from "../rpc/command.ts";
+import type { Command } from "../rpc/command.ts";
+import type { Requests } from "../rpc/requests.ts";
+import { entryOf, ttlBytes, withOptions } from "../features/expiry/client/expiry.ts";
+import { ignoredByKeyWrites, ignoredByRangeReads, writeOptions } from "../rpc/shared-options.ts";
+import { snapshotOf } from "../features/lists/client/snapshot.ts";
+import { encodeValue } from "../rpc/values/values.ts";
+import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
 
 /** First pause of `modify` after somebody else's write came between; doubles up to the second. */
 const minContentionPauseMs = 2;
@@ -96,7 +96,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     modify: (key: string, ...rest: unknown[]) => modify(ensemble, ports, key, rest),
     modifyWith: async (key, modifier, parts, options) => {
       const stored = checkedStoredKey(key);
-      if (!isName(modifier)) throw invalid(`the modifier ${shown(modifier)} is no name`);
+      if (!isName(modifier)) throw invalid(`the modifier ${formatArgument(modifier)} is no name`);
       const { argument = null, initial = null } = parts ?? {};
       if (Object.keys(parts ?? {}).some((part) => part !== "argument" && part !== "initial"))
         warn("modifyWith ignores all in its third argument but { argument, initial }: options are the fourth");

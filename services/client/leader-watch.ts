@@ -5,11 +5,11 @@
  */
 import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
 import type { Clock, Log } from "#machines/protocol/ports";
-import type { LeaderEvent } from "./public-types.ts";
-import { checkListener } from "./arguments.ts";
-import { closed } from "./call-errors.ts";
-import type { Deadline, Deadlines } from "./deadlines.ts";
-import { type Answers, servingPeer, statusesOf, surveyMs, type Surveys } from "./surveys.ts";
+import type { LeaderEvent } from "#machines/protocol/public-types";
+import { checkListener } from "../rpc/arguments.ts";
+import { closed } from "../rpc/call-errors.ts";
+import type { Deadline, Deadlines } from "../rpc/deadlines.ts";
+import { type Answers, servingPeer, statusesOf, surveyMs, type Discovery } from "../rpc/discovery.ts";
 
 /** Pause between questions: the first after a change, growing by half each time up to the second. */
 const minWatchPauseMs = 200;
@@ -34,7 +34,7 @@ interface WatchedEnsemble {
 export interface LeaderWatchPorts {
   readonly clock: Clock;
   readonly deadlines: Deadlines;
-  readonly surveys: Surveys;
+  readonly surveys: Discovery;
   readonly log: Log | undefined;
 }
 

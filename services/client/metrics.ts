@@ -1,11 +1,11 @@
 /** What a client counts. docs/API.md lists it. */
 import type { ErrorCode } from "#machines/protocol/errors";
 import type { Clock } from "#machines/protocol/ports";
-import type { Command } from "./command.ts";
+import type { Command } from "../rpc/command.ts";
 import type { ConnectionWatch } from "./connection-watch.ts";
-import type { Observers, RequestObserver } from "./observers.ts";
-import { counter, gauge, head, Histogram } from "./prometheus.ts";
-import { isTimed, isWriteOp } from "./write-ops.ts";
+import type { Observers, RequestObserver } from "../rpc/observers.ts";
+import { counter, gauge, head, Histogram } from "../runtime/prometheus.ts";
+import { isTimed, isWriteOp } from "#machines/protocol/operations";
 
 /** Answers that are no failure of the cluster. */
 const sound: ReadonlySet<ErrorCode> = new Set(["PRECONDITION_FAILED", "LOCK_LOST"]);

@@ -1,15 +1,15 @@
 /** What an ensemble's leader can say of its quorum. Source: riak_ensemble `ping_quorum`, `check_quorum`, `count_quorum`, `stable_views`. */
 import { nodeOf } from "#machines/protocol/identifiers";
-import type { QuorateClient } from "./public-types.ts";
-import { checkName } from "./arguments.ts";
+import type { QuorateClient } from "#machines/protocol/public-types";
+import { checkName } from "../rpc/arguments.ts";
 import { hasStableViews } from "./cluster-view.ts";
-import { commandOf, throwFailure } from "./command.ts";
-import type { Requests } from "./requests.ts";
-import type { Surveys } from "./surveys.ts";
+import { commandOf, throwFailure } from "../rpc/command.ts";
+import type { Requests } from "../rpc/requests.ts";
+import type { Discovery } from "../rpc/discovery.ts";
 
 type QuorumCalls = Pick<QuorateClient, "pingQuorum" | "checkQuorum" | "countQuorum" | "stableViews">;
 
-export function quorumCalls(requests: Requests, surveys: Surveys): QuorumCalls {
+export function quorumCalls(requests: Requests, surveys: Discovery): QuorumCalls {
   return {
     pingQuorum: async (ensemble, call) => {
       checkName("the ensemble", ensemble);

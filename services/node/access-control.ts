@@ -23,7 +23,7 @@ import type { RingRequest } from "#machines/protocol/ring-messages";
 import type { Settings } from "#machines/protocol/settings";
 import { userKeyOf } from "#machines/protocol/stored-key";
 import { readWatchRequest } from "#machines/protocol/watch";
-import type { Manager } from "../manager/manager.ts";
+import type { Manager } from "../cluster/manager/manager.ts";
 
 export interface AccessPorts {
   readonly name: NodeName;
@@ -39,7 +39,7 @@ export interface AccessPorts {
 
 const reading: ReadonlySet<ClientRequest["op"]> = new Set(["get", "holders", "list", "watch"]);
 /** Requests that wait for the rules. Each can be as large as a frame. */
-const mostWaiting = 256;
+const maxWaiting = 256;
 
 export class AccessControl {
   readonly #ports: AccessPorts;
@@ -91,7 +91,7 @@ export class AccessControl {
 
   /** Calls `then` once: when the rules may be used, or after `timeoutMs`, or at once if too many wait. */
   whenCurrent(timeoutMs: number, then: () => void): void {
-    if (this.#waiting.size >= mostWaiting) return then();
+    if (this.#waiting.size >= maxWaiting) return then();
     const end = (): void => void (this.#waiting.delete(end) && then());
     this.#waiting.add(end);
     return this.#after(timeoutMs, end);
@@ -101,7 +101,7 @@ export class AccessControl {
   forbids(user: string, request: ClientRequest): string | null {
     const { rules } = this;
     const { ensemble, op, key, value } = request;
-    // The leader checks sessions and releases itself: only it knows what they hold (services/kv/session-rights.ts).
+    // The leader checks sessions and releases itself: only it knows what they hold (services/features/locks/session-rights.ts).
     if (rules.length === 0 || op === "renew") return null;
     const page = op === "list" ? readListRequest(value) : null;
     const right = reading.has(op) && page?.clears !== true ? "read" : "write";

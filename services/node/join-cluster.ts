@@ -2,9 +2,9 @@
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
-import type { QuorateNode } from "../client/public-types.ts";
+import type { QuorateNode } from "#machines/protocol/public-types";
 
-export type Entrance =
+export type JoinMode =
   | { readonly kind: "enable" }
   /** Of one of them: the same list can be given to all nodes. */
   | { readonly kind: "join"; readonly nodes: readonly NodeName[] }
@@ -29,7 +29,7 @@ const passing = new Set([
 /** Waits as long as that takes. @throws QuorateError what no waiting changes; when the signal fires, whatever was under way. */
 export async function enterCluster(
   node: QuorateNode,
-  entrance: Entrance,
+  entrance: JoinMode,
   signal: AbortSignal,
   clock: Clock,
 ): Promise<void> {
@@ -48,7 +48,7 @@ export async function enterCluster(
   }
 }
 
-/** Resolves when each of the node's peers is ready (services/peer/readiness.ts): of `fixed` ensembles, and of those that the cluster has put here. */
+/** Resolves when each of the node's peers is ready (services/consensus/readiness.ts): of `fixed` ensembles, and of those that the cluster has put here. */
 export async function peersReady(node: QuorateNode, fixed: readonly string[], signal: AbortSignal): Promise<void> {
   // Looked at again from time to time: an ensemble may go to other nodes meanwhile.
   const isReady = async (ensemble: EnsembleName): Promise<boolean> => {

@@ -1,11 +1,11 @@
 /** A change of members is done when the new members have their data: any one of the others may be lost right after it. */
 import { isMember } from "#machines/protocol/fact";
-import { notedOf, type PeerId } from "#machines/protocol/identifiers";
+import { getOrZero, type PeerId } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { type ViewChange, seqSince } from "#machines/protocol/views";
-import type { MembersOutcome } from "../peer/member-changes.ts";
-import type { PeerHost } from "../peer/peer-host.ts";
+import type { MembersOutcome } from "../consensus/member-changes.ts";
+import type { PeerHost } from "../consensus/peer-host.ts";
 
 export interface NewMembersPorts {
   readonly clock: Clock;
@@ -29,8 +29,8 @@ export function answerWhenCopied(
     const { copied, granted } = leadership;
     // The new view stands alone from the fact after the one that made it joint with the old one. The copy began there.
     const since = Math.max(1, seqSince(fact, fact.viewVsn) - 1);
-    if (!isMember(peer, fact.views) || notedOf(copied, peer) >= since) return false;
-    const req = notedOf(granted, peer);
+    if (!isMember(peer, fact.views) || getOrZero(copied, peer) >= since) return false;
+    const req = getOrZero(granted, peer);
     const last = lastGrants.get(peer);
     if (last === undefined || last.req !== req) lastGrants.set(peer, { req, atMs: clock.now() });
     return clock.now() - (lastGrants.get(peer)?.atMs ?? 0) < 2 * host.timeouts.followerTimeoutMs;

@@ -16,29 +16,29 @@ import { firstEpochIn } from "#machines/protocol/recovery";
 import type { Settings } from "#machines/protocol/settings";
 import { drainTimeoutMs, makeSettings } from "#machines/protocol/settings";
 import { ownVersions, type Versions } from "#machines/protocol/features";
-import { drawId } from "../identity/draw-id.ts";
-import { Identity } from "../identity/identity.ts";
-import { ClusterCalls } from "../manager/cluster-calls.ts";
-import { Liveness } from "../liveness/beats.ts";
-import { Manager } from "../manager/manager.ts";
-import { isPresent, type PeerChange, type PeerPlacement } from "../manager/membership.ts";
-import { MembersClient } from "../manager/members-client.ts";
-import { noPeer, notInCluster, type MembersOutcome } from "../peer/member-changes.ts";
-import { diskExtensionMs, extendTimeouts } from "../peer/timeouts.ts";
-import { rootBallotOf, RootClient } from "../manager/root.ts";
+import { drawId } from "../runtime/draw-id.ts";
+import { Identity } from "../cluster/identity/identity.ts";
+import { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
+import { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
+import { Manager } from "../cluster/manager/manager.ts";
+import { isPresent, type PeerChange, type PeerPlacement } from "../cluster/manager/membership.ts";
+import { MembersClient } from "../cluster/manager/members-client.ts";
+import { noPeer, notInCluster, type MembersOutcome } from "../consensus/member-changes.ts";
+import { diskExtensionMs, extendTimeouts } from "../consensus/timeouts.ts";
+import { rootBallotOf, RootClient } from "../cluster/manager/root.ts";
 import { AccessControl } from "./access-control.ts";
-import { NodeWaits } from "./waits.ts";
+import { NodeWaits } from "./readiness.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { Outbox } from "../runtime/outbox.ts";
 import { PeerSet } from "./peer-set.ts";
 import { PeerCommands } from "./peer-commands.ts";
 import { countCopying, type NodeFacts, notLoaded, problemsOf } from "./status.ts";
-import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "../client/public-types.ts";
-import { Quota } from "./quota.ts";
-import { RequestMemories, RequestMemory } from "./request-memory.ts";
-import { RingHost } from "../ring/ring-host.ts";
-import { RingPart } from "../ring/ring-part.ts";
-import { ringOfEnsembles } from "../ring/static-ring.ts";
+import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "#machines/protocol/public-types";
+import { Quota } from "../runtime/quota.ts";
+import { RequestMemories, RequestDedup } from "./request-dedup.ts";
+import { RingHost } from "../features/ring/ring-host.ts";
+import { RingPart } from "../features/ring/ring-part.ts";
+import { ringOfEnsembles } from "../features/ring/static-ring.ts";
 import { Router } from "./router.ts";
 import { isRemembered, SentFrames } from "../runtime/sent-frames.ts";
 import { Supervisor } from "../runtime/supervision.ts";
@@ -66,7 +66,7 @@ class Node implements RunningNode {
   #settings: Settings;
   readonly #tracer: Tracer;
   readonly #supervisor: Supervisor;
-  readonly #liveness: Liveness;
+  readonly #liveness: NodeHeartbeats;
   readonly #peers: PeerSet;
   readonly #quota: Quota;
   readonly #router: Router;
@@ -113,7 +113,7 @@ class Node implements RunningNode {
       publish: (batch) => publishTrace(bus, log, batch),
     });
     const tracer = this.#tracer;
-    this.#liveness = new Liveness({
+    this.#liveness = new NodeHeartbeats({
       ...{ name, boot, clock, tracer, outbox },
       settings: () => this.#timeouts(),
       crashed: (error) => this.#supervisor.failed("peers", error),
@@ -190,7 +190,7 @@ class Node implements RunningNode {
       ring: () => this.#ring?.host ?? null,
       manager: () => this.#manager,
       outbox: () => this.#outbox,
-      memories: new RequestMemories(() => new RequestMemory(clock, settings)),
+      memories: new RequestMemories(() => new RequestDedup(clock, settings)),
       storeFailure: () => this.#storeFailure,
       uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
       commands: new PeerCommands(name, this.#peers, this.#waits),

@@ -3,7 +3,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { PeerSet } from "./peer-set.ts";
 import { problemOf } from "./status.ts";
-import type { NodeWaits } from "./waits.ts";
+import type { NodeWaits } from "./readiness.ts";
 
 export class PeerCommands {
   readonly #node: NodeName;

@@ -6,21 +6,21 @@ import { recoveredRecord } from "#machines/protocol/recovery";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { Clock, Log, OpenReport, Random, Storage } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
-import type { ModifierTable } from "../kv/modifiers.ts";
+import type { ModifierTable } from "../consensus/leader/modifiers.ts";
 import { rootModifiers } from "./user-modifiers.ts";
 import { settingsFor } from "./value-limit.ts";
-import type { Liveness } from "../liveness/beats.ts";
-import type { PeerPlacement } from "../manager/membership.ts";
-import { PeerTimeouts } from "../peer/timeouts.ts";
+import type { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
+import type { PeerPlacement } from "../cluster/manager/membership.ts";
+import { PeerTimeouts } from "../consensus/timeouts.ts";
 import { ByteBudget } from "../runtime/byte-budget.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
-import type { PeerHostOptions } from "../peer/host-options.ts";
-import { leaderLog } from "../peer/leader-log.ts";
-import { backgroundWork } from "../list/key-index.ts";
-import { PageCache } from "../list/page-cache.ts";
-import { ElectionQueue, mostElections } from "../peer/election-queue.ts";
-import { PeerHost } from "../peer/peer-host.ts";
+import type { PeerHostOptions } from "../consensus/host-options.ts";
+import { leaderLog } from "../consensus/leader-log.ts";
+import { backgroundWork } from "../features/lists/key-index.ts";
+import { PageCache } from "../features/lists/page-cache.ts";
+import { ElectionQueue, maxElections } from "../consensus/election-queue.ts";
+import { PeerHost } from "../consensus/peer-host.ts";
 import type { Pacer } from "../runtime/pacer.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import type { Tracer } from "../runtime/tracer.ts";
@@ -30,7 +30,7 @@ export interface PeerSetOptions {
   readonly random: Random;
   readonly storage: Storage;
   readonly tracer: Tracer;
-  readonly liveness: Liveness;
+  readonly liveness: NodeHeartbeats;
   readonly log: Log;
   readonly metrics: Metrics;
   readonly modifiers: ModifierTable;
@@ -56,7 +56,7 @@ interface SupervisedPeer {
 }
 
 /** After so many in a row, the other nodes seem to be gone, and a node that stops waits for them no more. */
-const mostFailedHandovers = 3;
+const maxFailedHandovers = 3;
 const reqsPerPeer = 2 ** 44;
 
 export class PeerSet {
@@ -186,12 +186,12 @@ export class PeerSet {
       for (let peer = next(); peer !== undefined; peer = next()) {
         asked.add(peer);
         const hasSuccessor = peer.successor() !== "";
-        if (!peer.stepDown(reason) || !hasSuccessor || failures === mostFailedHandovers) continue;
+        if (!peer.stepDown(reason) || !hasSuccessor || failures === maxFailedHandovers) continue;
         const isFollowing = await until(() => peer.gate.replicating || peer.gate.state === "stopped");
         failures = isFollowing ? 0 : failures + 1;
       }
     };
-    await Promise.all(Array.from({ length: mostElections }, handOverEach));
+    await Promise.all(Array.from({ length: maxElections }, handOverEach));
     return [...asked].some(({ gate }) => gate.replicating);
   }
 

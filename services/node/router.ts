@@ -32,25 +32,32 @@ import type { Settings } from "#machines/protocol/settings";
 import type { Versions } from "#machines/protocol/features";
 import type { ViewChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
-import { type Answer, unavailable } from "../kv/answers.ts";
+import { type Result, unavailable } from "../consensus/leader/results.ts";
 import type { AccessControl } from "./access-control.ts";
-import { maxTimeoutMs } from "../client/arguments.ts";
-import { faultOf, heldBack, isInvitation, isPeerMessage, isSender, responseTo } from "./peer-messages.ts";
-import { isWriteOp } from "../client/write-ops.ts";
-import type { Identity } from "../identity/identity.ts";
-import type { ClusterCalls } from "../manager/cluster-calls.ts";
-import type { Liveness } from "../liveness/beats.ts";
-import type { Manager } from "../manager/manager.ts";
+import { maxTimeoutMs } from "../rpc/arguments.ts";
+import {
+  validateRequest,
+  checkFeatureGate,
+  isInvitation,
+  isPeerMessage,
+  isSender,
+  responseTo,
+} from "./request-validation.ts";
+import { isWriteOp } from "#machines/protocol/operations";
+import type { Identity } from "../cluster/identity/identity.ts";
+import type { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
+import type { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
+import type { Manager } from "../cluster/manager/manager.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
-import type { MembersOutcome } from "../peer/member-changes.ts";
-import type { PeerHost } from "../peer/peer-host.ts";
+import type { MembersOutcome } from "../consensus/member-changes.ts";
+import type { PeerHost } from "../consensus/peer-host.ts";
 import type { PeerCommands } from "./peer-commands.ts";
 import type { PeerSet } from "./peer-set.ts";
-import type { Quota } from "./quota.ts";
-import { nodeTimeOf, type RequestMemories } from "./request-memory.ts";
+import type { Quota } from "../runtime/quota.ts";
+import { nodeTimeOf, type RequestMemories } from "./request-dedup.ts";
 import { settingsFor } from "./value-limit.ts";
-import type { RingHost } from "../ring/ring-host.ts";
+import type { RingHost } from "../features/ring/ring-host.ts";
 import { publishAll } from "../runtime/publish.ts";
 import type { SentFrames } from "../runtime/sent-frames.ts";
 import type { Tracer } from "../runtime/tracer.ts";
@@ -61,7 +68,7 @@ export interface RouterPorts {
   readonly bus: Bus;
   readonly clock: Clock;
   readonly tracer: Tracer;
-  readonly liveness: Liveness;
+  readonly liveness: NodeHeartbeats;
   readonly peers: PeerSet;
   readonly memories: RequestMemories;
   readonly quota: Quota;
@@ -96,13 +103,13 @@ export interface RouterPorts {
 }
 
 /** Answers to changes of members that are remembered. */
-const mostChanges = 256;
+const maxChanges = 256;
 /** A client that has found no leader is notified of a new one within this time. So many can wait at once. */
 const leaderWaitMs = 1000;
-const mostLeaderWaiters = 4096;
+const maxLeaderWaiters = 4096;
 
 /** Who asks, as the bus knows it. A frame's sender is only its own word, and good for traces. */
-interface Asker {
+interface Caller {
   readonly name: string;
   readonly user: string;
   /** Where the answer goes. Requests are remembered by it too: nobody else knows it, and each start has another one. */
@@ -267,7 +274,7 @@ export class Router {
     this.#ports.quota.worked(asker.user, this.#ports.clock.now() - startMs);
   }
 
-  #answerClient(asker: Asker, batch: Batch): void {
+  #answerClient(asker: Caller, batch: Batch): void {
     for (const message of batch.messages) {
       if (message.type === "ringRequest") this.#ringRequest(asker, message);
       if (message.type !== "request") continue;
@@ -281,14 +288,14 @@ export class Router {
   }
 
   /** A node that knows no rule refuses nobody after its start. The request waits briefly, as if the network had delayed it. */
-  #clientRequest(asker: Asker, request: ClientRequest): void {
+  #clientRequest(asker: Caller, request: ClientRequest): void {
     const { access, settings } = this.#ports;
     if (access.isCurrent || access.rules.length > 0) return this.#request(asker, request);
     return access.whenCurrent(settings().quorumTimeoutMs, () => this.#request(asker, request));
   }
 
   /** Clients do not repeat a request to the ring, so it waits for the access rules. */
-  #ringRequest({ user, address }: Asker, request: RingRequest): void {
+  #ringRequest({ user, address }: Caller, request: RingRequest): void {
     const { access, clock } = this.#ports;
     const run = (asked: RingRequest): void =>
       this.#ports.ring()?.request(address, asked, access.forbidsInRing(user, asked));
@@ -303,7 +310,7 @@ export class Router {
     });
   }
 
-  #request(asker: Asker, request: ClientRequest): void {
+  #request(asker: Caller, request: ClientRequest): void {
     const { peers, boot, metrics } = this.#ports;
     const { address, user } = asker;
     const sinceMs = metrics.begin(request.op);
@@ -336,7 +343,7 @@ export class Router {
   }
 
   /** What was read, or why it is not sent. */
-  #deliverable(user: string, answer: Answer): Answer {
+  #deliverable(user: string, answer: Result): Result {
     return this.#ports.quota.mayAnswer(user, answer.value) ? answer : unavailable(tooMuch(user));
   }
 
@@ -344,7 +351,7 @@ export class Router {
     return nodeTimeOf(this.#ports.clock);
   }
 
-  #run(asker: Asker, request: ClientRequest, peer: PeerHost | undefined, answer: (answer: Answer) => void): void {
+  #run(asker: Caller, request: ClientRequest, peer: PeerHost | undefined, answer: (answer: Result) => void): void {
     const { name, bus, tracer, access } = this.#ports;
     if (this.#ports.manager()?.isDeleted(request.ensemble) === true)
       return answer(refused("NO_SUCH_ENSEMBLE", `ensemble ${request.ensemble} was deleted`));
@@ -357,8 +364,11 @@ export class Router {
       if (forbidden !== null) return answer(refused("FORBIDDEN", forbidden));
     }
     const fault =
-      faultOf(request, settingsFor(request.ensemble, this.#ports.settings()).maxValueBytes, bus.maxMessageBytes) ??
-      heldBack(request, bus.maxFrameBytes, (feature) => this.#ports.manager()?.uses(feature) ?? true);
+      validateRequest(
+        request,
+        settingsFor(request.ensemble, this.#ports.settings()).maxValueBytes,
+        bus.maxMessageBytes,
+      ) ?? checkFeatureGate(request, bus.maxFrameBytes, (feature) => this.#ports.manager()?.uses(feature) ?? true);
     if (fault !== null) return answer(refused("INVALID_ARGUMENT", fault));
     const end = this.#ports.quota.begin(peer, asker.user, request.value);
     if (end === null) return answer(unavailable(tooMuch(asker.user)));
@@ -378,7 +388,7 @@ export class Router {
     return tracer.causedBy("");
   }
 
-  #respond(asker: Asker, response: ClientResponse): void {
+  #respond(asker: Caller, response: ClientResponse): void {
     this.#ports.tracer.responded(asker.name, response);
     const failure = this.#ports.storeFailure();
     if (failure === null) return this.#ports.outbox()?.replyEarly(asker.address, response);
@@ -405,7 +415,7 @@ export class Router {
     const peer = message.ensemble === null ? undefined : this.#ports.peers.get(message.ensemble);
     if (peer === undefined || peer.status().serving) return;
     peer.asked();
-    if (this.#leaderWaiters.size >= mostLeaderWaiters) return;
+    if (this.#leaderWaiters.size >= maxLeaderWaiters) return;
     const untilMs = this.#ports.clock.now() + leaderWaitMs;
     this.#leaderWaiters.set(`${address} ${message.ensemble}`, { address, question: message, untilMs });
   }
@@ -454,7 +464,7 @@ export class Router {
     if (known !== undefined) return void this.#ports.outbox()?.reply(address, known);
     this.#changes.set(key, null);
     for (const oldest of this.#changes.keys()) {
-      if (this.#changes.size <= mostChanges) break;
+      if (this.#changes.size <= maxChanges) break;
       if (this.#changes.get(oldest) !== null) this.#changes.delete(oldest);
       else break;
     }
@@ -528,7 +538,7 @@ export class Router {
   }
 }
 
-function endingWith(end: (() => void) | undefined, answer: (answer: Answer) => void): (answer: Answer) => void {
+function endingWith(end: (() => void) | undefined, answer: (answer: Result) => void): (answer: Result) => void {
   if (end === undefined) return answer;
   return (given) => {
     end();
@@ -540,7 +550,7 @@ function tooMuch(user: string): string {
   return `too much is under way for the user ${user}; ask again later`;
 }
 
-const askerIn = ({ sender, user, replyTo }: Batch): Asker => ({ name: sender, user, address: replyTo });
+const askerIn = ({ sender, user, replyTo }: Batch): Caller => ({ name: sender, user, address: replyTo });
 
 function isAdminCode(code: string): code is AdminCode {
   return (adminCodes as readonly string[]).includes(code);
@@ -563,6 +573,6 @@ function isAboutQuorum({ op }: ClientRequest): boolean {
   return op === "pingQuorum" || op === "checkQuorum" || op === "countQuorum";
 }
 
-function refused(code: Answer["code"], message: string): Answer {
+function refused(code: Result["code"], message: string): Result {
   return { code, value: null, version: "", message };
 }

@@ -1,7 +1,7 @@
 /** What a node says of itself. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { MembershipStatus, NodeStatus } from "../client/public-types.ts";
-import type { PeerHost } from "../peer/peer-host.ts";
+import type { MembershipStatus, NodeStatus } from "#machines/protocol/public-types";
+import type { PeerHost } from "../consensus/peer-host.ts";
 
 type PeerFacts = Pick<PeerHost, "ensemble" | "readiness" | "gate">;
 

@@ -6,9 +6,9 @@ import type { Settings } from "#machines/protocol/settings";
 import type { TraceRecord } from "#machines/protocol/trace";
 import type { Versions } from "#machines/protocol/features";
 import type { VnodeStore } from "#machines/protocol/vnode-store";
-import type { EnsembleConfig, Modifier, QuorateNode } from "../client/public-types.ts";
-import type { PeerChange, PeerMembership } from "../manager/membership.ts";
-import type { MembersOutcome } from "../peer/member-changes.ts";
+import type { EnsembleConfig, Modifier, QuorateNode } from "#machines/protocol/public-types";
+import type { PeerChange, PeerMembership } from "../cluster/manager/membership.ts";
+import type { MembersOutcome } from "../consensus/member-changes.ts";
 
 export interface NodeDeps {
   readonly name: NodeName;

@@ -1,17 +1,17 @@
 /** Modifiers as users write them, over values; the data plane knows bytes alone. */
 import { defaultMaxValueBytes } from "#machines/protocol/object";
-import { decodeValue, encodeValue } from "../client/values.ts";
+import { decodeValue, encodeValue } from "../rpc/values/values.ts";
 import { rootModifierName } from "#machines/protocol/cluster-state";
-import { rootModifier } from "../manager/root.ts";
-import type { ByteModifier } from "../kv/modifiers.ts";
-import type { Modifier } from "../client/public-types.ts";
+import { rootModifier } from "../cluster/manager/root.ts";
+import type { ByteModifier } from "../consensus/leader/modifiers.ts";
+import type { Modifier } from "#machines/protocol/public-types";
 
 /** What a value may take here; the leader checks the node's own limit once more. */
-const mostBytes = 64 * defaultMaxValueBytes;
+const maxBytes = 64 * defaultMaxValueBytes;
 
 function userModifier(modifier: Modifier): ByteModifier {
   return (value, argument) =>
-    encodeValue(modifier(decodeValue(value, "the key"), decodeValue(argument, "the argument")), mostBytes);
+    encodeValue(modifier(decodeValue(value, "the key"), decodeValue(argument, "the argument")), maxBytes);
 }
 
 /** What clients may name. */

@@ -1,6 +1,6 @@
 /**
  * Limits the bytes that the leaders of one node replicate at a time. Heartbeats share the connection and the write batches with these bytes, so
- * the limit bounds their delay. Writes beyond it wait in order, and their clients send no more (services/client/byte-window.ts).
+ * the limit bounds their delay. Writes beyond it wait in order, and their clients send no more (services/rpc/byte-window.ts).
  */
 import type { Clock } from "#machines/protocol/ports";
 

@@ -5,9 +5,9 @@
  */
 import type { ClientOp, ResponseCode } from "#machines/protocol/messages";
 import type { Clock, Log } from "#machines/protocol/ports";
-import type { NodeStatus } from "../client/public-types.ts";
-import { counter, gauge, head, Histogram } from "../client/prometheus.ts";
-import { isTimed, isWriteOp } from "../client/write-ops.ts";
+import type { NodeStatus } from "#machines/protocol/public-types";
+import { counter, gauge, head, Histogram } from "./prometheus.ts";
+import { isTimed, isWriteOp } from "#machines/protocol/operations";
 
 /** Answers that are no failure of the cluster. */
 const sound: ReadonlySet<ResponseCode> = new Set(["ok", "absent", "redirect", "PRECONDITION_FAILED"]);

@@ -20,7 +20,7 @@ import { DiskLatency } from "./disk-latency.ts";
 import { type OnSent, publishAll, push } from "./publish.ts";
 
 /** So much leaves before the end of its turn. Its receivers then work while this node does, and need no large buffers. */
-const mostEarlyBytes = 40_000;
+const maxEarlyBytes = 40_000;
 const messageOverhead = 40;
 
 /** The last write of each key: an object, or null for its removal. */
@@ -196,7 +196,7 @@ export class Outbox {
 
   #addEarly(value: Uint8Array | null): void {
     this.#earlyBytes += messageOverhead + (value?.length ?? 0);
-    if (this.#earlyBytes >= mostEarlyBytes && !this.#closed) this.#publishEarly();
+    if (this.#earlyBytes >= maxEarlyBytes && !this.#closed) this.#publishEarly();
     this.#schedule();
   }
 
@@ -206,7 +206,7 @@ export class Outbox {
   }
 
   /** Of what is collected now: all of one number becomes durable together. */
-  get number(): number {
+  get batchId(): number {
     return this.#number;
   }
 

@@ -10,9 +10,9 @@
 import { crc32 } from "node:zlib";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes } from "#machines/protocol/object";
-import type { TreeState } from "../tree/tree.ts";
+import type { TreeState } from "./tree/tree.ts";
 import { type Db, isCorruption } from "./level-db.ts";
-import type { Turn } from "./turn-log.ts";
+import type { Turn } from "./commit-chain.ts";
 
 export const markerKey: Buffer = Buffer.from("c");
 const format = 1;

@@ -2,15 +2,15 @@
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { WriteBatch } from "#machines/protocol/ports";
-import { type LevelBatch, records } from "../tree/level-pages.ts";
+import { type LevelBatch, records } from "./tree/level-pages.ts";
 import type { Db } from "./level-db.ts";
-import { encodeObject, movedTo, objectKeyOf, objectKind, placeIn, soundObject } from "./object-codec.ts";
+import { encodeObject, movedTo, objectKeyOf, objectKind, placeIn, decodeVerified } from "./object-codec.ts";
 import type { ValueLog, ValuePlace } from "./value-log.ts";
 
 /** At 4 KiB the value log was a tenth slower than LevelDB alone. */
-const leastValueBytes = 8192;
+const minValueBytes = 8192;
 /** For less, a second fsync costs more than it saves. */
-const leastBatchBytes = 32 * 1024;
+const minBatchBytes = 32 * 1024;
 /** A compaction moves so many bytes between two commits. */
 const movedBytes = 2 ** 20;
 /** A compaction reads all records. It waits for so many bytes of garbage for each, so that it stays a small share of the work. */
@@ -26,14 +26,12 @@ type Objects = WriteBatch["objects"];
 type Reference = readonly [key: Buffer, record: Buffer, place: ValuePlace];
 
 function isLarge(value: Uint8Array | null): value is Uint8Array {
-  return value !== null && value.length >= leastValueBytes;
+  return value !== null && value.length >= minValueBytes;
 }
 
 /** Whether the large values of this batch are worth a write to the value log. */
 export function hasLargeValues(objects: Objects): boolean {
-  return (
-    objects.reduce((sum, { object: { value } }) => sum + (isLarge(value) ? value.length : 0), 0) >= leastBatchBytes
-  );
+  return objects.reduce((sum, { object: { value } }) => sum + (isLarge(value) ? value.length : 0), 0) >= minBatchBytes;
 }
 
 export interface LargeValuePorts {
@@ -67,7 +65,7 @@ export class LargeValues {
     try {
       for await (const [key, record] of this.#references()) {
         const keyAt = 2 + (key[1] ?? 0);
-        if (!soundObject(key.toString("utf8", keyAt), key, record, db.readValue).ok)
+        if (!decodeVerified(key.toString("utf8", keyAt), key, record, db.readValue).ok)
           this.damaged.add(key.toString("utf8", 2, keyAt));
       }
     } catch (error) {

@@ -23,7 +23,7 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { LeafEntry, StoredObject } from "#machines/protocol/object";
 import type {
   DamageReport,
-  Kept,
+  SpillHandle,
   KeyScan,
   LeafResult,
   OpenReport,
@@ -34,8 +34,8 @@ import type {
 } from "#machines/protocol/ports";
 import { defaultSettings, restartWaitMs } from "#machines/protocol/settings";
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/tree";
-import type { Applied } from "../tree/forest.ts";
-import { segmentOf } from "../tree/shape.ts";
+import type { Applied } from "./tree/forest.ts";
+import { segmentOf } from "./tree/shape.ts";
 import { crcOfBytes } from "./bytes.ts";
 import { markerKey, readMarker } from "./clean-marker.ts";
 import type { Files } from "./files.ts";
@@ -54,15 +54,15 @@ import {
 } from "./level-trees.ts";
 import { DirectoryLock, orConfig, readOwner } from "./lock/directory-lock.ts";
 import type { Release } from "./lock/host-lock.ts";
-import { damagedTree, encodeObject, inRecord, judge, objectKeyOf } from "./object-codec.ts";
+import { damagedTree, encodeObject, inRecord, verifyObject, objectKeyOf } from "./object-codec.ts";
 import { Overlay } from "./overlay.ts";
 import { PeerRecords } from "./peer-records.ts";
-import { RecentObjects } from "./recent-objects.ts";
+import { ObjectCache } from "./object-cache.ts";
 import { orUndo, runAll } from "./run-all.ts";
-import { SaveFile, saveFileNames } from "./save-file.ts";
+import { MetadataFile, saveFileNames } from "./metadata-file.ts";
 import { ScratchFile } from "./scratch-file.ts";
 import type { StorageOptions } from "./storage-options.ts";
-import { checkTurns, encodeTurn, isFull, isTurnKey, type Turn, type TurnReport } from "./turn-log.ts";
+import { checkTurns, encodeTurn, isFull, isTurnKey, type Turn, type TurnReport } from "./commit-chain.ts";
 import { ValueLog } from "./value-log.ts";
 
 type Batch = ReturnType<typeof startBatch>;
@@ -74,7 +74,7 @@ function startBatch(db: Db) {
 interface Opened {
   readonly db: Db;
   readonly forest: LevelForest;
-  readonly saveFile: SaveFile;
+  readonly saveFile: MetadataFile;
   readonly highWater: HighWater;
   readonly large: LargeValues;
   /** Objects may be missing that the trees name. */
@@ -105,7 +105,7 @@ export interface LevelStorageOptions extends StorageOptions {
 export class LevelStorage implements Storage {
   readonly #options: LevelStorageOptions;
   readonly #overlay = new Overlay();
-  #recent = new RecentObjects();
+  #recent = new ObjectCache();
   readonly #peers: PeerRecords;
   readonly #scratch: ScratchFile;
   readonly #lock: DirectoryLock;
@@ -140,7 +140,7 @@ export class LevelStorage implements Storage {
   async #open(): Promise<OpenReport> {
     // Opened again after a failed write: what did not become durable must not be read, or acknowledged, ever (PROTOCOL R7).
     this.#overlay.clear();
-    this.#recent = new RecentObjects();
+    this.#recent = new ObjectCache();
     this.#failure = undefined;
     this.#unreferencedKeys = [];
     this.#orphans.clear();
@@ -194,7 +194,7 @@ export class LevelStorage implements Storage {
     const { db } = this.#needOpen();
     const objectKey = objectKeyOf(ensemble, entry.key);
     try {
-      return judge(entry, objectKey, db.getSync(objectKey), db.readValue);
+      return verifyObject(entry, objectKey, db.getSync(objectKey), db.readValue);
     } catch (error) {
       if (isCorruption(error)) return { kind: "damaged", part: "object", what: "the object store cannot read it" };
       throw error;
@@ -210,7 +210,7 @@ export class LevelStorage implements Storage {
     return scanObjects(this.#needOpen().db, ensemble, keys, visit);
   }
 
-  keep(bytes: Uint8Array): Kept | null {
+  spill(bytes: Uint8Array): SpillHandle | null {
     return this.#opened === undefined ? null : this.#scratch.keep(bytes);
   }
 
@@ -375,7 +375,7 @@ export class LevelStorage implements Storage {
       problem === undefined && known ? turns.sums : undefined,
     );
     this.#unreferencedKeys.push(...trees.unreferenced);
-    const saveFile = new SaveFile(files, dir);
+    const saveFile = new MetadataFile(files, dir);
     const load = async (): Promise<OpenReport> => {
       const { blob, generation, damaged } = await saveFile.load();
       for (const what of damaged) onEvent?.({ type: "copyDamaged", what });
@@ -448,7 +448,7 @@ export class LevelStorage implements Storage {
    * Takes away trust that the object store does not bear out, durably and before anything else is written: once new turns
    * are, the loss could no longer be seen.
    */
-  async #settleTrust(db: Db, saveFile: SaveFile, found: Found): Promise<Map<string, string>> {
+  async #settleTrust(db: Db, saveFile: MetadataFile, found: Found): Promise<Map<string, string>> {
     const { turns, trees, mark } = found;
     this.#turn = { turn: turns.turn, chain: turns.chain };
     const fresh = saveFile.generation === 0;

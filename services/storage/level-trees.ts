@@ -4,17 +4,17 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/object";
 import type { DamageReport, ReadResult } from "#machines/protocol/ports";
 import { treeHeight } from "#machines/protocol/tree";
-import type { TreeBuilder } from "../tree/builder.ts";
-import { Forest } from "../tree/forest.ts";
-import { LevelPages, records, SegmentMemories } from "../tree/level-pages.ts";
-import { decodeRecord, segmentKind, segmentPlace } from "../tree/records.ts";
-import { segmentOf } from "../tree/shape.ts";
-import { Tree } from "../tree/tree.ts";
+import type { TreeBuilder } from "./tree/builder.ts";
+import { Forest } from "./tree/forest.ts";
+import { LevelPages, records, SegmentMemories } from "./tree/level-pages.ts";
+import { decodeRecord, segmentKind, segmentPlace } from "./tree/records.ts";
+import { segmentOf } from "./tree/shape.ts";
+import { Tree } from "./tree/tree.ts";
 import { encodeMarker, markerKey, type TreeStates } from "./clean-marker.ts";
 import { sameHash } from "./content-hash.ts";
 import type { Db } from "./level-db.ts";
-import { objectKeyOf, objectRange, placeName, soundObject, userKeyBytes } from "./object-codec.ts";
-import type { Sums, Turn } from "./turn-log.ts";
+import { objectKeyOf, objectRange, placeName, decodeVerified, userKeyBytes } from "./object-codec.ts";
+import type { Sums, Turn } from "./commit-chain.ts";
 
 export type LevelForest = Forest<LevelPages>;
 
@@ -100,7 +100,7 @@ export async function saveRestored(db: Db, { forest, restored }: OpenedTrees): P
 async function restoreMissing(db: Db, tree: Tree, ensemble: EnsembleName, expected: Uint8Array): Promise<boolean> {
   const wrong = new Set<number>();
   for await (const [key, objectKey, record] of objectRecords(db, ensemble)) {
-    const sound = soundObject(key, objectKey, record, db.readValue);
+    const sound = decodeVerified(key, objectKey, record, db.readValue);
     if (sound.ok && !tree.names(segmentOf(key), sound.value)) wrong.add(segmentOf(key));
   }
   const { salvaged } = await checkObjects(db, tree, ensemble, wrong);
@@ -215,7 +215,7 @@ async function checkObjects(db: Db, tree: Tree, ensemble: EnsembleName, damaged:
     const segment = segmentOf(key);
     if (isKey && damaged.has(segment)) {
       push(orphans, segment, objectKey);
-      const sound = soundObject(key, objectKey, record, db.readValue);
+      const sound = decodeVerified(key, objectKey, record, db.readValue);
       if (sound.ok) push(salvaged, segment, sound.value);
     } else if (!isKey || tree.get(key).kind === "absent") unreferenced.push(objectKey);
   }

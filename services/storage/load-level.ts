@@ -10,7 +10,7 @@ export function loadLevel(): Promise<typeof Level> {
   return loading;
 }
 
-/** A copy that esbuild has inlined cannot find its native module. Such a bundle has a global `require` (cli/wiring/bundled-require.ts). */
+/** A copy that esbuild has inlined cannot find its native module. Such a bundle has a global `require` (api/wiring/bundled-require.ts). */
 function loadInstalled(cause: unknown): typeof Level {
   try {
     return (globalThis.require("level") as { readonly Level: typeof Level }).Level;

@@ -9,7 +9,7 @@ import { compareKeys, isBetween } from "#machines/protocol/key-order";
 import type { StoredObject } from "#machines/protocol/object";
 import type {
   DamageReport,
-  Kept,
+  SpillHandle,
   KeyScan,
   LeafResult,
   OpenReport,
@@ -19,13 +19,21 @@ import type {
   WriteBatch,
 } from "#machines/protocol/ports";
 import { type InnerPage, type SegmentPage, treeHeight, type TreeDamage, type TreeRead } from "#machines/protocol/tree";
-import { type Applied, Forest } from "../tree/forest.ts";
-import { MemoryPages } from "../tree/memory-pages.ts";
-import { segmentOf } from "../tree/shape.ts";
-import { Tree, type TreeState } from "../tree/tree.ts";
+import { type Applied, Forest } from "./tree/forest.ts";
+import { MemoryPages } from "./tree/memory-pages.ts";
+import { segmentOf } from "./tree/shape.ts";
+import { Tree, type TreeState } from "./tree/tree.ts";
 import { sameHash } from "./content-hash.ts";
 import { restoreSegment } from "./level-trees.ts";
-import { damagedTree, encodeObject, judge, objectKeyOf, placeName, scannedKey, soundObject } from "./object-codec.ts";
+import {
+  damagedTree,
+  encodeObject,
+  verifyObject,
+  objectKeyOf,
+  placeName,
+  scannedKey,
+  decodeVerified,
+} from "./object-codec.ts";
 import { Overlay } from "./overlay.ts";
 import { PeerRecords } from "./peer-records.ts";
 import type { StorageOptions } from "./storage-options.ts";
@@ -169,7 +177,7 @@ export class MemoryStorage implements Storage {
     if (named.kind === "absent") return named;
     if (named.kind === "damaged") return damagedTree(named);
     const record = this.#options.disk.dataOf(ensemble).objects.get(key);
-    return judge(named.entry, objectKeyOf(ensemble, key), record);
+    return verifyObject(named.entry, objectKeyOf(ensemble, key), record);
   }
 
   leaf(ensemble: EnsembleName, key: string): LeafResult {
@@ -183,7 +191,7 @@ export class MemoryStorage implements Storage {
       if (!visit(scannedKey(key, objectKeyOf(ensemble, key), record))) return;
   }
 
-  keep(bytes: Uint8Array): Kept {
+  spill(bytes: Uint8Array): SpillHandle {
     return () => bytes;
   }
 
@@ -289,7 +297,7 @@ export class MemoryStorage implements Storage {
   #soundObjects(ensemble: EnsembleName, segment: number): StoredObject[] {
     const found = [...this.#options.disk.dataOf(ensemble).objects]
       .filter(([key]) => segmentOf(key) === segment)
-      .map(([key, record]) => soundObject(key, objectKeyOf(ensemble, key), record));
+      .map(([key, record]) => decodeVerified(key, objectKeyOf(ensemble, key), record));
     return found.flatMap((one) => (one.ok ? [one.value] : []));
   }
 

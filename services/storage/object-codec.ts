@@ -164,7 +164,7 @@ export function decodeObject(
 // ------------------------------------------------------------------------------------------------------------- reading
 
 /** The object in a record, when everything in it agrees with itself. */
-export function soundObject(
+export function decodeVerified(
   key: string,
   objectKey: Buffer | string,
   record: Buffer,
@@ -179,7 +179,7 @@ export function soundObject(
 
 /** What a scan learns from a record. It does not read the value log. */
 export function scannedKey(key: string, objectKey: Buffer | string, record: Buffer): ScannedKey {
-  const sound = soundObject(key, objectKey, record);
+  const sound = decodeVerified(key, objectKey, record);
   if (sound.ok) return { key, ballot: sound.value.ballot, isDeleted: sound.value.value === null, object: sound.value };
   const isLarge = placeIn(objectKey, record) !== undefined;
   return { key, ballot: isLarge ? readBallot(record, objectEpochAt) : zeroBallot, isDeleted: false };
@@ -188,14 +188,14 @@ export function scannedKey(key: string, objectKey: Buffer | string, record: Buff
 const damaged = (what: string): ReadResult => ({ kind: "damaged", part: "object", what });
 
 /** What the record says of a key whose entry in the tree is `entry`: an object is returned only when everything about it agrees. */
-export function judge(
+export function verifyObject(
   entry: LeafEntry,
   objectKey: Buffer,
   record: Buffer | undefined,
   readValue?: ReadValue,
 ): ReadResult {
   if (record === undefined) return damaged("the object is missing from the store");
-  const decoded = soundObject(entry.key, objectKey, record, readValue);
+  const decoded = decodeVerified(entry.key, objectKey, record, readValue);
   if (!decoded.ok) return damaged(decoded.what);
   const object = decoded.value;
   if (isNamedBy(object, entry)) return { kind: "found", object };

@@ -4,7 +4,7 @@
  */
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { crc32 } from "node:zlib";
-import type { Kept } from "#machines/protocol/ports";
+import type { SpillHandle } from "#machines/protocol/ports";
 
 const defaultBytes = 256 * 2 ** 20;
 
@@ -22,7 +22,7 @@ export class ScratchFile {
   }
 
   /** Null if the disk refuses. Then the whole file is given up, because the store needs the space more. */
-  keep(bytes: Uint8Array): Kept | null {
+  keep(bytes: Uint8Array): SpillHandle | null {
     const { length } = bytes;
     if ((this.#written % this.#size) + length > this.#size) this.#written = this.#nextRound();
     const [position, checksum] = [this.#written, crc32(bytes)];

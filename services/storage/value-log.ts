@@ -15,7 +15,7 @@ export interface ValuePlace {
 /** Undefined if the file is missing or too short, or the disk cannot read that place. */
 export type ReadValue = (place: ValuePlace) => Buffer | undefined;
 
-const mostGatheredBytes = 4 * 2 ** 20;
+const maxGatheredBytes = 4 * 2 ** 20;
 
 function pathOf(dir: string, file: number): string {
   return `${dir}/values/${String(file).padStart(6, "0")}.vlog`;
@@ -61,7 +61,7 @@ export class ValueLog {
     const { file, handle, size } = this.#current;
     const total = values.reduce((sum, { length }) => sum + length, 0);
     const bytes = total <= this.#gathered.length ? this.#gathered : Buffer.allocUnsafe(total);
-    if (total <= mostGatheredBytes) this.#gathered = bytes;
+    if (total <= maxGatheredBytes) this.#gathered = bytes;
     let at = 0;
     const places = values.map((value) => {
       bytes.set(value, at);

@@ -209,7 +209,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     });
   }
 
-  /** services/kv/leader.ts `#write`. A client writes or deletes the key at `a`. */
+  /** services/consensus/leader/leader.ts `#write`. A client writes or deletes the key at `a`. */
   #write(state: State, a: number, { object }: Member): void {
     const write = state.writes + 1;
     if (write > this.#options.writes) return;
@@ -221,7 +221,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
       });
   }
 
-  /** R3, R18: services/kv/replica.ts `replicate`. `b` stores what its leader `a` sends, now or late. */
+  /** R3, R18: services/consensus/follower.ts `replicate`. `b` stores what its leader `a` sends, now or late. */
   #replicate(state: State, a: number, leader: Member, b: number, member: Member): void {
     const { object, late } = leader;
     if (!this.#dataViews(state, leader).some((view) => has(view, b))) return;
@@ -236,7 +236,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
       this.#step(state, "{b} stores what {a} sent before", a, b, (next) => store(next.members[b] as Member, late));
   }
 
-  /** R1, R17, R19: services/kv/settlement.ts, services/kv/leader.ts `#withAuthority`. A client reads at `a`. */
+  /** R1, R17, R19: services/consensus/leader/settlement.ts, services/consensus/leader/leader.ts `#confirmLeadership`. A client reads at `a`. */
   #answer(state: State, a: number, leader: Member): void {
     const { object, promised } = leader;
     const isOld = epochOf(object) < promised;
@@ -269,7 +269,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     return views.every((view) => (view & ~leader.votes) === 0);
   }
 
-  /** R10: services/kv/reaper.ts. `a` removes a tombstone that all members hold, and tells them. The order may not reach all of them. */
+  /** R10: services/consensus/leader/reaper.ts. `a` removes a tombstone that all members hold, and tells them. The order may not reach all of them. */
   #reap(state: State, a: number, leader: Member): void {
     const { object, promised, stage, damaged } = leader;
     if (object === 0 || damaged || !isAbsent(state, object)) return;
@@ -310,7 +310,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     this.#step(state, "{b} ends its copy", 0, b, (next) => this.#store(next, b));
   }
 
-  /** services/peer/exchange-runner.ts. `b` stores what it has fetched, deletes what it should not have, and is trusted. */
+  /** services/consensus/exchange-runner.ts. `b` stores what it has fetched, deletes what it should not have, and is trusted. */
   #store(state: State, b: number): void {
     const follower = state.members[b] as Member;
     const { promised, object, damaged, trusted } = follower;
@@ -333,7 +333,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     return knowsBoth || (phaseOf(leader.stage) > 0 && !this.#has("R12 began"));
   }
 
-  /** services/kv/leader.ts `#mend`. `a` gets its damaged object back: that very object, or the newest of a majority of others. */
+  /** services/consensus/leader/leader.ts `#mend`. `a` gets its damaged object back: that very object, or the newest of a majority of others. */
   #restore(state: State, a: number, leader: Member): void {
     const sound = membersThat(state, (m) => m.promised === leader.promised && m.object !== 0 && m.damaged === 0);
     for (const set of this.#sets) {
@@ -350,7 +350,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     }
   }
 
-  /** What can happen to the disk of `a`. The checksums, the hash tree and its sum show it: services/tree, services/storage. */
+  /** What can happen to the disk of `a`. The checksums, the hash tree and its sum show it: services/storage. */
   #hurt(state: State, a: number, { object, older, damaged }: Member): void {
     if (state.damages > 0 && object !== 0 && damaged === 0)
       this.#step(state, "the object of {a} is damaged", a, 0, (next) => {
@@ -423,7 +423,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     return trusted === 1 && !(wasOutside && this.#has("joined"));
   }
 
-  /** R11, R19: services/lease/lease.ts, services/kv/epoch-checks.ts. */
+  /** R11, R19: services/consensus/lease/lease.ts, services/consensus/leader/epoch-checks.ts. */
   #hasAuthority(state: State, leader: Member): boolean {
     const followers = membersThat(state, ({ promised }) => promised === leader.promised);
     const { stage } = leader;

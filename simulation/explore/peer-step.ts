@@ -1,7 +1,7 @@
 /**
  * One step of one peer, by the chart's own pure transition, and what its host would make of the effects.
  *
- * Source: services/peer/peer-host and services/runtime/outbox: writes of a turn are durable before its messages leave. A step is
+ * Source: services/consensus/peer-host and services/runtime/outbox: writes of a turn are durable before its messages leave. A step is
  * therefore one: a crash before its flush is a crash before the step, whose message was then lost.
  */
 import { createActor } from "xstate";
@@ -117,7 +117,7 @@ export class PeerStepper {
   }
 }
 
-/** Carries out one step's effects, as services/peer/peer-host does. */
+/** Carries out one step's effects, as services/consensus/peer-host does. */
 class HostStep {
   readonly sent: Packet[] = [];
   began = 0;

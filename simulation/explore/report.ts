@@ -19,7 +19,7 @@ export function describeExploration(options: ExploreOptions, result: Exploration
     `states       ${result.states} (${result.heads} combinations of the peers alone; ${result.replaced} covered by larger ones)`,
     `transitions  ${result.transitions} (${result.aboveEpochs} above the epoch bound, not followed; ${result.overflows} overflows)`,
     `chart steps  ${result.steps} computed, ${result.hits} known already (${hitRate.toFixed(3)} %)`,
-    `met          ${result.peerStates} states of a peer, ${result.packets} messages, at most ${result.mostInFlight} in flight`,
+    `met          ${result.peerStates} states of a peer, ${result.packets} messages, at most ${result.maxInFlight} in flight`,
     `depth        ${result.depth}`,
     `cost         ${seconds.toFixed(1)} s, ${Math.round(result.bytes / 2 ** 20)} MiB of states`,
     `result       ${verdictOf(result)}`,

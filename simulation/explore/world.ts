@@ -46,7 +46,7 @@ export interface WorldCounts {
   aboveEpochs: number;
   /** Steps that sent more than there was room for: one way of losing each. */
   overflows: number;
-  mostInFlight: number;
+  maxInFlight: number;
 }
 
 const ghostWord = peerCount;
@@ -60,7 +60,7 @@ export class PeerModel implements SearchModel<WorldMove, Rule> {
   readonly words: number;
   readonly headWords = headWords;
   readonly #capacity: number;
-  readonly counts: WorldCounts = { transitions: 0, aboveEpochs: 0, overflows: 0, mostInFlight: 0 };
+  readonly counts: WorldCounts = { transitions: 0, aboveEpochs: 0, overflows: 0, maxInFlight: 0 };
   /** The last thing tried, when a visitor asks. */
   move: WorldMove = { position: 0, packet: -1, isLate: false, event: null };
   readonly #peers: Peers;
@@ -298,7 +298,7 @@ export class PeerModel implements SearchModel<WorldMove, Rule> {
     const surplus = flying.length - this.#capacity;
     invariant(surplus <= 0 || this.#options.inFlight > 0, "there is room for messages that are not bounded");
     if (surplus > 0) this.counts.overflows += 1;
-    this.counts.mostInFlight = Math.max(this.counts.mostInFlight, Math.min(flying.length, this.#capacity));
+    this.counts.maxInFlight = Math.max(this.counts.maxInFlight, Math.min(flying.length, this.#capacity));
     this.#choose(flying, 0, [], Math.max(0, surplus), ghost, visitor);
   }
 

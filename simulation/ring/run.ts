@@ -4,10 +4,10 @@
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { VnodeStore } from "#machines/protocol/vnode-store";
-import type { RingClient, VnodeAnswer } from "#services/client/public-types";
+import type { RingClient, VnodeAnswer } from "#machines/protocol/public-types";
 import { MemoryVnodeStore } from "#services/storage/vnode-memory";
 import { Cluster, type SimulatedClient } from "../cluster.ts";
-import type { Violation } from "../judges/verdict.ts";
+import type { Violation } from "../checkers/verdict.ts";
 import { calmNetwork, type LinkConditions } from "../network.ts";
 import { streamOf, type SeededRandom } from "../random.ts";
 import { absent, explainRingFault, judgeReads, type RingRead, type RingWrite } from "./judge.ts";
@@ -107,8 +107,8 @@ function drawWeather(random: SeededRandom): LinkConditions {
 
 // --------------------------------------------------------------------------------------------------------------- faults
 
-type Trouble = "crash" | "stop" | "pause" | "suspend" | "isolate" | "oneWay";
-const troubles: readonly Trouble[] = ["crash", "stop", "pause", "suspend", "isolate", "oneWay"];
+type FaultKind = "crash" | "stop" | "pause" | "suspend" | "isolate" | "oneWay";
+const troubles: readonly FaultKind[] = ["crash", "stop", "pause", "suspend", "isolate", "oneWay"];
 
 /** One node after the other is in trouble, never two: what was paused has run again before the next is hit. */
 function planFaults(cluster: Cluster, endMs: number, random: SeededRandom): number {
@@ -127,14 +127,14 @@ function planFaults(cluster: Cluster, endMs: number, random: SeededRandom): numb
   return faults;
 }
 
-function inflict(cluster: Cluster, name: string, trouble: Trouble): void {
+function inflict(cluster: Cluster, name: string, trouble: FaultKind): void {
   if (trouble === "crash") cluster.crash(name, 100);
   else if (trouble === "stop") cluster.stop(name);
   else if (trouble === "pause" || trouble === "suspend") cluster.pause(name, trouble);
   else for (const [from, to] of linksOf(cluster, name, trouble)) cluster.network.cut(from, to);
 }
 
-function relieve(cluster: Cluster, name: string, trouble: Trouble): void {
+function relieve(cluster: Cluster, name: string, trouble: FaultKind): void {
   if (trouble === "crash") cluster.start(name);
   else if (trouble === "stop") {
     // It may still be about to stop.
@@ -144,7 +144,7 @@ function relieve(cluster: Cluster, name: string, trouble: Trouble): void {
   else for (const [from, to] of linksOf(cluster, name, trouble)) cluster.network.healLink(from, to);
 }
 
-function linksOf(cluster: Cluster, name: string, trouble: Trouble): (readonly [string, string])[] {
+function linksOf(cluster: Cluster, name: string, trouble: FaultKind): (readonly [string, string])[] {
   const others = cluster.nodeNames.filter((other) => other !== name);
   return others.flatMap((other) =>
     trouble === "oneWay" ? [[name, other] as const] : [[name, other] as const, [other, name] as const],

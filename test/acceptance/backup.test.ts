@@ -1,7 +1,7 @@
 /** A backup under load is one moment of the history, and another cluster can go on from it. */
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import type { EnsembleClient, Watch } from "#services/client/public-types";
+import type { EnsembleClient, Watch } from "#machines/protocol/public-types";
 import { eventually, findNatsServer, isFull, ProcessCluster, putSurely } from "#test/support/cluster";
 
 const count = isFull ? 100_000 : 3000;

@@ -10,7 +10,7 @@ import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { StoreReport } from "#services/storage/check/findings";
-import type { EnsembleClient } from "#services/client/public-types";
+import type { EnsembleClient } from "#machines/protocol/public-types";
 import { eventually, findNatsServer, isFull, ProcessCluster } from "#test/support/cluster";
 import {
   compact,

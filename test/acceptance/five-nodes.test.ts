@@ -3,7 +3,7 @@
  * Source: SCENARIOS S2, S3; HAZARDS P12, P13; riak_ensemble "Removing a node", "Modifying ensembles".
  */
 import { afterEach, expect, test } from "vitest";
-import type { ClusterStatus } from "#services/client/public-types";
+import type { ClusterStatus } from "#machines/protocol/public-types";
 import { eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";
 import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";

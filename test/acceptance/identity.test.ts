@@ -5,8 +5,8 @@
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connect } from "#cli/quorate";
-import type { EnsembleClient } from "#services/client/public-types";
+import { connect } from "#api/quorate";
+import type { EnsembleClient } from "#machines/protocol/public-types";
 import { eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";
 
 const names = ["n1", "n2", "n3"];

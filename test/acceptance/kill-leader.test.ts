@@ -1,6 +1,6 @@
 /** Kill -9 of the leader under a writing client; SCENARIOS S11, S17; PROTOCOL R8, R9. */
 import { afterEach, expect, test } from "vitest";
-import type { LeaderEvent, QuorateClient } from "#services/client/public-types";
+import type { LeaderEvent, QuorateClient } from "#machines/protocol/public-types";
 import { eventually, findNatsServer, isFull, ProcessCluster } from "#test/support/cluster";
 import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { processInfo } from "#cli/commands/process-table";
-import type { EnsembleClient } from "#services/client/public-types";
+import type { EnsembleClient } from "#machines/protocol/public-types";
 import { eventually, ProcessCluster } from "#test/support/cluster";
 
 const main = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));

@@ -4,7 +4,7 @@ import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { EnsembleClient } from "#services/client/public-types";
+import type { EnsembleClient } from "#machines/protocol/public-types";
 import { eventually, ProcessCluster } from "#test/support/cluster";
 
 const main = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
@@ -91,7 +91,7 @@ it("a holder that stood still has lost the lock, knows it at once, and cannot wr
   const program = join(cluster.directory, "holder.mjs");
   writeFileSync(
     program,
-    `import { connect } from ${JSON.stringify(new URL("../../dist/cli/client.js", import.meta.url).href)};
+    `import { connect } from ${JSON.stringify(new URL("../../dist/api/client.js", import.meta.url).href)};
     import { appendFileSync } from "node:fs";
     const client = await connect({ cluster: ${JSON.stringify(cluster.name)}, servers: ${JSON.stringify(cluster.url)} });
     const store = client.ensemble("demo");

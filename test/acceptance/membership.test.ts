@@ -5,7 +5,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import type { ClusterStatus } from "#services/client/public-types";
+import type { ClusterStatus } from "#machines/protocol/public-types";
 import { type CommandResult, eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";
 
 let cluster: ProcessCluster | undefined;

@@ -8,8 +8,8 @@ import { eventually, findNatsServer, ProcessCluster } from "#test/support/cluste
 const service = (root: string): string => `
 import { appendFileSync } from "node:fs";
 import cron from "node-cron";
-import { connect } from "${root}/dist/cli/client.js";
-import { runCoordinator } from "${root}/dist/cli/node-cron.js";
+import { connect } from "${root}/dist/api/client.js";
+import { runCoordinator } from "${root}/dist/api/node-cron.js";
 const [servers, cluster, log] = process.argv.slice(2);
 const client = await connect({ cluster, servers });
 const job = ({ date }) => appendFileSync(log, date.toISOString().slice(0, 19) + " " + process.pid + "\\n");

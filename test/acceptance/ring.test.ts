@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { atom } from "#machines/protocol/ring-key";
-import type { VnodeAnswer } from "#services/client/public-types";
+import type { VnodeAnswer } from "#machines/protocol/public-types";
 import { eventually, findNatsServer, ProcessCluster } from "#test/support/cluster";
 
 const main = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterEach, expect, test } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
-import type { QuorateClient } from "#services/client/public-types";
+import type { QuorateClient } from "#machines/protocol/public-types";
 import { findNatsServer, ProcessCluster } from "#test/support/cluster";
 import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nkeys } from "@nats-io/nats-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { connect } from "#cli/quorate";
-import type { ConnectionOptions } from "#services/client/public-types";
+import { connect } from "#api/quorate";
+import type { ConnectionOptions } from "#machines/protocol/public-types";
 import { startTestNats } from "#test/support/nats-server";
 
 type KeyPair = ReturnType<typeof nkeys.createUser>;

@@ -1,5 +1,5 @@
 /** A client that says in its frames what it likes. What it may publish and where is up to the NATS server. */
-import { systemClock, systemRandom } from "#cli/wiring/system-ports";
+import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import type { ClientRequest, ClientResponse, Located, Message } from "#machines/protocol/messages";
 import type { Bus } from "#machines/protocol/ports";
 import { connectNatsBus, type NatsBusOptions } from "#transport/nats-bus";

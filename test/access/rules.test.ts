@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { connect, type QuorateClient, type QuorateNode, startNode } from "#cli/quorate";
+import { connect, type QuorateClient, type QuorateNode, startNode } from "#api/quorate";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 
 let nats: TestNats;

@@ -3,13 +3,13 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { connect, startNode } from "#cli/quorate";
+import { connect, startNode } from "#api/quorate";
 import { writeBackup } from "#cli/commands/backup-file";
 import { runCli } from "#cli/program";
 import type { Connect } from "#cli/target";
 import { QuorateError } from "#machines/protocol/errors";
-import type { QuorateClient, QuorateNode } from "#services/client/public-types";
-import { encodeValue } from "#services/client/values";
+import type { QuorateClient, QuorateNode } from "#machines/protocol/public-types";
+import { encodeValue } from "#services/rpc/values/values";
 import { eventually, putSurely } from "#test/support/cluster";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 

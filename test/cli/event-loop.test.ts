@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { expect, it, vi } from "vitest";
-import { watchEventLoop } from "#cli/node/event-loop";
+import { watchEventLoop } from "#api/wiring/event-loop";
 import { findNatsServer } from "#cli/up/nats-server";
 import { startTestNats } from "#test/support/nats-server";
 

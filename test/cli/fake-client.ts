@@ -2,7 +2,13 @@
 import { onlySingleKeys } from "#test/support/single-keys";
 import { QuorateError } from "#machines/protocol/errors";
 import { ownVersions } from "#machines/protocol/features";
-import type { ClientOptions, ClusterStatus, EnsembleClient, Entry, QuorateClient } from "#services/client/public-types";
+import type {
+  ClientOptions,
+  ClusterStatus,
+  EnsembleClient,
+  Entry,
+  QuorateClient,
+} from "#machines/protocol/public-types";
 
 export interface FakeCluster {
   readonly entries: Map<string, Entry<unknown>>;

@@ -6,7 +6,7 @@ import { beforeEach, expect, it } from "vitest";
 import type { UpOptions } from "#cli/commands/up";
 import { runCli } from "#cli/program";
 import { QuorateError } from "#machines/protocol/errors";
-import type { NodeOptions } from "#services/client/public-types";
+import type { NodeOptions } from "#machines/protocol/public-types";
 import { type FakeCluster, fakeCluster, fakeConnect } from "./fake-client.ts";
 
 const target = ["--nats", "nats://127.0.0.1:1", "--cluster", "demo"];

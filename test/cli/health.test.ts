@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { serveHealth } from "#cli/node/health";
-import { connect, startNode } from "#cli/quorate";
+import { connect, startNode } from "#api/quorate";
 import { eventually, freePort, putSurely } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
 

@@ -3,7 +3,7 @@ import { createWebSocketReceiver, type StatelyInspectionEvent } from "@statelyai
 import { createActor, createMachine, fromPromise } from "xstate";
 import { describe, expect, it, vi } from "vitest";
 import { faultBus, noFaults, type NodeFaults } from "#cli/up/fault-bus";
-import { inspectActor } from "#cli/inspector";
+import { inspectActor } from "#api/inspector";
 import { kvCommands, localCommands } from "#cli/inspect/inspector-commands";
 import { otherSide } from "#cli/up/node-processes";
 import type { Message } from "#machines/protocol/messages";

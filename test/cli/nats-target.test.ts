@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { natsTarget, shownArguments } from "#cli/wiring/nats-target";
-import type { ConnectionOptions } from "#services/client/public-types";
+import { natsTarget, shownArguments } from "#api/wiring/nats-target";
+import type { ConnectionOptions } from "#machines/protocol/public-types";
 
 let directory: string;
 beforeAll(() => {

@@ -4,8 +4,8 @@ import { context, metrics, trace } from "@opentelemetry/api";
 import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from "@opentelemetry/sdk-metrics";
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { findOpenTelemetry } from "#cli/wiring/open-telemetry";
-import type { QuorateClient } from "#services/client/public-types";
+import { findOpenTelemetry } from "#api/wiring/open-telemetry";
+import type { QuorateClient } from "#machines/protocol/public-types";
 import { TestCluster } from "../services/node/cluster.ts";
 
 const exporter = new InMemorySpanExporter();

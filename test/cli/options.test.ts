@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { connect, startNode } from "#cli/quorate";
-import type { ClientOptions, NodeOptions } from "#services/client/public-types";
+import { connect, startNode } from "#api/quorate";
+import type { ClientOptions, NodeOptions } from "#machines/protocol/public-types";
 
 const dataDir = join(tmpdir(), "quorate-never-made");
 const good = { name: "n1", cluster: "demo", servers: "nats://127.0.0.1:1", dataDir };

@@ -4,8 +4,8 @@ import { existsSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connect, startNode } from "#cli/quorate";
-import type { QuorateClient, QuorateNode } from "#services/client/public-types";
+import { connect, startNode } from "#api/quorate";
+import type { QuorateClient, QuorateNode } from "#machines/protocol/public-types";
 import { putSurely } from "#test/support/cluster";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 

@@ -2,7 +2,7 @@
 import { EventEmitter, once } from "node:events";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { describe, expect, it } from "vitest";
-import { makeId, systemClock, systemRandom } from "#cli/wiring/system-ports";
+import { makeId, systemClock, systemRandom } from "#api/wiring/system-ports";
 import { isName } from "#machines/protocol/identifiers";
 
 describe("systemClock", () => {

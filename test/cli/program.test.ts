@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
 import type { UpOptions } from "#cli/commands/up";
 import { QuorateError } from "#machines/protocol/errors";
-import type { NodeOptions } from "#services/client/public-types";
+import type { NodeOptions } from "#machines/protocol/public-types";
 import { type FakeCluster, fakeCluster, fakeConnect, status } from "./fake-client.ts";
 
 let directory: string;

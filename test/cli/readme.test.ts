@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { findNatsServer } from "#cli/up/nats-server";
-import { connect } from "#cli/quorate";
+import { connect } from "#api/quorate";
 import { ProcessCluster } from "#test/support/cluster";
 import { useLongTimeouts } from "#test/support/long-timeouts";
 

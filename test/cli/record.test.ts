@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 
 const root = join(import.meta.dirname, "../..");
 const command = join(root, "dist/cli/main.js");
-const record = pathToFileURL(join(root, "dist/cli/record.js")).href;
+const record = pathToFileURL(join(root, "dist/api/record.js")).href;
 
 let dir: string;
 const at = (name: string): string => join(dir, name);

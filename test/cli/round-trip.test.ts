@@ -9,10 +9,10 @@ import { inspect } from "node:util";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { runCli } from "#cli/program";
-import { connect, startNode } from "#cli/quorate";
+import { connect, startNode } from "#api/quorate";
 import { QuorateError } from "#machines/protocol/errors";
 import { largestValueBytes } from "#machines/protocol/object";
-import type { Entry, QuorateClient, QuorateNode } from "#services/client/public-types";
+import type { Entry, QuorateClient, QuorateNode } from "#machines/protocol/public-types";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 import { anyKey, anyOption, anyValue, anyWriteOptions, refused } from "#test/support/any-value";
 

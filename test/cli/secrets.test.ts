@@ -7,8 +7,8 @@ import { nkeys } from "@nats-io/nats-core";
 import { generateKeyPairSync } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
-import { connect, startNode } from "#cli/quorate";
-import { natsTarget, shownArguments } from "#cli/wiring/nats-target";
+import { connect, startNode } from "#api/quorate";
+import { natsTarget, shownArguments } from "#api/wiring/nats-target";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 
 const user = nkeys.createUser();

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { SeedRun } from "#cli/simulate/seed";
+import type { SeedRun } from "#api/simulation-seed";
 import type { Totals } from "#cli/simulate/totals";
 import { shortRunFlags } from "#test/support/short-run";
 

@@ -1,7 +1,7 @@
 /** `quorate/simulation`: the simulator as a library. */
 import { describe, expect, it } from "vitest";
-import { simulate, shrink, type SimulationOptions } from "#cli/simulation";
-import { runSeed } from "#cli/simulate/seed";
+import { simulate, shrink, type SimulationOptions } from "#api/simulation";
+import { runSeed } from "#api/simulation-seed";
 
 describe("simulate", () => {
   it("runs a seed as the command does", async () => {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { findTarget, type TargetOptions } from "#cli/target";
-import { natsTarget } from "#cli/wiring/nats-target";
+import { natsTarget } from "#api/wiring/nats-target";
 
 let directory: string;
 let config: string;

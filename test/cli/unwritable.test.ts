@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { findNatsServer } from "#cli/up/nats-server";
-import { connect, startNode } from "#cli/quorate";
+import { connect, startNode } from "#api/quorate";
 import { eventually } from "#test/support/cluster";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 

@@ -13,7 +13,7 @@ import { connectNatsBus } from "#transport/nats-bus";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 import { peerHostModel } from "./models/peer-host.ts";
 import { realPeer } from "./real-peer.ts";
-import { systemClock, systemRandom } from "#cli/wiring/system-ports";
+import { systemClock, systemRandom } from "#api/wiring/system-ports";
 
 const failures = (result: RunResult) =>
   result.tests.flatMap(({ name, failure }) => (failure === null ? [] : [{ name, ...failure }])).slice(0, 1);

@@ -12,12 +12,12 @@ import type { ViewChange } from "#machines/protocol/views";
 import type { AskParams, AnswerParams } from "#machines/peer/types";
 import type { Sut, Wanted, PlanStep } from "#coverage/coverage";
 import { ByteBudget } from "#services/runtime/byte-budget";
-import { PageCache } from "#services/list/page-cache";
-import { bucketOf, Buckets, textOf } from "#services/liveness/commit-sums";
-import { Liveness } from "#services/liveness/beats";
+import { PageCache } from "#services/features/lists/page-cache";
+import { bucketOf, Buckets, textOf } from "#services/consensus/heartbeats/commit-sums";
+import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";
 import { Outbox } from "#services/runtime/outbox";
-import { ElectionQueue } from "#services/peer/election-queue";
-import { PeerHost } from "#services/peer/peer-host";
+import { ElectionQueue } from "#services/consensus/election-queue";
+import { PeerHost } from "#services/consensus/peer-host";
 import { Tracer } from "#services/runtime/tracer";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -117,7 +117,7 @@ interface Running {
   readonly remove: () => Promise<void>;
   readonly outbox: Outbox;
   readonly host: PeerHost;
-  readonly liveness: Liveness;
+  readonly liveness: NodeHeartbeats;
   readonly buses: Readonly<Record<string, Bus>>;
   readonly sent: PeerMessage[];
   readonly crashes: unknown[];
@@ -200,7 +200,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
       const crashes: unknown[] = [];
       const settings = { now: hostSettings };
       const tracer = new Tracer({ node: "a", boot: "1", clock, publish: () => undefined });
-      const liveness = new Liveness({
+      const liveness = new NodeHeartbeats({
         ...{ name: "a", boot: "1", clock, tracer, outbox: () => outbox },
         // It sends no beats of its own.
         settings: () => ({ ...hostSettings, tickMs: 1e12 }),

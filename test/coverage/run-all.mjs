@@ -28,7 +28,7 @@ function run(group, file, args) {
   console.log(`\n${group}: ${args.join(" ")}`);
   const env = { ...process.env, QUORATE_COVERAGE: at(group) };
   // vitest loads it as a set-up file, for each test file anew.
-  const loads = file === vitest ? [] : ["--import", join(root, "dist/cli/record.js")];
+  const loads = file === vitest ? [] : ["--import", join(root, "dist/api/record.js")];
   const { status } = spawnSync(process.execPath, [...loads, file, ...args], { cwd: root, env, stdio: "inherit" });
   if (status !== 0) failed += 1;
 }

@@ -132,7 +132,7 @@ describe("docs/CLI.md", () => {
 
 describe("docs/API.md", () => {
   const page = read("docs/API.md");
-  const source = read("services/client/public-types.ts");
+  const source = read("machines/protocol/public-types.ts");
 
   it.each([
     "QuorateNode",

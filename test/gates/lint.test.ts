@@ -89,6 +89,7 @@ describe("linter", () => {
       "visualizer",
       "coverage",
       "simulation",
+      "api",
       "cli",
       "test",
       "bench",
@@ -120,7 +121,7 @@ describe("compiler", () => {
   it("reads every source file of the layers", { timeout: 600_000 }, async () => {
     const { stdout } = await run("tsc", ["-p", "tsconfig.json", "--noEmit", "--listFilesOnly"]);
     const read = new Set(stdout.split("\n").map((line) => relative(root, line.trim())));
-    const sources = ["machines", "services", "transport", "cli", "test"]
+    const sources = ["machines", "services", "transport", "api", "cli", "test"]
       .flatMap((layer) => filesBelow(join(root, layer), /\.ts$/))
       .map((path) => relative(root, path))
       .filter((path) => !path.startsWith("test/fixtures/"));

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 
 const root = join(import.meta.dirname, "../..");
-const layers = ["machines", "services", "transport", "simulation", "coverage", "visualizer", "cli", "test"];
+const layers = ["machines", "services", "transport", "simulation", "coverage", "visualizer", "api", "cli", "test"];
 
 /** `R12-R14` and `P1-P3` name a whole range. */
 function numbersIn(line: string): string[] {

@@ -17,9 +17,9 @@ import {
   membersIn,
   mergeStates,
   newCluster,
-  newsFor,
+  deltaSince,
   peerOf,
-  piecesOf,
+  splitState,
   upsertByName,
   wantedPeers,
   type ClusterState,
@@ -107,24 +107,24 @@ describe("digests", () => {
   it("tell what the other lacks, and whether there is more to be had", () => {
     fc.assert(
       fc.property(twins, ([a, both]) => {
-        const news = newsFor(both, digestOf(a));
+        const news = deltaSince(both, digestOf(a));
         const after = news === null ? a : mergeStates(a, news);
         expect(digestOf(after)).toEqual(digestOf(both));
         expect(hasNews(digestOf(both), a)).toBe(news !== null);
-        expect(newsFor(a, digestOf(both))).toBeNull();
+        expect(deltaSince(a, digestOf(both))).toBeNull();
       }),
     );
   });
 
   it("of another cluster tell nothing", () => {
     const other = newCluster("c2", [{ name: "n9", instance: instance("z") }]);
-    expect([newsFor(three, digestOf(other)), hasNews(digestOf(other), three)]).toEqual([null, false]);
+    expect([deltaSince(three, digestOf(other)), hasNews(digestOf(other), three)]).toEqual([null, false]);
   });
 
   it("pieces of a state merge into the whole, in any order", () => {
     fc.assert(
       fc.property(clusterState("c"), fc.integer({ min: 1, max: 3 }), (state, most) => {
-        const pieces = piecesOf(state, most);
+        const pieces = splitState(state, most);
         for (const piece of pieces) expect(faultOfState(piece)).toBeNull();
         const whole = pieces.toReversed().reduce(mergeStates, emptyState("c", false));
         expect(mergeStates(whole, state)).toEqual(whole);
@@ -318,8 +318,8 @@ describe("the ring", () => {
     const four = applied(three, join("n4"));
     expect(mergeStates(three, four).members).toBe(four.members);
     expect(mergeStates(four, three)).toBe(four);
-    expect(newsFor(four, digestOf(three))?.members.ring).toEqual(ringIn(four));
-    expect(newsFor(applied(three, create("a", ["n1"])), digestOf(three))?.members.ring).toBeNull();
+    expect(deltaSince(four, digestOf(three))?.members.ring).toEqual(ringIn(four));
+    expect(deltaSince(applied(three, create("a", ["n1"])), digestOf(three))?.members.ring).toBeNull();
   });
 });
 

@@ -13,7 +13,7 @@ import {
   type Ring,
 } from "#machines/protocol/ring";
 import { type Atom, encodeRingKey, isAtom, type RingTerm } from "#machines/protocol/ring-key";
-import { hashOf, keyText } from "#services/ring/key-hash";
+import { hashOf, keyText } from "#services/features/ring/key-hash";
 
 const atom = (text: string): Atom => ({ atom: text });
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");

@@ -4,7 +4,7 @@
  */
 import { createMachine, type AnyStateMachine } from "xstate";
 import type { SimulateOptions, SimulationResult } from "#simulation/run";
-import type { Violation } from "#simulation/judges/verdict";
+import type { Violation } from "#simulation/checkers/verdict";
 import type { Script } from "./script.ts";
 
 /** Says that planted code ran: a variant that nobody calls would prove nothing. */

@@ -9,7 +9,7 @@ import { ensembleName, type Cluster } from "#simulation/cluster";
 import { calmDisk } from "#simulation/disk";
 import type { LinkConditions } from "#simulation/network";
 import type { SimulateOptions } from "#simulation/run";
-import type { OpKind } from "#simulation/judges/history";
+import type { OpKind } from "#simulation/checkers/history";
 import type { PlannedOperation } from "#simulation/workload";
 import { streamOf } from "#simulation/random";
 

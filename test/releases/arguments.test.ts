@@ -1,6 +1,6 @@
 /** Arguments that programs of release 5ade1a5 pass, on a real node. */
 import { expect, it } from "vitest";
-import { checkClientOptions } from "#cli/wiring/validate";
+import { checkClientOptions } from "#api/wiring/validate";
 import { contents, copyOf, startOn } from "./fixtures.ts";
 
 const codeOf = (call: Promise<unknown>) =>

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { runCli } from "#cli/program";
-import { assembleClient, type MakeBus } from "#cli/wiring/client-wiring";
-import { assembleNode } from "#cli/wiring/node-wiring";
-import { systemClock } from "#cli/wiring/system-ports";
+import { assembleClient, type MakeBus } from "#api/wiring/client-wiring";
+import { assembleNode } from "#api/wiring/node-wiring";
+import { systemClock } from "#api/wiring/system-ports";
 import { MemoryNetwork } from "#transport/memory-bus";
 
 export const fixtures = join(import.meta.dirname, "../fixtures/releases");

@@ -10,9 +10,9 @@ import { openLevel } from "#services/storage/level-db";
 import { nodeFiles } from "#services/storage/node-files";
 import { objectKeyOf } from "#services/storage/object-codec";
 import { openStorage } from "#services/storage/open";
-import { SaveFile } from "#services/storage/save-file";
-import { segmentKey, segmentKind, treePrefix } from "#services/tree/records";
-import { segmentOf } from "#services/tree/shape";
+import { MetadataFile } from "#services/storage/metadata-file";
+import { segmentKey, segmentKind, treePrefix } from "#services/storage/tree/records";
+import { segmentOf } from "#services/storage/tree/shape";
 import {
   cutFile,
   factFiles,
@@ -217,7 +217,7 @@ describe("damage", () => {
 describe("a refusal", () => {
   it.each([1, 4, 0xffff])("of format %i changes no byte", async (format) => {
     const dir = copyOf("format-3");
-    const saveFile = new SaveFile(nodeFiles, dir);
+    const saveFile = new MetadataFile(nodeFiles, dir);
     const blob = Buffer.from((await saveFile.load()).blob as Uint8Array);
     blob.writeUInt16BE(format);
     await saveFile.save(blob);

@@ -1,7 +1,7 @@
 /** What a release has stored opens, whole, in this version. Source: docs/UPGRADING.md. */
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import type { QuorateClient } from "#services/client/public-types";
+import type { QuorateClient } from "#machines/protocol/public-types";
 import { fingerprint } from "#test/support/fingerprint";
 import { contents, copyOf, factsOf, fixtures, offline, scratch, startOn } from "./fixtures.ts";
 

@@ -1,8 +1,8 @@
 /** What disks do to a story: damage as it is written, copies of an earlier time, and what a key's copies are worth. */
 import type { StoredObject } from "#machines/protocol/object";
 import { ensembleName } from "#simulation/cluster";
-import { segmentOf } from "#services/tree/shape";
-import type { Entry } from "#services/client/public-types";
+import { segmentOf } from "#services/storage/tree/shape";
+import type { Entry } from "#machines/protocol/public-types";
 import type { Story, SerialClient } from "./story.ts";
 
 /**

@@ -5,7 +5,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
-import type { Entry } from "#services/client/public-types";
+import type { Entry } from "#machines/protocol/public-types";
 import { isReply, Script } from "../planted/script.ts";
 import {
   copyOf,
@@ -389,7 +389,7 @@ describe("H10: an old copy of a replica is not taken for the newest", () => {
 });
 
 describe("H18: what was lost is not taken for what never was", () => {
-  // A damaged record stops the node with a clear error: test/services/storage/save-file.test.ts.
+  // A damaged record stops the node with a clear error: test/services/storage/metadata-file.test.ts.
   test("a node comes back without objects and tree: it neither leads nor counts, and nothing is absent", async () => {
     const s = beginStory("H18");
     const [alice, bob] = [s.client(), s.client(300)];

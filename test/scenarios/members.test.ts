@@ -5,7 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { initialFact, type Fact, type PeerRecord } from "#machines/protocol/fact";
 import { makeSettings } from "#machines/protocol/settings";
-import type { MembersOutcome } from "#services/peer/member-changes";
+import type { MembersOutcome } from "#services/consensus/member-changes";
 import { ensembleName } from "#simulation/cluster";
 import { isOf, Script } from "#test/planted/script";
 import { beginStory, type Story } from "./story.ts";

@@ -1,7 +1,7 @@
 /** A snapshot is one moment of the history, whoever writes meanwhile, and whatever happens to leaders. */
 import { beforeAll, expect, test } from "vitest";
-import { loadLocks } from "#services/client/locks/calls";
-import type { Snapshot } from "#services/client/public-types";
+import { loadLocks } from "#services/features/locks/client/calls";
+import type { Snapshot } from "#machines/protocol/public-types";
 import { Story } from "./story.ts";
 
 /** Large enough for several pages. */

@@ -4,7 +4,7 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { MembersCode } from "#machines/protocol/messages";
 import type { Settings } from "#machines/protocol/settings";
 import type { ViewChange } from "#machines/protocol/views";
-import type { EnsembleClient, Entry } from "#services/client/public-types";
+import type { EnsembleClient, Entry } from "#machines/protocol/public-types";
 import { Cluster, ensembleName, type LogLine, type SimulatedClient } from "#simulation/cluster";
 
 export interface StoryOptions {

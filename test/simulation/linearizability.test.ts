@@ -4,8 +4,8 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { type RecordedOperation, type OpKind, type OperationOutcome } from "#simulation/judges/history";
-import { explainFault, judgeHistory, judgeKey } from "#simulation/judges/linearizability";
+import { type RecordedOperation, type OpKind, type OperationOutcome } from "#simulation/checkers/history";
+import { explainFault, judgeHistory, judgeKey } from "#simulation/checkers/linearizability";
 
 let ids = 0;
 

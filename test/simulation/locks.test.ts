@@ -2,9 +2,9 @@
  * Locks while nodes crash, networks split, clients stand still and disappear: of all that were ever granted, at most one exclusive lock says
  * that it is held. Rules L1 to L8 of docs/LOCKS.md.
  */
-import "#services/client/locks/locks";
+import "#services/features/locks/client/locks";
 import { expect, it } from "vitest";
-import type { Lock } from "#services/client/public-types";
+import type { Lock } from "#machines/protocol/public-types";
 import type { SimulatedClient } from "#simulation/cluster";
 import { streamOf } from "#simulation/random";
 import { Script } from "../planted/script.ts";

@@ -1,7 +1,7 @@
 /** Disks that return to older states, and how much may be lost at a time. */
 import { describe, expect, it } from "vitest";
 import { ensembleName } from "#simulation/cluster";
-import { Losses } from "#simulation/losses";
+import { Losses } from "#simulation/data-loss-budget";
 import { Story } from "../scenarios/story.ts";
 
 async function withValues(): Promise<{ readonly s: Story; readonly follower: string }> {

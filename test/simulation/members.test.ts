@@ -3,7 +3,7 @@
  * runs are in docs/evidence/reliability.md.
  */
 import { describe, expect, it } from "vitest";
-import { recode } from "#cli/simulate/seed";
+import { recode } from "#api/simulation-seed";
 import { simulate } from "#simulation/run";
 
 describe.each([

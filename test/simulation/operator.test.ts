@@ -1,7 +1,7 @@
 /** Clusters that an operator has formed: what their managers owe to the ensembles. */
 import { expect, it } from "vitest";
 import { Cluster, ensembleName } from "#simulation/cluster";
-import { Losses } from "#simulation/losses";
+import { Losses } from "#simulation/data-loss-budget";
 import { SimulatedOperator } from "#simulation/operator";
 
 /**

@@ -9,7 +9,7 @@ import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { build } from "vite";
 import { expect, test } from "vitest";
-import { recode } from "#cli/simulate/seed";
+import { recode } from "#api/simulation-seed";
 import { faultKinds } from "#simulation/nemesis";
 import { simulate, type SimulateOptions } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";

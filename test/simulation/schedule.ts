@@ -12,7 +12,7 @@
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import { QuorateError } from "#machines/protocol/errors";
-import type { EnsembleClient } from "#services/client/public-types";
+import type { EnsembleClient } from "#machines/protocol/public-types";
 import { ensembleName } from "#simulation/cluster";
 import { copyOf, isOf, Script } from "../planted/script.ts";
 import { Story, type SerialClient } from "../scenarios/story.ts";

@@ -1,6 +1,6 @@
 /** Clients that use locks, lists, watches and expiry in random runs: docs/RELIABILITY.md. */
 import { expect, it, vi } from "vitest";
-import { Block } from "#services/list/blocks";
+import { Block } from "#services/features/lists/blocks";
 import { simulate } from "#simulation/run";
 
 const seeds = Number(process.env["QUORATE_SEEDS"] ?? 4);

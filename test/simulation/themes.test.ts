@@ -5,8 +5,8 @@ import { faultKinds, otherDirectories, planFaults, spansOf } from "#simulation/f
 import { planOf } from "#simulation/plan";
 import { SeededRandom } from "#simulation/random";
 import { simulate } from "#simulation/run";
-import * as scenes from "#simulation/scenes";
-import { themeOf, themes } from "#simulation/themes";
+import * as scenes from "#simulation/fault-scenarios";
+import { themeOf, themes } from "#simulation/profiles";
 import { planWorkload, sizesOf, type ClientStyle } from "#simulation/workload";
 
 const nodes = ["n1", "n2", "n3", "n4", "n5"];

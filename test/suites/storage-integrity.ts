@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Storage } from "#machines/protocol/ports";
 import { treeHeight } from "#machines/protocol/tree";
-import { segmentOf } from "#services/tree/shape";
+import { segmentOf } from "#services/storage/tree/shape";
 import type { StorageHarness } from "./storage.ts";
 import { keysIn, leavesOf, makeBatch, makeObject, makeRecord, shown, sound } from "./storage-parts.ts";
 

@@ -5,7 +5,7 @@ import { initialFact } from "#machines/protocol/fact";
 import type { LeafEntry, StoredObject } from "#machines/protocol/object";
 import type { ReadResult, Storage, WriteBatch } from "#machines/protocol/ports";
 import { contentHash } from "#services/storage/content-hash";
-import { listEntries } from "#services/tree/listing";
+import { listEntries } from "#services/storage/tree/listing";
 
 /** All entries of an ensemble, in the order of their keys' UTF-8 bytes. */
 export function leavesOf(store: Storage, ensemble: string): LeafEntry[] {

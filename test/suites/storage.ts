@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Storage } from "#machines/protocol/ports";
 import type { StorageEvent } from "#services/storage/storage-options";
-import { segmentOf } from "#services/tree/shape";
+import { segmentOf } from "#services/storage/tree/shape";
 import { type BatchParts, keysIn, leavesOf, makeBatch, makeObject, makeRecord, shown, sound } from "./storage-parts.ts";
 
 export interface StorageHarness {

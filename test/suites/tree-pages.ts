@@ -1,12 +1,12 @@
 /**
- * What every implementation of the port `TreePages` must do (services/tree/pages.ts; SCENARIOS S12, S13), alone and under a
+ * What every implementation of the port `TreePages` must do (services/storage/tree/pages.ts; SCENARIOS S12, S13), alone and under a
  * tree. A harness gives pages over one store that outlives them.
  */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { treeHeight } from "#machines/protocol/tree";
-import type { NodeWrite, PageRead, SegmentWrite, TreePages } from "#services/tree/pages";
-import { Tree } from "#services/tree/tree";
-import { segmentOf } from "#services/tree/shape";
+import type { NodeWrite, PageRead, SegmentWrite, TreePages } from "#services/storage/tree/pages";
+import { Tree } from "#services/storage/tree/tree";
+import { segmentOf } from "#services/storage/tree/shape";
 import { contentHash } from "#services/storage/content-hash";
 
 export type Place = { readonly segment: number } | { readonly level: number; readonly index: number };

@@ -19,8 +19,8 @@ import {
   segmentKey,
   segmentKind,
   treePrefix,
-} from "#services/tree/records";
-import { parentOf, segmentOf } from "#services/tree/shape";
+} from "#services/storage/tree/records";
+import { parentOf, segmentOf } from "#services/storage/tree/shape";
 
 /** Flips one bit; `at` counts from the end when negative. */
 export function flipByte(path: string, at: number, bit = 4): void {

@@ -1,7 +1,7 @@
 /** Hands a recorded history to the simulator's judge of linearizability. */
 import { expect } from "vitest";
-import type { RecordedOperation, OperationOutcome } from "#simulation/judges/history";
-import { explainFault, judgeHistory } from "#simulation/judges/linearizability";
+import type { RecordedOperation, OperationOutcome } from "#simulation/checkers/history";
+import { explainFault, judgeHistory } from "#simulation/checkers/linearizability";
 import type { History, HistoryRecord } from "./histories.ts";
 
 /** @throws an assertion with the operations that contradict each other. */

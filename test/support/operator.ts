@@ -1,5 +1,5 @@
 /** What an operator may ask of a node over NATS. */
-import { natsBus } from "#cli/wiring/client-wiring";
+import { natsBus } from "#api/wiring/client-wiring";
 import { adminRequest } from "#machines/protocol/messages";
 import type { Bus } from "#machines/protocol/ports";
 import { eventually, type ProcessCluster } from "./cluster.ts";

@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll } from "vitest";
-import { writeCounts } from "#cli/record";
+import { writeCounts } from "#api/record";
 
-const built = pathToFileURL(join(import.meta.dirname, "../../dist/cli/record.js")).href;
+const built = pathToFileURL(join(import.meta.dirname, "../../dist/api/record.js")).href;
 process.env["NODE_OPTIONS"] = `--import ${built}`;
 
 // The runner ends the process from outside.

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connect, type QuorateClient } from "#cli/client";
+import { connect, type QuorateClient } from "#api/client";
 import { findNatsServer } from "#cli/up/nats-server";
 import type { UpFile } from "#cli/up/up-file";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";

@@ -4,7 +4,7 @@ import type { TraceRecord } from "#machines/protocol/trace";
 import { StreamHistory } from "#visualizer/history";
 import { thin } from "#visualizer/hub";
 import { LiveState, silenceMs } from "#visualizer/live-state";
-import { isMove, placeOf } from "#visualizer/place";
+import { isMove, placeOf } from "#visualizer/active-state";
 import type { StreamEntry } from "#visualizer/stream";
 
 let n = 0;

@@ -7,7 +7,7 @@ import { build, preview } from "vite";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import { type AnyStateMachine, createActor, createMachine } from "xstate";
-import { inspectActor, type InspectActorOptions } from "#cli/inspector";
+import { inspectActor, type InspectActorOptions } from "#api/inspector";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { forApplications, startInspector } from "#visualizer/server";
 import { closeCodes } from "#visualizer/stream";

@@ -11,7 +11,7 @@ import { gridLayout } from "#visualizer/chart/grid-layout";
 import { wholeView } from "#visualizer/chart/parts";
 import { StreamHistory } from "#visualizer/history";
 import { LiveState } from "#visualizer/live-state";
-import { withOpening } from "#visualizer/opening";
+import { withOpening } from "#visualizer/initial-html";
 import { readRecording, recordingLines } from "#visualizer/recording";
 import { type StreamEntry, type HelloFrame, streamVersion } from "#visualizer/stream";
 import { Script } from "./entries.ts";

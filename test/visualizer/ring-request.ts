@@ -1,7 +1,7 @@
 /** A request of the ring on the page, beside three node processes. It checks: visible in the inspector. */
 import type { Page } from "playwright-core";
 import { expect } from "vitest";
-import type { QuorateClient } from "#cli/client";
+import type { QuorateClient } from "#api/client";
 import { eventually } from "#test/support/cluster";
 import { setFilter, showView } from "./views.ts";
 

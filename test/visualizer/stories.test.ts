@@ -4,9 +4,9 @@ import { Causes } from "#visualizer/causes";
 import { differences } from "#visualizer/difference";
 import { parseFilter } from "#visualizer/filter";
 import { causalOrder, sequenceOf, countSkipped } from "#visualizer/sequence";
-import { viewsOf, viewsText } from "#visualizer/place";
+import { viewsOf, viewsText } from "#visualizer/active-state";
 import { entryOf, markOf } from "#visualizer/world";
-import { elections, storyOf } from "#visualizer/story";
+import { elections, storyOf } from "#visualizer/election-explanation";
 import { Script } from "./entries.ts";
 
 let script: Script;

@@ -1,7 +1,7 @@
 /** What the inspector's tests share: a bus in memory, real ports, and a fake node that sends a trace. */
 import { randomInt } from "node:crypto";
 import type { AnyStateMachine } from "xstate";
-import { systemClock } from "#cli/wiring/system-ports";
+import { systemClock } from "#api/wiring/system-ports";
 import type { Message, TraceBatch } from "#machines/protocol/messages";
 import type { Batch, Bus, BusEvents, Channel, Clock, Random } from "#machines/protocol/ports";
 import type { TraceRecord } from "#machines/protocol/trace";

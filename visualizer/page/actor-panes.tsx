@@ -3,7 +3,7 @@ import { computed, useSignal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
 import { grouped, describe } from "../chart/boxes.ts";
 import { isWithin } from "../chart/parts.ts";
-import { nameOf } from "../place.ts";
+import { nameOf } from "../active-state.ts";
 import { command } from "./connection.ts";
 import { steady } from "./memo.ts";
 import { hello, isLive } from "./model.ts";

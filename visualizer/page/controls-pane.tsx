@@ -1,7 +1,7 @@
 /** Faults on purpose: processes and network of a local cluster. Only there when the inspector was started with controls. */
 import { signal, type Signal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
-import { placeOf } from "../place.ts";
+import { placeOf } from "../active-state.ts";
 import { command } from "./connection.ts";
 import { hello, isLive, nodes, world } from "./model.ts";
 import { ensembles } from "./selection.ts";

@@ -3,7 +3,7 @@ import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { grouped } from "../chart/boxes.ts";
-import { groupOf, placeOf, viewsOf, viewsText } from "../place.ts";
+import { groupOf, placeOf, viewsOf, viewsText } from "../active-state.ts";
 import type { ActorNow } from "../stream.ts";
 import { memo, steady, useDerived } from "./memo.ts";
 import { cursor, isLive, moves, nodes, shownTime, world } from "./model.ts";

@@ -2,7 +2,7 @@
 import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
 import { filterFields, parseFilter } from "../filter.ts";
-import { groupOfRecord, isMove, nameOf } from "../place.ts";
+import { groupOfRecord, isMove, nameOf } from "../active-state.ts";
 import type { StreamEntry, LogEntry } from "../stream.ts";
 import { cursor, isLive, look, missed, moves, news, slowStretch } from "./model.ts";
 import { chart, group, isProgram } from "./selection.ts";

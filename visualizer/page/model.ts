@@ -3,7 +3,7 @@ import { reads } from "./reads.ts";
 import { batch, computed, signal } from "@preact/signals";
 import { isMessageRecord } from "../causes.ts";
 import { StreamHistory } from "../history.ts";
-import { isMove } from "../place.ts";
+import { isMove } from "../active-state.ts";
 import type {
   ActorNow,
   StreamEntry,

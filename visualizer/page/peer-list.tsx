@@ -1,5 +1,5 @@
 /** Each actor of the chart in a row: where it is, and what of its context helps a reader. */
-import { placeOf, viewsOf, viewsText } from "../place.ts";
+import { placeOf, viewsOf, viewsText } from "../active-state.ts";
 import type { ActorNow } from "../stream.ts";
 import { chart, group, isOfClients, leaders, shown } from "./selection.ts";
 import { LockList } from "./lock-list.tsx";

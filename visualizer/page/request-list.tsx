@@ -1,6 +1,6 @@
 /** The ring's requests that run at the shown moment: the preference list of each, and the replies that have come. */
 import { Fragment } from "preact";
-import { placeOf } from "../place.ts";
+import { placeOf } from "../active-state.ts";
 import type { ActorNow } from "../stream.ts";
 import { shown } from "./selection.ts";
 import { colourOf } from "./palette.ts";
@@ -9,7 +9,7 @@ import { TableHead } from "./widgets.tsx";
 
 const maxShown = 50;
 
-/** As services/ring/requests.ts shows them; what is not of that form is left out. */
+/** As services/features/ring/requests.ts shows them; what is not of that form is left out. */
 type Item = Readonly<Record<string, unknown>>;
 
 export function RequestList() {

@@ -1,7 +1,7 @@
 /** Which chart is shown, and which actors are on it. */
 import { computed } from "@preact/signals";
 import type { LocksReport } from "#machines/protocol/trace";
-import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../place.ts";
+import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../active-state.ts";
 import type { ActorNow, LogEntry } from "../stream.ts";
 import { steady } from "./memo.ts";
 import { charts, hello, world } from "./model.ts";

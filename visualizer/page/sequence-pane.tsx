@@ -1,7 +1,7 @@
 /** Messages between nodes, in the order of cause: lanes across, time down. */
 import { computed, signal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import { isMove } from "../place.ts";
+import { isMove } from "../active-state.ts";
 import { parseFilter } from "../filter.ts";
 import { isOfGroup, isRoutine, sequenceOf, type SequenceRow, countSkipped } from "../sequence.ts";
 import type { StreamEntry } from "../stream.ts";
@@ -25,7 +25,7 @@ const leftMargin = isNarrow ? 58 : 84;
 /** About what a letter of a label takes. */
 const letterWidth = 7.3;
 /** Written across the next lane rather than cut. */
-const leastLetters = 26;
+const minLetters = 26;
 /** What is written beside the last lane's dots. */
 const rightMargin = 170;
 /** Ordering reads all of them. */
@@ -164,7 +164,7 @@ function laneClass(lane: string): string {
 
 /** The whole of it is in the row's title, and in the detail. */
 function shortened(label: string, width: number): string {
-  const letters = Math.max(leastLetters, Math.floor(width / letterWidth));
+  const letters = Math.max(minLetters, Math.floor(width / letterWidth));
   return label.length <= letters ? label : `${label.slice(0, letters - 1)}…`;
 }
 

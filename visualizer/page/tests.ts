@@ -1,7 +1,7 @@
 /** Planned tests (`quorate coverage --report recording`), played step by step on their chart. */
 import { computed, signal } from "@preact/signals";
 import type { TraceRecord } from "#machines/protocol/trace";
-import { isMove } from "../place.ts";
+import { isMove } from "../active-state.ts";
 import type { ActorNow, LogEntry, PlannedTests } from "../stream.ts";
 import { go, route } from "./route.ts";
 

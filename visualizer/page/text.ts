@@ -1,6 +1,6 @@
 /** How times, values and records are written. */
 import type { Json } from "#machines/protocol/trace";
-import { boxesOf, isMove, placeOf } from "../place.ts";
+import { boxesOf, isMove, placeOf } from "../active-state.ts";
 import type { StreamEntry, LogEntry } from "../stream.ts";
 import { gapText } from "../world.ts";
 import { findTransition, isProgram } from "./selection.ts";

@@ -8,7 +8,7 @@ import { fit, follow, frame, offset, panBy, zoomBy } from "./camera.ts";
 export const zoomStep = 1.25;
 const panStep = 80;
 /** A pointer that moves less has clicked. */
-const leastDrag = 4;
+const minDrag = 4;
 
 const keys: Readonly<Record<string, () => unknown>> = {
   ArrowLeft: () => panBy(panStep, 0),
@@ -49,7 +49,7 @@ function takeMove(event: PointerEvent): void {
   const before = pointers.get(pointerId);
   if (before === undefined) return;
   const [element, now] = [event.currentTarget as Element, pointOf(event)];
-  if (!element.hasPointerCapture(pointerId) && distance(before, now) < leastDrag) return;
+  if (!element.hasPointerCapture(pointerId) && distance(before, now) < minDrag) return;
   element.setPointerCapture(pointerId);
   pointers.set(pointerId, now);
   const other = [...pointers].find(([id]) => id !== pointerId)?.[1];

@@ -1,6 +1,6 @@
 /** Why the leader changed, told step by step; each step is a link to its moment. */
 import { computed } from "@preact/signals";
-import { elections, type Story, storyOf } from "../story.ts";
+import { elections, type Story, storyOf } from "../election-explanation.ts";
 import { cursor, isLive, look, news, slowMaterial } from "./model.ts";
 import { ensembles, findTransition, group } from "./selection.ts";
 import { reads } from "./reads.ts";

@@ -2,7 +2,7 @@
 import type { Signal } from "@preact/signals";
 import type { ComponentChild } from "preact";
 import type { TraceRecord } from "#machines/protocol/trace";
-import { nameOf } from "../place.ts";
+import { nameOf } from "../active-state.ts";
 import { colourOf } from "./palette.ts";
 import { isProgram } from "./selection.ts";
 

@@ -8,10 +8,10 @@ import { storedKey, userKeyOf } from "#machines/protocol/stored-key";
 import { findObjects } from "../level-db.ts";
 import { nodeFiles } from "../node-files.ts";
 import { checkTables } from "../leveldb/salvage.ts";
-import { objectRange, soundObject, userKeyBytes } from "../object-codec.ts";
+import { objectRange, decodeVerified, userKeyBytes } from "../object-codec.ts";
 import type { Saved } from "../record-codec.ts";
 import { checkPromises } from "./promises.ts";
-import { openReadCopy, openWorkbench, type ReadCopy } from "./read-copy.ts";
+import { openReadCopy, openTempDirectory, type ReadCopy } from "./read-copy.ts";
 import { checkStore, isStore } from "./store-check.ts";
 
 export type Dumped =
@@ -29,7 +29,7 @@ export interface Directory {
 /** @throws QuorateError INVALID_ARGUMENT when it is no data directory; LOCKED when a node uses it; CORRUPT when nothing says what it holds. */
 export async function readDirectory(dir: string): Promise<Directory> {
   if (!(await isStore(dir))) throw new QuorateError("INVALID_ARGUMENT", `${dir} is not the data directory of a node`);
-  const workbench = await openWorkbench(dir);
+  const workbench = await openTempDirectory(dir);
   try {
     const objects = await findObjects(nodeFiles, dir);
     const { saved, isPreviousFormat } = await checkPromises(nodeFiles, dir, () => undefined);
@@ -77,7 +77,7 @@ async function* readAll({ peers }: Saved, db: ReadCopy["db"], isPreviousFormat: 
     };
     for await (const [recordKey, bytes] of db.iterator(objectRange(ensemble))) {
       const key = userKeyBytes(ensemble, recordKey).toString();
-      const found = soundObject(key, recordKey, bytes, db.readValue);
+      const found = decodeVerified(key, recordKey, bytes, db.readValue);
       if (!found.ok) yield { damaged: `${ensemble}, key ${JSON.stringify(key)}: ${found.what}` };
       else if (found.value.value !== null) yield* dataIn(isPreviousFormat ? storedKey(key) : key, found.value.value);
     }

@@ -3,7 +3,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "../files.ts";
 import { higherOf, type Mark, readMarks } from "../high-water.ts";
 import { checkFormat, decodeSaved, formatOf, formats, type Saved } from "../record-codec.ts";
-import { inspectSaveFile, saveFileNames } from "../save-file.ts";
+import { inspectMetadataFile, saveFileNames } from "../metadata-file.ts";
 import type { Finding } from "./findings.ts";
 
 export interface CheckedPromises {
@@ -29,7 +29,7 @@ export async function checkPromises(
     what: string,
     severity: Finding["severity"] = "damage",
   ) => note({ part, severity, where, what });
-  const report = await inspectSaveFile(files, dir);
+  const report = await inspectMetadataFile(files, dir);
   const mark = await checkMark(files, dir, !report.isMissing, add);
   for (const what of report.damaged) add("promises", saveFileNames.join(", "), what);
   for (const path of report.behind)

@@ -21,7 +21,7 @@ export interface ReadCopy {
 }
 
 /** A directory for one check, and the lock. */
-export interface Workbench {
+export interface TempDirectory {
   readonly dir: string;
   /** False when the store's lock cannot be taken, because the store is read-only for us. */
   readonly isLocked: boolean;
@@ -32,7 +32,7 @@ const tableName = /^\d{6,}\.(ldb|sst)$/;
 const copiedName = /^(CURRENT|MANIFEST-\d{6,}|\d{6,}\.log)$/;
 
 /** @throws QuorateError LOCKED when somebody uses the data directory `dataDir`. */
-export async function openWorkbench(dataDir: string): Promise<Workbench> {
+export async function openTempDirectory(dataDir: string): Promise<TempDirectory> {
   const { isComplete, release } = await lockForReading(dataDir);
   const dir = await orUndo(() => mkdtemp(join(tmpdir(), "quorate-verify-")), release);
   return { dir, isLocked: isComplete, close: () => runAll([() => rm(dir, { recursive: true, force: true }), release]) };

@@ -8,11 +8,11 @@ import { checkFormat2Trees } from "../format-2/check.ts";
 import { nodeFiles } from "../node-files.ts";
 import { findObjects } from "../level-db.ts";
 import { checkLogs, checkTables, readLiveTables } from "../leveldb/salvage.ts";
-import { saveFileNames } from "../save-file.ts";
-import { checkTurns } from "../turn-log.ts";
+import { saveFileNames } from "../metadata-file.ts";
+import { checkTurns } from "../commit-chain.ts";
 import { type Finding, parts, type StoreReport } from "./findings.ts";
 import { checkPromises, type CheckedPromises } from "./promises.ts";
-import { openReadCopy, openWorkbench, type Workbench } from "./read-copy.ts";
+import { openReadCopy, openTempDirectory, type TempDirectory } from "./read-copy.ts";
 import { checkTrees } from "./trees.ts";
 
 export interface CheckOptions {
@@ -25,7 +25,7 @@ interface Check extends Required<CheckOptions> {
   readonly dir: string;
   /** Where the object store is. */
   readonly objects: string;
-  readonly workbench: Workbench;
+  readonly workbench: TempDirectory;
   note(finding: Finding): void;
 }
 
@@ -39,7 +39,7 @@ export async function isStore(dir: string, files: Files = nodeFiles): Promise<bo
 export async function checkStore(dir: string, options: CheckOptions = {}): Promise<StoreReport> {
   const { files = nodeFiles, onProgress = () => undefined } = options;
   const findings: Finding[] = [];
-  const workbench = await openWorkbench(dir);
+  const workbench = await openTempDirectory(dir);
   const note = (finding: Finding): void => void findings.push(finding);
   try {
     const objects = await findObjects(files, dir);

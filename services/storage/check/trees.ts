@@ -2,12 +2,12 @@
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { ReadResult } from "#machines/protocol/ports";
 import { segmentCount, treeHeight } from "#machines/protocol/tree";
-import { segmentOf } from "../../tree/shape.ts";
+import { segmentOf } from "../tree/shape.ts";
 import { readMarker } from "../clean-marker.ts";
 import { type Db, isCorruption } from "../level-db.ts";
 import { checkEnsemble, type LevelForest, openTrees } from "../level-trees.ts";
-import { damagedTree, judge, objectKeyOf, placeName } from "../object-codec.ts";
-import type { TurnReport } from "../turn-log.ts";
+import { damagedTree, verifyObject, objectKeyOf, placeName } from "../object-codec.ts";
+import type { TurnReport } from "../commit-chain.ts";
 import type { Finding } from "./findings.ts";
 
 export interface CheckedTrees {
@@ -104,10 +104,15 @@ async function checkObjectsOf(
   progress(1);
 }
 
-function readObject(db: Db, ensemble: EnsembleName, key: string, entry: Parameters<typeof judge>[0]): ReadResult {
+function readObject(
+  db: Db,
+  ensemble: EnsembleName,
+  key: string,
+  entry: Parameters<typeof verifyObject>[0],
+): ReadResult {
   const objectKey = objectKeyOf(ensemble, key);
   try {
-    return judge(entry, objectKey, db.getSync(objectKey), db.readValue);
+    return verifyObject(entry, objectKey, db.getSync(objectKey), db.readValue);
   } catch (error) {
     if (isCorruption(error)) return { kind: "damaged", part: "object", what: "the object store cannot read it" };
     throw error;

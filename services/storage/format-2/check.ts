@@ -4,7 +4,7 @@ import type { Finding } from "../check/findings.ts";
 import type { CheckedTrees } from "../check/trees.ts";
 import { readMarker } from "../clean-marker.ts";
 import type { Db } from "../level-db.ts";
-import type { TurnReport } from "../turn-log.ts";
+import type { TurnReport } from "../commit-chain.ts";
 import { readTree, surveyTrees } from "./trees.ts";
 
 export async function checkFormat2Trees(

@@ -5,7 +5,7 @@ import type { Storage, WriteBatch } from "#machines/protocol/ports";
 import type { Db } from "../level-db.ts";
 import type { Saved } from "../record-codec.ts";
 import type { StorageEvent } from "../storage-options.ts";
-import type { TurnReport } from "../turn-log.ts";
+import type { TurnReport } from "../commit-chain.ts";
 import { convertManager, convertObject, damagedObject } from "./convert.ts";
 import { readTree, surveyTrees } from "./trees.ts";
 

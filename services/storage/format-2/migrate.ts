@@ -22,9 +22,9 @@ import { lockLevel } from "../lock/directory-lock.ts";
 import { savedOf } from "../peer-records.ts";
 import { formatOf, formats, type Saved, swappingBlob } from "../record-codec.ts";
 import { runAll } from "../run-all.ts";
-import { inspectSaveFile, SaveFile, saveFileNames } from "../save-file.ts";
+import { inspectMetadataFile, MetadataFile, saveFileNames } from "../metadata-file.ts";
 import type { StorageEvent, StorageOptions } from "../storage-options.ts";
-import { checkTurns, isTurnKey } from "../turn-log.ts";
+import { checkTurns, isTurnKey } from "../commit-chain.ts";
 import { type Copied, copyStore, type PreviousStore } from "./copy.ts";
 
 const stagingName = "format-3.tmp";
@@ -44,7 +44,7 @@ export interface Migration extends StorageOptions {
  */
 export async function migrate(migration: Migration): Promise<ReadonlyMap<string, string>> {
   const { dir, files } = migration;
-  const { newest } = await inspectSaveFile(files, dir);
+  const { newest } = await inspectMetadataFile(files, dir);
   const format = newest === undefined ? undefined : formatOf(newest.blob);
   let distrusted: ReadonlyMap<string, string> = new Map();
   if (newest !== undefined && format === formats.previous) {
@@ -162,7 +162,7 @@ async function swap({ dir, files, onEvent }: Migration): Promise<void> {
     await files.syncDirectory(to);
     await files.syncDirectory(from);
   };
-  const { newest } = await inspectSaveFile(files, fresh);
+  const { newest } = await inspectMetadataFile(files, fresh);
   if (newest === undefined)
     throw new QuorateError("CORRUPT", `the migration of ${dir} was interrupted, and ${fresh} is missing or damaged`);
   await withSaveFile(files, dir, async (saveFile) => {
@@ -191,8 +191,8 @@ async function swap({ dir, files, onEvent }: Migration): Promise<void> {
   });
 }
 
-async function withSaveFile(files: Files, dir: string, use: (saveFile: SaveFile) => Promise<void>): Promise<void> {
-  const saveFile = new SaveFile(files, dir);
+async function withSaveFile(files: Files, dir: string, use: (saveFile: MetadataFile) => Promise<void>): Promise<void> {
+  const saveFile = new MetadataFile(files, dir);
   try {
     await saveFile.load();
     await use(saveFile);

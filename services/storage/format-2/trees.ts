@@ -9,14 +9,14 @@ import { compareBallots } from "#machines/protocol/ballot";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/object";
 import { treeHeight } from "#machines/protocol/tree";
-import { hashInto, Sum, zeroHash } from "../../tree/hashes.ts";
-import { records } from "../../tree/level-pages.ts";
-import { decodeRecord, rangeOf, segmentKey, segmentKind, segmentPlace, treePrefix } from "../../tree/records.ts";
-import { segmentOf } from "../../tree/shape.ts";
+import { hashInto, Sum, zeroHash } from "../tree/hashes.ts";
+import { records } from "../tree/level-pages.ts";
+import { decodeRecord, rangeOf, segmentKey, segmentKind, segmentPlace, treePrefix } from "../tree/records.ts";
+import { segmentOf } from "../tree/shape.ts";
 import { sameHash } from "../content-hash.ts";
 import type { Db } from "../level-db.ts";
-import { judge, objectKeyOf, objectRange, placeName, soundObject, userKeyBytes } from "../object-codec.ts";
-import type { TurnReport } from "../turn-log.ts";
+import { verifyObject, objectKeyOf, objectRange, placeName, decodeVerified, userKeyBytes } from "../object-codec.ts";
+import type { TurnReport } from "../commit-chain.ts";
 
 const entriesAt = 20;
 /** The bytes of an entry that follow its key. */
@@ -81,7 +81,7 @@ export async function* readTree(
   for await (const [key, record] of records(db, rangeOf(treePrefix(segmentKind, ensemble)))) {
     for (const entry of decodeSegment(key, record)?.entries ?? []) {
       const objectKey = objectKeyOf(ensemble, entry.key);
-      const found = judge(entry, objectKey, db.getSync(objectKey));
+      const found = verifyObject(entry, objectKey, db.getSync(objectKey));
       if (found.kind === "found") yield { kind: "object", object: found.object };
       else if (found.kind === "damaged") yield { kind: "damagedObject", entry, what: found.what };
     }
@@ -107,7 +107,7 @@ export async function* readTree(
 async function* unnamedObjects(db: Db, ensemble: EnsembleName): AsyncGenerator<StoredObject> {
   for await (const [objectKey, record] of records(db, objectRange(ensemble))) {
     const key = userKeyBytes(ensemble, objectKey).toString();
-    const sound = soundObject(key, objectKey, record);
+    const sound = decodeVerified(key, objectKey, record);
     if (!sound.ok) continue;
     const entry = segmentAt(db, ensemble, segmentOf(key))?.entries.find((one) => one.key === key);
     if (entry === undefined || compareBallots(sound.value.ballot, entry.ballot) > 0) yield sound.value;

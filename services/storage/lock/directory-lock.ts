@@ -13,7 +13,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { nodeFiles } from "../node-files.ts";
 import { checkFormat } from "../record-codec.ts";
 import { orUndo, runAll } from "../run-all.ts";
-import { inspectSaveFile, noSoundCopy } from "../save-file.ts";
+import { inspectMetadataFile, noSoundCopy } from "../metadata-file.ts";
 import { isOpenInProcess, lockFile } from "./file-lock.ts";
 import { type Attempt, lockOnHost, type Release } from "./host-lock.ts";
 
@@ -102,7 +102,7 @@ async function own(dir: string, processId: number): Promise<Release> {
     if (!isNew) await locks.takeFile(lockName, real);
     await locks.refuseIfHeld(levelLockName);
     // A directory that this version cannot read is refused before anything in it changes.
-    const { newest, isMissing } = await inspectSaveFile(nodeFiles, real);
+    const { newest, isMissing } = await inspectMetadataFile(nodeFiles, real);
     if (newest !== undefined) checkFormat(newest.blob);
     else if (!isMissing) throw noSoundCopy(dir);
     if (isNew) {

@@ -1,13 +1,14 @@
 /** One beat between two nodes stands for the commits of idle ensembles: PROTOCOL R22; docs/decisions/0018. */
 import type { Clock } from "#machines/protocol/ports";
-import type { Grant, Instant } from "#services/lease/lease";
+import type { Grant } from "#services/consensus/lease/lease";
+import type { Instant } from "#services/runtime/instant";
 import { replace, type Plant } from "../plant.ts";
 import { firstSeeds, isOf, isReply, readers, scripted, type Roles, type Script } from "../script.ts";
 
-type Buckets = typeof import("#services/liveness/commit-sums");
-type Followed = typeof import("#services/liveness/followed-ensembles");
-type Led = typeof import("#services/liveness/led-ensembles");
-type LeasePromises = typeof import("#services/lease/lease-promise");
+type Buckets = typeof import("#services/consensus/heartbeats/commit-sums");
+type Followed = typeof import("#services/consensus/heartbeats/followed-ensembles");
+type Led = typeof import("#services/consensus/heartbeats/led-ensembles");
+type LeasePromises = typeof import("#services/consensus/lease/lease-promise");
 type Members = typeof import("#machines/peer/members");
 type OutboxModule = typeof import("#services/runtime/outbox");
 
@@ -49,7 +50,7 @@ export const since: Plant = {
   name: "R22 since",
   what: "a beat counts for an ensemble that was not in the set when it was sent",
   variant: [
-    replace<Led>("#services/liveness/led-ensembles", (original, ran) => ({
+    replace<Led>("#services/consensus/heartbeats/led-ensembles", (original, ran) => ({
       LedEnsembles: class extends original.LedEnsembles {
         override set(...[leader, commit]: Parameters<InstanceType<Led["LedEnsembles"]>["set"]>): void {
           if (commit !== null) ran();
@@ -89,7 +90,7 @@ export const sent: Plant = {
   name: "R22 sent",
   what: "the lease that beats grant runs from the moment at which they are answered",
   variant: [
-    replace<Led>("#services/liveness/led-ensembles", (original, ran) => ({
+    replace<Led>("#services/consensus/heartbeats/led-ensembles", (original, ran) => ({
       LedEnsembles: class extends original.LedEnsembles {
         readonly #clock: Clock;
         #answeredAt: Instant = { now: 0, wall: 0 };
@@ -124,7 +125,7 @@ export const left: Plant = {
   name: "R22 left",
   what: "a peer that follows another leader is still in the set of the one before",
   variant: [
-    replace<Followed>("#services/liveness/followed-ensembles", (original, ran) => ({
+    replace<Followed>("#services/consensus/heartbeats/followed-ensembles", (original, ran) => ({
       FollowedEnsembles: class extends original.FollowedEnsembles {
         override add(...[follower, commit]: Parameters<InstanceType<Followed["FollowedEnsembles"]>["add"]>): void {
           super.remove(follower.ensemble);
@@ -149,7 +150,7 @@ export const promise: Plant = {
   name: "R22 promise",
   what: "a peer that leaves the set forgets the lease that beats have granted",
   variant: [
-    replace<LeasePromises>("#services/lease/lease-promise", (original, ran) => ({
+    replace<LeasePromises>("#services/consensus/lease/lease-promise", (original, ran) => ({
       LeasePromiseTimer: class extends original.LeasePromiseTimer {
         override release(): void {
           ran();
@@ -171,7 +172,7 @@ export const equal: Plant = {
   name: "R22 equal",
   what: "a node answers that it follows whatever the beat names",
   variant: [
-    replace<Buckets>("#services/liveness/commit-sums", (original, ran) => ({
+    replace<Buckets>("#services/consensus/heartbeats/commit-sums", (original, ran) => ({
       Buckets: class extends original.Buckets {
         override equalTo(sums: Uint8Array): Uint8Array {
           const equal = super.equalTo(sums);

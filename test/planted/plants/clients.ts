@@ -1,15 +1,15 @@
 /** What a client's write may become: PROTOCOL R9; HAZARDS P20. */
 import type { ClientRequest } from "#machines/protocol/messages";
 import type { Bus, Channel } from "#machines/protocol/ports";
-import type { Answer } from "#services/kv/answers";
+import type { Result } from "#services/consensus/leader/results";
 import type { NodeDeps } from "#services/node/types";
 import { replace, type Plant } from "../plant.ts";
 import { firstSeeds, isReply, scripted } from "../script.ts";
 
-type WriteOpsModule = typeof import("#services/client/write-ops");
-type Memory = typeof import("#services/node/request-memory");
+type WriteOpsModule = typeof import("#machines/protocol/operations");
+type Memory = typeof import("#services/node/request-dedup");
 type NodeModule = typeof import("#services/node/node");
-type HostModule = typeof import("#services/peer/peer-host");
+type HostModule = typeof import("#services/consensus/peer-host");
 
 const seeds = firstSeeds(8);
 
@@ -17,7 +17,7 @@ const r9Client: Plant = {
   name: "R9 client",
   what: "a client sends a write again after silence or an unknown outcome",
   variant: [
-    replace<WriteOpsModule>("#services/client/write-ops", (_, ran) => ({
+    replace<WriteOpsModule>("#machines/protocol/operations", (_, ran) => ({
       isWriteOp: () => {
         ran();
         return false;
@@ -63,9 +63,9 @@ const r9Leader: Plant = {
         return original.createNode({ ...deps, bus: open });
       },
     })),
-    replace<HostModule>("#services/peer/peer-host", (original) => ({
+    replace<HostModule>("#services/consensus/peer-host", (original) => ({
       PeerHost: class extends original.PeerHost {
-        override request(request: ClientRequest, answer: (answer: Answer) => void): void {
+        override request(request: ClientRequest, answer: (answer: Result) => void): void {
           super.request({ ...request, epoch: this.gate.epoch }, answer);
         }
       },
@@ -96,8 +96,8 @@ const p20: Plant = {
   name: "P20",
   what: "a request that is delivered twice runs twice",
   variant: [
-    replace<Memory>("#services/node/request-memory", (original, ran) => ({
-      RequestMemory: class extends original.RequestMemory {
+    replace<Memory>("#services/node/request-dedup", (original, ran) => ({
+      RequestDedup: class extends original.RequestDedup {
         override admit(): { readonly kind: "run" } {
           ran();
           return { kind: "run" };

@@ -3,23 +3,23 @@ import { compareBallots } from "#machines/protocol/ballot";
 import type { PeerMessage, Put, ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Storage } from "#machines/protocol/ports";
-import type { Answer } from "#services/kv/answers";
-import type { LeaderPorts } from "#services/kv/leader-ports";
-import type { Operation } from "#services/kv/operation";
-import type { Lane } from "#services/kv/lanes";
-import type { ReplicaPorts } from "#services/kv/replica";
-import type { RoundEnd, RoundTask } from "#services/kv/rounds";
+import type { Result } from "#services/consensus/leader/results";
+import type { LeaderPorts } from "#services/consensus/leader/leader-ports";
+import type { Operation } from "#services/consensus/leader/operation";
+import type { KeyQueue } from "#services/consensus/leader/key-queues";
+import type { ReplicaPorts } from "#services/consensus/follower";
+import type { RoundResult, RoundTask } from "#services/consensus/leader/quorum-rounds";
 import { replace, type Plant } from "../plant.ts";
 import { withoutRisingBallots } from "./rising-ballots.ts";
 import { firstSeeds, isOf, isReply, scripted, withCommits } from "../script.ts";
 
-type Settlement = typeof import("#services/kv/settlement");
-type LanesModule = typeof import("#services/kv/lanes");
+type Settlement = typeof import("#services/consensus/leader/settlement");
+type LanesModule = typeof import("#services/consensus/leader/key-queues");
 type OutboxModule = typeof import("#services/runtime/outbox");
-type Leader = typeof import("#services/kv/leader");
-type Replica = typeof import("#services/kv/replica");
-type Objects = typeof import("#services/peer/objects");
-type RoundsModule = typeof import("#services/kv/rounds");
+type Leader = typeof import("#services/consensus/leader/leader");
+type Replica = typeof import("#services/consensus/follower");
+type Objects = typeof import("#services/consensus/objects");
+type RoundsModule = typeof import("#services/consensus/leader/quorum-rounds");
 
 const seeds = firstSeeds(8);
 
@@ -27,7 +27,7 @@ const r1: Plant = {
   name: "R1",
   what: "an object of this epoch is answered from although no quorum has acknowledged it",
   variant: [
-    replace<Settlement>("#services/kv/settlement", (original, ran) => ({
+    replace<Settlement>("#services/consensus/leader/settlement", (original, ran) => ({
       settlementOf: (ballot, epoch, isUnsettled) => {
         if (isUnsettled) ran();
         return original.settlementOf(ballot, epoch, false);
@@ -45,7 +45,7 @@ const r17: Plant = {
   name: "R17",
   what: "an object of an earlier epoch is answered from as it is",
   variant: [
-    replace<Settlement>("#services/kv/settlement", (original, ran) => ({
+    replace<Settlement>("#services/consensus/leader/settlement", (original, ran) => ({
       settlementOf: (ballot, epoch, isUnsettled) => {
         if (ballot.epoch !== epoch) ran();
         return original.settlementOf({ ...ballot, epoch }, epoch, isUnsettled);
@@ -87,16 +87,16 @@ const r2: Plant = {
   name: "R2",
   what: "operations on one key run side by side",
   variant: [
-    replace<LanesModule>("#services/kv/lanes", (original, ran) => ({
-      Lanes: class<T> extends original.Lanes<T> {
-        readonly #run: (operation: T, lane: Lane<T>) => void;
-        constructor(begin: (operation: T, lane: Lane<T>) => void) {
+    replace<LanesModule>("#services/consensus/leader/key-queues", (original, ran) => ({
+      KeyQueues: class<T> extends original.KeyQueues<T> {
+        readonly #run: (operation: T, lane: KeyQueue<T>) => void;
+        constructor(begin: (operation: T, lane: KeyQueue<T>) => void) {
           super(begin);
           this.#run = begin;
         }
         override add(key: string, operation: T): boolean {
           ran();
-          this.#run(operation, new original.Lane(key));
+          this.#run(operation, new original.KeyQueue(key));
           return true;
         }
       },
@@ -151,7 +151,7 @@ const r7Pending: Plant = {
   name: "R7 outbox",
   what: "a peer answers without the writes that are still in its outbox",
   variant: [
-    replace<Objects>("#services/peer/objects", (original, ran) => ({
+    replace<Objects>("#services/consensus/objects", (original, ran) => ({
       PeerObjects: class extends original.PeerObjects {
         readonly #ensemble: string;
         readonly #storage: Storage;
@@ -188,14 +188,14 @@ const r8: Plant = {
   name: "R8",
   what: "a write that has its ballot ends UNAVAILABLE",
   variant: [
-    replace<Leader>("#services/kv/leader", (original, ran) => ({
+    replace<Leader>("#services/consensus/leader/leader", (original, ran) => ({
       KvLeader: class extends original.KvLeader {
         override submit(operation: Operation): void {
-          const answer = (given: Answer): void => {
+          const answer = (given: Result): void => {
             if (given.code === "UNKNOWN_OUTCOME") ran();
-            operation.answer(given.code === "UNKNOWN_OUTCOME" ? { ...given, code: "UNAVAILABLE" } : given);
+            operation.respond(given.code === "UNKNOWN_OUTCOME" ? { ...given, code: "UNAVAILABLE" } : given);
           };
-          super.submit({ ...operation, answer });
+          super.submit({ ...operation, respond: answer });
         }
       },
     })),
@@ -215,7 +215,7 @@ const r18: Plant = {
   name: "R18",
   what: "a replica replaces a higher ballot by a lower one",
   variant: [
-    replace<Replica>("#services/kv/replica", (original, ran) => ({
+    replace<Replica>("#services/consensus/follower", (original, ran) => ({
       replicate: (ports: ReplicaPorts, message: Put) => {
         const { objects } = ports;
         const present = objects.leaf(message.object.key);
@@ -256,8 +256,8 @@ export const p14: Plant = {
   name: "P14",
   what: "a vote that is delivered twice counts twice",
   variant: [
-    replace<RoundsModule>("#services/kv/rounds", (original, ran) => ({
-      Rounds: class extends original.Rounds {
+    replace<RoundsModule>("#services/consensus/leader/quorum-rounds", (original, ran) => ({
+      QuorumRounds: class extends original.QuorumRounds {
         readonly #members = new Map<number, string[]>();
         override start(task: RoundTask): number {
           const req = super.start(task);
@@ -295,8 +295,8 @@ const p15: Plant = {
   name: "P15",
   what: "a follower that cannot store an object counts as one that has",
   variant: [
-    replace<RoundsModule>("#services/kv/rounds", (original, ran) => ({
-      Rounds: class extends original.Rounds {
+    replace<RoundsModule>("#services/consensus/leader/quorum-rounds", (original, ran) => ({
+      QuorumRounds: class extends original.QuorumRounds {
         override start(task: RoundTask): number {
           const isVote = (body: ReplyBody): boolean => {
             const isError = body.kind === "nack" && body.reason === "storage";
@@ -305,7 +305,7 @@ const p15: Plant = {
           };
           const { electorate, countsSelf, deadline, retries } = task;
           const send = (to: string, req: number): void => task.send(to, req);
-          const ended = (end: RoundEnd): void => task.ended(end);
+          const ended = (end: RoundResult): void => task.ended(end);
           const onReply = (from: string, body: ReplyBody): void => task.onReply?.(from, body);
           return super.start({ electorate, countsSelf, deadline, retries, send, ended, onReply, isVote });
         }
@@ -328,7 +328,7 @@ const p11: Plant = {
   name: "P11",
   what: "one damaged key or slow put makes the leader step down",
   variant: [
-    replace<Leader>("#services/kv/leader", (original, ran) => ({
+    replace<Leader>("#services/consensus/leader/leader", (original, ran) => ({
       KvLeader: class extends original.KvLeader {
         readonly #ports: LeaderPorts;
         constructor(ports: LeaderPorts) {
@@ -342,11 +342,11 @@ const p11: Plant = {
           };
           const { key } = operation.request;
           if (key !== "" && this.#ports.objects.read(key).kind === "damaged") stepDown();
-          const answer = (given: Answer): void => {
-            operation.answer(given);
+          const answer = (given: Result): void => {
+            operation.respond(given);
             if (given.code === "UNKNOWN_OUTCOME") stepDown();
           };
-          super.submit({ ...operation, answer });
+          super.submit({ ...operation, respond: answer });
         }
       },
     })),

@@ -4,24 +4,24 @@ import type { Storage } from "#machines/protocol/ports";
 import type { TreeDamage } from "#machines/protocol/tree";
 import { ensembleName } from "#simulation/cluster";
 import type { SimulationResult } from "#simulation/run";
-import type { Answer } from "#services/kv/answers";
-import type { LeaderPorts } from "#services/kv/leader-ports";
-import type { Operation } from "#services/kv/operation";
+import type { Result } from "#services/consensus/leader/results";
+import type { LeaderPorts } from "#services/consensus/leader/leader-ports";
+import type { Operation } from "#services/consensus/leader/operation";
 import type { NodeDeps } from "#services/node/types";
-import { TreeBuilder } from "#services/tree/builder";
-import type { TreePages } from "#services/tree/pages";
-import type { TreeState } from "#services/tree/tree";
+import { TreeBuilder } from "#services/storage/tree/builder";
+import type { TreePages } from "#services/storage/tree/pages";
+import type { TreeState } from "#services/storage/tree/tree";
 import { replace, type Plant } from "../plant.ts";
 import { copyOf, firstSeeds, isOf, isReply, restartAccepter, scripted, withCommits } from "../script.ts";
 
 type Context = typeof import("#machines/peer/context");
 type Effects = typeof import("#machines/peer/effects");
 type Guards = typeof import("#machines/peer/guards");
-type GateModule = typeof import("#services/kv/gate");
-type Leader = typeof import("#services/kv/leader");
+type GateModule = typeof import("#services/consensus/gate");
+type Leader = typeof import("#services/consensus/leader/leader");
 type NodeModule = typeof import("#services/node/node");
 type ObjectCodec = typeof import("#services/storage/object-codec");
-type TreeModule = typeof import("#services/tree/tree");
+type TreeModule = typeof import("#services/storage/tree/tree");
 
 const seeds = firstSeeds(8);
 
@@ -82,7 +82,7 @@ const r21Later: Plant = {
   name: "R21 later",
   what: "what a member shows a new leader counts although it has lost its trust since it was asked",
   variant: [
-    replace<GateModule>("#services/kv/gate", (original, ran) => ({
+    replace<GateModule>("#services/consensus/gate", (original, ran) => ({
       gateOf: (before, snapshot) => {
         if (!snapshot.context.trusted) ran();
         return { ...original.gateOf(before, snapshot), trusted: true };
@@ -153,7 +153,7 @@ const p6: Plant = {
   name: "P6",
   what: "an applied create or update is answered as failed when the leader's tree turns out damaged after the quorum",
   variant: [
-    replace<Leader>("#services/kv/leader", (original, ran) => ({
+    replace<Leader>("#services/consensus/leader/leader", (original, ran) => ({
       KvLeader: class extends original.KvLeader {
         readonly #ports: LeaderPorts;
         constructor(ports: LeaderPorts) {
@@ -162,13 +162,13 @@ const p6: Plant = {
         }
         override submit(operation: Operation): void {
           const { op, key } = operation.request;
-          const answer = (given: Answer): void => {
+          const answer = (given: Result): void => {
             const compares = op === "create" || op === "update";
             const isLost = compares && given.code === "ok" && this.#ports.objects.read(key).kind === "damaged";
             if (isLost) ran();
-            operation.answer(isLost ? { ...given, code: "PRECONDITION_FAILED", version: "" } : given);
+            operation.respond(isLost ? { ...given, code: "PRECONDITION_FAILED", version: "" } : given);
           };
-          super.submit({ ...operation, answer });
+          super.submit({ ...operation, respond: answer });
         }
       },
     })),
@@ -233,7 +233,7 @@ const p9: Plant = {
   name: "P9",
   what: "a damaged inner page is never rebuilt",
   variant: [
-    replace<TreeModule>("#services/tree/tree", (original, ran) => ({
+    replace<TreeModule>("#services/storage/tree/tree", (original, ran) => ({
       Tree: class extends original.Tree {
         readonly #goesOn: boolean;
         #isSkipped = false;

@@ -1,13 +1,14 @@
 /** Who may answer reads alone, and until when: PROTOCOL R11, R19; HAZARDS P4, P5. */
 import type { Clock } from "#machines/protocol/ports";
-import type { RoundEnd } from "#services/kv/rounds";
+import type { RoundResult } from "#services/consensus/leader/quorum-rounds";
+import { readInstant } from "#services/runtime/instant";
 import { replace, type Plant } from "../plant.ts";
 import { firstSeeds, isReply, readers, scripted, withCommits } from "../script.ts";
 
 type Guards = typeof import("#machines/peer/guards");
 type Context = typeof import("#machines/peer/context");
-type LeaseModule = typeof import("#services/lease/lease");
-type Checks = typeof import("#services/kv/epoch-checks");
+type LeaseModule = typeof import("#services/consensus/lease/lease");
+type Checks = typeof import("#services/consensus/leader/epoch-checks");
 
 const seeds = firstSeeds(8);
 
@@ -67,7 +68,7 @@ const r19Lease: Plant = {
   name: "R19 lease",
   what: "a lease that was once granted is taken for valid until it is given up",
   variant: [
-    replace<LeaseModule>("#services/lease/lease", (original, ran) => ({
+    replace<LeaseModule>("#services/consensus/lease/lease", (original, ran) => ({
       Lease: class extends original.Lease {
         #held = false;
         override renew(...args: Parameters<InstanceType<LeaseModule["Lease"]>["renew"]>): number {
@@ -95,11 +96,11 @@ const r19Check: Plant = {
   name: "R19 check",
   what: "a read is answered by an epoch check that had begun before it arrived",
   variant: [
-    replace<Checks>("#services/kv/epoch-checks", (original, ran) => ({
+    replace<Checks>("#services/consensus/leader/epoch-checks", (original, ran) => ({
       EpochChecks: class extends original.EpochChecks {
         /** Who joined the check under way; null when none is. */
-        #joined: ((end: RoundEnd) => void)[] | null = null;
-        override ask(waiter: (end: RoundEnd) => void): void {
+        #joined: ((end: RoundResult) => void)[] | null = null;
+        override ask(waiter: (end: RoundResult) => void): void {
           if (this.#joined !== null) {
             ran();
             this.#joined.push(waiter);
@@ -141,7 +142,7 @@ const p4: Plant = {
   name: "P4",
   what: "the lease runs from the moment its confirmation is processed",
   variant: [
-    replace<LeaseModule>("#services/lease/lease", (original, ran) => ({
+    replace<LeaseModule>("#services/consensus/lease/lease", (original, ran) => ({
       Lease: class extends original.Lease {
         readonly #clock: Clock;
         constructor(clock: Clock) {
@@ -150,7 +151,7 @@ const p4: Plant = {
         }
         override renew(_sent: unknown, grantedMs: number, clockDrift: number): number {
           ran();
-          return super.renew(original.readInstant(this.#clock), grantedMs, clockDrift);
+          return super.renew(readInstant(this.#clock), grantedMs, clockDrift);
         }
       },
     })),

@@ -1,16 +1,16 @@
 /** Tombstones that are reaped too early: PROTOCOL R10; HAZARDS P21. */
 import type { Message } from "#machines/protocol/messages";
 import { ensembleName } from "#simulation/cluster";
-import type { Gate } from "#services/kv/gate";
-import type { ReaperPorts } from "#services/kv/reaper";
-import type { RoundTask } from "#services/kv/rounds";
+import type { Gate } from "#services/consensus/gate";
+import type { ReaperPorts } from "#services/consensus/leader/reaper";
+import type { RoundTask } from "#services/consensus/leader/quorum-rounds";
 import { replace, type Plant } from "../plant.ts";
 import { copyOf, firstSeeds, isOf, isReply, scripted, type Roles, type Script, withCommits } from "../script.ts";
 
 type Effects = typeof import("#machines/peer/effects");
 type Guards = typeof import("#machines/peer/guards");
-type Replica = typeof import("#services/kv/replica");
-type ReaperModule = typeof import("#services/kv/reaper");
+type Replica = typeof import("#services/consensus/follower");
+type ReaperModule = typeof import("#services/consensus/leader/reaper");
 
 const seeds = firstSeeds(8);
 
@@ -26,7 +26,7 @@ const r10Epoch: Plant = {
   name: "R10 epoch",
   what: "tombstones of the present epoch are reaped",
   variant: [
-    replace<ReaperModule>("#services/kv/reaper", (original, ran) => ({
+    replace<ReaperModule>("#services/consensus/leader/reaper", (original, ran) => ({
       Reaper: class extends original.Reaper {
         constructor(ports: ReaperPorts) {
           const reaped = (count: number): void => {
@@ -95,7 +95,7 @@ const r10Away: Plant = {
   name: "R10 away",
   what: "a tombstone is reaped while a member is away",
   variant: [
-    replace<ReaperModule>("#services/kv/reaper", (original, ran) => ({
+    replace<ReaperModule>("#services/consensus/leader/reaper", (original, ran) => ({
       Reaper: class extends original.Reaper {
         constructor(ports: ReaperPorts) {
           const start = (task: RoundTask): number => {
@@ -130,7 +130,7 @@ const r10Exactly: Plant = {
   name: "R10 exactly",
   what: "a tombstone is reaped although a member holds something else",
   variant: [
-    replace<ReaperModule>("#services/kv/reaper", (original, ran) => ({
+    replace<ReaperModule>("#services/consensus/leader/reaper", (original, ran) => ({
       heldOf: (objects, tombstones) => {
         const held = original.heldOf(objects, tombstones);
         if (held.length < tombstones.length) ran();
@@ -138,7 +138,7 @@ const r10Exactly: Plant = {
       },
     })),
     // After a copy of its leader a member holds exactly that tombstone: either condition stands behind the other.
-    replace<Replica>("#services/kv/replica", (original) => ({
+    replace<Replica>("#services/consensus/follower", (original) => ({
       checkReap: (ports, message) => {
         const gate = (): Gate => ({ ...ports.gate(), exchanging: false });
         original.checkReap({ ...ports, gate }, message);

@@ -1,20 +1,20 @@
 /** Locks, lists and watches: the rules of docs/LOCKS.md and docs/LISTS.md. */
 import type { Change } from "#machines/protocol/watch";
-import type { Operation } from "#services/kv/operation";
+import type { Operation } from "#services/consensus/leader/operation";
 import type { SimulateOptions } from "#simulation/run";
 import { replace, type Plant } from "../plant.ts";
 import { firstSeeds, isOf, scripted, type ScriptedRun } from "../script.ts";
 
-type LockSessions = typeof import("#services/kv/lock-sessions");
-type LockOperations = typeof import("#services/kv/lock-operations");
-type Expiries = typeof import("#services/kv/expiries");
-type ExpiryPorts = import("#services/kv/expiries").ExpiryPorts;
-type Features = typeof import("#services/node/peer-messages");
-type KeyIndex = typeof import("#services/list/key-index");
-type RecentWrites = typeof import("#services/watch/recent-writes");
-type Lists = typeof import("#services/list/lists");
+type LockSessions = typeof import("#services/features/locks/lock-sessions");
+type LockOperations = typeof import("#services/features/locks/lock-operations");
+type Expiries = typeof import("#services/features/expiry/expiries");
+type ExpiryPorts = import("#services/features/expiry/expiries").ExpiryPorts;
+type Features = typeof import("#services/node/request-validation");
+type KeyIndex = typeof import("#services/features/lists/key-index");
+type RecentWrites = typeof import("#services/features/watches/recent-writes");
+type Lists = typeof import("#services/features/lists/lists");
 type WatchMessages = typeof import("#machines/protocol/watch");
-type ClientWatch = typeof import("#services/client/watch");
+type ClientWatch = typeof import("#services/features/watches/client/watch");
 
 type Then = Parameters<InstanceType<LockOperations["LockOperations"]>["guard"]>[1];
 
@@ -30,7 +30,7 @@ export const l3: Plant = {
   name: "L3",
   what: "a new leader gives no time to sessions that it has not heard of yet",
   variant: [
-    replace<LockSessions>("#services/kv/lock-sessions", (original, ran) => ({
+    replace<LockSessions>("#services/features/locks/lock-sessions", (original, ran) => ({
       LockSessions: class extends original.LockSessions {
         override isAlive(name: string): boolean {
           if (this.get(name) === undefined) ran();
@@ -49,7 +49,7 @@ export const l6: Plant = {
   name: "L6",
   what: "a guarded write is applied whoever has the lock",
   variant: [
-    replace<LockOperations>("#services/kv/lock-operations", (original, ran) => ({
+    replace<LockOperations>("#services/features/locks/lock-operations", (original, ran) => ({
       LockOperations: class extends original.LockOperations {
         override guard(operation: Operation, then: Then): void {
           super.guard(operation, (guarded) => {
@@ -74,7 +74,7 @@ export const l8: Plant = {
   name: "L8",
   what: "a leader ends a session after two thirds of its time",
   variant: [
-    replace<LockSessions>("#services/kv/lock-sessions", (original, ran) => ({
+    replace<LockSessions>("#services/features/locks/lock-sessions", (original, ran) => ({
       LockSessions: class extends original.LockSessions {
         override renew(...[name, renewal, ...rest]: Parameters<InstanceType<LockSessions["LockSessions"]>["renew"]>) {
           ran();
@@ -92,7 +92,7 @@ export const l10: Plant = {
   name: "L10",
   what: "one who waits is not told of its grant",
   variant: [
-    replace<LockSessions>("#services/kv/lock-sessions", (original, ran) => ({
+    replace<LockSessions>("#services/features/locks/lock-sessions", (original, ran) => ({
       LockSessions: class extends original.LockSessions {
         override renew(...[name, renewal, , user]: Parameters<InstanceType<LockSessions["LockSessions"]>["renew"]>) {
           return super.renew(name, renewal, ran, user) && { granted: [] };
@@ -126,7 +126,7 @@ export const w2: Plant = {
   name: "W2",
   what: "a watch does not notice that a change was lost between two others",
   variant: [
-    replace<ClientWatch>("#services/client/watch", (original, ran) => ({
+    replace<ClientWatch>("#services/features/watches/client/watch", (original, ran) => ({
       OpenWatch: class<T> extends original.OpenWatch<T> {
         #last: Change | null = null;
         override receive(change: Change): void {
@@ -155,7 +155,7 @@ export const w5: Plant = {
   name: "W5",
   what: "a new leader says that a watch has missed nothing of the leader before",
   variant: [
-    replace<RecentWrites>("#services/watch/recent-writes", (original, ran) => ({
+    replace<RecentWrites>("#services/features/watches/recent-writes", (original, ran) => ({
       RecentWrites: class extends original.RecentWrites {
         override after(): [] {
           ran();
@@ -178,7 +178,7 @@ export const s1: Plant = {
   name: "S1",
   what: "a cached page is sent although one of its keys has changed",
   variant: [
-    replace<KeyIndex>("#services/list/key-index", (original, ran) => ({
+    replace<KeyIndex>("#services/features/lists/key-index", (original, ran) => ({
       KeyIndex: class extends original.KeyIndex {
         override mayHaveChanged(): boolean {
           ran();
@@ -196,7 +196,7 @@ export const s2: Plant = {
   name: "S2",
   what: "a list leaves out keys that were created since the first list",
   variant: [
-    replace<Lists>("#services/list/lists", (original, ran) => ({
+    replace<Lists>("#services/features/lists/lists", (original, ran) => ({
       Lists: class extends original.Lists {
         override settled(): void {
           ran();
@@ -213,7 +213,7 @@ export const t1: Plant = {
   name: "T1",
   what: "a new leader takes entries that it has not heard of for expired",
   variant: [
-    replace<Expiries>("#services/kv/expiries", (original, ran) => ({
+    replace<Expiries>("#services/features/expiry/expiries", (original, ran) => ({
       Expiries: class extends original.Expiries {
         constructor(ports: ExpiryPorts) {
           const { clock } = ports;
@@ -241,8 +241,8 @@ export const v1: Plant = {
   name: "V1",
   what: "what a new version adds is used while nodes run the version before",
   variant: [
-    replace<Features>("#services/node/peer-messages", (_, ran) => ({
-      heldBack: () => {
+    replace<Features>("#services/node/request-validation", (_, ran) => ({
+      checkFeatureGate: () => {
         ran();
         return null;
       },

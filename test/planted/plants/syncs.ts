@@ -5,7 +5,7 @@ import { firstSeeds, isOf, isReply, readers, scripted, type Roles, type Script, 
 
 type Guards = typeof import("#machines/peer/guards");
 type Machine = typeof import("#machines/peer/machine");
-type GateModule = typeof import("#services/kv/gate");
+type GateModule = typeof import("#services/consensus/gate");
 type Steps = typeof import("#machines/exchange/steps");
 
 const seeds = firstSeeds(8);
@@ -112,7 +112,7 @@ const r21: Plant = {
       },
     })),
     // Each answer says again whether the member is trusted.
-    replace<GateModule>("#services/kv/gate", (original) => ({
+    replace<GateModule>("#services/consensus/gate", (original) => ({
       gateOf: (before, snapshot) => ({ ...original.gateOf(before, snapshot), trusted: true }),
     })),
   ],

@@ -1,6 +1,6 @@
 /** A cluster in virtual time with the ensemble `demo`, a ring, and an operator who may do everything. */
-import "#services/client/locks/locks";
-import type { UserRights } from "#services/client/public-types";
+import "#services/features/locks/client/locks";
+import type { UserRights } from "#machines/protocol/public-types";
 import { startRing } from "../ring/ring-cluster.ts";
 
 export const names = ["n1", "n2", "n3"];

@@ -3,10 +3,10 @@
  * another kind, never taken.
  */
 // Loaded by the first call about locks: that takes time which is not virtual.
-import "#services/client/locks/locks";
+import "#services/features/locks/client/locks";
 import { beforeAll, describe, expect, test } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
-import type { QuorateClient } from "#services/client/public-types";
+import type { QuorateClient } from "#machines/protocol/public-types";
 import type { RunningNode } from "#services/node/types";
 import { TestCluster } from "../node/cluster.ts";
 

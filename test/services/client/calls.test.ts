@@ -1,6 +1,6 @@
 /** Source: PROTOCOL R9. */
 import { describe, expect, test, vi } from "vitest";
-import { encodeValue } from "#services/client/values";
+import { encodeValue } from "#services/rpc/values/values";
 import { FakeCluster, outcomeOf } from "./fake-cluster.ts";
 
 const bytes = (value: unknown): Uint8Array => encodeValue(value, 10_000);

@@ -1,6 +1,6 @@
 /** Clients wait as long as the nodes' `requestTimeoutMs` says, from their first call on. */
 import { expect, it } from "vitest";
-import type { QuorateClient } from "#services/client/public-types";
+import type { QuorateClient } from "#machines/protocol/public-types";
 import { endOf } from "../manager/formed.ts";
 import { TestCluster } from "../node/cluster.ts";
 

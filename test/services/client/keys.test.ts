@@ -1,7 +1,7 @@
 /** No key or name of a user has a special meaning. */
 import { expect, it } from "vitest";
 import { compareKeys } from "#machines/protocol/key-order";
-import type { Entry, Selector } from "#services/client/public-types";
+import type { Entry, Selector } from "#machines/protocol/public-types";
 import { MemoryVnodeStore } from "#services/storage/vnode-memory";
 import { clientOf, codeOf, ended, serving } from "../locks/clients.ts";
 import { formed } from "../manager/formed.ts";

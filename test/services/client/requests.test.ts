@@ -1,7 +1,7 @@
 /** Source: PROTOCOL R8, R9; HAZARDS P6, P16, P17, P20. */
 import { describe, expect, test } from "vitest";
-import { encodeValue } from "#services/client/values";
-import { maxInFlight } from "#services/client/requests";
+import { encodeValue } from "#services/rpc/values/values";
+import { maxInFlight } from "#services/rpc/requests";
 import { FakeCluster, outcomeOf } from "./fake-cluster.ts";
 
 const bytes = (value: unknown): Uint8Array => encodeValue(value, 10_000);

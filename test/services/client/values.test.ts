@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { runInNewContext } from "node:vm";
 import { addExtension, Packr } from "msgpackr";
 import { describe, expect, test } from "vitest";
-import { decodeValue, encodeValue } from "#services/client/values";
+import { decodeValue, encodeValue } from "#services/rpc/values/values";
 
 const limit = 512 * 1024;
 const roundTrip = (value: unknown): unknown => decodeValue(encodeValue(value, limit), "k");

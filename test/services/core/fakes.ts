@@ -17,9 +17,9 @@ import type {
 import type { TreeDamage } from "#machines/protocol/tree";
 import { Outbox } from "#services/runtime/outbox";
 import { contentHash } from "#services/storage/content-hash";
-import { MemoryPages } from "#services/tree/memory-pages";
-import { segmentOf } from "#services/tree/shape";
-import { Tree } from "#services/tree/tree";
+import { MemoryPages } from "#services/storage/tree/memory-pages";
+import { segmentOf } from "#services/storage/tree/shape";
+import { Tree } from "#services/storage/tree/tree";
 
 export class FakeBus implements Bus {
   readonly address = "nodes.r1";

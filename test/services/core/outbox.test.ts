@@ -3,8 +3,8 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { initialFact, noPromise, type PeerRecord } from "#machines/protocol/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
 import { Outbox } from "#services/runtime/outbox";
-import { PeerObjects } from "#services/peer/objects";
-import { segmentOf } from "#services/tree/shape";
+import { PeerObjects } from "#services/consensus/objects";
+import { segmentOf } from "#services/storage/tree/shape";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeBus, FakeStorage, objectOf } from "./fakes.ts";
 

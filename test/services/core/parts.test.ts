@@ -9,8 +9,9 @@ import {
   restartWaitMs,
   settingRelations,
 } from "#machines/protocol/settings";
-import { Lease, readInstant } from "#services/lease/lease";
-import { RequestMemory } from "#services/node/request-memory";
+import { Lease } from "#services/consensus/lease/lease";
+import { readInstant } from "#services/runtime/instant";
+import { RequestDedup } from "#services/node/request-dedup";
 import { SentFrames } from "#services/runtime/sent-frames";
 import { ManualClock } from "#test/support/manual-clock";
 
@@ -88,7 +89,7 @@ describe("the request memory (R9, P20)", () => {
   const limits = { maxClients: 3, clientMemoryMs: 1000 };
   const make = () => {
     const clock = new ManualClock();
-    return { clock, memory: new RequestMemory(clock, () => limits) };
+    return { clock, memory: new RequestDedup(clock, () => limits) };
   };
   const request = (id: number, floor = 0, nodeTime = 0) => ({ id, floor, nodeTime }) as ClientRequest;
   const response = (id: number) => ({ type: "response", id, code: "ok" }) as ClientResponse;
@@ -152,7 +153,7 @@ describe("the request memory (R9, P20)", () => {
 
   it("takes any number of clients, and never runs a write of one that it had to forget early", () => {
     const clock = new ManualClock();
-    const memory = new RequestMemory(clock, () => ({ maxClients: 4, clientMemoryMs: 1_000_000 }));
+    const memory = new RequestDedup(clock, () => ({ maxClients: 4, clientMemoryMs: 1_000_000 }));
     for (let n = 0; n < 100; n += 1) {
       expect(memory.admit(`c${n}`, request(1, 0, n)).kind).toBe("run");
       expect(memory.size).toBeLessThanOrEqual(4);

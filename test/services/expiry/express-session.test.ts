@@ -3,8 +3,8 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import type { AddressInfo } from "node:net";
 import session from "express-session";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { SessionStore } from "#cli/express-session";
-import type { EnsembleClient } from "#services/client/public-types";
+import { SessionStore } from "#api/express-session";
+import type { EnsembleClient } from "#machines/protocol/public-types";
 import { letTimePass } from "#test/support/running-clock";
 import { clientOf, serving } from "../locks/clients.ts";
 

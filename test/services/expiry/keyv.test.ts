@@ -2,8 +2,8 @@
 import keyvTestSuite, { keyvIteratorTests } from "@keyv/test-suite";
 import Keyv from "keyv";
 import * as vitest from "vitest";
-import { KeyvQuorate } from "#cli/keyv";
-import type { EnsembleClient } from "#services/client/public-types";
+import { KeyvQuorate } from "#api/keyv";
+import type { EnsembleClient } from "#machines/protocol/public-types";
 import { letTimePass } from "#test/support/running-clock";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 

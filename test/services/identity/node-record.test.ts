@@ -1,6 +1,6 @@
 /** What other nodes hear of a directory's starts. Source: docs/decisions/0016-identity.md. */
 import { expect, it } from "vitest";
-import { NodeRecord } from "#services/identity/node-record";
+import { NodeRecord } from "#services/cluster/identity/node-record";
 
 it("a start is told to others once it is durable: else a disk that fails turns its own directory into an old copy", () => {
   const record = new NodeRecord("11111111", () => undefined);

@@ -1,9 +1,9 @@
 /** Two clusters of one name on one bus. Source: docs/decisions/0016-identity.md. */
 import { beforeAll, describe, expect, it } from "vitest";
 import { newCluster, type ClusterState } from "#machines/protocol/cluster-state";
-import { splitMs } from "#services/client/one-cluster";
-import type { QuorateClient } from "#services/client/public-types";
-import { drawClusterId, isSecond } from "#services/identity/second-cluster";
+import { splitMs } from "#services/rpc/cluster-pin";
+import type { QuorateClient } from "#machines/protocol/public-types";
+import { drawClusterId, isDuplicateCluster } from "#services/cluster/identity/split-cluster";
 import { type Member, TestCluster, textOf } from "../node/cluster.ts";
 import { endOf, formed, membership } from "../manager/formed.ts";
 
@@ -156,7 +156,7 @@ describe("which of two clusters is the second", () => {
     return { ...newCluster(id, members), ensembles };
   }
   const ends = (own: ClusterState, other: ClusterState, name = "n1"): boolean =>
-    isSecond(own, other, { name, instance: `${name}of${own.id}` });
+    isDuplicateCluster(own, other, { name, instance: `${name}of${own.id}` });
 
   it("has an id that says when it was made", () => {
     expect(early < late).toBe(true);

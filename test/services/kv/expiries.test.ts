@@ -3,8 +3,8 @@ import { expect, it, vi } from "vitest";
 import { withExpiry } from "#machines/protocol/expiry";
 import type { StoredObject } from "#machines/protocol/object";
 import { makeSettings } from "#machines/protocol/settings";
-import { Expiries, markerKey } from "#services/kv/expiries";
-import type { PeerObjects } from "#services/peer/objects";
+import { Expiries, markerKey } from "#services/features/expiry/expiries";
+import type { PeerObjects } from "#services/consensus/objects";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { objectOf } from "../core/fakes.ts";
 

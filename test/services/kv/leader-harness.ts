@@ -4,13 +4,14 @@ import type { ClientOp, ClientRequest, ReplyBody } from "#machines/protocol/mess
 import type { StoredObject } from "#machines/protocol/object";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { ByteBudget } from "#services/runtime/byte-budget";
-import { PageCache } from "#services/list/page-cache";
-import type { Answer } from "#services/kv/answers";
-import { KvLeader } from "#services/kv/leader";
-import type { Tombstone } from "#services/kv/reaper";
-import type { ByteModifier } from "#services/kv/modifiers";
-import { Lease, readInstant } from "#services/lease/lease";
-import { PeerObjects } from "#services/peer/objects";
+import { PageCache } from "#services/features/lists/page-cache";
+import type { Result } from "#services/consensus/leader/results";
+import { KvLeader } from "#services/consensus/leader/leader";
+import type { Tombstone } from "#services/consensus/leader/reaper";
+import type { ByteModifier } from "#services/consensus/leader/modifiers";
+import { Lease } from "#services/consensus/lease/lease";
+import { readInstant } from "#services/runtime/instant";
+import { PeerObjects } from "#services/consensus/objects";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeBus, FakeStorage, quietOutbox } from "../core/fakes.ts";
 
@@ -25,7 +26,7 @@ interface Sent {
 export interface Ended {
   readonly key: string;
   readonly op: ClientOp;
-  readonly code: Answer["code"];
+  readonly code: Result["code"];
   readonly text: string;
   readonly version: string;
 }
@@ -80,7 +81,7 @@ export class LeaderHarness {
       sendCheck: (to, req) => void this.sent.push({ kind: "check", to, req }),
       sendFetch: (to, req) => void this.sent.push({ kind: "fetch", to, req }),
       whenDurable: (callback) => outbox.whenDurable(callback),
-      collecting: () => outbox.number,
+      currentBatchId: () => outbox.batchId,
       higherEpochSeen: (epoch) => {
         this.higher.push(epoch);
         this.leader.stop();
@@ -127,7 +128,7 @@ export class LeaderHarness {
     this.leader.submit({
       request,
       deadline: this.clock.now() + request.timeoutMs,
-      answer: ({ code, value, version }) =>
+      respond: ({ code, value, version }) =>
         void this.ended.push({ key, op, code, version, text: value === null ? "" : new TextDecoder().decode(value) }),
     });
     return this.#id;

@@ -1,6 +1,6 @@
 /** The leader's side of sessions, on a clock whose timers come late. Rules L3 and L8 of docs/LOCKS.md. */
 import { expect, it } from "vitest";
-import { LockSessions, type LockSession } from "#services/kv/lock-sessions";
+import { LockSessions, type LockSession } from "#services/features/locks/lock-sessions";
 import { ManualClock } from "#test/support/manual-clock";
 
 const notify = () => undefined;

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Token } from "#machines/protocol/fencing-token";
 import { lockKey, lockPermits, type LockOutcome } from "#machines/protocol/lock";
-import { Locks } from "#services/kv/locks";
+import { Locks } from "#services/features/locks/locks";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 const key = lockKey("lock", "job");
@@ -26,7 +26,7 @@ class Desk {
       sinceMs: this.clock.now(),
       clockDrift: 0.01,
       epoch,
-      mostBytes: () => 100_000,
+      maxBytes: () => 100_000,
       sweep: () => void (this.#sweeps += 1),
     });
   }
@@ -199,7 +199,7 @@ it("10,000 clients wait for one lock, and leave again, without a long step", () 
   expect(desk.stored).toBeNull();
 });
 
-/** What a client does with its claim, as services/client/locks/claim.ts does it. */
+/** What a client does with its claim, as services/features/locks/client/claim.ts does it. */
 interface Player {
   readonly id: string;
   readonly weight: number;

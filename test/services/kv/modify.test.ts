@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
-import { decodeModification, encodeModification } from "#services/kv/modifiers";
+import { decodeModification, encodeModification } from "#services/consensus/leader/modifiers";
 import { objectOf } from "../core/fakes.ts";
 import { LeaderHarness } from "./leader-harness.ts";
 

@@ -3,10 +3,18 @@ import { beforeEach, describe, expect, it } from "vitest";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import { treeHeight } from "#machines/protocol/tree";
-import type { Gate } from "#services/kv/gate";
-import { checkEpoch, checkReap, answerFetch, reap, replicate, showTree, type ReplicaPorts } from "#services/kv/replica";
-import { PeerObjects } from "#services/peer/objects";
-import { segmentOf } from "#services/tree/shape";
+import type { Gate } from "#services/consensus/gate";
+import {
+  checkEpoch,
+  checkReap,
+  answerFetch,
+  reap,
+  replicate,
+  showTree,
+  type ReplicaPorts,
+} from "#services/consensus/follower";
+import { PeerObjects } from "#services/consensus/objects";
+import { segmentOf } from "#services/storage/tree/shape";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeStorage, objectOf, quietOutbox } from "../core/fakes.ts";
 

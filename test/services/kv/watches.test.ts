@@ -1,15 +1,15 @@
 /** The leader's list of watchers. */
 import { expect, it } from "vitest";
-import type { Answer } from "#services/kv/answers";
-import { internalGet } from "#services/kv/answers";
-import { RecentWrites } from "#services/watch/recent-writes";
-import { Shares } from "#services/kv/shares";
-import { Watches } from "#services/watch/watches";
+import type { Result } from "#services/consensus/leader/results";
+import { internalGet } from "#services/consensus/leader/results";
+import { RecentWrites } from "#services/features/watches/recent-writes";
+import { PerUserLimit } from "#services/runtime/per-user-limit";
+import { Watches } from "#services/features/watches/watches";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { objectOf } from "../core/fakes.ts";
 
 it("one user can take all its watches, and others still get theirs", () => {
-  const shares = new Shares(2);
+  const shares = new PerUserLimit(2);
   expect(["a", "a", "a", "b"].map((user) => shares.take(user))).toEqual([true, true, false, true]);
   shares.give("a");
   expect([shares.take("a"), shares.take("a")]).toEqual([true, false]);
@@ -29,12 +29,12 @@ it.each([0, 50])(
       hold: () => false,
       write: () => undefined,
       whenLoaded: () => undefined,
-      answer: (operation, answer) => operation.answer(answer),
+      answer: (operation, answer) => operation.respond(answer),
       repairKey: () => undefined,
       shown: ({ value }) => value,
     });
     const told: string[] = [];
-    const answers: Answer[] = [];
+    const answers: Result[] = [];
     const watch = (prefix: string): void =>
       watches.watch({
         request: {
@@ -43,7 +43,7 @@ it.each([0, 50])(
           value: Buffer.from(JSON.stringify({ id: "w", start: "", end: "", values: true, isOver: false, lingerMs })),
         },
         deadline: 1000,
-        answer: (answer) => void answers.push(answer),
+        respond: (answer) => void answers.push(answer),
         sendChange: ({ key }) => void told.push(`${prefix} gets ${key}`),
       });
     watch("secret/");

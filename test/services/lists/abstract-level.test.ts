@@ -2,7 +2,7 @@
 import { createRequire } from "node:module";
 import { createHarness } from "tape";
 import { expect, it } from "vitest";
-import type { EnsembleClient } from "#services/client/public-types";
+import type { EnsembleClient } from "#machines/protocol/public-types";
 import { letTimePass } from "#test/support/running-clock";
 import { QuorateLevel } from "#test/suites/quorate-level";
 import { clientOf, serving } from "../locks/clients.ts";

@@ -1,8 +1,8 @@
 /** A watch that resumes at the cursor of any event goes back to no older value, and misses no change. Rule W8 of docs/LISTS.md. */
 import { describe, expect, it } from "vitest";
 import { compareVersions } from "#machines/protocol/watch";
-import type { Watch, WatchEvent } from "#services/client/public-types";
-import { WatchQueue } from "#services/client/watch-queue";
+import type { Watch, WatchEvent } from "#machines/protocol/public-types";
+import { WatchQueue } from "#services/features/watches/client/watch-queue";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 import { seededRandom } from "../node/cluster.ts";
 

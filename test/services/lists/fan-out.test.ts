@@ -1,7 +1,7 @@
 /** How a leader sends changes to many watchers. */
 import { expect, it } from "vitest";
 import type { Change } from "#machines/protocol/watch";
-import { FanOut } from "#services/watch/fan-out";
+import { FanOut } from "#services/features/watches/fan-out";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 function watchers(count: number, latest: boolean) {

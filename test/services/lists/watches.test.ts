@@ -1,7 +1,7 @@
 /** Watches over whole nodes in virtual time. The rules W1 to W7 are those of docs/LISTS.md. */
 import { describe, expect, it } from "vitest";
-import type { Watch } from "#services/client/public-types";
-import { History, mostChanges } from "#services/watch/history";
+import type { Watch } from "#machines/protocol/public-types";
+import { History, maxChanges } from "#services/features/watches/history";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 
 /** What a watch has told: `key=value`, `-key`, `synced` and `reset`. */
@@ -224,10 +224,10 @@ describe("a cursor", () => {
 
   it("is good exactly up to the limit of the history (W2)", () => {
     const history = new History(0);
-    for (let position = 1; position <= mostChanges + 1; position += 1)
+    for (let position = 1; position <= maxChanges + 1; position += 1)
       history.add({ key: "k", version: "", isDeleted: true, value: null, position });
     const firstAfter = (since: number) => history.after(since, (change) => change)?.missed?.[0]?.position;
-    expect([0, 1, mostChanges].map(firstAfter)).toEqual([undefined, 2, mostChanges + 1]);
+    expect([0, 1, maxChanges].map(firstAfter)).toEqual([undefined, 2, maxChanges + 1]);
   });
 
   it("is refused if it is damaged, or of another selection", async () => {

@@ -1,7 +1,7 @@
 /** Two nodes compare what one leads and the other follows by sums. Source: PROTOCOL R22, docs/decisions/0018. */
 import { expect, it } from "vitest";
 import { beatBuckets } from "#machines/protocol/messages";
-import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "#services/liveness/commit-sums";
+import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "#services/consensus/heartbeats/commit-sums";
 
 const commit: CarriedCommit = { ensemble: "e", leader: "n1", member: "n2", ballot: { epoch: 3, seq: 1 } };
 

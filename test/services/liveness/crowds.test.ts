@@ -1,8 +1,8 @@
 /** Many ensembles take turns, so that none of them misses its timeouts. Source: docs/decisions/0018. */
 import { expect, it } from "vitest";
-import { FollowedEnsembles } from "#services/liveness/followed-ensembles";
-import { LedEnsembles, mostDue } from "#services/liveness/led-ensembles";
-import { ElectionQueue, mostElections } from "#services/peer/election-queue";
+import { FollowedEnsembles } from "#services/consensus/heartbeats/followed-ensembles";
+import { LedEnsembles, maxDue } from "#services/consensus/heartbeats/led-ensembles";
+import { ElectionQueue, maxElections } from "#services/consensus/election-queue";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { ended } from "../locks/clients.ts";
 import { TestCluster } from "../node/cluster.ts";
@@ -14,28 +14,28 @@ it("few peers stand for election at a time; one that a client waits for is next;
   const clock = new VirtualClock();
   const queue = new ElectionQueue(clock, { below: () => 0 });
   const begun: number[] = [];
-  const candidates = Array.from({ length: 2 * mostElections }, (_, n) => ({ isUrgent: () => n === mostElections + 3 }));
+  const candidates = Array.from({ length: 2 * maxElections }, (_, n) => ({ isUrgent: () => n === maxElections + 3 }));
   for (const [n, candidate] of candidates.entries())
     queue.add(candidate, () => {
       begun.push(n);
       queue.moved(candidate, "leading", false);
     });
-  expect(begun).toHaveLength(mostElections);
+  expect(begun).toHaveLength(maxElections);
   queue.moved(candidates[0]!, "leading", true);
   await clock.settle();
-  expect(begun.slice(mostElections)).toEqual([mostElections + 3]);
+  expect(begun.slice(maxElections)).toEqual([maxElections + 3]);
   await clock.advance(4000);
   expect(begun).toHaveLength(candidates.length);
 });
 
 it("after a quick restart of another node, every leader gets its turn to send a commit", () => {
   const led = new LedEnsembles(new VirtualClock());
-  for (const ensemble of named(5 * mostDue)) led.set({ ensemble, commitDue: () => undefined }, commitOf(ensemble), 1);
+  for (const ensemble of named(5 * maxDue)) led.set({ ensemble, commitDue: () => undefined }, commitOf(ensemble), 1);
   const due = [1, 2, 3, 4, 5].flatMap((number) => {
     led.beat(number);
     return led.answered(number, 300, new Uint8Array(8)).map(({ ensemble }) => ensemble);
   });
-  expect(due.toSorted()).toEqual(named(5 * mostDue).toSorted());
+  expect(due.toSorted()).toEqual(named(5 * maxDue).toSorted());
 });
 
 it("a peer whose leader has not heard of it yet leaves its bucket equal, but not for long", () => {
@@ -47,7 +47,7 @@ it("a peer whose leader has not heard of it yet leaves its bucket equal, but not
 });
 
 it("a node that stops hands over more ensembles than it elects at a time", async () => {
-  const ensembles = named(4 * mostElections);
+  const ensembles = named(4 * maxElections);
   const cluster = new TestCluster(["n1", "n2", "n3"], { ensembles });
   cluster.start();
   await cluster.clock.advance(3000);

@@ -1,9 +1,9 @@
 /** What a node leads and follows with another one, and what beats between them say of it. Source: PROTOCOL R11, R22; docs/decisions/0018. */
 import { describe, expect, it } from "vitest";
-import { textOf, type CarriedCommit } from "#services/liveness/commit-sums";
-import { FollowedEnsembles, type Follower } from "#services/liveness/followed-ensembles";
-import { LedEnsembles } from "#services/liveness/led-ensembles";
-import { LeasePromiseTimer } from "#services/lease/lease-promise";
+import { textOf, type CarriedCommit } from "#services/consensus/heartbeats/commit-sums";
+import { FollowedEnsembles, type Follower } from "#services/consensus/heartbeats/followed-ensembles";
+import { LedEnsembles } from "#services/consensus/heartbeats/led-ensembles";
+import { LeasePromiseTimer } from "#services/consensus/lease/lease-promise";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 const commitOf = (ensemble: string, epoch = 1): CarriedCommit => ({

@@ -1,7 +1,7 @@
 /** Clients of a cluster in virtual time. What locks need is loaded before: loading takes time that is not virtual. */
-import "#services/client/locks/locks";
+import "#services/features/locks/client/locks";
 import { createClient } from "#services/client/client";
-import type { EnsembleClient, QuorateClient } from "#services/client/public-types";
+import type { EnsembleClient, QuorateClient } from "#machines/protocol/public-types";
 import type { Bus } from "#machines/protocol/ports";
 import { seededRandom, TestCluster } from "../node/cluster.ts";
 

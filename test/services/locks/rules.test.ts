@@ -1,9 +1,9 @@
 /** The rules of docs/LOCKS.md at their edges, over whole nodes in virtual time. */
 import { once } from "node:events";
 import { expect, it } from "vitest";
-import { runCoordinator } from "#cli/node-cron";
+import { runCoordinator } from "#api/node-cron";
 import type { Message } from "#machines/protocol/messages";
-import type { Lock } from "#services/client/public-types";
+import type { Lock } from "#machines/protocol/public-types";
 import { TestCluster } from "../node/cluster.ts";
 import { clientOf, codeOf, ended, serving, watched } from "./clients.ts";
 

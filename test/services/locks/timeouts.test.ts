@@ -1,6 +1,6 @@
 /** Each call about locks ends at its timeout or signal, with the code that is true. Source: docs/LOCKS.md. */
 import { describe, expect, it } from "vitest";
-import type { CallOptions } from "#services/client/public-types";
+import type { CallOptions } from "#machines/protocol/public-types";
 import { clientOf, codeOf, ended, serving, watched } from "./clients.ts";
 
 const nodes = ["n1", "n2", "n3"];

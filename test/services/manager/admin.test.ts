@@ -1,6 +1,6 @@
 /** A client that changes a cluster of whole nodes. Source: riak_ensemble "Cluster membership". */
 import { beforeEach, describe, expect, it } from "vitest";
-import type { QuorateClient } from "#services/client/public-types";
+import type { QuorateClient } from "#machines/protocol/public-types";
 import { TestCluster } from "../node/cluster.ts";
 import { codeOf } from "./formed.ts";
 

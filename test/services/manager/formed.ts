@@ -1,8 +1,8 @@
 /** Nodes that form a cluster by enable and join, for tests of what comes after. */
 import { expect } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
-import type { PeerMembership } from "#services/manager/membership";
-import type { MembershipStatus } from "#services/client/public-types";
+import type { PeerMembership } from "#services/cluster/manager/membership";
+import type { MembershipStatus } from "#machines/protocol/public-types";
 import { TestCluster } from "../node/cluster.ts";
 
 export const codeOf = (error: unknown): string => (error instanceof QuorateError ? error.code : String(error));

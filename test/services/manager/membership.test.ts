@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { nodeOf } from "#machines/protocol/identifiers";
-import type { PeerChange, PeerMembership } from "#services/manager/membership";
+import type { PeerChange, PeerMembership } from "#services/cluster/manager/membership";
 import { TestCluster, textOf } from "../node/cluster.ts";
 import { endOf, formed, membership } from "./formed.ts";
 
@@ -441,8 +441,8 @@ describe("the manager's state on disk", () => {
 
 describe("modifiers of users", () => {
   it("are applied by name, and what they throw is INVALID_ARGUMENT", async () => {
-    const { encodeModification } = await import("#services/kv/modifiers");
-    const { encodeValue, decodeValue } = await import("#services/client/values");
+    const { encodeModification } = await import("#services/consensus/leader/modifiers");
+    const { encodeValue, decodeValue } = await import("#services/rpc/values/values");
     const cluster = new TestCluster(["n1", "n2", "n3"], {
       modifiers: {
         add: (value, argument) => {

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { newCluster } from "#machines/protocol/cluster-state";
 import { adminRequest } from "#machines/protocol/messages";
-import { decodeState, encodeRequest, encodeState, parseJson } from "#services/manager/state-codec";
+import { decodeState, encodeRequest, encodeState, parseJson } from "#services/cluster/manager/state-codec";
 import { fromTuple, toTuple } from "#transport/schema";
 
 const state = newCluster("cluster1", [{ name: "n1", instance: "instance1" }]);

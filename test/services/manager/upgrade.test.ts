@@ -1,5 +1,5 @@
 /** Nodes are replaced one at a time by those of a newer version. Source: docs/decisions/0022-features.md. */
-import "#services/client/locks/locks";
+import "#services/features/locks/client/locks";
 import { expect, it } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
 import { ownVersions } from "#machines/protocol/features";

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { initialFact } from "#machines/protocol/fact";
 import { ensembleNamed, newCluster } from "#machines/protocol/cluster-state";
-import { reportOf } from "#services/manager/membership";
-import { pauseUntilTick } from "#services/peer/ticks";
+import { reportOf } from "#services/cluster/manager/membership";
+import { pauseUntilTick } from "#services/consensus/ticks";
 import { formed } from "../manager/formed.ts";
 
 const three = ["n1", "n2", "n3"];

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import type { Clock } from "#machines/protocol/ports";
 import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
-import { Quota } from "#services/node/quota";
-import { RequestMemories, RequestMemory } from "#services/node/request-memory";
+import { Quota } from "#services/runtime/quota";
+import { RequestMemories, RequestDedup } from "#services/node/request-dedup";
 
 /** Time that passes when the test says so. */
 class Time {
@@ -16,7 +16,7 @@ const write = (id: number, nodeTime: number) => ({ id, floor: 0, nodeTime, ensem
 
 it("100,000 short-lived clients write once each within ten minutes: none is refused, and few are remembered", () => {
   const time = new Time();
-  const memory = new RequestMemory(time.clock, limits);
+  const memory = new RequestDedup(time.clock, limits);
   let [most, run, again] = [0, 0, 0];
   for (let n = 0; n < 100_000; n += 1) {
     time.ms += 6;
@@ -35,7 +35,7 @@ it("100,000 short-lived clients write once each within ten minutes: none is refu
 it("a user with a flood of clients is refused at once, nothing of it runs later, and others write on", () => {
   const time = new Time();
   const memories = new RequestMemories(
-    () => new RequestMemory(time.clock, () => ({ maxClients: 10, clientMemoryMs: 30_000 })),
+    () => new RequestDedup(time.clock, () => ({ maxClients: 10, clientMemoryMs: 30_000 })),
   );
   time.ms += 5000;
   const kinds = Array.from({ length: 200 }, (_, n) => memories.of("eve").admit(`c${n}`, write(1, 5)).kind);
@@ -48,7 +48,7 @@ it("a user with a flood of clients is refused at once, nothing of it runs later,
 });
 
 it("large answers are not kept", () => {
-  const memory = new RequestMemory(new Time().clock, limits);
+  const memory = new RequestDedup(new Time().clock, limits);
   const answer = (id: number, bytes: number) =>
     memory.answer("c", { type: "response", id, code: "ok", value: new Uint8Array(bytes) } as ClientResponse);
   for (const id of [1, 2]) memory.admit("c", write(id, 0));
@@ -98,7 +98,7 @@ it("a user who keeps a node busy is refused for a moment, if others ask for some
 it("a write of a client that was forgotten does not run again when the memory is made longer", () => {
   const time = new Time();
   let clientMemoryMs = 1000;
-  const memory = new RequestMemory(time.clock, () => ({ maxClients: 1, clientMemoryMs }));
+  const memory = new RequestDedup(time.clock, () => ({ maxClients: 1, clientMemoryMs }));
   expect(memory.admit("c", write(1, 0)).kind).toBe("run");
   time.ms += 3000;
   expect(memory.admit("d", write(1, 3)).kind).toBe("run");

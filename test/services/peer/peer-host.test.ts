@@ -4,13 +4,13 @@ import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { ClientRequest, PeerMessage, Reply } from "#machines/protocol/messages";
 import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
 import { ByteBudget } from "#services/runtime/byte-budget";
-import { PageCache } from "#services/list/page-cache";
-import type { Answer } from "#services/kv/answers";
-import { Liveness } from "#services/liveness/beats";
+import { PageCache } from "#services/features/lists/page-cache";
+import type { Result } from "#services/consensus/leader/results";
+import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";
 import type { Outbox } from "#services/runtime/outbox";
-import { ElectionQueue } from "#services/peer/election-queue";
-import { PeerHost } from "#services/peer/peer-host";
-import { PeerTimeouts } from "#services/peer/timeouts";
+import { ElectionQueue } from "#services/consensus/election-queue";
+import { PeerHost } from "#services/consensus/peer-host";
+import { PeerTimeouts } from "#services/consensus/timeouts";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeBus, FakeStorage, objectOf, quietOutbox } from "../core/fakes.ts";
@@ -23,7 +23,7 @@ class HostHarness {
   readonly storage = new FakeStorage();
   readonly outbox: Outbox;
   readonly host: PeerHost;
-  readonly liveness: Liveness;
+  readonly liveness: NodeHeartbeats;
   readonly crashes: unknown[] = [];
   readonly metrics = { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 };
   removals = 0;
@@ -49,7 +49,7 @@ class HostHarness {
     });
     this.outbox = quietOutbox(this.storage, this.clock, this.bus);
     const tracer = new Tracer({ node: "a", boot: "1", clock: this.clock, publish: () => undefined });
-    this.liveness = new Liveness({
+    this.liveness = new NodeHeartbeats({
       ...{ name: "a", boot: "1", clock: this.clock, tracer, settings: () => this.settings, outbox: () => this.outbox },
       crashed: (error) => void this.crashes.push(error),
     });
@@ -152,8 +152,8 @@ class HostHarness {
     }
   }
 
-  ask(op: ClientRequest["op"], key = "k"): Answer[] {
-    const answers: Answer[] = [];
+  ask(op: ClientRequest["op"], key = "k"): Result[] {
+    const answers: Result[] = [];
     const { epoch } = this.host.gate;
     const request = {
       type: "request",

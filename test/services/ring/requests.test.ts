@@ -6,7 +6,7 @@ import type { RingRequest, VnodeCommand } from "#machines/protocol/ring-messages
 import { emptyRing } from "#machines/protocol/ring";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { catalogue } from "#machines/catalogue";
-import { type RequestResult, RequestSupervisor } from "#services/ring/requests";
+import { type RequestResult, RequestSupervisor } from "#services/features/ring/requests";
 import { Tracer } from "#services/runtime/tracer";
 import { ManualClock } from "#test/support/manual-clock";
 import { VirtualClock } from "#test/support/virtual-clock";

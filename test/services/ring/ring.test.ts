@@ -1,8 +1,8 @@
 /** Whole ring requests, from the client through a node's request to the vnodes. Source: riak_core "Quorum Requests". */
 import { afterEach, describe, expect, it } from "vitest";
 import { atom } from "#machines/protocol/ring-key";
-import type { VnodeAnswer } from "#services/client/public-types";
-import { RingError } from "#services/client/ring-error";
+import type { VnodeAnswer } from "#machines/protocol/public-types";
+import { RingError } from "#services/features/ring/client/ring-error";
 import { MemoryVnodeStore } from "#services/storage/vnode-memory";
 import type { TestCluster } from "../node/cluster.ts";
 import { type RingClusterOptions, startNodes, startRing } from "./ring-cluster.ts";

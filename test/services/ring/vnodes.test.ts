@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { VnodeBody, VnodeCommand } from "#machines/protocol/ring-messages";
 import { makeSettings } from "#machines/protocol/settings";
 import { compareStamps, StampClock, type Stamp } from "#machines/protocol/ring-stamp";
-import { Vnodes } from "#services/ring/vnodes";
+import { Vnodes } from "#services/features/ring/vnodes";
 import { MemoryVnodeStore, type VnodeDisk } from "#services/storage/vnode-memory";
 import { VirtualClock } from "#test/support/virtual-clock";
 

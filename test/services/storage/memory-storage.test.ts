@@ -1,7 +1,7 @@
 /** The memory store passes the suite, and plays restarts and crashes. Source: PROTOCOL R7. */
 import { expect, it } from "vitest";
 import { MemoryDisk, MemoryStorage } from "#services/storage/memory-storage";
-import { pageNumber, segmentOf } from "#services/tree/shape";
+import { pageNumber, segmentOf } from "#services/storage/tree/shape";
 import { storageSuite, type StorageHarness } from "#test/suites/storage";
 import { integritySuite } from "#test/suites/storage-integrity";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { Level } from "level";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { hashBytes, type LeafEntry } from "#machines/protocol/object";
-import { hashInto } from "#services/tree/hashes";
-import { LevelPages, SegmentMemories } from "#services/tree/level-pages";
-import { MemoryPages } from "#services/tree/memory-pages";
-import { nodeKey, nodeKind, segmentKey, segmentKind, treePrefix } from "#services/tree/records";
-import { pageNumber, segmentOf } from "#services/tree/shape";
-import { Tree } from "#services/tree/tree";
+import { hashInto } from "#services/storage/tree/hashes";
+import { LevelPages, SegmentMemories } from "#services/storage/tree/level-pages";
+import { MemoryPages } from "#services/storage/tree/memory-pages";
+import { nodeKey, nodeKind, segmentKey, segmentKind, treePrefix } from "#services/storage/tree/records";
+import { pageNumber, segmentOf } from "#services/storage/tree/shape";
+import { Tree } from "#services/storage/tree/tree";
 import { type Change, type Place, treePagesSuite } from "#test/suites/tree-pages";
 
 /** A page that begins with the hash of that content. */

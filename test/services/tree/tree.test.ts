@@ -12,9 +12,9 @@ import {
 } from "#machines/exchange/comparison";
 
 import { isInnerPage, segmentCount, treeHeight, treeWidth } from "#machines/protocol/tree";
-import { MemoryPages } from "#services/tree/memory-pages";
-import { segmentOf } from "#services/tree/shape";
-import { Tree } from "#services/tree/tree";
+import { MemoryPages } from "#services/storage/tree/memory-pages";
+import { segmentOf } from "#services/storage/tree/shape";
+import { Tree } from "#services/storage/tree/tree";
 import { entryOf } from "#test/suites/tree-pages";
 
 const isLocalOnly = ({ remote }: Difference): boolean => remote === null;

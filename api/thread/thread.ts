@@ -1,0 +1,167 @@
+/** A node in a thread of its own: `startNode({ thread: true })`. The program's own code cannot keep it from its work then. */
+import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
+import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+import { checkOptions } from "#services/rpc/arguments";
+import { onAbort } from "#services/rpc/abort";
+import type { CallOptions, NodeOptions, NodeStatus, QuorateNode } from "#machines/protocol/public-types";
+
+/** Calls that are carried out there. */
+export type ThreadCall = Exclude<keyof QuorateNode, "name" | "status">;
+
+export type ToThread =
+  | { readonly type: "call"; readonly id: number; readonly call: ThreadCall; readonly args: readonly unknown[] }
+  | { readonly type: "abort"; readonly id: number };
+
+export interface ThreadError {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+/** What call 0 answers is how the start has ended. */
+export interface FromThread {
+  readonly id: number;
+  readonly error: ThreadError | null;
+  /** What `whenRemoved` gives. */
+  readonly reason?: ThreadError;
+  /** What `metrics` gives. */
+  readonly text?: string;
+}
+
+export interface ThreadData {
+  readonly options: NodeOptions;
+  /** Answers questions for the status, which the caller waits for. */
+  readonly statusPort: MessagePort;
+  readonly answered: Int32Array;
+}
+
+const statusTimeoutMs = 5000;
+
+export const errorOf = ({ code, message }: ThreadError): QuorateError => new QuorateError(code, message);
+
+type End = (answer: Omit<FromThread, "id">) => void;
+
+/** @throws QuorateError as `startNode` does. */
+export async function startInThread({ thread: _thread, ...options }: NodeOptions): Promise<QuorateNode> {
+  for (const option of ["modifiers", "log"] as const)
+    if (options[option] !== undefined)
+      throw new QuorateError(
+        "CONFIG",
+        `no other thread can run the functions of ${option}: leave out thread or ${option}`,
+      );
+  const node = new ThreadNode(options);
+  await node.started;
+  return node;
+}
+
+class ThreadNode implements QuorateNode {
+  readonly name: string;
+  readonly started: Promise<void>;
+  readonly #worker: Worker;
+  readonly #open = new Map<number, End>();
+  readonly #status = new MessageChannel();
+  readonly #answered = new Int32Array(new SharedArrayBuffer(4));
+  #lastStatus: NodeStatus | undefined;
+  #lastId = 0;
+  #ended: ThreadError | null = null;
+  #stopping: Promise<void> | undefined;
+
+  constructor(options: NodeOptions) {
+    this.name = options.name;
+    const { port1: own, port2: statusPort } = this.#status;
+    own.unref();
+    const workerData: ThreadData = { options, statusPort, answered: this.#answered };
+    this.#worker = new Worker(new URL("./worker.js", import.meta.url), {
+      ...{ workerData, transferList: [statusPort] },
+      // Those of the program may be of no use there, as with `node -e`.
+      execArgv: [],
+    });
+    this.#worker.on("message", ({ id, ...answer }: FromThread) => {
+      this.#open.get(id)?.(answer);
+      this.#open.delete(id);
+    });
+    // It would end this process if nobody heard it.
+    this.#worker.on("error", (error) => this.#end(`the thread of ${this.name} failed: ${error.message}`));
+    this.#worker.on("exit", () => this.#end(`${this.name} is stopped`));
+    this.started = new Promise((resolve, reject) => {
+      this.#open.set(0, ({ error }) => (error === null ? resolve() : reject(errorOf(error))));
+    });
+  }
+
+  status(): NodeStatus {
+    if (this.#ended === null) {
+      Atomics.store(this.#answered, 0, 0);
+      this.#status.port1.postMessage(null);
+      Atomics.wait(this.#answered, 0, 0, statusTimeoutMs);
+      const found = receiveMessageOnPort(this.#status.port1) as { readonly message: NodeStatus } | undefined;
+      if (found !== undefined) this.#lastStatus = found.message;
+    }
+    if (this.#lastStatus === undefined) throw new QuorateError("CLOSED", `the thread of ${this.name} does not answer`);
+    return this.#lastStatus;
+  }
+
+  enable = (options?: CallOptions) => this.#ask("enable", [], options);
+  join = (node: string, options?: CallOptions) => this.#ask("join", [node], options);
+  remove = (node: string, options?: CallOptions) => this.#ask("remove", [node], options);
+  createEnsemble: QuorateNode["createEnsemble"] = (...[ensemble, config, options]) =>
+    this.#ask("createEnsemble", [ensemble, config], options);
+  ensureEnsemble: QuorateNode["ensureEnsemble"] = (...[ensemble, config, options]) =>
+    this.#ask("ensureEnsemble", [ensemble, config], options);
+  deleteEnsemble = (ensemble: string, options?: CallOptions) => this.#ask("deleteEnsemble", [ensemble], options);
+  updateMembers: QuorateNode["updateMembers"] = (...[ensemble, changes, options]) =>
+    this.#ask("updateMembers", [ensemble, changes], options);
+  whenJoined = (options?: CallOptions) => this.#ask("whenJoined", [], options);
+  ready = (ensemble: string, options?: CallOptions) => this.#ask("ready", [ensemble], options);
+
+  metrics(): Promise<string> {
+    return new Promise((resolve, reject) => {
+      this.#send("metrics", [], ({ error, text = "" }) => (error === null ? resolve(text) : reject(errorOf(error))));
+    });
+  }
+
+  whenRemoved(): Promise<QuorateError> {
+    return new Promise((resolve) => {
+      const end: End = ({ reason }) => (reason === undefined ? undefined : resolve(errorOf(reason)));
+      this.#send("whenRemoved", [], end);
+    });
+  }
+
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop();
+    return this.#stopping;
+  }
+
+  async #stop(): Promise<void> {
+    if (this.#ended === null) await this.#ask("stop", [], undefined);
+    await this.#worker.terminate();
+  }
+
+  async #ask(call: ThreadCall, args: readonly unknown[], options: CallOptions | undefined): Promise<void> {
+    checkOptions(options, 1);
+    const { signal, ...plain } = options ?? {};
+    if (signal?.aborted === true) throw new QuorateError("CANCELLED", `${call} was cancelled before it began`);
+    await new Promise<void>((resolve, reject) => {
+      const id = this.#send(call, [...args, plain], ({ error }) => {
+        forget();
+        if (error === null) resolve();
+        else reject(errorOf(error));
+      });
+      const forget = onAbort(signal, () => this.#worker.postMessage({ type: "abort", id } satisfies ToThread));
+    });
+  }
+
+  #send(call: ThreadCall, args: readonly unknown[], end: End): number {
+    this.#lastId += 1;
+    const id = this.#lastId;
+    this.#open.set(id, end);
+    if (this.#ended !== null) queueMicrotask(() => this.#end(""));
+    else this.#worker.postMessage({ type: "call", id, call, args } satisfies ToThread);
+    return id;
+  }
+
+  /** Nobody answers any more. */
+  #end(message: string): void {
+    this.#ended ??= { code: "CLOSED", message };
+    for (const end of this.#open.values()) end({ error: this.#ended });
+    this.#open.clear();
+  }
+}

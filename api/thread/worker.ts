@@ -1,0 +1,47 @@
+/** The thread of a node that was started with `thread: true`. */
+import { parentPort, workerData } from "node:worker_threads";
+import type { QuorateNode } from "#machines/protocol/public-types";
+import type { FromThread, ThreadData, ThreadError, ToThread } from "./thread.ts";
+import { toCodedError } from "../wiring/coded-error.ts";
+import { natsBus } from "../wiring/client-wiring.ts";
+import { assembleNode } from "../wiring/node-wiring.ts";
+
+const { options, statusPort, answered } = workerData as ThreadData;
+const running = new Map<number, AbortController>();
+
+function notifyParent(message: FromThread): void {
+  parentPort?.postMessage(message);
+}
+
+async function carryOut(node: QuorateNode, message: Extract<ToThread, { type: "call" }>): Promise<void> {
+  const { id, call, args } = message;
+  const abort = new AbortController();
+  running.set(id, abort);
+  try {
+    const last = args.at(-1);
+    const all = typeof last === "object" ? [...args.slice(0, -1), { ...last, signal: abort.signal }] : args;
+    const result = await (node[call] as (...given: unknown[]) => Promise<unknown>)(...all);
+    const reason: { reason?: ThreadError } = call === "whenRemoved" ? { reason: toCodedError(result) } : {};
+    notifyParent({ id, error: null, ...reason, ...(typeof result === "string" ? { text: result } : {}) });
+  } catch (error) {
+    notifyParent({ id, error: toCodedError(error) });
+  } finally {
+    running.delete(id);
+  }
+}
+
+try {
+  const node = await assembleNode(options, natsBus(options));
+  statusPort.on("message", () => {
+    statusPort.postMessage(node.status());
+    Atomics.store(answered, 0, 1);
+    Atomics.notify(answered, 0);
+  });
+  parentPort?.on("message", (message: ToThread) => {
+    if (message.type === "abort") running.get(message.id)?.abort();
+    else void carryOut(node, message);
+  });
+  notifyParent({ id: 0, error: null });
+} catch (error) {
+  notifyParent({ id: 0, error: toCodedError(error) });
+}

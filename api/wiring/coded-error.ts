@@ -1,0 +1,17 @@
+/** Reduces any error to a code and a message, which can cross a thread or be printed. */
+import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+import { redact } from "#machines/protocol/secrets";
+
+export interface CodedError {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+/** An unexpected error is `UNKNOWN_OUTCOME`, because it may have been thrown after a write was sent. */
+export function toCodedError(error: unknown): CodedError {
+  if (error instanceof QuorateError) return { code: error.code, message: error.message };
+  const message = redact(error instanceof Error ? error.message : String(error));
+  // The user has to correct what the operating system refuses, such as a directory or a port.
+  const isSystem = error instanceof Error && "syscall" in error;
+  return { code: isSystem ? "CONFIG" : "UNKNOWN_OUTCOME", message };
+}

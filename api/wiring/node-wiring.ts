@@ -1,0 +1,114 @@
+/** Puts a node together from its ports, over whatever bus is handed in. */
+import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
+import type { Bus, Log } from "#machines/protocol/ports";
+import { makeSettings, restartWaitMs } from "#machines/protocol/settings";
+import { enterCluster } from "#services/node/join-cluster";
+import { createNode } from "#services/node/node";
+import type { NodeOptions, QuorateNode } from "#machines/protocol/public-types";
+import { DirectoryLock } from "#services/storage/lock/directory-lock";
+import { openStorage } from "#services/storage/open";
+import { openVnodes } from "#services/storage/open-vnodes";
+import { logOf, type MakeBus } from "./client-wiring.ts";
+import { watchEventLoop } from "./event-loop.ts";
+import { makeLog } from "./log.ts";
+import { makeId, systemClock, systemRandom } from "./system-ports.ts";
+
+/** @throws QuorateError CONFIG, LOCKED, CORRUPT, UNAVAILABLE; nothing is left open then. */
+export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Promise<QuorateNode> {
+  const settings = makeSettings(options.settings);
+  const { name, cluster, dataDir } = options;
+  const boot = makeId("b", systemRandom);
+  const log =
+    options.log === undefined ? makeLog(options.logLevel ?? "warn", { node: name, cluster }) : logOf(options.log);
+  const bus = await makeBus(name, boot, log, nodesUser);
+  const lock = new DirectoryLock(dataDir);
+  let releaseDirectory: (() => Promise<void>) | undefined;
+  try {
+    // The node owns its directory before it answers anybody, and also while it reopens a store after a disk error.
+    if (options.backend !== "memory") releaseDirectory = await lock.hold();
+    const storage = openStorage({
+      dir: dataDir,
+      lock,
+      cluster,
+      node: name,
+      restartWaitMs: restartWaitMs(settings),
+      backend: options.backend ?? "level",
+      onEvent: (event) => log.write("warn", event.what, { type: event.type }),
+    });
+    const vnodes = openVnodes({
+      dir: dataDir,
+      lock,
+      backend: options.backend ?? "level",
+      onLost: (what) => log.write("warn", what),
+    });
+    const ensembles = options.ensembles ?? {};
+    const node = createNode({
+      name,
+      cluster,
+      boot,
+      members: options.members ?? [],
+      ensembles,
+      modifiers: options.modifiers ?? {},
+      settings,
+      clock: systemClock,
+      random: systemRandom,
+      bus,
+      storage,
+      vnodes,
+      releaseDirectory,
+      log,
+    });
+    await node.start();
+    const unwatch = watchEventLoop(log, settings.followerTimeoutMs / 2);
+    const leaving = new AbortController();
+    if (options.join !== undefined) void join(node, options.join, leaving.signal, log);
+    return closingBus(node, bus, () => {
+      unwatch();
+      leaving.abort();
+    });
+  } catch (error) {
+    await Promise.allSettled([releaseDirectory?.(), bus.close()]);
+    throw error;
+  }
+}
+
+/** Waits as long as it takes. What no waiting changes is logged. */
+async function join(node: QuorateNode, nodes: readonly NodeName[], signal: AbortSignal, log: Log): Promise<void> {
+  try {
+    await enterCluster(node, { kind: "join", nodes }, signal, systemClock);
+  } catch (error) {
+    if (!signal.aborted) log.write("error", `the node has joined no cluster: ${String(error)}`);
+  }
+}
+
+/** The node as its user sees it: stopping it closes the connection as well. */
+function closingBus(node: QuorateNode, bus: Bus, unwatch: () => void): QuorateNode {
+  let stopping: Promise<void> | undefined;
+  const stopBoth = async (): Promise<void> => {
+    unwatch();
+    try {
+      await node.stop();
+    } finally {
+      await bus.close();
+    }
+  };
+  return {
+    name: node.name,
+    status: () => node.status(),
+    metrics: () => node.metrics(),
+    enable: (options) => node.enable(options),
+    join: (other, options) => node.join(other, options),
+    remove: (other, options) => node.remove(other, options),
+    createEnsemble: (ensemble, config, options) => node.createEnsemble(ensemble, config, options),
+    ensureEnsemble: (ensemble, config, options) => node.ensureEnsemble(ensemble, config, options),
+    deleteEnsemble: (ensemble, options) => node.deleteEnsemble(ensemble, options),
+    updateMembers: (ensemble, changes, options) => node.updateMembers(ensemble, changes, options),
+    whenJoined: (options) => node.whenJoined(options),
+    whenRemoved: () => node.whenRemoved(),
+    ready: (ensemble, options) => node.ready(ensemble, options),
+    stop: () => {
+      stopping ??= stopBoth();
+      return stopping;
+    },
+  };
+}

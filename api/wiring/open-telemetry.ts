@@ -1,0 +1,95 @@
+/** Traces and metrics of a client's requests, if the application has OpenTelemetry. Without it nothing is watched. */
+import type { Histogram, MeterProvider } from "@opentelemetry/api";
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { Observe } from "#services/rpc/observers";
+
+type Api = typeof import("@opentelemetry/api");
+
+/** In a variable: bundlers would insist that it is there. */
+const packageName = "@opentelemetry/api";
+
+export async function findOpenTelemetry(cluster: string): Promise<Observe | undefined> {
+  // oxlint-disable-next-line layers/imports -- see packageName
+  const api = (await import(/* @vite-ignore */ packageName).catch(() => undefined)) as Api | undefined;
+  if (api === undefined) return undefined;
+  const [traced, timed] = [tracing(api, cluster), timing(api, cluster)];
+  return (command) => {
+    const span = traced(command);
+    const timer = timed(command);
+    if (span === undefined || timer === undefined) return span ?? timer;
+    return {
+      sent: (leader) => span.sent(leader),
+      ended: (error) => {
+        span.ended(error);
+        timer.ended(error);
+      },
+    };
+  };
+}
+
+function attributesOf(namespace: string, op: string): Record<string, string> {
+  return { "db.system.name": "quorate", "db.namespace": namespace, "db.operation.name": op };
+}
+
+/** The histogram that OpenTelemetry's conventions name for clients of databases. It has no series for single ensembles. */
+function timing({ metrics, createNoopMeter }: Api, cluster: string): Observe {
+  const options = { unit: "s", advice: { explicitBucketBoundaries: [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] } };
+  let provider: MeterProvider | undefined;
+  let durations: Histogram | undefined;
+  return (command) => {
+    // The application may register its provider later.
+    if (provider !== metrics.getMeterProvider()) {
+      provider = metrics.getMeterProvider();
+      const meter = provider.getMeter("quorate");
+      durations =
+        meter === createNoopMeter() ? undefined : meter.createHistogram("db.client.operation.duration", options);
+    }
+    if (durations === undefined) return undefined;
+    const beganMs = performance.now();
+    return {
+      sent: () => undefined,
+      ended: (error) => {
+        const attributes = attributesOf(cluster, command.op);
+        if (error !== null) attributes["error.type"] = error.code;
+        durations?.record((performance.now() - beganMs) / 1000, attributes);
+      },
+    };
+  };
+}
+
+/**
+ * A span for each request, below the one that is active. Inside is one for the round from the client through the leader and its quorum; a request that
+ * was refused has several.
+ */
+function tracing({ trace, context, ProxyTracerProvider, SpanKind, SpanStatusCode }: Api, cluster: string): Observe {
+  const tracer = trace.getTracer("quorate");
+  // Many packages install the API. Until the application registers a provider, there is only a proxy without a tracer.
+  const hasProvider = (): boolean => {
+    const provider = trace.getTracerProvider();
+    return !(provider instanceof ProxyTracerProvider) || provider.getDelegateTracer("quorate") !== undefined;
+  };
+  return ({ op, ensemble }) => {
+    if (!hasProvider()) return undefined;
+    const attributes = attributesOf(`${cluster}/${ensemble}`, op);
+    const span = tracer.startSpan(`${op} ${ensemble}`, { kind: SpanKind.CLIENT, attributes });
+    const inside = trace.setSpan(context.active(), span);
+    let round = trace.getSpan(inside);
+    const endRound = (): void => {
+      if (round !== span) round?.end();
+    };
+    return {
+      sent: (leader: NodeName) => {
+        endRound();
+        round = tracer.startSpan("quorum round", { attributes: { "quorate.leader": leader } }, inside);
+      },
+      ended: (error) => {
+        endRound();
+        if (error !== null) {
+          span.setStatus({ code: SpanStatusCode.ERROR, message: error.message });
+          span.setAttribute("error.type", error.code);
+        }
+        span.end();
+      },
+    };
+  };
+}

@@ -1,0 +1,115 @@
+/** Checks of what users hand to `startNode` and `connect`, before anything is opened. */
+import { rootEnsemble, rootModifierName } from "#machines/protocol/cluster-state";
+import { QuorateError } from "#machines/protocol/errors";
+import { isName } from "#machines/protocol/identifiers";
+import { redact, seedIn } from "#machines/protocol/secrets";
+import type { ClientOptions, EnsembleConfig, NodeOptions } from "#machines/protocol/public-types";
+import { givenNames } from "#services/rpc/shared-options";
+
+const nodeKeys = [
+  "name",
+  "cluster",
+  "servers",
+  "dataDir",
+  "members",
+  "join",
+  "ensembles",
+  "modifiers",
+  "settings",
+  "backend",
+  "logLevel",
+  "nats",
+  "config",
+  "log",
+  "thread",
+];
+const clientKeys = ["cluster", "servers", "user", "timeoutMs", "nats", "config", "log"];
+const backends = ["level", "memory"];
+const logLevels = ["debug", "info", "warn", "error", "silent"];
+const nameRule = "1 to 64 letters, digits, - or _, beginning with a letter or digit";
+
+/** @throws QuorateError CONFIG that names the option and what it takes. */
+export function checkNodeOptions(options: NodeOptions): void {
+  checkShape("startNode", options, nodeKeys);
+  checkName("name", options.name);
+  checkName("cluster", options.cluster);
+  if (typeof options.dataDir !== "string" || options.dataDir === "") refuse("dataDir takes the path of a directory");
+  if (redact(options.dataDir) !== options.dataDir) refuse("dataDir takes the path of a directory, not credentials");
+  if (options.members !== undefined) checkMembers("members", options.members);
+  if (options.join !== undefined) checkMembers("join", options.join);
+  if (options.join !== undefined && options.members !== undefined) refuse("members and join exclude each other");
+  for (const [ensemble, config] of Object.entries(options.ensembles ?? {})) checkEnsemble(ensemble, config);
+  checkModifiers(options.modifiers);
+  checkChoice("backend", options.backend, backends);
+  checkChoice("logLevel", options.logLevel, logLevels);
+  if (options.thread !== undefined && typeof options.thread !== "boolean") refuse("thread takes true or false");
+  checkLogger(options.log);
+}
+
+/** @throws QuorateError CONFIG that names the option and what it takes. */
+export function checkClientOptions(options: ClientOptions): void {
+  checkShape("connect", options, clientKeys);
+  checkName("cluster", options.cluster);
+  checkLogger(options.log);
+  const { timeoutMs } = options;
+  if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0 && Number.isFinite(timeoutMs)))
+    refuse(`timeoutMs takes milliseconds above 0, not ${shown(timeoutMs)}`);
+}
+
+function refuse(message: string): never {
+  throw new QuorateError("CONFIG", message);
+}
+
+/** Credentials are passed in the same object, and may be in the wrong field. So only a short word is quoted. */
+function shown(value: unknown): string {
+  if (typeof value === "string") return /^[a-z\d. -]{0,12}$/.test(value) ? JSON.stringify(value) : "this text";
+  return typeof value === "object" && value !== null
+    ? "an object"
+    : typeof value === "function"
+      ? "a function"
+      : String(value);
+}
+
+function checkShape(call: string, options: unknown, keys: readonly string[]): void {
+  if (typeof options !== "object" || options === null) refuse(`${call} takes an object of options`);
+  for (const key of givenNames(options)) {
+    if (!keys.includes(key)) refuse(`${call} has no option ${JSON.stringify(key)}; it takes ${keys.join(", ")}`);
+  }
+}
+
+function checkName(option: string, value: unknown): void {
+  if (!isName(value)) refuse(`${option} takes ${nameRule}, not ${shown(value)}`);
+  // Names appear in every log line.
+  if (seedIn(value) !== undefined) refuse(`${option} takes a name, not the seed of an nkey`);
+}
+
+function checkEnsemble(ensemble: string, config: EnsembleConfig): void {
+  checkName("the name of an ensemble", ensemble);
+  if (ensemble === rootEnsemble) refuse(`the ensemble name ${rootEnsemble} is the cluster's own`);
+  checkMembers(`ensemble ${ensemble}: members`, (config as EnsembleConfig | null)?.members);
+}
+
+function checkMembers(option: string, members: unknown): void {
+  if (!Array.isArray(members) || members.length === 0) refuse(`${option} takes at least one node name`);
+  for (const member of members as unknown[]) checkName(`a name in ${option}`, member);
+  if (new Set(members).size !== members.length) refuse(`${option} names a node twice`);
+}
+
+function checkModifiers(modifiers: unknown): void {
+  if (modifiers === undefined) return;
+  if (typeof modifiers !== "object" || modifiers === null) refuse("modifiers takes { NAME: function }");
+  for (const [name, modifier] of Object.entries(modifiers)) {
+    checkName("the name of a modifier", name);
+    if (name === rootModifierName) refuse(`the modifier name ${name} is taken`);
+    if (typeof modifier !== "function") refuse(`modifier ${name} takes a function`);
+  }
+}
+
+function checkLogger(log: unknown): void {
+  if (log !== undefined && typeof log !== "function") refuse("log takes a function (level, message, fields)");
+}
+
+function checkChoice(option: string, value: string | undefined, choices: readonly string[]): void {
+  if (value !== undefined && !choices.includes(value))
+    refuse(`${option} takes ${choices.join(", ")}, not ${shown(value)}`);
+}

@@ -1,0 +1,81 @@
+/** Checks of what callers hand in to change a cluster, on a node or through a client. Every refusal is INVALID_ARGUMENT. */
+import { type Rights, scopeOf } from "#machines/protocol/access";
+import type { NodeName } from "#machines/protocol/identifiers";
+import { maxOptionsLength } from "#machines/protocol/cluster-state";
+import { maxMembers } from "#machines/protocol/quorum";
+import { isFirstEpoch, maxFirstEpoch } from "#machines/protocol/recovery";
+import type { MemberChange, NewEnsemble, UserRights } from "#machines/protocol/public-types";
+import { checkName, invalid, formatArgument } from "../rpc/arguments.ts";
+import { givenNames } from "../rpc/shared-options.ts";
+
+/** Checks the argument of `createEnsemble`. @returns the members, and the JSON for `EnsembleInfo.options`. */
+export function checkNewEnsemble(config: NewEnsemble): { members: readonly NodeName[]; options: string } {
+  const usage = "createEnsemble takes { members, firstEpoch?, backend?, options? }";
+  if (typeof config !== "object" || config === null) throw invalid(usage);
+  const { members, firstEpoch, backend = "kv", options = {}, ...others } = config;
+  checkNames("members", members);
+  const [unknown] = givenNames(others);
+  if (unknown !== undefined) throw invalid(`${usage}, not ${formatArgument(unknown)}`);
+  if (firstEpoch !== undefined && !isFirstEpoch(firstEpoch))
+    throw invalid(`firstEpoch takes a whole number from 0 to ${maxFirstEpoch}, not ${formatArgument(firstEpoch)}`);
+  if (backend !== "kv") throw invalid(`there is no backend ${formatArgument(backend)}: the only one is "kv"`);
+  checkBackendOptions(options);
+  return { members, options: JSON.stringify({ firstEpoch }) };
+}
+
+/** The backend `kv` reads no options. They are not sent to the nodes, because nodes of 0.1.0 refuse every field but `firstEpoch`. */
+function checkBackendOptions(options: unknown): void {
+  if (typeof options !== "object" || options === null || Array.isArray(options))
+    throw invalid(`options must be an object, not ${Array.isArray(options) ? "an array" : formatArgument(options)}`);
+}
+
+function checkNames(what: string, names: unknown): asserts names is readonly NodeName[] {
+  if (!Array.isArray(names) || names.length === 0) throw invalid(`${what} takes at least one node`);
+  if (names.length > maxMembers) throw invalid(`${what} takes at most ${maxMembers} nodes, not ${names.length}`);
+  for (const name of names as unknown[]) checkName("a member", name);
+  if (new Set(names).size < names.length) throw invalid(`${what} names a node twice`);
+}
+
+/** What `updateMembers` takes. */
+export function checkChanges(changes: readonly MemberChange[]): readonly MemberChange[] {
+  if (!Array.isArray(changes) || changes.length === 0)
+    throw invalid("changes takes at least one { add: node } or { remove: node }");
+  if (changes.length > 2 * maxMembers) throw invalid(`changes takes at most ${2 * maxMembers}, not ${changes.length}`);
+  for (const change of changes as readonly (MemberChange | null)[]) {
+    const entries = typeof change === "object" && change !== null ? Object.entries(change) : [];
+    const [op, node] = entries[0] ?? [];
+    if (entries.length !== 1 || (op !== "add" && op !== "remove"))
+      throw invalid("each change is { add: node } or { remove: node }");
+    checkName("a node to add or remove", node);
+  }
+  return changes;
+}
+
+/** The message that carries them has room for `maxOptionsLength`. */
+const maxRightsLength = maxOptionsLength - 200;
+
+/** What `setAccess` takes. */
+export function checkRights(rights: UserRights | null): Rights | null {
+  if (rights === null) return null;
+  if (typeof rights !== "object" || Array.isArray(rights)) throw invalid("setAccess takes { read, write }, or null");
+  const scopes = (what: string, patterns: unknown): string[] => {
+    if (patterns === undefined) return [];
+    if (!Array.isArray(patterns)) throw invalid(`${what} takes a list of patterns`);
+    return (patterns as unknown[]).map((pattern) => {
+      const scope = typeof pattern === "string" ? scopeOf(pattern) : null;
+      if (scope === null)
+        throw invalid(
+          `${what} takes patterns like accounts/*, accounts/orders/, ring:* or *, not ${formatArgument(pattern)}`,
+        );
+      return scope;
+    });
+  };
+  const checked = { read: scopes("read", rights.read), write: scopes("write", rights.write) };
+  const { length } = JSON.stringify(checked);
+  if (length > maxRightsLength)
+    throw invalid(`the rights of a user take at most ${maxRightsLength} characters, not ${length}`);
+  return checked;
+}
+
+/** Moving data takes a while: `remove`, `updateMembers` and `recover` wait this long unless they are told how long. */
+export const moveTimeoutMs = 60_000;

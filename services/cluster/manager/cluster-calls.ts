@@ -1,0 +1,249 @@
+/**
+ * The calls that change a cluster, on a node that is a member, and what the root ensemble's leader does by itself.
+ * Source: riak_ensemble "Removing a node", "Creating an ensemble", "Modifying ensembles", "Root ensemble".
+ */
+import type { AccessRule, Rights } from "#machines/protocol/access";
+import { ensembleNamed, rootEnsemble, type ClusterState } from "#machines/protocol/cluster-state";
+import { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { Clock, Log } from "#machines/protocol/ports";
+import type { RootCommand } from "#machines/protocol/root-operations";
+import type { Settings } from "#machines/protocol/settings";
+import { onAbort } from "../../rpc/abort.ts";
+import { checkName, checkOptions, invalid } from "../../rpc/arguments.ts";
+import { checkChanges, checkNewEnsemble, moveTimeoutMs } from "../cluster-arguments.ts";
+import { ensureEnsemble } from "../ensure-ensemble.ts";
+import type { CallOptions, MemberChange, NewEnsemble } from "#machines/protocol/public-types";
+import type { Manager } from "./manager.ts";
+import {
+  peerChanges,
+  replacementsIn,
+  rootChanges,
+  type PeerChange,
+  type PeerMembership,
+  type PeerPlacement,
+} from "./membership.ts";
+import { removeNode, type RemovalPorts } from "./node-removal.ts";
+import { RootBatches } from "./root-batches.ts";
+import type { RootClient } from "./root.ts";
+
+export interface ClusterCallPorts {
+  readonly self: NodeName;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly root: RootClient;
+  readonly membership: PeerMembership;
+  /** Undefined while it is not running. */
+  manager(): Manager | undefined;
+  settings(): Settings;
+  /** See `rootBallotOf`. */
+  rootBallot(): string | null;
+  /** Of the ensembles that peers of this node lead. */
+  placements(): readonly PeerPlacement[];
+  /** Resolves when `condition` holds, looking whenever something changed; false at the deadline. */
+  waitFor(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
+}
+
+export class ClusterCalls {
+  readonly #ports: ClusterCallPorts;
+  #isSyncingRoot = false;
+  /** What this node and the root ensemble held before their last exchange. */
+  #lastChecked: { readonly state: ClusterState; readonly ballot: string } | null = null;
+  readonly #creations: RootBatches;
+  readonly #replacing = new Set<EnsembleName>();
+
+  constructor(ports: ClusterCallPorts) {
+    this.#ports = ports;
+    this.#creations = new RootBatches(ports.clock, (command, timeoutMs) => this.#change(command, { timeoutMs }));
+  }
+
+  async enable(options?: CallOptions): Promise<void> {
+    const timeoutMs = this.#timeout(options);
+    return this.#abortOnSignal(options, this.#manager().enable(timeoutMs));
+  }
+
+  async join(node: NodeName, options?: CallOptions): Promise<void> {
+    checkName("the node", node);
+    const timeoutMs = this.#timeout(options);
+    return this.#abortOnSignal(options, this.#manager().join(node, timeoutMs));
+  }
+
+  async createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
+    checkName("the ensemble", ensemble);
+    const command = { type: "createEnsemble", name: ensemble, ...checkNewEnsemble(config) } as const;
+    // Only a command of its own can be cancelled.
+    if (options?.signal === undefined) await this.#creations.add(command, this.#timeout(options));
+    else await this.#change(command, options);
+  }
+
+  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
+    const { clock, root } = this.#ports;
+    const create = (call: CallOptions): Promise<void> => this.createEnsemble(ensemble, config, call);
+    return ensureEnsemble({ clock, surveys: root.surveys, create }, ensemble, config, options);
+  }
+
+  async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {
+    checkName("the ensemble", ensemble);
+    await this.#change({ type: "deleteEnsemble", name: ensemble }, options);
+  }
+
+  /** @param rights null: nothing is said of that user any more. */
+  async setAccess(user: string, rights: Rights | null, options?: CallOptions): Promise<void> {
+    checkName("the user", user);
+    await this.#change({ type: "setAccess", user, rights }, options);
+  }
+
+  /** What the root ensemble holds now. */
+  async access(): Promise<readonly AccessRule[]> {
+    return (await this.#exchange(this.#member().state)).members.access;
+  }
+
+  /** Every node of the cluster knows these features: they may be used from now on. */
+  async finalize(features: readonly string[], options?: CallOptions): Promise<void> {
+    await this.#change({ type: "finalize", features }, options);
+  }
+
+  async updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void> {
+    checkName("the ensemble", ensemble);
+    const wanted = checkChanges(changes);
+    const timeoutMs = checkOptions(options, moveTimeoutMs);
+    const all = await this.#planned(ensemble, wanted);
+    await this.#abortOnSignal(options, this.#ports.membership.updateMembers(ensemble, all, { ...options, timeoutMs }));
+  }
+
+  /** What this node knows may be old: it is refused only by what the root ensemble knows, too. */
+  async #planned(ensemble: EnsembleName, changes: readonly MemberChange[]): Promise<readonly PeerChange[]> {
+    const plan = (state: ClusterState): readonly PeerChange[] => {
+      const info = ensembleNamed(state, ensemble);
+      if (info === undefined)
+        throw new QuorateError("NO_SUCH_ENSEMBLE", `there is no ensemble ${ensemble} in the cluster`);
+      return peerChanges(state, info, changes);
+    };
+    const { state } = this.#member();
+    try {
+      return plan(state);
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.code === "INVALID_ARGUMENT") throw error;
+    }
+    return plan(await this.#exchange(state));
+  }
+
+  /** First nothing new is placed there, then its peers are moved, then it is taken out. Asked again it goes on. */
+  async remove(node: NodeName, options?: CallOptions): Promise<void> {
+    checkName("the node", node);
+    if (node === this.#ports.self) throw invalid(`node ${node} cannot remove itself: ask another node of the cluster`);
+    const { clock, membership, waitFor } = this.#ports;
+    const ports: RemovalPorts = {
+      ...{ clock, waitFor },
+      isMember: () => (this.#ports.manager()?.state ?? null) !== null,
+      state: () => this.#member().state,
+      sync: () => this.#exchange(this.#member().state),
+      change: (command, call) => this.#change(command, call),
+      updateMembers: (ensemble, changes, call) =>
+        this.#abortOnSignal(call, membership.updateMembers(ensemble, changes, call)),
+    };
+    await removeNode(ports, node, checkOptions(options, moveTimeoutMs), options?.signal);
+  }
+
+  /** Runs on each member. Leaders replace lost peers. The leader of the root ensemble also updates the stored cluster state. */
+  onGossipTick(): void {
+    const state = this.#ports.manager()?.state ?? null;
+    if (state === null) return;
+    if (state.removed.length > 0) this.#replaceLost(state);
+    const ballot = this.#ports.rootBallot();
+    if (this.#isSyncingRoot || ballot === null) return;
+    this.#isSyncingRoot = true;
+    this.#syncRoot(state, ballot)
+      .catch((error: unknown) => {
+        this.#ports.log.write("info", "the root ensemble could not be updated; it is tried again", {
+          error: String(error),
+        });
+      })
+      .finally(() => {
+        this.#isSyncingRoot = false;
+      });
+  }
+
+  // ---------------------------------------------------------------------------------------------------------- private
+
+  /** Nodes that lost their directory have a new one: their peers get their places back. */
+  #replaceLost(state: ClusterState): void {
+    const { membership, placements, log } = this.#ports;
+    for (const { ensemble, changes } of replacementsIn(state, placements())) {
+      if (this.#replacing.has(ensemble)) continue;
+      this.#replacing.add(ensemble);
+      const fields = { ensemble, changes: changes.map(({ op, peer }) => `${op} ${peer}`) };
+      membership.updateMembers(ensemble, changes, { timeoutMs: moveTimeoutMs }).then(
+        () => {
+          this.#replacing.delete(ensemble);
+          log.write("info", "a member that lost its data was replaced", fields);
+        },
+        (error: unknown) => {
+          this.#replacing.delete(ensemble);
+          log.write("info", "a member that lost its data is not replaced yet; it is tried again", {
+            ...fields,
+            error: String(error),
+          });
+        },
+      );
+    }
+  }
+
+  async #syncRoot(state: ClusterState, ballot: string): Promise<void> {
+    const isUnchanged = this.#lastChecked?.state === state && this.#lastChecked.ballot === ballot;
+    const known = isUnchanged ? state : await this.#exchange(state);
+    this.#lastChecked = { state, ballot };
+    const changes = rootChanges(known, this.#ports.settings().rootPeers);
+    if (changes !== null)
+      await this.#ports.membership.updateMembers(rootEnsemble, changes, { timeoutMs: moveTimeoutMs });
+  }
+
+  /**
+   * Tells the root ensemble what is known here, and hears what it holds: a linearizable read, when there is nothing to tell.
+   * Source: riak_ensemble_root `gossip`.
+   */
+  async #exchange(state: ClusterState): Promise<ClusterState> {
+    await this.#change({ type: "setEnsemble", known: state });
+    return this.#member().state;
+  }
+
+  async #change(command: RootCommand, options?: CallOptions): Promise<void> {
+    const { state } = this.#member();
+    const timeoutMs = this.#timeout(options);
+    const after = await this.#ports.root.change(state, state.id, command, { ...options, timeoutMs });
+    this.#ports.manager()?.report(after);
+  }
+
+  #timeout(options: CallOptions | undefined): number {
+    return checkOptions(options, this.#ports.settings().requestTimeoutMs);
+  }
+
+  #manager(): Manager {
+    const manager = this.#ports.manager();
+    if (manager === undefined) throw new QuorateError("CLOSED", `${this.#ports.self} is not running`);
+    return manager;
+  }
+
+  #member(): { readonly state: ClusterState } {
+    const manager = this.#manager();
+    const { state } = manager;
+    if (state !== null) return { state };
+    const { self } = this.#ports;
+    if (manager.phase === "removed")
+      throw new QuorateError("NOT_A_MEMBER", `node ${self} was removed from its cluster: ask one that is in it`);
+    throw new QuorateError("NOT_ENABLED", `node ${self} is in no cluster: enable it, or let it join one`);
+  }
+
+  /** A call whose signal fires is given up by its caller; what it began goes on. */
+  #abortOnSignal<T>(options: CallOptions | undefined, work: Promise<T>): Promise<T> {
+    const signal = options?.signal;
+    if (signal === undefined) return work;
+    return new Promise<T>((resolve, reject) => {
+      const cancel = (): void =>
+        reject(new QuorateError("CANCELLED", "the call was cancelled: what it began may still be done"));
+      if (signal.aborted) return cancel();
+      work.then(resolve, reject).finally(onAbort(signal, cancel));
+      return undefined;
+    });
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * The root ensemble from both sides: the modifier that its leader runs, and the calls that managers make.
+ * Source: riak_ensemble_root; "Root ensemble".
+ */
+import type { ClusterState } from "#machines/protocol/cluster-state";
+import { emptyState, faultOfState, rootEnsemble, rootModifierName } from "#machines/protocol/cluster-state";
+import { QuorateError } from "#machines/protocol/errors";
+import { applyRootCommand, type RootCommand } from "#machines/protocol/root-operations";
+import type { Batch, Bus, Clock, Random, Storage, Subscription } from "#machines/protocol/ports";
+import { Deadlines } from "../../rpc/deadlines.ts";
+import { commandOf, throwFailure } from "../../rpc/command.ts";
+import { Locator } from "../../rpc/locator.ts";
+import { Requests } from "../../rpc/requests.ts";
+import { StoreFailures } from "../../rpc/store-failures.ts";
+import { Discovery } from "../../rpc/discovery.ts";
+import { versionOf } from "../../consensus/leader/results.ts";
+import type { Gate } from "../../consensus/gate.ts";
+import { encodeModification, type ByteModifier } from "../../consensus/leader/modifiers.ts";
+import type { CallOptions } from "#machines/protocol/public-types";
+import { decodeRequest, decodeState, encodeRequest, encodeState } from "./state-codec.ts";
+
+/** The one key of the root ensemble. */
+const clusterKey = "cluster";
+
+/** What the leader of the root ensemble does with a command. @throws QuorateError what `applyRootCommand` refuses. */
+export const rootModifier: ByteModifier = (value, argument, vsn) => {
+  const { cluster, command } = decodeRequest(argument);
+  const state = decodeState(value);
+  if (state.id !== cluster)
+    throw new QuorateError(
+      "NOT_IN_CLUSTER",
+      `the root ensemble that answered is of cluster ${state.id}, not ${cluster}: two clusters of one name share this NATS server`,
+    );
+  const outcome = applyRootCommand(state, command, vsn);
+  if (!outcome.ok) throw new QuorateError(outcome.code, outcome.message);
+  if (outcome.state === state) return value;
+  // Whatever was asked: what is written can be read again by everybody.
+  const fault = faultOfState(outcome.state);
+  if (fault !== null) throw new QuorateError("INVALID_ARGUMENT", `the cluster state would not be sound: ${fault}`);
+  return encodeState(outcome.state);
+};
+
+/** Changes with each write of the cluster state, and with each leader. Null unless this node's peer serves the root ensemble. */
+export function rootBallotOf(gate: Gate | undefined, storage: Storage): string | null {
+  if (gate?.serving !== true) return null;
+  try {
+    const leaf = storage.leaf(rootEnsemble, clusterKey);
+    return `${gate.epoch} ${leaf.kind === "found" ? versionOf(leaf.entry.ballot) : leaf.kind}`;
+  } catch {
+    // The store has failed. Its supervisor sees to that.
+    return null;
+  }
+}
+
+export interface RootPorts {
+  readonly cluster: string;
+  readonly bus: Bus;
+  readonly clock: Clock;
+  readonly random: Random;
+  timeoutMs(): number;
+  clientMemoryMs(): number;
+}
+
+/** A client of the root ensemble, inside a node. It speaks on the admin channel: clients cannot change the cluster. */
+export class RootClient {
+  /** Asks all nodes about their peers. */
+  readonly surveys: Discovery;
+  readonly #ports: RootPorts;
+  readonly #deadlines: Deadlines;
+  readonly #failures: StoreFailures;
+  readonly #locator: Locator;
+  readonly #requests: Requests;
+  readonly #subscriptions: Subscription[];
+
+  constructor(ports: RootPorts) {
+    const { cluster, bus, clock, random } = ports;
+    this.#ports = ports;
+    this.#deadlines = new Deadlines(clock);
+    let lastId = 0;
+    const nextId = (): number => (lastId += 1);
+    this.#failures = new StoreFailures(clock);
+    const failures = this.#failures;
+    this.#locator = new Locator({ cluster, bus, clock, random, deadlines: this.#deadlines, failures, nextId });
+    this.surveys = new Discovery({
+      ...{ cluster, bus, clock, deadlines: this.#deadlines, failures, nextId },
+      timeoutMs: ports.timeoutMs(),
+      refusal: () => null,
+    });
+    this.#requests = new Requests({
+      bus,
+      clock,
+      random,
+      deadlines: this.#deadlines,
+      locator: this.#locator,
+      timeoutMs: ports.timeoutMs(),
+      inbox: "admin",
+      clientMemoryMs: () => ports.clientMemoryMs(),
+    });
+    this.#subscriptions = [
+      bus.subscribe({ kind: "reply", id: bus.address }, (batch) => this.#receive(batch)),
+      bus.listen({
+        undelivered: (channel, frame) => this.#requests.undelivered(channel, frame),
+        status: (status) => {
+          this.#requests.connection(status === "connected");
+          this.#locator.connection(status === "connected");
+        },
+      }),
+    ];
+  }
+
+  /**
+   * @param known what to begin from where the root ensemble holds nothing yet.
+   * @returns the cluster state after the command.
+   * @throws QuorateError what the root ensemble refuses; UNAVAILABLE, UNKNOWN_OUTCOME, CANCELLED.
+   */
+  change(known: ClusterState, cluster: string, command: RootCommand, options: CallOptions = {}): Promise<ClusterState> {
+    const value = encodeModification({
+      name: rootModifierName,
+      argument: encodeRequest({ cluster, command }),
+      // Such a command merges what is known by itself.
+      initial: encodeState("known" in command ? emptyState(known.id, true) : known),
+    });
+    const call = { timeoutMs: this.#ports.timeoutMs(), ...options };
+    return this.#requests.call(commandOf(rootEnsemble, "modify", clusterKey, { value }), call, (response) => {
+      throwFailure(response);
+      if (response.value === null) throw new QuorateError("CORRUPT", "the root ensemble answered without a state");
+      return decodeState(response.value);
+    });
+  }
+
+  close(): void {
+    for (const subscription of this.#subscriptions) subscription.close();
+    this.#requests.close();
+    this.surveys.close();
+    this.#locator.close();
+    this.#deadlines.close();
+  }
+
+  #receive(batch: Batch): void {
+    for (const message of batch.messages) {
+      if (message.type === "response") this.#requests.receive(batch, message);
+      else if (message.type === "storeFailed") this.#failures.note(batch.sender, message.reason);
+      else if (message.type === "located" && message.node === batch.sender) {
+        this.#locator.receive(batch, message);
+        this.surveys.receive(message);
+      }
+    }
+  }
+}

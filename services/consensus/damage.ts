@@ -1,0 +1,121 @@
+/** The known damage of one peer: finds it, restores what the peer's own data allows, and has the rest fetched from other members. */
+import type { PeerEvent } from "#machines/peer/types";
+import type { Clock, DamageReport, Log, TimerHandle } from "#machines/protocol/ports";
+import { internalGet } from "./leader/results.ts";
+import type { KvLeader } from "./leader/leader.ts";
+import type { Metrics } from "../runtime/metrics.ts";
+import type { PeerObjects } from "./objects.ts";
+
+export interface PeerDamagePorts {
+  readonly label: string;
+  readonly clock: Clock;
+  readonly objects: PeerObjects;
+  readonly log: Log;
+  readonly metrics: Pick<Metrics, "damages" | "repairs">;
+  /** The data plane while this peer serves, else null. */
+  leader(): KvLeader | null;
+  /** Whether the ensemble has another member, which may hold a sound copy. */
+  hasOtherMembers(): boolean;
+  fetchTimeoutMs(): number;
+  send(event: PeerEvent): void;
+  /** The set of damaged keys has changed without a step of the chart. */
+  changed(): void;
+}
+
+/** A leader's pause after a failed fetch doubles between these bounds. */
+const minRetryMs = 1000;
+const maxRetryMs = 30_000;
+
+export class PeerDamage {
+  /** The tree names these objects, and they fail their checksums. A follower's copy fetches them, and deletes them from the set. */
+  readonly keys = new Set<string>();
+  readonly #ports: PeerDamagePorts;
+  /** A leader's next fetch; null while a fetch runs, or none is needed. */
+  #timer: TimerHandle | null = null;
+  #isFetching = false;
+  #retryMs = minRetryMs;
+
+  constructor(ports: PeerDamagePorts) {
+    this.#ports = ports;
+  }
+
+  /** Whether objects are damaged that another member could supply. */
+  get isRepairing(): boolean {
+    return this.keys.size > 0 && this.#ports.hasOtherMembers();
+  }
+
+  /** Rebuilds damaged segments from their objects after a check of all data, and notes the damaged objects. */
+  restore({ keys, segments, isWhole }: DamageReport): void {
+    const { objects: stored, log, metrics, label: peer } = this.#ports;
+    for (const { segment, objects } of segments) stored.replaceSegment(segment, objects);
+    log.write(isWhole && keys.length === 0 ? "info" : "warn", "checked the data of a peer", {
+      peer,
+      restoredSegments: segments.length,
+      damagedObjects: keys.length,
+      isWhole,
+    });
+    metrics.damages += keys.length + segments.length;
+    metrics.repairs += segments.length;
+    for (const key of keys) this.keys.add(key);
+  }
+
+  /** The tree is damaged. The peer checks all its data before it takes part again. */
+  foundInTree(reason: string): void {
+    this.#count(reason);
+    this.#ports.send({ type: "treeCorrupted", reason });
+  }
+
+  /** Another member has asked for a damaged object. A leader fetches it without stepping down (HAZARDS P11), a follower from its leader. */
+  foundByReplica(key: string, what: string): void {
+    const leader = this.#ports.leader();
+    if (leader !== null) return leader.repairKey(key);
+    this.foundByRead(key, what);
+    return this.#ports.send({ type: "objectsDamaged" });
+  }
+
+  foundByRead(key: string, what: string): void {
+    this.#count(`object ${JSON.stringify(key)}: ${what}`);
+    this.keys.add(key);
+    this.fetchAsLeader();
+    this.#ports.changed();
+  }
+
+  /** Makes a leader read its damaged keys one after the other. Each read fetches the object, so the repair needs no client. */
+  fetchAsLeader(pauseMs = 0): void {
+    if (!this.isRepairing || this.#isFetching || this.#timer !== null || this.#ports.leader() === null) return;
+    this.#timer = this.#ports.clock.setTimer(() => {
+      this.#timer = null;
+      this.#fetchNext();
+    }, pauseMs);
+  }
+
+  close(): void {
+    if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
+    this.#timer = null;
+  }
+
+  #fetchNext(): void {
+    const { clock, objects } = this.#ports;
+    const leader = this.#ports.leader();
+    const [key] = this.keys;
+    if (leader === null || key === undefined) return;
+    this.#isFetching = true;
+    const timeoutMs = this.#ports.fetchTimeoutMs();
+    const answer = (): void => {
+      this.#isFetching = false;
+      const isRepaired = objects.read(key).kind !== "damaged";
+      // A key that stays damaged moves to the end of the set, so that it does not block the others.
+      if (this.keys.delete(key) && !isRepaired) this.keys.add(key);
+      this.fetchAsLeader(isRepaired ? 0 : this.#retryMs);
+      this.#retryMs = isRepaired ? minRetryMs : Math.min(maxRetryMs, 2 * this.#retryMs);
+      this.#ports.changed();
+    };
+    const request = { ...internalGet, epoch: leader.epoch, key, timeoutMs };
+    leader.submit({ request, deadline: clock.now() + timeoutMs, respond: answer });
+  }
+
+  #count(what: string): void {
+    this.#ports.metrics.damages += 1;
+    this.#ports.log.write("warn", "damage found", { peer: this.#ports.label, what });
+  }
+}

@@ -1,0 +1,297 @@
+/** Runs exchange charts for one peer: one at a time, each under the job number that the peer's chart gave it. */
+import { compareBallots, sameBallot } from "#machines/protocol/ballot";
+import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
+import type { ReplyBody } from "#machines/protocol/messages";
+import type { StoredObject } from "#machines/protocol/object";
+import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { TreeAnswer, Question } from "#machines/exchange/comparison";
+import { exchangeMachine } from "#machines/exchange/machine";
+import { isReplaced } from "#machines/exchange/steps";
+import type { DeleteParams, ExchangeEntry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
+import { type SegmentPage, treeHeight, type TreeRead } from "#machines/protocol/tree";
+import type { ExchangeParams } from "#machines/peer/types";
+import { bitOf } from "#machines/protocol/quorum";
+import type { Actor, SnapshotFrom } from "xstate";
+import { hosted, makeChart } from "../runtime/actors.ts";
+import { damageText, hasHash } from "./follower.ts";
+import type { Tracer } from "../runtime/tracer.ts";
+import { segmentOf } from "../storage/tree/shape.ts";
+import type { PeerObjects } from "./objects.ts";
+
+export interface ExchangeRunnerPorts {
+  readonly self: PeerId;
+  readonly ensemble: EnsembleName;
+  readonly label: string;
+  readonly clock: Clock;
+  readonly objects: PeerObjects;
+  readonly tracer: Tracer;
+  /** Objects that fail their checksums: fetched again, and taken out of the set. */
+  readonly damagedKeys: Set<string>;
+  timeoutMs(): number;
+  ask(params: ExchangeAsk): void;
+  whenDurable(callback: () => void): void;
+  /** A damaged object was fetched again. */
+  repaired?(): void;
+  /** Objects have arrived from another member. */
+  fetched?(objects: readonly StoredObject[]): void;
+  complete(job: number): void;
+  failed(job: number, reason: string): void;
+  damaged(reason: string): void;
+  crashed(error: unknown): void;
+}
+
+/** Pages of the tree in one question: about 64 KB. */
+const pages = 256;
+/** Request ids that one exchange may use. */
+const reqsPerExchange = 2 ** 24;
+/** Exchanges before their ids begin again: with more, they would run into those of the data plane. */
+const exchangesPerBoot = 2 ** 17;
+
+/** How often a question is put before the exchange's timeout. */
+const triesBeforeTimeout = 4;
+
+/** Where the ids of the `count`th exchange begin. */
+export function firstReqOf(firstReq: number, count: number): number {
+  return firstReq + (count % exchangesPerBoot) * reqsPerExchange;
+}
+
+interface ExchangeJob {
+  readonly job: number;
+  readonly actor: Actor<typeof exchangeMachine>;
+  readonly unfollow: () => void;
+  /** Damaged objects that the leader is to replace. */
+  readonly damagedKeys: ReadonlySet<string>;
+}
+
+export class ExchangeRunner {
+  readonly #ports: ExchangeRunnerPorts;
+  readonly #firstReq: number;
+  #count = 0;
+  #again: TimerHandle | null = null;
+  #running: ExchangeJob | null = null;
+
+  constructor(ports: ExchangeRunnerPorts, firstReq: number) {
+    this.#ports = ports;
+    this.#firstReq = firstReq;
+  }
+
+  start(params: ExchangeParams): void {
+    this.cancel();
+    const { ports, job } = { ports: this.#ports, job: params.job };
+    this.#count += 1;
+    // A new leader fetches its damaged objects by another rule (services/consensus/leader/leader): one member may have an older one.
+    const damagedKeys = new Set(params.sync ? [] : ports.damagedKeys);
+    let running: ExchangeJob | null = null;
+    const isRunning = () => running !== null && this.#running === running;
+    const machine = hosted(exchangeMachine, {
+      actions: {
+        ask: (_, ask: ExchangeAsk) => {
+          ports.ask(ask);
+          this.#askAgain(ask, isRunning);
+        },
+        verifyUpper: () => ports.clock.defer(() => isRunning() && this.#verifyUpper(isRunning)),
+        readPages: (_, { question }: ReadParams) =>
+          ports.clock.defer(() => isRunning() && this.#readPages(question, isRunning)),
+        deleteSurplus: (_, { surplus }: DeleteParams) =>
+          ports.clock.defer(() => isRunning() && this.#delete(surplus, isRunning)),
+        store: (_, { objects }: { readonly objects: readonly StoredObject[] }) => {
+          ports.clock.defer(() => {
+            if (isRunning()) this.#store(objects, isRunning);
+          });
+        },
+      },
+    });
+    const actor = makeChart(machine, {
+      id: `exchange:${ports.label}`,
+      clock: ports.clock,
+      input: {
+        self: ports.self,
+        ensemble: ports.ensemble,
+        views: params.views,
+        epoch: params.epoch,
+        sync: params.sync,
+        trusted: params.trusted,
+        joined: params.joined,
+        damaged: [...new Set([...damagedKeys].map(segmentOf))],
+        timeoutMs: ports.timeoutMs(),
+        pages,
+        firstReq: firstReqOf(this.#firstReq, this.#count),
+      },
+      ended: () => {
+        if (!isRunning()) return;
+        this.#running = null;
+        this.#forgetAgain();
+        running?.unfollow();
+        const { value, context } = actor.getSnapshot();
+        if (value === "complete") {
+          this.#forgetDamaged(damagedKeys, params.epoch);
+          ports.complete(job);
+        } else if (value === "corrupted") ports.damaged(context.reason);
+        else ports.failed(job, context.reason);
+      },
+      crashed: (error) => {
+        running?.unfollow();
+        ports.crashed(error);
+      },
+    });
+    const unfollow = ports.tracer.follow(`exchange:${ports.label}`, "exchange", actor, () => {
+      const { context } = actor.getSnapshot();
+      return {
+        job,
+        sync: context.input.sync,
+        epoch: context.input.epoch,
+        pulled: context.pulled,
+        peers: [...context.peers],
+      };
+    });
+    running = { job, actor, unfollow, damagedKeys };
+    this.#running = running;
+    actor.start();
+  }
+
+  cancel(): void {
+    const running = this.#running;
+    if (running === null) return;
+    this.#running = null;
+    this.#forgetAgain();
+    running.actor.stop();
+    running.unfollow();
+  }
+
+  reply(from: PeerId, req: number, epoch: number, body: ReplyBody): void {
+    this.#running?.actor.send({ type: "reply", from, req, epoch, body });
+  }
+
+  /** The bus may lose a frame: asked again, with the same id, until answered. The chart decides when it has been too long. */
+  #askAgain(ask: ExchangeAsk, isRunning: () => boolean): void {
+    const { clock, timeoutMs } = this.#ports;
+    this.#forgetAgain();
+    this.#again = clock.setTimer(() => {
+      this.#again = null;
+      const running = this.#running;
+      if (!isRunning() || running === null) return;
+      const to = stillAsked(running.actor.getSnapshot(), ask);
+      if (to.length === 0) return;
+      this.#ports.ask({ ...ask, to });
+      this.#askAgain(ask, isRunning);
+    }, timeoutMs() / triesBeforeTimeout);
+  }
+
+  #forgetAgain(): void {
+    if (this.#again !== null) this.#ports.clock.clearTimer(this.#again);
+    this.#again = null;
+  }
+
+  /** Source: riak_ensemble `verify_upper`: what is compared must be right. */
+  #verifyUpper(isRunning: () => boolean): void {
+    this.#ports.objects.verifyUpper().then(
+      ([damage]) => {
+        if (damage === undefined) this.#sendEvent(isRunning, { type: "upperVerified" });
+        else this.#sendEvent(isRunning, { type: "corrupted", reason: damageText(damage) });
+      },
+      (error: unknown) => this.#sendEvent(isRunning, { type: "corrupted", reason: String(error) }),
+    );
+  }
+
+  #readPages({ level, indices }: Question, isRunning: () => boolean): void {
+    const { objects } = this.#ports;
+    const onRead = (read: TreeRead<unknown>, answer: () => TreeAnswer): void => {
+      if (read.kind === "pages") this.#sendEvent(isRunning, { type: "pagesRead", answer: answer() });
+      else this.#sendEvent(isRunning, { type: "corrupted", reason: damageText(read.damage) });
+    };
+    const fail = (error: unknown): void => this.#sendEvent(isRunning, { type: "corrupted", reason: String(error) });
+    if (level === treeHeight)
+      objects
+        .segments(indices)
+        .then(
+          (read) =>
+            onRead(read, () => ({ kind: "segments", pages: read.kind === "pages" ? read.pages.map(this.#sound) : [] })),
+          fail,
+        );
+    else
+      objects
+        .pages(level, indices)
+        .then((read) => onRead(read, () => ({ kind: "inner", pages: read.kind === "pages" ? read.pages : [] })), fail);
+  }
+
+  /** Without damaged objects: the other peer then has something newer. */
+  readonly #sound = (page: SegmentPage): SegmentPage => {
+    const hidden = this.#running?.damagedKeys;
+    if (hidden === undefined || !page.entries.some(({ key }) => hidden.has(key))) return page;
+    return { ...page, entries: page.entries.filter(({ key }) => !hidden.has(key)) };
+  };
+
+  /** The leader does not have these either: they were never acknowledged by a quorum, or are deleted. */
+  #forgetDamaged(keys: ReadonlySet<string>, epoch: number): void {
+    const { damagedKeys, objects } = this.#ports;
+    for (const key of keys) {
+      if (!damagedKeys.delete(key)) continue;
+      const leaf = objects.leaf(key);
+      if (leaf.kind === "found" && leaf.entry.ballot.epoch < epoch && objects.read(key).kind === "damaged")
+        objects.remove(key);
+    }
+  }
+
+  /** HAZARDS P21. What was written anew meanwhile stays. */
+  #delete(surplus: readonly ExchangeEntry[], isRunning: () => boolean): void {
+    const { objects } = this.#ports;
+    for (const { key, ballot } of surplus) {
+      const leaf = objects.leaf(key);
+      if (leaf.kind === "found" && sameBallot(leaf.entry.ballot, ballot)) objects.remove(key);
+    }
+    this.#ports.whenDurable(() => this.#sendEvent(isRunning, { type: "surplusDeleted" }));
+  }
+
+  #sendEvent(isRunning: () => boolean, event: ExchangeEvent): void {
+    if (isRunning()) this.#running?.actor.send(event);
+  }
+
+  /** Whether it takes the place of what the tree names here. */
+  #isWanted({ key, ballot }: StoredObject): boolean {
+    const leaf = this.#ports.objects.leaf(key);
+    const input = this.#running?.actor.getSnapshot().context.input;
+    if (leaf.kind !== "found") return leaf.kind === "absent";
+    return input !== undefined && isReplaced(input, leaf.entry.ballot, ballot);
+  }
+
+  /** The leader has written the key again since, and this peer may have acknowledged that: it is fetched again. */
+  #isOutdated({ key, ballot }: StoredObject): boolean {
+    const leaf = this.#ports.objects.leaf(key);
+    const epoch = this.#running?.actor.getSnapshot().context.input.epoch;
+    return leaf.kind === "found" && leaf.entry.ballot.epoch === epoch && compareBallots(ballot, leaf.entry.ballot) < 0;
+  }
+
+  /** PROTOCOL R18: never over something newer, which a leader may have sent meanwhile. */
+  #store(objects: readonly StoredObject[], isRunning: () => boolean): void {
+    for (const object of objects) {
+      if (!hasHash(object))
+        return this.#running?.actor.send({ type: "failed", reason: `object ${object.key} fails its hash` });
+      const local = this.#ports.objects.read(object.key);
+      if (local.kind === "damaged" && local.part === "tree")
+        return this.#ports.damaged(`object ${JSON.stringify(object.key)}: ${local.what}`);
+      const isHidden = this.#running?.damagedKeys.has(object.key) === true;
+      const isDamaged = isHidden && local.kind === "damaged";
+      if (isDamaged && this.#isOutdated(object))
+        return this.#running?.actor.send({ type: "failed", reason: `object ${object.key} was damaged again` });
+      if (isHidden) this.#ports.damagedKeys.delete(object.key);
+      if (isDamaged) this.#ports.repaired?.();
+      if (isDamaged || this.#isWanted(object)) this.#ports.objects.replace(object);
+    }
+    if (objects.length > 0) this.#ports.fetched?.(objects);
+    const keys = objects.map((object) => object.key);
+    return this.#ports.whenDurable(() => {
+      if (isRunning()) this.#running?.actor.send({ type: "stored", keys });
+    });
+  }
+}
+
+/** Who has not answered `ask` yet; nobody once the chart waits for something else. */
+function stillAsked(snapshot: SnapshotFrom<typeof exchangeMachine>, ask: ExchangeAsk): readonly PeerId[] {
+  const { round, req } = snapshot.context;
+  if (req !== ask.req) return [];
+  if (snapshot.matches({ comparing: "questioning" }) || snapshot.matches({ pulling: "fetching" })) return ask.to;
+  if (!snapshot.matches("asking")) return [];
+  if (round === null) return [];
+  const { electorate, valid, nacks } = round;
+  return ask.to.filter((peer) => ((valid | nacks) & bitOf(electorate.members, peer)) === 0);
+}

@@ -1,0 +1,45 @@
+/** Entries as users see them, with the time that they have left, and what users say of it when they write. */
+import { QuorateError } from "#machines/protocol/errors";
+import { expiryIn, type Expiry, maxTtlMs, valueIn, withExpiry } from "#machines/protocol/expiry";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { checkOptions, invalid, formatNumber } from "../../../rpc/arguments.ts";
+import { ignoredByKeyWrites, writeOptions } from "../../../rpc/shared-options.ts";
+import type { Entry, Session, WriteOptions } from "#machines/protocol/public-types";
+import { decodeValue } from "../../../rpc/values/values.ts";
+
+/** @throws QuorateError CORRUPT when the bytes are no value that a client writes. */
+export function entryOf<T>(key: string, bytes: Uint8Array, version: string, isOwn = false): Entry<T> {
+  const expiry = expiryIn(bytes);
+  const value = decodeValue(expiry === null ? bytes : valueIn(bytes), key, isOwn) as T;
+  return expiry === null || expiry.ttlMs === 0
+    ? { key, value, version }
+    : { key, value, version, expiresInMs: expiry.ttlMs };
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+function checkTtl(ttlMs: unknown): number {
+  if (Number.isInteger(ttlMs) && (ttlMs as number) >= 1 && (ttlMs as number) <= maxTtlMs) return ttlMs as number;
+  throw invalid(`ttlMs takes whole milliseconds from 1 to ${maxTtlMs}, not ${formatNumber(ttlMs)}`);
+}
+
+/** The value with what the options say of its expiry. @throws QuorateError INVALID_ARGUMENT, LOCK_LOST */
+export function withOptions(value: Uint8Array, ensemble: EnsembleName, options: WriteOptions | undefined): Uint8Array {
+  if (options?.ttlMs === undefined && options?.session === undefined) return value;
+  checkOptions(options, 1, writeOptions, ignoredByKeyWrites);
+  const ttlMs = options.ttlMs === undefined ? 0 : checkTtl(options.ttlMs);
+  return withExpiry({ ttlMs, ...sessionOf(options.session, ensemble) }, value);
+}
+
+export function ttlBytes(ttlMs: number): Uint8Array {
+  return withExpiry({ ttlMs: checkTtl(ttlMs), session: "", sessionTtlMs: 0 }, new Uint8Array());
+}
+
+function sessionOf(session: Session | undefined, ensemble: EnsembleName): Pick<Expiry, "session" | "sessionTtlMs"> {
+  if (session === undefined) return { session: "", sessionTtlMs: 0 };
+  const open = session as Partial<Session & { readonly ensemble: EnsembleName; readonly ttlMs: number }> | null;
+  if (open?.ensemble !== ensemble || typeof open.id !== "string" || typeof open.ttlMs !== "number")
+    throw invalid("session takes a session of the same ensemble, as session() returned it");
+  if (open.signal?.aborted === true)
+    throw new QuorateError("LOCK_LOST", `the session ${open.id} has ended: nothing was written`);
+  return { session: open.id, sessionTtlMs: open.ttlMs };
+}

@@ -1,0 +1,190 @@
+/** Lists of keys, page by page, and what a selection of keys is. */
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { decodePage, type ListPage, maxListed, openPage, type PageReader, type SpanSum } from "#machines/protocol/list";
+import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
+import { QuorateError } from "#machines/protocol/errors";
+import { compareKeys, keyAfter } from "#machines/protocol/key-order";
+import type { Clock } from "#machines/protocol/ports";
+import { firstUserKey, isEscapedKey, storedKey, userKeyOf } from "#machines/protocol/stored-key";
+import { checkKey, checkOptions, invalid, formatArgument, formatNumber } from "../../../rpc/arguments.ts";
+import { ignoredByRangeReads } from "../../../rpc/shared-options.ts";
+import { commandOf, throwFailure } from "../../../rpc/command.ts";
+import type { CallOptions, Entry, Listing, ListOptions, Selector } from "#machines/protocol/public-types";
+import type { Requests } from "../../../rpc/requests.ts";
+import { entryOf } from "../../expiry/client/expiry.ts";
+import { bufferHeadBytes } from "../../../rpc/values/values.ts";
+import { type Warn, warnOfSurplus } from "../../../rpc/warnings.ts";
+
+/** As nodes know it: stored keys that begin with `prefix`, from `start` up to, but without, `end`. Empty texts are no bounds. */
+export interface Range {
+  readonly prefix: string;
+  readonly start: string;
+  readonly end: string;
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+export function rangeOf(selector: Selector = {}): Range {
+  // An array or a promise has no fields, and would select all keys.
+  if (Object.prototype.toString.call(selector) !== "[object Object]")
+    throw invalid(`the selector must be an object, not ${formatArgument(selector)}`);
+  const {
+    key,
+    prefix = "",
+    start = "",
+    end = "",
+  } = selector as Partial<Record<"key" | "prefix" | "start" | "end", string>>;
+  const names = Object.keys(selector);
+  const isOne =
+    (names.length === 1 && (names[0] === "key" || names[0] === "prefix")) ||
+    names.every((name) => ["start", "end"].includes(name));
+  if (!isOne)
+    throw invalid(
+      `a selector is { key }, { prefix } or { start, end }, not ${formatArgument(names.join(", "))}; options are the second argument`,
+    );
+  if (("key" in selector && typeof key !== "string") || ("prefix" in selector && selector.prefix === undefined))
+    throw invalid('the key or prefix of the selector is missing; { prefix: "" } selects all keys');
+  for (const text of [key ?? prefix, start, end])
+    if (text !== "" || key !== undefined) checkKey(text === "" ? (key ?? "k") : text);
+  if (end !== "" && compareKeys(start, end) > 0)
+    throw invalid(`the range is reversed: it begins at ${formatArgument(start)} and ends at ${formatArgument(end)}`);
+  if (key !== undefined) return { prefix: storedKey(key), start: "", end: keyAfter(storedKey(key)) };
+  return { prefix: storedKey(prefix), start: storedKey(start), end: storedKey(end) };
+}
+
+/** The `start` of a request. Without one, a leader leaves out escaped keys, because clients of 0.1.0 would misread them. */
+export function startOf({ prefix, start }: Range): string {
+  return start === "" && (prefix === "" || isEscapedKey(prefix)) ? firstUserKey : start;
+}
+
+type Place = readonly [format: 1, after: string, prefix: string, start: string, end: string, reverse: boolean];
+
+function cursorOf(after: string, { prefix, start, end }: Range, reverse: boolean): string {
+  const place: Place = [1, after, prefix, start, end, reverse];
+  return Buffer.from(toJsonBytes(place)).toString("base64url");
+}
+
+/** @returns the last key that was seen. @throws QuorateError INVALID_ARGUMENT when it is none, or of another list. */
+function placeIn(cursor: string, range: Range, reverse: boolean): string {
+  const place = typeof cursor === "string" ? fromJsonBytes(Buffer.from(cursor, "base64url")) : undefined;
+  const after = Array.isArray(place) ? (place as unknown as Place)[1] : undefined;
+  if (typeof after !== "string" || cursorOf(after, range, reverse) !== cursor)
+    throw invalid(
+      "the cursor is damaged, or belongs to another selection: pass on what listing.cursor was, with the same selector and direction",
+    );
+  return after;
+}
+
+export interface PageOptions {
+  readonly after: string;
+  readonly reverse: boolean;
+  readonly limit: number;
+  readonly values: boolean;
+  readonly unless?: string;
+  readonly spans?: readonly SpanSum[];
+  readonly clears?: true;
+}
+
+export async function readPage(...asked: Parameters<typeof askForPage>): Promise<ListPage> {
+  return decodePage(await askForPage(...asked));
+}
+
+async function askForPage(
+  requests: Requests,
+  ensemble: EnsembleName,
+  range: Range,
+  options: PageOptions,
+  call: CallOptions,
+): Promise<PageReader> {
+  const value = toJsonBytes({ start: startOf(range), end: range.end, joined: true, ...options });
+  const command = commandOf(ensemble, "list", range.prefix, { value });
+  return requests.call(command, call, (response) => {
+    throwFailure(response, command);
+    const page = openPage(response.value);
+    if (page === null) throw new QuorateError("CORRUPT", "the answer is no page of a list");
+    return page;
+  });
+}
+
+/** @param purpose is sent with the request for each page. */
+export function listingOf<T>(
+  { requests, clock, warn }: { readonly requests: Requests; readonly clock: Clock; readonly warn: Warn },
+  ensemble: EnsembleName,
+  selector: Selector | undefined,
+  options: ListOptions = {},
+  purpose: Pick<PageOptions, "clears"> = {},
+): Listing<T> {
+  checkOptions(options, 1, ["limit", "reverse", "cursor", "values"], ignoredByRangeReads);
+  const range = rangeOf(selector);
+  const { limit = Infinity, reverse = false, values = true, cursor, timeoutMs, signal } = options;
+  if (limit !== Infinity && !(Number.isInteger(limit) && limit >= 0))
+    throw invalid(`limit takes a whole number, not ${formatNumber(limit)}`);
+  if (typeof reverse !== "boolean" || typeof values !== "boolean")
+    throw invalid("reverse and values take true or false");
+  const call = { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal === undefined ? {} : { signal }) };
+  const first = cursor === undefined ? "" : placeIn(cursor, range, reverse);
+  let after = first;
+
+  const read = (from: string, left: number): Promise<PageReader> =>
+    askForPage(
+      requests,
+      ensemble,
+      range,
+      { after: from, reverse, limit: Math.min(left, maxListed), values, ...purpose },
+      call,
+    );
+
+  /** @param readsAhead asks for the next page while this one is used. */
+  async function* pages(readsAhead: boolean): AsyncGenerator<PageReader, void> {
+    // Each loop over the list begins anew.
+    after = first;
+    let ahead: Promise<PageReader> | undefined;
+    for (let left = limit; left > 0;) {
+      const page = await (ahead ?? read(after, left));
+      left -= page.count;
+      ahead = readsAhead && left > 0 && page.next !== "" ? read(page.next, left) : undefined;
+      ahead?.catch(() => undefined);
+      // The request leaves at the end of this turn. Then the leader works while this page is decoded.
+      if (ahead !== undefined) await new Promise<void>((resolve) => clock.defer(resolve));
+      yield page;
+      // At the limit, the cursor stays at the last entry. The page may have gone on over deleted keys.
+      if (page.next === "" || left <= 0) return;
+      after = page.next;
+    }
+  }
+
+  return {
+    get cursor() {
+      return cursorOf(after, range, reverse);
+    },
+    async *[Symbol.asyncIterator]() {
+      for await (const page of pages(false))
+        for (const { key: stored, version, value } of decodePage(page).entries) {
+          after = stored;
+          const key = userKeyOf(stored);
+          yield value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
+        }
+    },
+    toArray: async (...surplus: unknown[]) => {
+      warnOfSurplus(warn, "toArray()", surplus, "pass options to list()");
+      const all: Entry<T>[] = [];
+      for await (const page of pages(true)) {
+        addEntries(page, all);
+        const last = all.at(-1);
+        if (last !== undefined) after = storedKey(last.key);
+      }
+      return all;
+    },
+  };
+}
+
+/** Values that are Buffers share the memory of their page. */
+function addEntries<T>({ bytes, forEach }: PageReader, entries: Entry<T>[]): void {
+  const { buffer, byteOffset } = bytes;
+  forEach((stored, version, start, length) => {
+    const key = userKeyOf(stored);
+    const head = bufferHeadBytes(bytes, start, length);
+    if (length < 0) entries.push({ key, value: undefined as T, version });
+    else if (head === 0) entries.push(entryOf(key, Buffer.from(buffer, byteOffset + start, length), version));
+    else entries.push({ key, value: Buffer.from(buffer, byteOffset + start + head, length - head) as T, version });
+  });
+}

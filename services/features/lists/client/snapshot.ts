@@ -1,0 +1,181 @@
+/**
+ * All entries of an ensemble at one moment, while others write.
+ *
+ * The pages of a list show different moments. So the leader also tells of each change, from before the first page on. Behind the last page it
+ * is asked how many changes there were. The pages with exactly these changes are what there was when it answered.
+ */
+import { QuorateError } from "#machines/protocol/errors";
+import { expiryIn } from "#machines/protocol/expiry";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { type ListedEntry, maxListed } from "#machines/protocol/list";
+import { countersStart, fromJsonBytes, isLockKey, nameOfLock, toJsonBytes } from "#machines/protocol/lock";
+import type { Clock, Random } from "#machines/protocol/ports";
+import { userKeyOf } from "#machines/protocol/stored-key";
+import type { Change } from "#machines/protocol/watch";
+import { drawId } from "../../../runtime/draw-id.ts";
+import { compareKeys } from "#machines/protocol/key-order";
+import { isRetryable } from "../../../rpc/call-errors.ts";
+import { commandOf, throwFailure } from "../../../rpc/command.ts";
+import { entryOf } from "../../expiry/client/expiry.ts";
+import { readPage } from "./list.ts";
+import type { CallOptions, Snapshot } from "#machines/protocol/public-types";
+import type { Requests } from "../../../rpc/requests.ts";
+import type { OpenWatches } from "../../watches/client/open-watches.ts";
+
+export interface SnapshotPorts {
+  readonly requests: Requests;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly watches: OpenWatches;
+}
+
+/** How far a leader has told a watch of changes. */
+interface WatchProgress {
+  readonly epoch: number;
+  readonly count: number;
+}
+
+/** A change may arrive so much later than its count. After that it is lost. */
+const underWayMs = 2000;
+/** The leader forgets a watch that is silent for much longer. */
+const renewMs = 2000;
+/** For one question, so that a lost one is soon asked again. */
+const questionMs = 5000;
+const everything = { prefix: "", start: countersStart, end: "" };
+
+/**
+ * Begins anew when the leader changes, or a message is lost.
+ * @throws QuorateError what ended the last attempt before the time was up.
+ */
+export async function snapshotOf<T>(
+  ensemble: EnsembleName,
+  ports: SnapshotPorts,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<Snapshot<T>> {
+  const untilMs = ports.clock.now() + timeoutMs;
+  let failure = new QuorateError("UNAVAILABLE", `ensemble ${ensemble}: its leader changes all the time; ask again`);
+  while (ports.clock.now() < untilMs) {
+    const call = { timeoutMs: Math.min(questionMs, timeoutMs), ...(signal && { signal }) };
+    const taken = await new Attempt(ensemble, ports, call).take().catch((error: unknown) => {
+      if (!isRetryable(error)) throw error;
+      failure = error as QuorateError;
+      return null;
+    });
+    if (taken === null) continue;
+    const { epoch, entries } = taken;
+    const counters = entries.filter(({ key }) => isLockKey(key));
+    return {
+      epoch,
+      counters: Object.fromEntries(counters.map(({ key, value }) => [nameOfLock(key), countIn(value)])),
+      // Entries of a session end with it: they are no data to keep.
+      entries: entries
+        .slice(counters.length)
+        .filter(({ value }) => (expiryIn(value)?.session ?? "") === "")
+        .map(({ key, version, value }) => entryOf<T>(userKeyOf(key), value ?? nothing, version)),
+    };
+  }
+  throw failure;
+}
+
+const nothing = new Uint8Array();
+
+function countIn(value: Uint8Array | null): number {
+  return (fromJsonBytes(value) as { readonly count: number }).count;
+}
+
+class Attempt {
+  readonly id: string;
+  readonly #ensemble: EnsembleName;
+  readonly #ports: SnapshotPorts;
+  readonly #call: CallOptions;
+  /** By their count: a message can come twice. */
+  readonly #changes = new Map<number, Change>();
+  #error: Error | null = null;
+  #wake: () => void = () => undefined;
+
+  constructor(ensemble: EnsembleName, ports: SnapshotPorts, call: CallOptions) {
+    this.id = drawId(ports.random, 16);
+    this.#ensemble = ensemble;
+    this.#ports = ports;
+    this.#call = call;
+  }
+
+  receive(change: Change): void {
+    this.#changes.set(change.count, change);
+    this.#wake();
+  }
+
+  fail(error: Error): void {
+    this.#error = error;
+    this.#wake();
+  }
+
+  /** @returns null when it has to begin anew. */
+  async take(): Promise<{ readonly epoch: number; readonly entries: readonly ListedEntry[] } | null> {
+    const { watches } = this.#ports;
+    watches.add(this);
+    try {
+      const first = await this.#renew(false);
+      const entries = await this.#readPages();
+      const last = await this.#renew(false);
+      if (last.epoch !== first.epoch || !(await this.#hasHeard(first, last))) return null;
+      for (let count = first.count + 1; count <= last.count; count += 1) {
+        const { key, version, value, isDeleted } = this.#changes.get(count) as Change;
+        if (isDeleted) entries.delete(key);
+        else entries.set(key, { key, version, value });
+      }
+      return { epoch: last.epoch, entries: [...entries.values()].sort((a, b) => compareKeys(a.key, b.key)) };
+    } finally {
+      watches.delete(this);
+      // The leader forgets it by itself, too.
+      void this.#renew(true).catch(() => undefined);
+    }
+  }
+
+  async #readPages(): Promise<Map<string, ListedEntry>> {
+    const { requests, clock } = this.#ports;
+    const entries = new Map<string, ListedEntry>();
+    let renewedAtMs = clock.now();
+    for (let after = ""; ;) {
+      const asked = { after, reverse: false, limit: maxListed, values: true };
+      const page = await readPage(requests, this.#ensemble, everything, asked, this.#call);
+      for (const entry of page.entries) entries.set(entry.key, entry);
+      if (page.next === "") return entries;
+      after = page.next;
+      if (clock.now() - renewedAtMs < renewMs) continue;
+      await this.#renew(false);
+      renewedAtMs = clock.now();
+    }
+  }
+
+  /** Whether every change between the two has come. */
+  async #hasHeard(first: WatchProgress, last: WatchProgress): Promise<boolean> {
+    const { clock } = this.#ports;
+    const isWhole = (): boolean => {
+      for (let count = first.count + 1; count <= last.count; count += 1)
+        if (this.#changes.get(count)?.epoch !== last.epoch) return false;
+      return true;
+    };
+    let isLate = false;
+    const timer = clock.setTimer(() => {
+      isLate = true;
+      this.#wake();
+    }, underWayMs);
+    while (!isWhole() && !isLate && this.#error === null) await new Promise<void>((resolve) => (this.#wake = resolve));
+    clock.clearTimer(timer);
+    if (this.#error !== null) throw this.#error;
+    return isWhole();
+  }
+
+  #renew(isOver: boolean): Promise<WatchProgress> {
+    const { prefix, start, end } = everything;
+    const value = toJsonBytes({ id: this.id, start, end, values: true, isOver });
+    const command = commandOf(this.#ensemble, "watch", prefix, { value });
+    return this.#ports.requests.call(command, this.#call, (response) => {
+      throwFailure(response, command);
+      const { count } = fromJsonBytes(response.value) as { readonly count: number };
+      return { epoch: response.epoch, count };
+    });
+  }
+}

@@ -1,0 +1,247 @@
+/**
+ * Reads the keys of a peer in their order, and proves that none is missing. See docs/decisions/0024-lists.md.
+ *
+ * The store has the keys in order, but can lose one. The hash tree notices that, but has another order. So each member keeps a checksum for each
+ * range of keys. It builds them from its tree after a start, and each write keeps them up to date.
+ */
+import type { Ballot } from "#machines/protocol/ballot";
+import { afterAllKeys, compareKeys, keyAfter } from "#machines/protocol/key-order";
+import { keysAtOnce, type SpanSum } from "#machines/protocol/list";
+import type { LeafEntry } from "#machines/protocol/object";
+import type { Clock, LeafResult, ScannedKey } from "#machines/protocol/ports";
+import { Pacer } from "../../runtime/pacer.ts";
+import { isTombstoneHash } from "../../storage/content-hash.ts";
+import { DirtyRanges } from "./dirty-ranges.ts";
+import { KeyRanges } from "./key-ranges.ts";
+import { KeySlice } from "./key-slice.ts";
+import { type KeySource, type OnDamage, readLeaves, scannedKeyOf } from "./key-source.ts";
+import { RangeBuilder } from "./range-builder.ts";
+import { scanRanges, settledRanges, type SliceRequest } from "./range-scan.ts";
+
+export interface KeyIndexPorts extends KeySource {
+  /** Runs the work that nobody waits for. All peers of a node share it. */
+  readonly background: Pacer<() => void>;
+  /** The tree has a key with this ballot. */
+  found(ballot: Ballot): void;
+}
+
+/** Runs 100 steps a second. A step takes one to ten milliseconds. */
+export function backgroundWork(clock: Clock): Pacer<() => void> {
+  return new Pacer(clock, { perMs: 0.1, atOnce: 1, saved: 1 }, (step) => step());
+}
+
+const keysInBackground = 64;
+const scanInBackground = {
+  ...{ reverse: false, limit: Infinity, maxBytes: 2 ** 20 },
+  ...{ unsettled: () => [], settledEpoch: () => Infinity },
+};
+
+export class KeyIndex {
+  readonly #ports: KeyIndexPorts;
+  /** Null until the build has ended. */
+  #ranges: KeyRanges | null = null;
+  #builder: RangeBuilder | null = null;
+  #grown = new DirtyRanges();
+  readonly #waiting: { readonly ready: () => void; readonly onDamage: OnDamage }[] = [];
+  readonly #slices = new Set<KeySlice>();
+  /** Reads run one at a time, because each one cuts ranges anew. The first one is running. */
+  readonly #reads: (() => void)[] = [];
+  #builtRevision = 0;
+  #isScanning = false;
+  #isClosed = false;
+  /** Grows with each change. */
+  revision = 0;
+
+  constructor(ports: KeyIndexPorts) {
+    this.#ports = ports;
+  }
+
+  /** Forgets all sums, and builds them from the tree in the background. */
+  rebuild(isEmpty = false): void {
+    this.#forget();
+    if (isEmpty) this.#complete(new KeyRanges([]));
+    else this.#builder = new RangeBuilder();
+    this.#goOn();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#ports.background.delete(this.#step);
+  }
+
+  /** Call it for each write. @param before what the tree had. @param after null for a removal. */
+  change(key: string, before: LeafResult, after: LeafEntry | null): void {
+    if (before.kind === "damaged") return this.rebuild();
+    for (const slice of this.#slices) slice.noteWrite(key, after && scannedKeyOf(after));
+    const ranges = this.#ranges ?? this.#builder?.rangesWith(key) ?? null;
+    if (ranges === null) return undefined;
+    const index = ranges.indexOf(key);
+    const range = ranges.at(index);
+    if (before.kind === "found") range.add(key, before.entry.ballot, isTombstoneHash(before.entry.hash), -1);
+    if (after !== null) range.add(key, after.ballot, isTombstoneHash(after.hash));
+    range.block?.noteWrite(key);
+    this.revision += 1;
+    range.revision = this.revision;
+    // A read that is running relies on the positions of the ranges.
+    if (range.count === 0 && this.#reads.length === 0) ranges.drop(index);
+    if (before.kind === "absent" && after !== null) {
+      const wasIdle = this.#grown.isEmpty;
+      this.#grown.add(ranges, range, key);
+      if (wasIdle && !this.#grown.isEmpty) this.#ports.clock.defer(() => this.#goOn());
+    }
+    return undefined;
+  }
+
+  /** False if no key from `start` up to `end` has changed since that revision. */
+  mayHaveChanged(start: string, end: string, revision: number): boolean {
+    if (this.#ranges === null || revision < this.#builtRevision) return true;
+    return this.#ranges.revisionOf(...this.#ranges.span(start, end)) > revision;
+  }
+
+  /** For each span, whether its keys with a value have this sum. False can also mean that the index cannot say. */
+  matches(spans: readonly SpanSum[]): boolean[] {
+    return this.#ranges?.matches(spans) ?? spans.map(() => false);
+  }
+
+  /** Calls `ready` when the index has seen each key of the tree. Until then, it builds at full speed. */
+  whenReady(ready: () => void, onDamage: OnDamage): void {
+    if (this.#ranges !== null) return ready();
+    this.#waiting.push({ ready, onDamage });
+    return this.#builder === null ? this.rebuild() : this.#goOn();
+  }
+
+  /** Reads the first keys of a selection, in whole ranges. The slice stays up to date until `release`. */
+  read(request: SliceRequest, use: (slice: KeySlice) => void, onDamage: OnDamage): void {
+    const next = (): void => {
+      this.#reads.shift();
+      const [waiting] = this.#reads;
+      if (waiting !== undefined) this.#ports.clock.defer(waiting);
+    };
+    const done = (slice: KeySlice): void => {
+      if (slice.isStale) {
+        this.release(slice);
+        return run();
+      }
+      next();
+      return use(slice);
+    };
+    const failed: OnDamage = (error) => {
+      next();
+      onDamage(error);
+    };
+    const scan = (): void => {
+      const slice = this.#open("", afterAllKeys);
+      const damaged: OnDamage = (error) => {
+        this.release(slice);
+        if (!slice.isStale) this.#abandon(error);
+        failed(error);
+      };
+      scanRanges(this.#ports, this.#ranges as KeyRanges, request, slice, () => done(slice), damaged);
+    };
+    const run = (): void => {
+      const { start, end } = request;
+      // The tree finds a single key by itself.
+      const leaf = end === keyAfter(start) ? this.#ports.leaf(start) : null;
+      if (leaf === null || leaf.kind === "damaged") return this.whenReady(scan, failed);
+      return done(this.#open(start, end).fill(leaf.kind === "found" ? [scannedKeyOf(leaf.entry)] : []));
+    };
+    if (this.#reads.push(run) === 1) run();
+  }
+
+  release(slice: KeySlice): void {
+    this.#slices.delete(slice);
+  }
+
+  /**
+   * The blocks of the first ranges of a selection, as they are now.
+   * @returns also the first key behind them. Null if the selection does not begin with a settled range that has a block.
+   */
+  readBlocks(request: SliceRequest): { readonly blocks: Uint8Array[]; readonly end: string } | null {
+    const ranges = this.#ranges;
+    let index = ranges?.indexOf(request.start) ?? 0;
+    if (ranges?.at(index).start !== request.start || request.reverse) return null;
+    const blocks: Uint8Array[] = [];
+    const isSettled = settledRanges(ranges, request);
+    for (let { limit, maxBytes } = request; index < ranges.length - 1; index += 1) {
+      const range = ranges.at(index);
+      limit -= range.live.count;
+      if (limit < 0 || compareKeys(ranges.endOf(index), request.end) > 0 || !isSettled(index)) break;
+      if (range.live.count === 0) continue;
+      const block = range.block?.read(this.#ports) ?? null;
+      maxBytes -= block?.length ?? 0;
+      if (block === null || maxBytes < 0) break;
+      blocks.push(block);
+    }
+    return blocks.length === 0 ? null : { blocks, end: ranges.at(index).start };
+  }
+
+  // ----------------------------------------------------------------------------------------------------------- inside
+
+  #open(start: string, end: string): KeySlice {
+    const slice = new KeySlice(start, end);
+    this.#slices.add(slice);
+    return slice;
+  }
+
+  #goOn(): void {
+    if (this.#isClosed) return;
+    if (this.#waiting.length > 0) this.#step();
+    else if (this.#builder !== null || !this.#grown.isEmpty) this.#ports.background.add(this.#step);
+  }
+
+  readonly #step = (): void => {
+    if (this.#builder !== null) return this.#buildOn(this.#builder);
+    if (this.#ranges === null || this.#isScanning) return undefined;
+    const bounds = this.#grown.take(this.#ranges, this.revision);
+    if (bounds === null) return this.#ports.clock.defer(() => this.#goOn());
+    this.#isScanning = true;
+    const end = (): void => {
+      this.#isScanning = false;
+      this.#goOn();
+    };
+    const scanned = (slice: KeySlice): void => {
+      this.release(slice);
+      end();
+    };
+    return this.read({ ...bounds, ...scanInBackground }, scanned, end);
+  };
+
+  #buildOn(builder: RangeBuilder): void {
+    if (builder.isReading) return;
+    builder.isReading = true;
+    const slice = this.#open("", afterAllKeys);
+    const take = (keys: ScannedKey[], last: string | null): void => {
+      this.release(slice);
+      if (this.#builder !== builder) return;
+      builder.isReading = false;
+      for (const { ballot } of keys) this.#ports.found(ballot);
+      const ranges = builder.take(slice.fill(keys).keys(), last);
+      if (ranges !== null) this.#complete(ranges);
+      this.#goOn();
+    };
+    const limit = this.#waiting.length > 0 ? keysAtOnce : keysInBackground;
+    readLeaves(this.#ports, { after: builder.after, limit }, take, (error) => {
+      this.release(slice);
+      if (this.#builder === builder) this.#abandon(error);
+    });
+  }
+
+  #complete(ranges: KeyRanges): void {
+    [this.#ranges, this.#builder] = [ranges, null];
+    // Writes during the build have not all left a revision.
+    this.revision += 1;
+    this.#builtRevision = this.revision;
+    for (const { ready, onDamage } of this.#waiting.splice(0)) this.whenReady(ready, onDamage);
+  }
+
+  #forget(): void {
+    [this.#ranges, this.#builder, this.#grown] = [null, null, new DirtyRanges()];
+    for (const slice of this.#slices) slice.isStale = true;
+  }
+
+  /** The tree is damaged. A repair builds the index again. So does the next reader, which then reports the damage. */
+  #abandon(error: unknown): void {
+    this.#forget();
+    for (const { onDamage } of this.#waiting.splice(0)) onDamage(error);
+  }
+}

@@ -1,0 +1,149 @@
+/** All possible keys, cut into ranges in their order. A range has the checksums of its stored keys, and not the keys themselves. */
+import type { Ballot } from "#machines/protocol/ballot";
+import { afterAllKeys, compareKeys, keyAfter } from "#machines/protocol/key-order";
+import type { SpanSum } from "#machines/protocol/list";
+import type { ScannedKey } from "#machines/protocol/ports";
+import type { Block } from "./blocks.ts";
+import { isBoundary, KeySum, keysPerRange } from "./key-sum.ts";
+
+/** A range without a boundary key is cut after so many keys. */
+const maxKeys = 8 * keysPerRange;
+
+export class KeyRange {
+  /** It has the keys from this one up to the start of the next range. */
+  start: string;
+  /** Of keys that have a value, and of tombstones. */
+  readonly live = new KeySum();
+  readonly deleted = new KeySum();
+  /** None of its ballots has a lower one. */
+  oldestEpoch = Infinity;
+  /** The revision of its last change. */
+  revision: number;
+  /** New keys since its last scan. */
+  added = 0;
+  block: Block | null = null;
+
+  constructor(start: string, revision: number) {
+    this.start = start;
+    this.revision = revision;
+  }
+
+  get count(): number {
+    return this.live.count + this.deleted.count;
+  }
+
+  add(key: string, ballot: Ballot, isDeleted: boolean, sign: 1 | -1 = 1): void {
+    (isDeleted ? this.deleted : this.live).add(key, ballot, sign);
+    if (ballot.epoch < this.oldestEpoch) this.oldestEpoch = ballot.epoch;
+  }
+}
+
+export class KeyRanges {
+  readonly #all: KeyRange[];
+
+  /** @param boundaries the last keys of the first ranges, in any order. */
+  constructor(boundaries: readonly string[]) {
+    this.#all = ["", ...boundaries.toSorted(compareKeys).map(keyAfter)].map((start) => new KeyRange(start, 0));
+  }
+
+  get length(): number {
+    return this.#all.length;
+  }
+
+  at(index: number): KeyRange {
+    return this.#all[index] as KeyRange;
+  }
+
+  /** The first key behind that range. */
+  endOf(index: number): string {
+    return this.#all[index + 1]?.start ?? afterAllKeys;
+  }
+
+  /** Of these two ranges and all between them. */
+  boundsOf(a: number, b: number): { readonly start: string; readonly end: string } {
+    return { start: this.at(Math.min(a, b)).start, end: this.endOf(Math.max(a, b)) };
+  }
+
+  indexOf(key: string): number {
+    let low = 0;
+    for (let high = this.#all.length - 1; low < high;) {
+      const middle = (low + high + 1) >> 1;
+      if (compareKeys(this.at(middle).start, key) <= 0) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  /** The ranges that can have keys from `start` up to, but without, `end`. */
+  span(start: string, end: string): [first: number, last: number] {
+    const [first, last] = [this.indexOf(start), this.indexOf(end)];
+    return [first, Math.max(first, this.at(last).start === end ? last - 1 : last)];
+  }
+
+  /** The revision of the last change in these ranges. */
+  revisionOf(first: number, last: number): number {
+    let revision = 0;
+    for (let index = first; index <= last; index += 1) revision = Math.max(revision, this.at(index).revision);
+    return revision;
+  }
+
+  /** Gives the keys of an empty range to the next one. */
+  drop(index: number): void {
+    const next = this.#all[index + 1];
+    if (next === undefined) return;
+    next.revision = this.revisionOf(index, index + 1);
+    next.start = this.at(index).start;
+    next.block = null;
+    this.#all.splice(index, 1);
+  }
+
+  /**
+   * Cuts these ranges anew, if they have exactly these keys.
+   * @param keys in their order.
+   * @param isFromTree the keys are certain, and replace the sums.
+   * @returns false if the sums differ, and nothing was changed.
+   */
+  recut(first: number, last: number, keys: readonly ScannedKey[], isFromTree = false): boolean {
+    const [revision, end] = [this.revisionOf(first, last), this.endOf(last)];
+    let range = new KeyRange(this.at(first).start, revision);
+    const cut = [range];
+    for (const { key, ballot, isDeleted } of keys) {
+      range.add(key, ballot, isDeleted);
+      if ((isBoundary(key) || range.count === maxKeys) && keyAfter(key) !== end)
+        cut.push((range = new KeyRange(keyAfter(key), revision)));
+    }
+    const old = this.#all.slice(first, last + 1);
+    const isSame = (kind: "live" | "deleted"): boolean => sumOf(old, kind).equals(sumOf(cut, kind));
+    const isConfirmed = isSame("live") && isSame("deleted");
+    if (!isFromTree && !isConfirmed) return false;
+    // A block is good for one start and one end only: it may have noted a write of any key between them.
+    const boundsAt = (ranges: readonly KeyRange[], at: number): string =>
+      JSON.stringify([ranges[at]?.start, ranges[at + 1]?.start ?? end]);
+    const blocks = new Map(isConfirmed ? old.map(({ block }, at) => [boundsAt(old, at), block]) : []);
+    for (const [at, one] of cut.entries()) one.block = blocks.get(boundsAt(cut, at)) ?? null;
+    this.#all.splice(first, old.length, ...cut);
+    return true;
+  }
+
+  /** For each span, whether it has the same sum here. Neighbours that share a range are compared together. */
+  matches(spans: readonly SpanSum[]): boolean[] {
+    const results = spans.map(() => false);
+    let open: { readonly at: number; readonly first: number; readonly sum: KeySum } | null = null;
+    for (const [at, [after, last, count, low, high]] of spans.entries()) {
+      if (open === null || spans[at - 1]?.[1] !== after) {
+        const first = this.indexOf(keyAfter(after));
+        open = this.at(first).start === keyAfter(after) ? { at, first, sum: new KeySum() } : null;
+      }
+      open?.sum.include({ count, low, high });
+      const index = this.indexOf(last);
+      if (open === null || this.endOf(index) !== keyAfter(last)) continue;
+      results.fill(sumOf(this.#all.slice(open.first, index + 1), "live").equals(open.sum), open.at, at + 1);
+      open = null;
+    }
+    return results;
+  }
+}
+
+function sumOf(ranges: readonly KeyRange[], kind: "live" | "deleted"): KeySum {
+  return ranges.reduce((sum, range) => sum.include(range[kind]), new KeySum());
+}

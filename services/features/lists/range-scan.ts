@@ -1,0 +1,133 @@
+/** Reads whole ranges from the store, and checks them against their sums. On the way it cuts them anew, and makes their blocks. */
+import { compareKeys, isBetween } from "#machines/protocol/key-order";
+import { keysAtOnce, maxListed } from "#machines/protocol/list";
+import { firstUserKey } from "#machines/protocol/stored-key";
+import type { KeyScan, ScannedKey } from "#machines/protocol/ports";
+import { Block } from "./blocks.ts";
+import type { KeyRanges } from "./key-ranges.ts";
+import { byKey, type KeySlice } from "./key-slice.ts";
+import { type KeySource, type OnDamage, readLeaves, scannedKeyOf } from "./key-source.ts";
+
+export interface SliceRequest extends KeyScan {
+  /** Keys with a value that the reader wants, and the bytes of their values. */
+  readonly limit: number;
+  readonly maxBytes: number;
+  /** The reader may not answer from these keys, nor from a ballot below this epoch. */
+  unsettled(): readonly string[];
+  settledEpoch(): number;
+}
+
+/** A value that a scan does not read lies in the value log. It has at least so many bytes. */
+const unreadBytes = 8192;
+/** A slice of tombstones ends after so many keys. */
+const maxScanned = 4 * maxListed;
+
+/** Gives the slice its bounds and its keys. No other scan may run meanwhile. */
+export function scanRanges(
+  source: KeySource,
+  ranges: KeyRanges,
+  request: SliceRequest,
+  slice: KeySlice,
+  done: () => void,
+  onDamage: OnDamage,
+): void {
+  const { reverse, maxBytes } = request;
+  const { near, from, to } = chooseRanges(ranges, request);
+  // The slice also gets the writes to the ranges that are skipped.
+  slice.narrow(ranges.boundsOf(near, to));
+  const found: ScannedKey[] = [];
+  let bytes = 0;
+  let reached = to;
+  let bounds = ranges.boundsOf(from, to);
+  const visit = (one: ScannedKey): boolean => {
+    if (bytes > maxBytes) {
+      // That is enough for a page. The rest of this range is read for its sum only.
+      if (!isBetween(one.key, bounds.start, bounds.end)) return false;
+      found.push({ key: one.key, ballot: one.ballot, isDeleted: one.isDeleted });
+      return true;
+    }
+    found.push(one);
+    bytes += one.object === undefined ? unreadBytes : (one.object.value?.length ?? 0);
+    if (bytes <= maxBytes) return true;
+    reached = Math.min(Math.max(ranges.indexOf(one.key), Math.min(from, to)), Math.max(from, to));
+    bounds = ranges.boundsOf(from, reached);
+    return true;
+  };
+  const isInside = ({ key }: ScannedKey): boolean => isBetween(key, bounds.start, bounds.end);
+  const accept = (read: readonly ScannedKey[], isFromTree = false): boolean => {
+    if (slice.isStale) return true;
+    slice.fill(read);
+    const keys = near === from ? slice.keys() : slice.keys().filter(isInside);
+    const isComplete = ranges.recut(Math.min(from, reached), Math.max(from, reached), keys, isFromTree);
+    if (isComplete) makeBlocks(source, ranges, keys);
+    return isComplete;
+  };
+  const check = (): void => {
+    slice.narrow(ranges.boundsOf(near, reached));
+    if (accept(reverse ? found.toReversed() : found)) return done();
+    // The tree corrects records that are damaged, old or left over. Only a lost record needs the whole tree.
+    if (accept(found.flatMap(({ key }) => inTree(source, key)).sort(byKey))) return done();
+    const all: ScannedKey[] = [];
+    const take = (keys: readonly ScannedKey[], after: string | null): void => {
+      all.push(...keys.filter(isInside));
+      if (after !== null) return readLeaves(source, { after, limit: keysAtOnce }, take, onDamage);
+      const scannedKeys = new Set(found.map(({ key }) => key));
+      const missing = all.flatMap(({ key }) => (scannedKeys.has(key) ? [] : key)).slice(0, keysAtOnce);
+      slice.lost = missing.filter((key) => source.read(key).kind === "damaged");
+      accept(all.sort(byKey), true);
+      return done();
+    };
+    return readLeaves(source, { after: null, limit: keysAtOnce }, take, onDamage);
+  };
+  // If the scan fails, the sums show that keys are missing.
+  const scanned = (): void => source.clock.defer(check);
+  source.scan({ ...bounds, reverse }, visit).then(scanned, scanned);
+}
+
+function inTree(source: KeySource, key: string): ScannedKey[] {
+  const leaf = source.leaf(key);
+  return leaf.kind === "found" ? [scannedKeyOf(leaf.entry)] : [];
+}
+
+/** Gives a block to each range of users' keys that lacks one. @param keys all keys of some neighbouring ranges. */
+function makeBlocks(source: KeySource, ranges: KeyRanges, keys: readonly ScannedKey[]): void {
+  for (let at = 0; at < keys.length;) {
+    const range = ranges.at(ranges.indexOf((keys[at] as ScannedKey).key));
+    const own = keys.slice(at, (at += range.count));
+    if (range.block?.isLost !== false && range.start >= firstUserKey) range.block = Block.of(own, source);
+  }
+}
+
+/** Says in this turn whether the reader may answer from all keys of a range. */
+export function settledRanges(ranges: KeyRanges, request: SliceRequest): (index: number) => boolean {
+  const epoch = request.settledEpoch();
+  let unsettled: Set<number> | undefined;
+  return (index) => {
+    unsettled ??= new Set(request.unsettled().map((key) => ranges.indexOf(key)));
+    return ranges.at(index).oldestEpoch >= epoch && !unsettled.has(index);
+  };
+}
+
+/** In the direction of the request: the first range of the selection, the first one that is read, and the last one. */
+function chooseRanges(ranges: KeyRanges, request: SliceRequest): { near: number; from: number; to: number } {
+  const { start, end, reverse, limit } = request;
+  const [first, last] = ranges.span(start, end);
+  const [near, far, step] = reverse ? [last, first, -1] : [first, last, 1];
+  const isSettled = settledRanges(ranges, request);
+  const isUseless = (at: number): boolean => ranges.at(at).live.count === 0 && isSettled(at);
+  let from = near;
+  while (from !== far && isUseless(from)) from += step;
+  // If the selection begins inside the first range, it may have none of its keys.
+  const isWhole = reverse ? compareKeys(ranges.endOf(from), end) <= 0 : compareKeys(start, ranges.at(from).start) <= 0;
+  const uncertain = isWhole ? 0 : ranges.at(from).live.count;
+  let [to, live, all, useless] = [from, ranges.at(from).live.count, ranges.at(from).count, 0];
+  while (to !== far && all < maxScanned) {
+    const next = ranges.at(to + step);
+    if (live - uncertain >= Math.min(limit, keysAtOnce) && live + next.live.count > limit) break;
+    // The next page skips a long run of tombstones.
+    useless = isUseless(to + step) ? useless + next.count : 0;
+    if (useless > keysAtOnce) break;
+    [to, live, all] = [to + step, live + next.live.count, all + next.count];
+  }
+  return { near, from, to };
+}

@@ -1,0 +1,222 @@
+/** The calls of an ensemble about locks. What they need is loaded with the first of them: most clients use none. */
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { type LockGranted, lockPermits, otherPermits } from "#machines/protocol/lock";
+import { checkKey, checkOptions, invalid, formatNumber } from "../../../rpc/arguments.ts";
+import { ignoredByRangeReads } from "../../../rpc/shared-options.ts";
+import { isRetryable } from "../../../rpc/call-errors.ts";
+import { inEitherOrder } from "../../../rpc/either-order.ts";
+import type {
+  CallOptions,
+  Counter,
+  Election,
+  EnsembleClient,
+  Leader,
+  Lock,
+  LockOptions,
+  Semaphore,
+  Term,
+} from "#machines/protocol/public-types";
+import { type Warn, warnOfSurplus } from "../../../rpc/warnings.ts";
+import { CallOrder } from "./call-order.ts";
+import type { ClientLocks } from "./locks.ts";
+import type { SessionPorts } from "./session.ts";
+
+/** Pause between two looks at who leads. */
+const observeMs = 250;
+/** Besides `timeoutMs` and `signal`. */
+const lockOptions = ["mode", "ifAvailable", "session"];
+const longestMs = 2 ** 31 - 1;
+
+export type LockCalls = Pick<EnsembleClient, "session" | "lock" | "acquire" | "election" | "semaphore" | "counter">;
+
+type CampaignOptions = LockOptions & { readonly value?: unknown };
+type Work<R> = (lock: Lock | undefined) => Promise<R>;
+
+let loaded: Promise<typeof import("./locks.ts")> | undefined;
+
+/** Once in a process. The simulator calls it before its time begins. */
+export function loadLocks(): Promise<typeof import("./locks.ts")> {
+  loaded ??= import("./locks.ts");
+  return loaded;
+}
+
+/** The locks of a client. */
+export class LockAccess {
+  readonly #ports: SessionPorts;
+  #made: Promise<ClientLocks> | undefined;
+
+  constructor(ports: SessionPorts) {
+    this.#ports = ports;
+  }
+
+  /** Made by the first call. */
+  get(): Promise<ClientLocks> {
+    this.#made ??= loadLocks().then(({ ClientLocks: Made }) => new Made(this.#ports));
+    return this.#made;
+  }
+
+  receive(grant: LockGranted): void {
+    void this.#made?.then(({ sessions }) => sessions.receive(grant));
+  }
+
+  /** While the client can still tell leaders that its sessions have ended. */
+  async close(): Promise<void> {
+    await (await this.#made)?.sessions.close();
+  }
+}
+
+export function lockCalls(ensemble: EnsembleName, locks: LockAccess, warn: Warn): LockCalls {
+  const acquire = async (name: string, options: LockOptions = {}, surplus?: unknown): Promise<Lock | undefined> => {
+    refuseWork("acquire", [options, surplus], "use lock(name, options, work)");
+    checkKey(name);
+    checkOptions(options, longestMs, lockOptions);
+    const { sizeOf } = await loadLocks();
+    return (await locks.get()).acquire(ensemble, "lock", name, sizeOf(options), options);
+  };
+  const lock = async <R>(name: string, ...rest: unknown[]): Promise<R> => {
+    const [work, options] = inEitherOrder<Work<R>, LockOptions>(
+      rest,
+      "lock takes a function that works while the lock is held",
+    );
+    warnOfSurplus(warn, "lock", rest.slice(2), "it takes one object of options");
+    const { whileHeld } = await loadLocks();
+    return whileHeld(name, acquire(name, options ?? {}), work);
+  };
+  return {
+    session: async (options) => (await locks.get()).session(ensemble, options),
+    lock: lock as LockCalls["lock"],
+    acquire: acquire as LockCalls["acquire"],
+    election: (name, ...surplus: unknown[]) => {
+      warnOfSurplus(warn, "election(name)", surplus, "pass them to campaign() or run()");
+      return electionOf(ensemble, name, locks, warn);
+    },
+    semaphore: (name, permits, ...surplus: unknown[]) => {
+      warnOfSurplus(warn, "semaphore(name, permits)", surplus, "pass options to its acquire()");
+      return semaphoreOf(ensemble, name, permits, locks, warn);
+    },
+    counter: (name, ...surplus: unknown[]) => {
+      warnOfSurplus(warn, "counter(name)", surplus, "pass options to its add() or get()");
+      return counterOf(ensemble, name, locks);
+    },
+  };
+}
+
+/** The function would never run, and the lock would never be released. @throws QuorateError INVALID_ARGUMENT */
+function refuseWork(call: string, given: readonly unknown[], advice: string): void {
+  if (given.some((argument) => typeof argument === "function")) throw invalid(`${call} runs no function: ${advice}`);
+}
+
+function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess, warn: Warn): Election {
+  checkKey(name);
+  const campaign = async (options: CampaignOptions = {}, surplus?: unknown): Promise<Term | undefined> => {
+    refuseWork("campaign", [options, surplus], "use run(work, options)");
+    checkOptions(options, longestMs, [...lockOptions, "value"]);
+    if (options.mode === "shared") warn("an election ignores the option mode: it has one leader at a time");
+    const [client, { sizeOf }] = await Promise.all([locks.get(), loadLocks()]);
+    const { value, ...rest } = options;
+    return client.acquire(ensemble, "election", name, sizeOf({}), rest, value);
+  };
+  const leader: Election["leader"] = async (options) => {
+    const [client, { leaderOf }] = await Promise.all([locks.get(), loadLocks()]);
+    return leaderOf((await client.holders(ensemble, "election", name, options)).holders[0] ?? null);
+  };
+  return {
+    campaign: campaign as Election["campaign"],
+    leader,
+    run: async (...given: unknown[]) => {
+      const [work, options = {}] = inEitherOrder<(term: Term) => Promise<void>, CampaignOptions>(
+        given,
+        "run takes a function that works while this candidate leads",
+      );
+      warnOfSurplus(warn, "run", given.slice(2), "it takes one object of options");
+      checkOptions(options, longestMs, [...lockOptions, "value"]);
+      return (await locks.get()).run({ name, options, work, campaign: () => campaign(options) });
+    },
+    observe: (options = {}) => observe(ensemble, name, locks, options),
+  };
+}
+
+/** Each answer is newer than the one before it, since reads are linearizable. It also tells of the changes in between. */
+async function* observe(
+  ensemble: EnsembleName,
+  name: string,
+  locks: LockAccess,
+  options: CallOptions,
+): AsyncGenerator<Leader | undefined, void> {
+  checkOptions(options, longestMs, [], ignoredByRangeReads);
+  const [client, { leaderOf }] = await Promise.all([locks.get(), loadLocks()]);
+  let [last, cursor] = ["", ""];
+  while (options.signal?.aborted !== true) {
+    const seen = await client.holders(ensemble, "election", name, options, cursor).catch((error: unknown) => {
+      // A caller's timeout limits the wait for the first answer. Afterwards the observer outlasts failures.
+      const isPatient = options.timeoutMs === undefined || last !== "";
+      if (options.signal?.aborted === true || (isPatient && isRetryable(error))) return null;
+      throw error;
+    });
+    cursor = seen?.cursor ?? cursor;
+    for (const holder of seen === null ? [] : [...(seen.missed ?? []), seen.holders[0] ?? null]) {
+      const text = JSON.stringify(holder);
+      if (text !== last) yield leaderOf(holder);
+      last = text;
+    }
+    await client.pause(observeMs, options.signal);
+  }
+}
+
+function checkPermits(permits: number): number {
+  if (Number.isInteger(permits) && permits >= 1 && permits < lockPermits) return permits;
+  throw invalid(`permits takes a whole number from 1 to ${lockPermits - 1}, not ${formatNumber(permits)}`);
+}
+
+function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, locks: LockAccess, warn: Warn): Semaphore {
+  checkKey(name);
+  let permits = checkPermits(initial);
+  const order = new CallOrder();
+  return {
+    acquire: async (options = {}, surplus?: unknown) => {
+      refuseWork("acquire", [options, surplus], "do the work after it, and then release the permit");
+      checkOptions(options, longestMs, [...lockOptions, "weight"]);
+      if (options.mode !== undefined) warn("a semaphore ignores the option mode: use weight to take several permits");
+      const { weight = 1, ...rest } = options;
+      const read = (): { permits: number; weight: number } => {
+        if (Number.isInteger(weight) && weight >= 1 && weight <= permits) return { permits, weight };
+        throw invalid(`weight takes a whole number from 1 to ${permits}, not ${formatNumber(weight)}`);
+      };
+      const turn = order.claim();
+      try {
+        return await (await locks.get()).acquire(ensemble, "semaphore", name, { turn, read }, rest);
+      } finally {
+        turn.end();
+      }
+    },
+    available: async (options) => {
+      const expected = permits;
+      const { holders, permits: set } = await (await locks.get()).holders(ensemble, "semaphore", name, options);
+      // This object may have resized the semaphore meanwhile.
+      if (![0, expected, permits].includes(set)) throw invalid(otherPermits(set, permits));
+      return Math.max(0, (set || permits) - holders.reduce((sum, { weight }) => sum + weight, 0));
+    },
+    resize: async (next, options) => {
+      checkPermits(next);
+      const turn = order.resize();
+      try {
+        await (await locks.get()).resize(ensemble, name, next, turn, options);
+        permits = next;
+      } finally {
+        turn.end();
+      }
+    },
+  };
+}
+
+function counterOf(ensemble: EnsembleName, name: string, locks: LockAccess): Counter {
+  checkKey(name);
+  return {
+    add: async (by = 1, options = {}) => {
+      checkOptions(options, longestMs, ["once"]);
+      const { once = "", ...call } = options;
+      return (await locks.get()).add(ensemble, name, by, once, call);
+    },
+    get: async (options) => (await locks.get()).count(ensemble, name, options),
+  };
+}

@@ -1,0 +1,71 @@
+/** `election.run`: runs the chart of a candidate, and does what it asks for. */
+import { candidateMachine, type CandidateEvent } from "#machines/candidate/machine";
+import { QuorateError } from "#machines/protocol/errors";
+import type { Clock } from "#machines/protocol/ports";
+import { hosted, makeChart } from "../../../runtime/actors.ts";
+import { onAbort } from "../../../rpc/abort.ts";
+import { isRetryable } from "../../../rpc/call-errors.ts";
+import type { LockOptions, Term } from "#machines/protocol/public-types";
+import type { ClientClaim } from "./claim.ts";
+
+export interface Candidacy {
+  readonly name: string;
+  readonly options: LockOptions;
+  /** Resolves with `undefined` if the candidate does not wait, and another one leads. */
+  readonly campaign: () => Promise<Term | undefined>;
+  readonly work: (term: Term) => Promise<void>;
+}
+
+/** Resolves when `signal` has aborted and the last term is given back. @throws what `work` throws, and what no campaign can overcome. */
+export async function runCandidate(
+  { name, options: { signal, session, timeoutMs }, campaign, work }: Candidacy,
+  clock: Clock,
+  claimOf: (term: Term) => ClientClaim,
+): Promise<void> {
+  const errors: unknown[] = [];
+  let term: Term;
+  let end: () => void;
+  const ended = new Promise<void>((resolve) => (end = resolve));
+  const isActive = (): boolean => actor.getSnapshot().status === "active";
+  const send = (type: CandidateEvent["type"]): void => void (isActive() && actor.send({ type }));
+  const fail = (error: unknown): void => {
+    errors.push(error);
+    send("stop");
+  };
+  const elected = async (won: Term | undefined): Promise<void> => {
+    if (won === undefined) return send("stop");
+    term = won;
+    return isActive() ? send("elected") : won.release();
+  };
+  // Who waits can lose its session, and the cluster can be without a leader for a while.
+  const notElected = (error: unknown): void => {
+    if (signal?.aborted === true) send("stop");
+    else if (timeoutMs === undefined && session?.signal.aborted !== true && isRetryable(error)) send("failed");
+    else fail(error);
+  };
+  const lead = async (): Promise<void> => {
+    try {
+      await work(term);
+    } catch (error) {
+      // Work that was told to stop has not failed.
+      const wasStopped = term.signal.aborted && !claimOf(term).isGivenBack;
+      if (!wasStopped && !(error instanceof QuorateError && error.code === "LOCK_LOST")) fail(error);
+    }
+    await term.release().catch(fail);
+    send("termEnded");
+  };
+  const actions = {
+    campaign: () => void campaign().then(elected).catch(notElected),
+    startWork: () => void lead(),
+    interruptWork: () => claimOf(term).interrupt(),
+  };
+  const crashed = (error: unknown): void => {
+    errors.push(error);
+    end();
+  };
+  const id = `candidate:${name}`;
+  const actor = makeChart(hosted(candidateMachine, { actions }), { id, clock, crashed, ended: () => end() });
+  actor.start();
+  await ended.finally(onAbort(signal, () => send("stop")));
+  if (errors.length > 0) throw errors[0];
+}

@@ -1,0 +1,212 @@
+/** One claim for a lock: runs its chart, and asks the leader what the chart wants. */
+import type { Actor } from "xstate";
+import { lockMachine, type LockEvent } from "#machines/lock/machine";
+import { answerError, QuorateError } from "#machines/protocol/errors";
+import type { Token } from "#machines/protocol/fencing-token";
+import { fromJsonBytes, nameOfLock, toJsonBytes, type LockCommand, type LockOutcome } from "#machines/protocol/lock";
+import { hosted, makeChart } from "../../../runtime/actors.ts";
+import { commandOf, throwFailure } from "../../../rpc/command.ts";
+import type { CallOptions } from "#machines/protocol/public-types";
+import { drawId, type OpenSession, type SessionPorts } from "./session.ts";
+
+export interface WantedLock {
+  readonly key: string;
+  readonly permits: number;
+  readonly weight: number;
+  readonly waits: boolean;
+  /** What it publishes about itself. */
+  readonly value: string;
+}
+
+/** With the epoch of the leader that has answered. */
+type ClaimAnswer = LockOutcome & { readonly epoch: number };
+
+/** Errors after which the same question may succeed. */
+const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
+const askTimeoutMs = 5000;
+
+export class ClientClaim {
+  readonly id: string;
+  readonly session: OpenSession;
+  readonly wanted: WantedLock;
+  readonly #ports: SessionPorts;
+  readonly #actor: Actor<typeof lockMachine>;
+  readonly #changed = new Set<() => void>();
+  /** Ends the work under the lock. It also ends questions for the lock: one that is sent after the release would take it again, for nobody. */
+  readonly #wants = new AbortController();
+  #ticket = 0;
+  /** Why the leader refused it for good. */
+  #error: Error | undefined = undefined;
+  #refusal: QuorateError | null = null;
+
+  constructor(session: OpenSession, wanted: WantedLock, ports: SessionPorts) {
+    this.id = drawId(ports.random);
+    this.session = session;
+    this.wanted = wanted;
+    this.#ports = ports;
+    const machine = hosted(lockMachine, {
+      actions: {
+        askForLock: () => this.#acquire(),
+        askForRelease: () => this.#release(),
+      },
+    });
+    this.#actor = makeChart(machine, {
+      id: `lock:${wanted.key.slice(1)}/${this.id}`,
+      clock: ports.clock,
+      stepped: () => this.#note(),
+      ended: () => this.#note(),
+      crashed: (error) => {
+        this.#error = error instanceof Error ? error : new Error(String(error));
+        this.#note();
+      },
+    });
+    session.add(this.id, {
+      name: nameOfLock(wanted.key),
+      revoked: (refusal, graceMs) => this.#revoke(refusal, graceMs),
+      granted: (token) => this.#send({ type: "granted", token }),
+      leaderChanged: () => this.#send({ type: "leaderChanged" }),
+      sessionEnded: () => {
+        this.#send({ type: "sessionEnded" });
+        this.#wants.abort(session.signal.reason);
+      },
+    });
+    this.#actor.start();
+  }
+
+  get state(): string {
+    const { value } = this.#actor.getSnapshot();
+    return typeof value === "string" ? value : (Object.keys(value)[0] ?? "");
+  }
+
+  get token(): Token | null {
+    return this.#actor.getSnapshot().context.token;
+  }
+
+  get isHeld(): boolean {
+    return this.state === "held" && this.session.isAlive;
+  }
+
+  /** Whether a leader has given it a place in a queue. */
+  get wasQueued(): boolean {
+    return this.#ticket > 0;
+  }
+
+  /** FORBIDDEN if its user lacks the right to it, otherwise null. */
+  get refusal(): QuorateError | null {
+    return this.#refusal;
+  }
+
+  /** Whether its owner has released it before it was lost. */
+  get isGivenBack(): boolean {
+    return this.#refusal === null && (this.state === "releasing" || this.state === "released");
+  }
+
+  get signal(): AbortSignal {
+    return this.#wants.signal;
+  }
+
+  /** Tells its holder to stop working. The lock stays held. */
+  interrupt(): void {
+    this.#wants.abort(answerError("CANCELLED", `${nameOfLock(this.wanted.key)} is given back by its holder`));
+  }
+
+  /** Resolves when its state is none of these. */
+  async leaves(...states: readonly string[]): Promise<string> {
+    while (this.#error === undefined && states.includes(this.state))
+      await new Promise<void>((resolve) => this.#changed.add(resolve));
+    if (this.#error !== undefined) throw this.#error;
+    return this.state;
+  }
+
+  /** Resolves when it has a place in the queue, or needs none any more. */
+  async placed(): Promise<void> {
+    while (this.#error === undefined && this.state === "claiming" && !this.wasQueued)
+      await new Promise<void>((resolve) => this.#changed.add(resolve));
+  }
+
+  release(): Promise<string> {
+    this.#send({ type: "release" });
+    this.interrupt();
+    return this.leaves("releasing");
+  }
+
+  async announce(value: string, options: CallOptions): Promise<void> {
+    const outcome = this.isHeld ? await this.#ask({ do: "announce", ...this.#names(), value }, options) : null;
+    if (outcome?.state !== "granted") throw new QuorateError("LOCK_LOST", "the term has ended: nothing was announced");
+  }
+
+  /** A waiter is released too: a grant may be on its way. */
+  #revoke(cause: QuorateError, graceMs: number): void {
+    if (this.state !== "claiming" && this.state !== "held") return;
+    this.#refusal = cause;
+    this.#send({ type: "revoked", graceMs });
+    const why = `${nameOfLock(this.wanted.key)} was lost while it was in use: ${cause.message}`;
+    this.#wants.abort(new QuorateError("LOCK_LOST", why, { cause }));
+  }
+
+  #names() {
+    return { session: this.session.id, id: this.id };
+  }
+
+  #send(event: LockEvent): void {
+    if (this.#actor.getSnapshot().status === "active") this.#actor.send(event);
+  }
+
+  #note(): void {
+    if (["released", "refused", "lost"].includes(this.state)) this.session.remove(this.id);
+    for (const resolve of this.#changed) resolve();
+    this.#changed.clear();
+  }
+
+  #acquire(): void {
+    const { permits, weight, waits, value } = this.wanted;
+    const { ttlMs } = this.session;
+    const ticket = this.#ticket;
+    const command = { do: "acquire", ...this.#names(), permits, weight, waits, value, ttlMs, ticket } as const;
+    this.#answered(this.#ask(command, { timeoutMs: askTimeoutMs, signal: this.#wants.signal }), (outcome) => {
+      switch (outcome.state) {
+        case "granted":
+          return this.#send({ type: "granted", token: outcome.token });
+        case "waiting":
+          this.#ticket = outcome.ticket;
+          // The session may have heard of the next leader meanwhile, whose queue does not have this claim.
+          return this.#send({ type: outcome.epoch < this.session.epoch ? "failed" : "queued" });
+        case "taken":
+          return this.#send({ type: "taken" });
+        case "unknownSession":
+          // A new leader has not heard of it yet.
+          return void this.session.renew().then(
+            () => this.#send({ type: "failed" }),
+            () => this.#send({ type: "failed" }),
+          );
+        default:
+          return this.#send({ type: "refused" });
+      }
+    });
+  }
+
+  #release(): void {
+    this.#answered(this.#ask({ do: "release", ...this.#names() }, { timeoutMs: askTimeoutMs }), () =>
+      this.#send({ type: "released" }),
+    );
+  }
+
+  #answered(answer: Promise<ClaimAnswer>, use: (outcome: ClaimAnswer) => void): void {
+    answer.then(use, (error: unknown) => {
+      if (error instanceof QuorateError && error.code === "CANCELLED") return undefined;
+      if (error instanceof QuorateError && passing.has(error.code)) return this.#send({ type: "failed" });
+      if (this.state === "claiming" && error instanceof QuorateError && error.code === "FORBIDDEN")
+        return this.#revoke(error, 0);
+      if (this.state === "claiming") this.#error = error instanceof Error ? error : new Error(String(error));
+      return this.#send({ type: "refused" });
+    });
+  }
+
+  #ask(command: LockCommand, options: CallOptions): Promise<ClaimAnswer> {
+    const request = commandOf(this.session.ensemble, "lock", this.wanted.key, { value: toJsonBytes(command) });
+    return this.#ports.requests.call(request, options, (response) => {
+      throwFailure(response);
+      return { epoch: response.epoch, ...(fromJsonBytes(response.value) as LockOutcome) };
+    });
+  }
+}

@@ -1,0 +1,302 @@
+/** Sessions, locks, elections, semaphores and counters of an ensemble, as users call them. Loaded by the first call of any of them. */
+import { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { fencingTokenOf } from "#machines/protocol/fencing-token";
+import {
+  fromJsonBytes,
+  lockKey,
+  lockPermits,
+  maxPublished,
+  maxSessionMs,
+  minSessionMs,
+  toJsonBytes,
+  type LockHolders,
+  type LockKind,
+  type LockOutcome,
+  type ShownHolder,
+} from "#machines/protocol/lock";
+import type { ClientResponse } from "#machines/protocol/messages";
+import { maxKeyBytes } from "#machines/protocol/object";
+import { onAbort } from "../../../rpc/abort.ts";
+import { checkKey, checkOptions, invalid, formatArgument, formatNumber } from "../../../rpc/arguments.ts";
+import { closed, isRetryable } from "../../../rpc/call-errors.ts";
+import { commandOf, throwFailure } from "../../../rpc/command.ts";
+import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "#machines/protocol/public-types";
+import { decodeValue, encodeValue } from "../../../rpc/values/values.ts";
+import type { CallTurn } from "./call-order.ts";
+import { type Candidacy, runCandidate } from "./candidate.ts";
+import { ClientClaim, type WantedLock } from "./claim.ts";
+import { noteLock } from "./guarded-write.ts";
+import { OpenSession, Sessions, type SessionPorts } from "./session.ts";
+import { optionsIn, Wait } from "./waits.ts";
+
+const defaultSessionMs = 10_000;
+/** The pause after a session could not be opened. */
+const reopenMs = 100;
+const longestTimeoutMs = 2 ** 31 - 1;
+
+type Size = Pick<WantedLock, "permits" | "weight">;
+
+/** A semaphore's size can change, so it is read only when the claim's turn has come. */
+interface SizeInTurn {
+  readonly turn: CallTurn;
+  read(): Size;
+}
+
+export class ClientLocks {
+  readonly sessions: Sessions;
+  readonly #ports: SessionPorts;
+
+  constructor(ports: SessionPorts) {
+    this.#ports = ports;
+    this.sessions = new Sessions(ports);
+  }
+
+  session(ensemble: EnsembleName, options: CallOptions & { readonly ttlMs?: number } = {}): Promise<Session> {
+    checkOptions(options, longestTimeoutMs, ["ttlMs"]);
+    const { ttlMs = defaultSessionMs } = options;
+    if (!(Number.isInteger(ttlMs) && ttlMs >= minSessionMs && ttlMs <= maxSessionMs))
+      throw invalid(
+        `ttlMs takes whole milliseconds from ${minSessionMs} to ${maxSessionMs}, not ${formatNumber(ttlMs)}`,
+      );
+    return this.sessions.open(ensemble, ttlMs, callOf(options));
+  }
+
+  async acquire(
+    ensemble: EnsembleName,
+    kind: LockKind,
+    name: string,
+    size: Size | SizeInTurn,
+    options: LockOptions,
+    value: unknown = null,
+  ): Promise<Term | undefined> {
+    const { ifAvailable = false, session: given } = options;
+    // Without a time of its own, a claim waits for as long as it takes. One that does not queue is a call like any other.
+    const limits = { ...(ifAvailable && { timeoutMs: this.#ports.timeoutMs }), ...callOf(options) };
+    const wait = new Wait(this.#ports, ensemble, name, limits);
+    const fixed = { key: keyOf(kind, name), waits: !ifAvailable, value: published(value) };
+    if ("turn" in size) await wait.until(size.turn.ready);
+    // The client's own session can expire while no leader answers. A waiter has lost nothing then, and goes on with the next one.
+    for (;;) {
+      wait.throwIfOver();
+      const wanted: WantedLock = { ...fixed, ...("turn" in size ? size.read() : size) };
+      const session = given === undefined ? await this.#sharedSession(ensemble, wait) : checkSession(given, ensemble);
+      if (session === null) continue;
+      const claim = new ClientClaim(session, wanted, this.#ports);
+      if ("turn" in size) void claim.placed().then(() => size.turn.end());
+      const state = await this.#claimed(claim, wait);
+      // The process may have stood still since the lock was granted.
+      session.endIfOver();
+      if (claim.isHeld) return this.#lockOf(claim, name, value);
+      if (claim.refusal !== null) throw claim.refusal;
+      if (state === "refused") return undefined;
+      if (this.sessions.isClosed) throw closed();
+      if (given !== undefined)
+        throw new QuorateError("LOCK_LOST", `the session ${session.id} has ended: ${name} was not acquired`);
+    }
+  }
+
+  async holders(
+    ensemble: EnsembleName,
+    kind: LockKind,
+    name: string,
+    options?: CallOptions,
+    cursor = "",
+  ): Promise<LockHolders> {
+    const command = commandOf(ensemble, "holders", keyOf(kind, name), { version: cursor });
+    return this.#ports.requests.call(command, options, (response) => {
+      throwFailure(response);
+      return fromJsonBytes(response.value) as LockHolders;
+    });
+  }
+
+  async count(ensemble: EnsembleName, name: string, options?: CallOptions): Promise<number> {
+    return this.#ports.requests.call(commandOf(ensemble, "holders", keyOf("counter", name)), options, countIn);
+  }
+
+  async add(ensemble: EnsembleName, name: string, by: number, once: string, options?: CallOptions): Promise<number> {
+    if (!Number.isSafeInteger(by)) throw invalid(`a counter adds whole numbers, not ${formatNumber(by)}`);
+    if (typeof once !== "string" || once.length > 256) throw invalid("once takes a string of at most 256 characters");
+    const value = toJsonBytes({ do: "add", by, once });
+    return this.#ports.requests.call(commandOf(ensemble, "lock", keyOf("counter", name), { value }), options, countIn);
+  }
+
+  async resize(
+    ensemble: EnsembleName,
+    name: string,
+    permits: number,
+    turn: CallTurn,
+    options?: CallOptions,
+  ): Promise<void> {
+    const value = toJsonBytes({ do: "resize", permits });
+    const command = commandOf(ensemble, "lock", keyOf("semaphore", name), { value });
+    const timeoutMs = checkOptions(options, this.#ports.timeoutMs);
+    const deadlineMs = this.#ports.clock.now() + timeoutMs;
+    await new Wait(this.#ports, ensemble, `the resize of ${name}`, { ...callOf(options ?? {}), timeoutMs }).until(
+      turn.ready,
+    );
+    const rest =
+      options?.timeoutMs === undefined
+        ? options
+        : { ...callOf(options), timeoutMs: Math.max(1, deadlineMs - this.#ports.clock.now()) };
+    return this.#ports.requests.call(command, rest, (response) => {
+      // The arguments were checked here, so only a leader that does not know the command calls it malformed.
+      if (response.code === "INVALID_ARGUMENT" && response.message.includes("malformed"))
+        throw invalid(`the leader of ensemble ${ensemble} is too old to resize a semaphore: upgrade its nodes`);
+      throwFailure(response);
+    });
+  }
+
+  run(candidacy: Candidacy): Promise<void> {
+    return runCandidate(candidacy, this.#ports.clock, (term) => claims.get(term) as ClientClaim);
+  }
+
+  /** Ends early when the signal aborts. */
+  pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
+    const { clock } = this.#ports;
+    return new Promise((resolve) => {
+      const end = (): void => {
+        clock.clearTimer(timer);
+        forget();
+        resolve();
+      };
+      const timer = clock.setTimer(end, ms);
+      const forget = onAbort(signal, end);
+    });
+  }
+
+  /** Null if the caller has to try again. Others may wait for the same session, so its opening goes on when this caller gives up. */
+  async #sharedSession(ensemble: EnsembleName, wait: Wait): Promise<OpenSession | null> {
+    const opening = this.sessions.shared(ensemble, defaultSessionMs).catch((error: unknown) => {
+      if (!isRetryable(error)) throw error;
+      if (wait.hasTimeLeft) return this.pause(reopenMs, undefined).then(() => null);
+      throw wait.unavailable(error);
+    });
+    const session = await wait.until(opening);
+    session?.endIfOver();
+    return session?.signal.aborted === false ? session : null;
+  }
+
+  async #claimed(claim: ClientClaim, wait: Wait): Promise<string> {
+    wait.claim = claim;
+    try {
+      return await wait.until(claim.leaves("claiming"));
+    } catch (error) {
+      void claim.release().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** The claim goes on asking the leader after the caller has stopped waiting, until its session ends. */
+  async #release(claim: ClientClaim, name: string, options: unknown): Promise<void> {
+    const given = optionsIn(options);
+    const limits = { timeoutMs: this.#ports.timeoutMs, ...callOf(given) };
+    const wait = new Wait(this.#ports, claim.session.ensemble, `the release of ${name}`, limits);
+    await wait.until(claim.release()).catch((error: unknown) => {
+      if (!isRetryable(error)) throw error;
+      // A release in a `finally` must not hide the result of the work. So only the caller's own timeout is an error.
+      if (given.timeoutMs === undefined) return;
+      const why = `the release of ${name} was not confirmed in time: the client goes on trying`;
+      throw new QuorateError("TIMEOUT", why, { cause: error });
+    });
+  }
+
+  #lockOf(claim: ClientClaim, name: string, value: unknown): Term {
+    let shown = value;
+    const release = (options?: CallOptions): Promise<void> => this.#release(claim, name, options);
+    const lock: Term = {
+      name,
+      fencingToken: fencingTokenOf(claim.token ?? [0, 0]),
+      signal: claim.signal,
+      get isHeld() {
+        return claim.isHeld;
+      },
+      release,
+      [Symbol.asyncDispose]: () => release(),
+      get value() {
+        return shown;
+      },
+      announce: async (next, options) => {
+        await claim.announce(published(next), optionsIn(options));
+        shown = next;
+      },
+    };
+    noteLock(lock, { ensemble: claim.session.ensemble, key: claim.wanted.key, id: claim.id });
+    claims.set(lock, claim);
+    return lock;
+  }
+}
+
+const claims = new WeakMap<Lock, ClientClaim>();
+
+/** @throws QuorateError INVALID_ARGUMENT, FORBIDDEN, LOCK_LOST */
+function checkSession(given: Session, ensemble: EnsembleName): OpenSession {
+  if (!(given instanceof OpenSession) || given.ensemble !== ensemble)
+    throw invalid("the session is none of this ensemble: use the one that session() returned");
+  if (given.refusal !== null) throw given.refusal;
+  given.endIfOver();
+  given.signal.throwIfAborted();
+  return given;
+}
+
+/** `lock(name, work)` and its forms. */
+export async function whileHeld<R>(
+  name: string,
+  acquired: Promise<Lock | undefined>,
+  work: (lock: Lock | undefined) => Promise<R>,
+): Promise<R> {
+  const lock = await acquired;
+  if (lock === undefined) return work(undefined);
+  try {
+    const result = await work(lock);
+    const claim = claims.get(lock);
+    if (!lock.isHeld && claim?.isGivenBack !== true) throw claim?.refusal ? lock.signal.reason : lost(name);
+    return result;
+  } finally {
+    await lock.release();
+  }
+}
+
+export function leaderOf(holder: ShownHolder | null): Leader | undefined {
+  if (holder === null) return undefined;
+  return { value: decodeValue(fromText(holder.value), "the leader"), fencingToken: fencingTokenOf(holder.token) };
+}
+
+export function sizeOf({ mode = "exclusive" }: LockOptions): { readonly permits: number; readonly weight: number } {
+  if (mode !== "exclusive" && mode !== "shared")
+    throw invalid(`mode takes "exclusive" or "shared", not ${formatArgument(mode)}`);
+  return { permits: lockPermits, weight: mode === "shared" ? 1 : lockPermits };
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+function keyOf(kind: LockKind, name: string): string {
+  checkKey(name);
+  const key = lockKey(kind, name);
+  if (Buffer.byteLength(key) > maxKeyBytes)
+    throw invalid(`the name of a ${kind} takes at most ${maxKeyBytes - lockKey(kind, "").length} bytes`);
+  return key;
+}
+
+function countIn(response: ClientResponse): number {
+  throwFailure(response);
+  const outcome = fromJsonBytes(response.value) as LockOutcome;
+  return outcome.state === "counted" ? outcome.count : 0;
+}
+
+function lost(name: string): QuorateError {
+  return new QuorateError("LOCK_LOST", `${name} was lost while it was in use: others may hold it now`);
+}
+
+function callOf({ timeoutMs, signal }: CallOptions): CallOptions {
+  return { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal === undefined ? {} : { signal }) };
+}
+
+/** Bytes as text, for JSON. */
+function published(value: unknown): string {
+  const text = Buffer.from(encodeValue(value ?? null, maxPublished / 2)).toString("base64");
+  return text;
+}
+
+function fromText(text: string): Uint8Array {
+  return Buffer.from(text, "base64");
+}

@@ -1,0 +1,100 @@
+/** Ends a caller's wait at its deadline or its signal, with the error that is true at that moment. */
+import { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { Clock } from "#machines/protocol/ports";
+import { onAbort } from "../../../rpc/abort.ts";
+import { checkOptions } from "../../../rpc/arguments.ts";
+import { givenNames, ignoredByAll } from "../../../rpc/shared-options.ts";
+import type { Locator } from "../../../rpc/locator.ts";
+import type { CallOptions } from "#machines/protocol/public-types";
+
+export interface WaitPorts {
+  readonly clock: Clock;
+  readonly locator: Pick<Locator, "leaderOf" | "explain">;
+}
+
+/** A shorter silence says nothing about the cluster: the first answer may still be on its way. */
+const shortestSilenceMs = 100;
+
+export class Wait {
+  /** The lock, or what else the caller waits for, as messages name it. */
+  readonly name: string;
+  /** The caller's latest claim, if it waits for a lock. */
+  claim: { readonly state: string; readonly wasQueued: boolean } | null = null;
+  readonly #ports: WaitPorts;
+  readonly #ensemble: EnsembleName;
+  readonly #signal: AbortSignal | undefined;
+  readonly #startMs: number;
+  readonly #deadlineMs: number;
+
+  /** Without `timeoutMs`, only the signal ends it. */
+  constructor(ports: WaitPorts, ensemble: EnsembleName, name: string, { timeoutMs, signal }: CallOptions) {
+    this.name = name;
+    this.#ports = ports;
+    this.#ensemble = ensemble;
+    this.#signal = signal;
+    this.#startMs = ports.clock.now();
+    this.#deadlineMs = this.#startMs + (timeoutMs ?? Infinity);
+  }
+
+  /** Whether it has a deadline that has not come yet. */
+  get hasTimeLeft(): boolean {
+    return this.#deadlineMs !== Infinity && this.#ports.clock.now() < this.#deadlineMs;
+  }
+
+  /** @throws QuorateError CANCELLED, TIMEOUT, UNAVAILABLE */
+  throwIfOver(): void {
+    if (this.#signal?.aborted === true) throw this.#cancelled();
+    if (this.#ports.clock.now() >= this.#deadlineMs) throw this.#late();
+  }
+
+  /** Settles as `work` does, unless the wait ends first. The work itself goes on. */
+  until<T>(work: Promise<T>): Promise<T> {
+    const { clock } = this.#ports;
+    return new Promise((resolve, reject) => {
+      const leftMs = this.#deadlineMs - clock.now();
+      const forget = (): void => {
+        if (timer !== null) clock.clearTimer(timer);
+        forgetSignal();
+      };
+      const end = (error: QuorateError): void => {
+        forget();
+        reject(error);
+      };
+      const timer = leftMs === Infinity ? null : clock.setTimer(() => end(this.#late()), Math.max(0, leftMs));
+      const forgetSignal = onAbort(this.#signal, () => end(this.#cancelled()));
+      work.finally(forget).then(resolve, reject);
+    });
+  }
+
+  /** The error of a caller that no leader has answered. */
+  unavailable(cause?: unknown): QuorateError {
+    const why = this.#ports.locator.explain(this.#ensemble);
+    return new QuorateError("UNAVAILABLE", `waiting for ${this.name} failed: ${why}`, { cause });
+  }
+
+  #cancelled(): QuorateError {
+    return new QuorateError("CANCELLED", `waiting for ${this.name} was cancelled`);
+  }
+
+  #late(): QuorateError {
+    const { clock, locator } = this.#ports;
+    if (this.claim?.state === "claiming" && this.claim.wasQueued)
+      return new QuorateError("TIMEOUT", `${this.name} was not free in time`);
+    if (locator.leaderOf(this.#ensemble) === undefined && clock.now() - this.#startMs >= shortestSilenceMs)
+      return this.unavailable();
+    return new QuorateError("TIMEOUT", `waiting for ${this.name} failed: the leader did not answer in time`);
+  }
+}
+
+/**
+ * The options of a call that programs also pass as a callback, such as `release`. An event or a result in their place is ignored.
+ * @throws QuorateError INVALID_ARGUMENT
+ */
+export function optionsIn(argument: unknown): CallOptions {
+  const isPlain = Object.prototype.toString.call(argument) === "[object Object]";
+  const names = isPlain ? givenNames(argument as object).filter((name) => !ignoredByAll.includes(name)) : [];
+  if (names.length === 0 || !names.every((name) => name === "timeoutMs" || name === "signal")) return {};
+  checkOptions(argument as CallOptions, 1);
+  return argument as CallOptions;
+}

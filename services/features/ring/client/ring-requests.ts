@@ -1,0 +1,331 @@
+/**
+ * The way of a ring request: to any node, which runs it, and back. Source: riak_core "Quorum Requests", `wait_for_reqid`: the caller
+ * has a timeout of its own, whatever becomes of the request.
+ *
+ * A request that reached nobody is sent to another node; so is one whose node is silent altogether, also when asked whether
+ * it is there. Executing one twice does no harm: writes carry their stamp.
+ */
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { Located } from "#machines/protocol/messages";
+import type { RingReply, RingRequest, RingResponse } from "#machines/protocol/ring-messages";
+import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
+import type { QuorateError } from "#machines/protocol/errors";
+import { onAbort } from "../../../rpc/abort.ts";
+import { maxInFlightBytes, nextReadBytes, smallBytes } from "../../../rpc/byte-window.ts";
+import type { Deadline, Deadlines } from "../../../rpc/deadlines.ts";
+import * as callErrors from "../../../rpc/call-errors.ts";
+
+/** The pause between two `locate` requests, while no node is known. */
+const locateEveryMs = 100;
+/** How often it is asked otherwise, while requests are made: nodes come back. */
+const refreshEveryMs = 10_000;
+/** After this part of its time a request looks whether its node is there at all; and how long that node has to say so. */
+const silentShare = 0.2;
+const signOfLifeMs = 250;
+/** The node ends its request so much before the caller's timeout, that its answer with all it knows is there in time. */
+const answerMarginMs = 250;
+const requestOverheadBytes = 256;
+/** A node passes each value on to this many replicas, so the window is that much smaller (byte-window.ts). */
+const usualReplicas = 3;
+
+export type RingQuestion = Omit<RingRequest, "type" | "id" | "timeoutMs">;
+
+/** A response with all its parts; null when none came before the caller's timeout. */
+export type RingResult = Omit<RingResponse, "type" | "id" | "part" | "parts"> | null;
+
+export interface RingRequestPorts {
+  readonly bus: Bus;
+  readonly clock: Clock;
+  readonly deadlines: Deadlines;
+  /** Ids of `locate` messages, shared with the other searches. */
+  nextId(): number;
+  /** Why nothing may be asked now. */
+  refusal(): QuorateError | null;
+}
+
+interface SentRingRequest {
+  readonly node: NodeName;
+  readonly frame: number;
+  readonly frames: number;
+  readonly atMs: number;
+}
+
+interface PendingRingCall {
+  readonly question: RingQuestion;
+  /** It moves when the client learns the nodes' default timeout. */
+  readonly deadlineMs: () => number;
+  readonly settle: (result: RingResult) => void;
+  readonly fail: (error: QuorateError) => void;
+  deadline: Deadline;
+  /** Looks after a silent node. */
+  wake: Deadline | undefined;
+  /** Whom it was sent to: the last in which frames, and when. */
+  readonly asked: Set<NodeName>;
+  sent: SentRingRequest | undefined;
+  /** Its share of the bytes in flight. */
+  chargedBytes: number;
+  /** Parts that have come, by number. */
+  parts: { readonly from: NodeName; readonly byNumber: Map<number, RingResponse> } | undefined;
+}
+
+export class RingRequests {
+  readonly #ports: RingRequestPorts;
+  readonly #open = new Map<number, PendingRingCall>();
+  /** Nodes that were heard of and not found silent, and when they were heard of last. */
+  readonly #nodes = new Map<NodeName, number>();
+  #ready: number[] = [];
+  #inFlightBytes = 0;
+  /** The size that the next read is expected to return. A first burst of reads is sent in parts, because their size is unknown. */
+  #readBytes = 16 * 1024;
+  #scheduled = false;
+  #nextLocate: Deadline | undefined;
+  #locatedAtMs = Number.NEGATIVE_INFINITY;
+  #turn = 0;
+  #lastId = 0;
+  #closed = false;
+
+  constructor(ports: RingRequestPorts) {
+    this.#ports = ports;
+  }
+
+  /** Requests without an answer: for tests and status. */
+  get inFlight(): number {
+    return this.#open.size;
+  }
+
+  /** @throws (rejects) QuorateError SPLIT_CLUSTER, CLOSED, CANCELLED. */
+  ask(question: RingQuestion, deadlineMs: () => number, signal?: AbortSignal): Promise<RingResult> {
+    return new Promise((resolve, reject) => {
+      if (this.#closed) throw callErrors.closed();
+      const refusal = this.#ports.refusal();
+      if (refusal !== null) throw refusal;
+      this.#lastId += 1;
+      const id = this.#lastId;
+      const deadline = this.#ports.deadlines.set(deadlineMs(), () => this.#expire(id));
+      const abort = (): void => {
+        if (this.#forget(id) !== undefined) reject(callErrors.ringCancelled());
+      };
+      const settle = (result: RingResult): void => {
+        forgetSignal();
+        resolve(result);
+      };
+      const open: PendingRingCall = {
+        ...{ question, deadlineMs, settle, fail: reject, deadline, asked: new Set() },
+        ...{ wake: undefined, sent: undefined, parts: undefined, chargedBytes: 0 },
+      };
+      this.#open.set(id, open);
+      const forgetSignal = onAbort(signal, abort);
+      if (signal?.aborted === true) return abort();
+      return this.#enqueue(id);
+    });
+  }
+
+  /** Sets the timers of open requests again, after the default timeout has changed. */
+  renewDeadlines(): void {
+    const { deadlines } = this.#ports;
+    for (const [id, open] of this.#open) {
+      deadlines.cancel(open.deadline);
+      open.deadline = deadlines.set(open.deadlineMs(), () => this.#expire(id));
+    }
+  }
+
+  receive(batch: Batch, response: RingResponse): void {
+    const open = this.#open.get(response.id);
+    // Late, repeated, or of a node that was not asked.
+    if (open === undefined || !open.asked.has(batch.sender)) return;
+    this.#noteContact(batch.sender);
+    if (response.parts <= 1) return this.#settle(response.id, response, response.replies);
+    // Of two nodes that ran it, the parts of one.
+    if (open.parts === undefined || open.parts.from !== batch.sender)
+      open.parts = { from: batch.sender, byNumber: new Map() };
+    const { byNumber } = open.parts;
+    byNumber.set(response.part, response);
+    if (byNumber.size < response.parts) return undefined;
+    const all = [...byNumber.values()].sort((one, other) => one.part - other.part);
+    return this.#settle(
+      response.id,
+      response,
+      all.flatMap(({ replies }) => replies),
+    );
+  }
+
+  /** Any answer to a `locate` says that its node is there; one that is in no cluster and holds nothing knows no ring. */
+  located({ node, membership, peers }: Located): void {
+    if (membership === null && peers.length === 0) return;
+    this.#noteContact(node);
+    if (this.#ready.length > 0) this.#schedule();
+  }
+
+  undelivered(channel: Channel, frame: number): void {
+    if (channel.kind !== "client") return;
+    for (const [id, { sent }] of this.#open) {
+      if (sent === undefined || sent.node !== channel.node) continue;
+      if (frame < sent.frame || frame >= sent.frame + sent.frames) continue;
+      this.#nodes.delete(channel.node);
+      this.#enqueue(id);
+    }
+  }
+
+  #noteContact(node: NodeName): void {
+    this.#nodes.set(node, this.#ports.clock.now());
+  }
+
+  /** Whether its node has said anything since; if not, it is asked once, and then another runs the request. */
+  #armSilenceTimer(id: number, open: PendingRingCall, sent: SentRingRequest, wasAsked: boolean): void {
+    const { clock, deadlines } = this.#ports;
+    const pauseMs = wasAsked ? signOfLifeMs : Math.max(signOfLifeMs, (open.deadlineMs() - sent.atMs) * silentShare);
+    if (clock.now() + pauseMs >= open.deadlineMs()) return;
+    open.wake = deadlines.set(clock.now() + pauseMs, () => {
+      if (open.sent !== sent || (this.#nodes.get(sent.node) ?? 0) > sent.atMs) return;
+      if (!wasAsked) {
+        this.#locate();
+        this.#armSilenceTimer(id, open, sent, true);
+        return;
+      }
+      this.#nodes.delete(sent.node);
+      this.#enqueue(id);
+    });
+  }
+
+  /** Ends requests that no node has got. */
+  refused(error: QuorateError): void {
+    for (const [id, { sent }] of [...this.#open]) if (sent === undefined) this.#forget(id)?.fail(error);
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const [id] of [...this.#open]) this.#forget(id)?.fail(callErrors.closed());
+    this.#ready = [];
+  }
+
+  #settle(id: number, response: RingResponse, replies: readonly RingReply[]): void {
+    const { end, partitions, missing, message } = response;
+    if (this.#open.get(id)?.question.op === "get")
+      this.#readBytes = nextReadBytes(
+        this.#readBytes,
+        Math.max(0, ...replies.map(({ body }) => ("value" in body ? body.value.length : 0))),
+      );
+    this.#forget(id)?.settle({ end, partitions, missing, message, replies });
+  }
+
+  #expire(id: number): void {
+    const open = this.#forget(id);
+    if (open?.sent !== undefined) this.#nodes.delete(open.sent.node);
+    open?.settle(null);
+  }
+
+  #forget(id: number): PendingRingCall | undefined {
+    const open = this.#open.get(id);
+    if (open === undefined) return undefined;
+    this.#open.delete(id);
+    this.#inFlightBytes -= open.chargedBytes;
+    if (open.chargedBytes > 0 && this.#ready.length > 0) this.#schedule();
+    this.#ports.deadlines.cancel(open.deadline);
+    this.#ports.deadlines.cancel(open.wake);
+    return open;
+  }
+
+  // ---------------------------------------------------------------------------------------------------------- sending
+
+  #enqueue(id: number): void {
+    this.#ready.push(id);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#scheduled) return;
+    this.#scheduled = true;
+    this.#ports.clock.defer(() => {
+      this.#scheduled = false;
+      this.#flush();
+    });
+  }
+
+  /** All requests of a turn go to one node; nodes take turns. */
+  #flush(): void {
+    if (this.#closed) return;
+    const ids = this.#ready.filter((id) => this.#open.has(id));
+    this.#ready = [];
+    if (ids.length === 0) return;
+    const nodes = [...this.#nodes.keys()];
+    if (this.#ports.clock.now() - this.#locatedAtMs > refreshEveryMs) this.#locate();
+    this.#turn += 1;
+    const node = nodes[this.#turn % nodes.length];
+    if (node === undefined) {
+      this.#ready = ids;
+      this.#waitForLeader();
+      return;
+    }
+    const { maxFrameBytes } = this.#ports.bus;
+    let load: RingRequest[] = [];
+    let bytes = 0;
+    for (const id of ids) {
+      if (!this.#admit(this.#open.get(id) as PendingRingCall)) {
+        this.#ready.push(id);
+        continue;
+      }
+      const request = this.#request(id);
+      const size = requestOverheadBytes + (request.value?.length ?? 0) + 3 * 2048;
+      // One frame a publish, so that an undelivered frame names the requests that were in it.
+      if (bytes + size > maxFrameBytes && load.length > 0) {
+        this.#publish(node, load);
+        load = [];
+        bytes = 0;
+      }
+      load.push(request);
+      bytes += size;
+    }
+    if (load.length > 0) this.#publish(node, load);
+  }
+
+  /** Charges a large request to the window, unless that is full. A request that is sent again keeps its charge. */
+  #admit(open: PendingRingCall): boolean {
+    const { op, value } = open.question;
+    const bytes = op === "get" ? this.#readBytes : (value?.length ?? 0);
+    if (open.chargedBytes > 0 || bytes <= smallBytes) return true;
+    if (this.#inFlightBytes >= maxInFlightBytes / usualReplicas) return false;
+    open.chargedBytes = bytes;
+    this.#inFlightBytes += bytes;
+    return true;
+  }
+
+  #request(id: number): RingRequest {
+    const { question, deadlineMs } = this.#open.get(id) as PendingRingCall;
+    const leftMs = deadlineMs() - this.#ports.clock.now();
+    const timeoutMs = Math.max(1, leftMs - Math.min(answerMarginMs, leftMs / 5));
+    return { type: "ringRequest", id, ...question, timeoutMs };
+  }
+
+  #publish(node: NodeName, load: readonly RingRequest[]): void {
+    try {
+      const { frame, frames } = this.#ports.bus.publish({ kind: "client", node }, load);
+      for (const { id } of load) {
+        const open = this.#open.get(id);
+        if (open === undefined) continue;
+        const sent: SentRingRequest = { node, frame, frames, atMs: this.#ports.clock.now() };
+        open.sent = sent;
+        open.asked.add(node);
+        this.#ports.deadlines.cancel(open.wake);
+        this.#armSilenceTimer(id, open, sent, false);
+      }
+    } catch (error) {
+      for (const { id } of load) this.#forget(id)?.fail(error as QuorateError);
+    }
+  }
+
+  #waitForLeader(): void {
+    if (this.#nextLocate !== undefined) return;
+    const { clock, deadlines } = this.#ports;
+    if (clock.now() > this.#locatedAtMs) this.#locate();
+    this.#nextLocate = deadlines.set(clock.now() + locateEveryMs, () => {
+      this.#nextLocate = undefined;
+      if (this.#ready.length > 0) this.#flush();
+    });
+  }
+
+  #locate(): void {
+    const { bus, clock, nextId } = this.#ports;
+    this.#locatedAtMs = clock.now();
+    bus.publish({ kind: "discover" }, [{ type: "locate", id: nextId(), ensemble: null }]);
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * A node's part in the ring, under the node's supervisor: each start has another host. There is always one, so that requests which come while
+ * it does not run are refused at once.
+ */
+import type { Child } from "../../runtime/supervision.ts";
+import type { RingHost } from "./ring-host.ts";
+
+export class RingPart {
+  readonly #make: () => RingHost;
+  #host: RingHost;
+
+  constructor(make: () => RingHost) {
+    this.#make = make;
+    this.#host = make();
+  }
+
+  get host(): RingHost {
+    return this.#host;
+  }
+
+  get child(): Child {
+    const stop = async (): Promise<void> => {
+      const host = this.#host;
+      this.#host = this.#make();
+      await host.stop();
+    };
+    return { name: "ring", start: () => this.#host.start(), stop };
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * Finds how the leader's entries differ from those that a watch knows. It descends as in a hash tree: first the sums of large spans of keys, then
+ * those of small spans, then digests of pages. Only pages with a difference travel.
+ */
+import { compareKeys, keyAfter } from "#machines/protocol/key-order";
+import { keysAtOnce, type ListedEntry, type ListPage, maxListed, type SpanSum } from "#machines/protocol/list";
+import { ballotOf } from "#machines/protocol/watch";
+import { isBoundary, KeySum, keysPerRange } from "../../lists/key-sum.ts";
+import { pageDigest } from "../../lists/page-digest.ts";
+import type { PageOptions, Range } from "../../lists/client/list.ts";
+
+type ReadPage = (bounds: Partial<Range>, options: PageOptions) => Promise<ListPage>;
+
+export interface Differences {
+  readonly changed: readonly ListedEntry[];
+  readonly gone: readonly string[];
+}
+
+/** The keys behind `after` up to `last`. An empty text is no bound. */
+interface Span {
+  readonly after: string;
+  readonly last: string;
+  /** Those that the watch knows, in their order. */
+  readonly keys: readonly string[];
+}
+
+const forward = { after: "", reverse: false, limit: keysAtOnce };
+/** Keys in a span, on average, at each step of the descent. */
+const spanSizes = [16 * keysPerRange, keysPerRange];
+/** Of the bounds in one request. As JSON they can take six times as many bytes. */
+const maxCharacters = 5000;
+
+/** A page at a time. @param known versions by key. @param values whether changed entries come with their values. */
+export async function* differencesTo(
+  known: ReadonlyMap<string, string>,
+  values: boolean,
+  readPage: ReadPage,
+): AsyncGenerator<Differences> {
+  let spans: readonly Span[] = [{ after: "", last: "", keys: [...known.keys()].sort(compareKeys) }];
+  // Few keys fit into one page.
+  for (const size of known.size > keysAtOnce ? spanSizes : []) {
+    const parts = spans.flatMap((span) => cut(span, size));
+    const differing: Span[] = [];
+    for (const batch of batchesOf(parts)) {
+      differing.push(...(await differingOf(batch, known, readPage)));
+      // The watch renews itself between two steps.
+      yield { changed: [], gone: [] };
+    }
+    spans = joined(differing);
+  }
+  for (const span of spans) yield* comparePages(span, known, values, readPage);
+}
+
+function cut({ after, last, keys }: Span, size: number): Span[] {
+  const parts: Span[] = [];
+  let from = 0;
+  for (const [at, key] of keys.entries()) {
+    if (key === last || !isBoundary(key, size)) continue;
+    parts.push({ after: keys[from - 1] ?? after, last: key, keys: keys.slice(from, at + 1) });
+    from = at + 1;
+  }
+  return [...parts, { after: keys[from - 1] ?? after, last, keys: keys.slice(from) }];
+}
+
+/** Makes one span of neighbours. */
+function joined(spans: readonly Span[]): Span[] {
+  const runs: Span[][] = [];
+  for (const [at, span] of spans.entries())
+    if (spans[at - 1]?.last === span.after) runs.at(-1)?.push(span);
+    else runs.push([span]);
+  return runs.map((run) => ({
+    after: run[0]?.after ?? "",
+    last: run.at(-1)?.last ?? "",
+    keys: run.flatMap(({ keys }) => keys),
+  }));
+}
+
+function* batchesOf(spans: readonly Span[]): Generator<Span[]> {
+  let batch: Span[] = [];
+  let characters = 0;
+  for (const span of spans) {
+    batch.push(span);
+    characters += span.after.length + span.last.length;
+    if (characters < maxCharacters && batch.length < keysAtOnce) continue;
+    yield batch;
+    [batch, characters] = [[], 0];
+  }
+  yield batch;
+}
+
+/** A span with an open end has no sum, and counts as different. So does each span if the leader is too old to compare sums. */
+async function differingOf(
+  spans: readonly Span[],
+  known: ReadonlyMap<string, string>,
+  readPage: ReadPage,
+): Promise<readonly Span[]> {
+  const isClosed = ({ after, last }: Span): boolean => after !== "" && last !== "";
+  const sums = spans.filter(isClosed).map(({ after, last, keys }): SpanSum => {
+    const sum = new KeySum();
+    for (const key of keys) sum.add(key, ballotOf(known.get(key) ?? ""));
+    return [after, last, sum.count, sum.low, sum.high];
+  });
+  if (sums.length === 0) return spans;
+  const page = await readPage({}, { ...forward, limit: 1, values: false, spans: sums });
+  const differing = new Set(page.entries.map(({ key }) => key));
+  return spans.filter((span) => page.isSame !== true || !isClosed(span) || differing.has(span.last));
+}
+
+async function* comparePages(
+  { keys, last, after: first }: Span,
+  known: ReadonlyMap<string, string>,
+  values: boolean,
+  readPage: ReadPage,
+): AsyncGenerator<Differences> {
+  const bounds = last === "" ? {} : { end: keyAfter(last) };
+  let at = 0;
+  let after = first;
+  do {
+    const expected = firstPageOf(keys.slice(at, at + keysAtOnce)).map((key) => ({
+      key,
+      version: known.get(key) ?? "",
+    }));
+    const limit = at + expected.length < keys.length ? expected.length : keysAtOnce;
+    const isAllNew = expected.length === 0;
+    const asked = isAllNew ? { values, limit: maxListed } : { values: false, limit, unless: pageDigest(expected) };
+    const page = await readPage(bounds, { ...forward, after, ...asked });
+    after = page.next;
+    const gone = new Set<string>();
+    if (page.isSame === true) at += expected.length;
+    for (; at < keys.length && (after === "" || compareKeys(keys[at] ?? "", after) <= 0); at += 1)
+      gone.add(keys[at] ?? "");
+    const differing: ListedEntry[] = [];
+    for (const entry of page.entries)
+      if (known.get(entry.key) === entry.version) gone.delete(entry.key);
+      else differing.push(entry);
+    const changed = values && !isAllNew ? await withValues(differing, readPage) : differing;
+    for (const { key } of changed) gone.delete(key);
+    yield { changed, gone: [...gone] };
+  } while (after !== "");
+}
+
+/** A leader reads whole ranges. So a full page ends with its last boundary key, unless that leaves few keys. */
+function firstPageOf(keys: readonly string[]): readonly string[] {
+  const count = keys.findLastIndex((key) => isBoundary(key)) + 1;
+  return keys.length < keysAtOnce || count < keysPerRange ? keys : keys.slice(0, count);
+}
+
+/** Without those that were deleted meanwhile. */
+async function withValues(entries: readonly ListedEntry[], readPage: ReadPage): Promise<ListedEntry[]> {
+  const pages = entries.map(({ key }) => readPage({ start: key, end: keyAfter(key) }, { ...forward, values: true }));
+  return (await Promise.all(pages)).flatMap((page) => page.entries);
+}

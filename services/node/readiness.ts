@@ -1,0 +1,151 @@
+/** What callers of a node wait for. Nothing polls: whoever changes something runs the checks. */
+import { removedMessage } from "#machines/manager/context";
+import { ensembleNamed } from "#machines/protocol/cluster-state";
+import { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { Clock } from "#machines/protocol/ports";
+import type { Settings } from "#machines/protocol/settings";
+import { onAbort } from "../rpc/abort.ts";
+import { checkName, checkOptions } from "../rpc/arguments.ts";
+import type { Manager } from "../cluster/manager/manager.ts";
+import type { PeerSet } from "./peer-set.ts";
+import { problemOf } from "./status.ts";
+import type { CallOptions } from "#machines/protocol/public-types";
+
+export interface NodeWaitPorts {
+  readonly name: NodeName;
+  readonly clock: Clock;
+  readonly peers: PeerSet;
+  settings(): Settings;
+  /** Undefined while it is not running. */
+  manager(): Manager | undefined;
+  /** Whether the ensemble has fixed members. */
+  isFixed(ensemble: EnsembleName): boolean;
+  isStopped(): boolean;
+  /** Why the node cannot go on. */
+  refusal(): QuorateError | null;
+  /** Why the node serves no client although it runs; null if it does. */
+  awaitsRules(): string | null;
+  /** Why the store is closed, if it has failed; else null. */
+  storeFailure(): string | null;
+}
+
+export class NodeWaits {
+  readonly #ports: NodeWaitPorts;
+  readonly #checks = new Set<() => void>();
+
+  constructor(ports: NodeWaitPorts) {
+    this.#ports = ports;
+  }
+
+  /** Something that is waited for may have come true. */
+  check(): void {
+    for (const check of this.#checks) check();
+  }
+
+  /** Resolves when `condition` holds. */
+  async until(condition: () => boolean): Promise<void> {
+    if (condition()) return;
+    await new Promise<void>((resolve) => {
+      const check = () => {
+        if (!this.#checks.has(check) || !condition()) return;
+        this.#checks.delete(check);
+        resolve();
+      };
+      this.#checks.add(check);
+    });
+  }
+
+  /** @returns whether `condition` came to hold; false when the time was up or the signal fired before. */
+  async untilTimeout(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean> {
+    const { clock } = this.#ports;
+    let isOver = signal?.aborted === true;
+    const end = (): void => {
+      isOver = true;
+      this.check();
+    };
+    const timer = clock.setTimer(end, timeoutMs);
+    const forgetSignal = onAbort(signal, end);
+    try {
+      await this.until(() => isOver || condition());
+    } finally {
+      clock.clearTimer(timer);
+      forgetSignal();
+    }
+    return condition();
+  }
+
+  /** See QuorateNode. */
+  async joined(options: CallOptions = {}): Promise<void> {
+    const { name, manager } = this.#ports;
+    await this.#unlessOver(
+      () => (manager()?.state ?? null) !== null,
+      options,
+      () => {
+        const reason = this.#ports.storeFailure() ?? (manager()?.status().waitsFor || "enable it, or let it join one");
+        return new QuorateError("UNAVAILABLE", `${name} is in no cluster yet: ${reason}`);
+      },
+    );
+  }
+
+  /** See QuorateNode. */
+  async removed(): Promise<QuorateError> {
+    await this.until(() => this.#end() !== null);
+    return this.#end() as QuorateError;
+  }
+
+  /** See QuorateNode. */
+  async ready(ensemble: EnsembleName, options: CallOptions = {}): Promise<void> {
+    checkName("the ensemble", ensemble);
+    const { name, peers, manager, isFixed } = this.#ports;
+    const isKnown = (): boolean => {
+      const state = manager()?.state ?? null;
+      return isFixed(ensemble) || (state !== null && ensembleNamed(state, ensemble) !== undefined);
+    };
+    const isReady = (): boolean => peers.get(ensemble)?.readiness === "ready" && this.#ports.awaitsRules() === null;
+    const cause = (): string => {
+      const peer = peers.get(ensemble);
+      return (
+        this.#ports.storeFailure() ??
+        (peer && problemOf(peer)) ??
+        this.#ports.awaitsRules() ??
+        "it runs no peer here; is this node one of its members?"
+      );
+    };
+    const unknown = (): QuorateError =>
+      new QuorateError("NO_SUCH_ENSEMBLE", `${name} holds no peer of an ensemble ${ensemble}`);
+    checkOptions(options, 1);
+    // A member may hear of it later.
+    if (!isKnown() && (manager()?.state ?? null) === null && this.#ports.storeFailure() === null) throw unknown();
+    await this.#unlessOver(isReady, options, (timeoutMs) =>
+      isKnown() || this.#ports.storeFailure() !== null
+        ? new QuorateError(
+            "UNAVAILABLE",
+            `ensemble ${ensemble} was not ready on ${name} within ${timeoutMs} ms: ${cause()}`,
+          )
+        : unknown(),
+    );
+  }
+
+  /** Why the node takes part in nothing any more. */
+  #end(): QuorateError | null {
+    const { name, manager, refusal } = this.#ports;
+    const now = manager();
+    if (now?.phase !== "removed") return refusal();
+    return new QuorateError("NOT_A_MEMBER", removedMessage(name, now.status().id ?? ""));
+  }
+
+  async #unlessOver(
+    condition: () => boolean,
+    options: CallOptions,
+    late: (timeoutMs: number) => QuorateError,
+  ): Promise<void> {
+    const { name, settings, isStopped } = this.#ports;
+    const timeoutMs = checkOptions(options, settings().requestTimeoutMs);
+    const isOver = (): boolean => isStopped() || this.#end() !== null;
+    await this.untilTimeout(() => condition() || isOver(), timeoutMs, options.signal);
+    if (condition()) return;
+    if (options.signal?.aborted === true) throw new QuorateError("CANCELLED", "the wait was cancelled");
+    throw this.#end() ?? (isStopped() ? new QuorateError("CLOSED", `${name} is stopped`) : late(timeoutMs));
+  }
+}

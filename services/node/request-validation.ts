@@ -1,0 +1,93 @@
+/** What a node makes of single messages: whose they are, and why a request cannot be served. */
+import { compareFacts, type PeerRecord } from "#machines/protocol/fact";
+import { isExpiring, valueIn } from "#machines/protocol/expiry";
+import { nodeOf } from "#machines/protocol/identifiers";
+import { decodeGuarded, isLockKey } from "#machines/protocol/lock";
+import type { ClientRequest, ClientResponse, PeerMessage } from "#machines/protocol/messages";
+import { valueTooLarge } from "#machines/protocol/object";
+import type { Batch } from "#machines/protocol/ports";
+import { isEscapedKey } from "#machines/protocol/stored-key";
+import { includesPeer } from "#machines/protocol/views";
+import { isWriteOp } from "#machines/protocol/operations";
+import type { Result } from "../consensus/leader/results.ts";
+import { closedGate } from "../consensus/gate.ts";
+import type { PeerHost } from "../consensus/peer-host.ts";
+
+/** What a put, a fetched object or a response carries at most beside key and value, encoded. */
+const messageOverheadBytes = 1280;
+
+/** What a guarded write carries beside its value, at most. */
+const guardBytes = 8192;
+
+/** Why a request cannot be served, or null. Before it gets a ballot: later its outcome would be unknown. */
+export function validateRequest(request: ClientRequest, maxValueBytes: number, maxMessageBytes: number): string | null {
+  if (request.op === "pingQuorum" || request.op === "checkQuorum" || request.op === "countQuorum") return null;
+  // Their keys are what others begin with.
+  if (request.op === "list" || request.op === "watch") return null;
+  if (request.key === "") return "a key has at least one character";
+  if (isLockKey(request.key) !== isAboutLocks(request.op)) return "the operation does not fit this kind of key";
+  const bytes = request.value?.length ?? 0;
+  // A modification carries an argument beside the value that it begins from.
+  const besides = request.op === "modify" ? maxValueBytes : request.op === "guarded" ? guardBytes : 0;
+  const valueBytes = isExpiring(request.value) ? valueIn(request.value).length : bytes;
+  if (valueBytes > maxValueBytes + besides) return valueTooLarge(valueBytes, maxValueBytes);
+  // A UTF-16 code unit takes at most three bytes, so small requests need no count.
+  if (bytes + 3 * request.key.length + messageOverheadBytes <= maxMessageBytes) return null;
+  const most = maxMessageBytes - messageOverheadBytes - Buffer.byteLength(request.key);
+  return bytes > most ? `with this key a value may have at most ${Math.max(0, most)} bytes` : null;
+}
+
+/** Why a sound request must wait until every node runs this version, or null: older ones could not read what it says. */
+export function checkFeatureGate(
+  { op, key, value }: ClientRequest,
+  maxFrameBytes: number,
+  uses: (feature: string) => boolean,
+): string | null {
+  if (isEscapedKey(key) && isWriteOp(op) && !uses("nul-keys")) return untilFinalized("keys cannot begin with U+0000");
+  const bytes = (value?.length ?? 0) + 3 * key.length + messageOverheadBytes;
+  const expires = op === "touch" || isExpiring(op === "guarded" ? (decodeGuarded(value)?.value ?? null) : value);
+  if (!expires && bytes <= maxFrameBytes) return null;
+  const [feature, what] = expires
+    ? ["expiry", "entries cannot expire"]
+    : ["parts", `values cannot exceed the NATS server's max_payload, about ${maxFrameBytes} bytes,`];
+  return uses(feature) ? null : untilFinalized(what);
+}
+
+function untilFinalized(what: string): string {
+  return `${what} until every node runs this version. Then call: quorate cluster finalize`;
+}
+
+function isAboutLocks(op: ClientRequest["op"]): boolean {
+  return op === "lock" || op === "holders" || op === "renew";
+}
+
+export function isPeerMessage(message: Batch["messages"][number]): message is PeerMessage {
+  return "from" in message && "to" in message;
+}
+
+export function isSender(sender: string, message: PeerMessage): boolean {
+  return message.from === sender || message.from.startsWith(`${sender}#`);
+}
+
+/**
+ * A commit that names its receiver, as a member or as one that is to become one. An old commit that comes late must not bring
+ * back a peer that has been told of a newer one.
+ */
+export function isInvitation(message: PeerMessage, known: () => PeerRecord | undefined): boolean {
+  if (message.type !== "commit" || !includesPeer(message.fact, message.to)) return false;
+  const record = known();
+  return record === undefined || includesPeer(record.fact, message.to) || compareFacts(message.fact, record.fact) > 0;
+}
+
+/** @param nodeTime seconds on this node's clock. */
+export function responseTo(
+  request: ClientRequest,
+  answer: Result,
+  peer: PeerHost | undefined,
+  nodeTime: number,
+): ClientResponse {
+  const { code, value, version, message } = answer;
+  const { leader, epoch } = peer?.gate ?? closedGate;
+  const leads = leader === "" ? "" : nodeOf(leader);
+  return { type: "response", id: request.id, code, value, version, message, leader: leads, epoch, nodeTime };
+}

@@ -1,0 +1,111 @@
+/** Checks of what callers hand in. Every refusal is INVALID_ARGUMENT and says which argument, what was wrong and the limit. */
+import { QuorateError } from "#machines/protocol/errors";
+import { isName, maxNameLength } from "#machines/protocol/identifiers";
+import { maxKeyBytes } from "#machines/protocol/object";
+import { storedKey } from "#machines/protocol/stored-key";
+import { redact } from "#machines/protocol/secrets";
+import type { CallOptions } from "#machines/protocol/public-types";
+import { givenNames, ignoredByAll } from "./shared-options.ts";
+
+/** The longest version token a caller may hand in, in characters. */
+export const maxVersionLength = 64;
+/** The longest time a call may take: timers beyond this many milliseconds do not exist in JavaScript. */
+export const maxTimeoutMs = 2_147_483_647;
+
+const loneSurrogate = /\p{Surrogate}/u;
+const versionPattern = /^[\x21-\x7e]+$/;
+
+export function invalid(message: string): QuorateError {
+  return new QuorateError("INVALID_ARGUMENT", message);
+}
+
+/** A string as an error message may show it: quoted and cut. */
+export function formatArgument(value: unknown): string {
+  if (typeof value !== "string") return value === null ? "null" : typeof value;
+  // A URL that is cut before its "@" no longer shows which part is the password.
+  const text = redact(value.slice(0, 4096));
+  return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
+}
+
+/** As `shown`, for an argument that should be a number. */
+export function formatNumber(value: unknown): string {
+  return typeof value === "number"
+    ? String(value)
+    : typeof value === "string"
+      ? `the text ${formatArgument(value)}`
+      : formatArgument(value);
+}
+
+export function isWellFormed(text: string): boolean {
+  return !loneSurrogate.test(text);
+}
+
+export function checkName(what: string, value: unknown): asserts value is string {
+  if (isName(value)) return;
+  throw invalid(
+    `${what} ${formatArgument(value)} is not a name: use letters, digits, "-" and "_", a letter or digit first, ` +
+      `at most ${maxNameLength} characters`,
+  );
+}
+
+export function checkKey(key: unknown): asserts key is string {
+  if (typeof key !== "string") throw invalid(`the key must be a string, not ${formatArgument(key)}`);
+  if (key.length === 0) throw invalid("the key is empty: use a string of at least one character");
+  // A UTF-16 code unit takes at most three bytes, so short keys need no count.
+  if (key.length * 3 > maxKeyBytes) {
+    const bytes = key.length > maxKeyBytes ? key.length : Buffer.byteLength(key);
+    if (bytes > maxKeyBytes)
+      throw invalid(`the key ${formatArgument(key)} is longer than ${maxKeyBytes} bytes of UTF-8`);
+  }
+  if (!isWellFormed(key))
+    throw invalid(`the key ${formatArgument(key)} holds half a surrogate pair, which UTF-8 cannot carry`);
+}
+
+/** The key as nodes know it. @throws QuorateError INVALID_ARGUMENT */
+export function checkedStoredKey(key: unknown): string {
+  checkKey(key);
+  return storedKey(key);
+}
+
+export function checkVersion(version: unknown): asserts version is string {
+  if (typeof version === "string" && version.length <= maxVersionLength && versionPattern.test(version)) return;
+  throw invalid(
+    `the version ${formatArgument(version)} is none that get, put, create or update returned: pass entry.version on as it is`,
+  );
+}
+
+/**
+ * @param others options that this call takes beside `timeoutMs` and `signal`.
+ * @param ignored options of other calls that it accepts: a list of shared-options.ts.
+ * @returns how long the call may take, in milliseconds.
+ */
+export function checkOptions(
+  options: CallOptions | undefined,
+  defaultTimeoutMs: number,
+  others: readonly string[] = [],
+  ignored: readonly string[] = ignoredByAll,
+): number {
+  if (options === undefined) return defaultTimeoutMs;
+  if (typeof options !== "object" || options === null)
+    throw invalid(`the options must be an object, not ${formatArgument(options)}`);
+  const known = ["timeoutMs", "signal", ...others];
+  for (const name of givenNames(options))
+    if (!known.includes(name) && !ignored.includes(name))
+      throw invalid(`there is no option ${formatArgument(name)}: this call takes ${known.join(", ")}`);
+  const { timeoutMs, signal } = options;
+  if (signal !== undefined && !(signal instanceof AbortSignal))
+    throw invalid("the option signal must be an AbortSignal");
+  return timeoutMs === undefined ? defaultTimeoutMs : checkTimeout(timeoutMs);
+}
+
+export function checkTimeout(timeoutMs: unknown): number {
+  if (typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs <= maxTimeoutMs) return timeoutMs;
+  throw invalid(
+    `timeoutMs must be a number of milliseconds above 0 and at most ${maxTimeoutMs}, not ${formatNumber(timeoutMs)}`,
+  );
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+export function checkListener(call: string, listener: unknown): void {
+  if (typeof listener !== "function") throw invalid(`${call} takes a function that is called with each event`);
+}

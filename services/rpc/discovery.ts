@@ -1,0 +1,172 @@
+/** One question to all nodes, and what they answered within a short time. */
+import { compareBallots } from "#machines/protocol/ballot";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import { nodeOf } from "#machines/protocol/identifiers";
+import { QuorateError } from "#machines/protocol/errors";
+import { membersOf } from "#machines/protocol/fact";
+import type { Located, Membership, PeerStatus } from "#machines/protocol/messages";
+import type { Bus, Clock } from "#machines/protocol/ports";
+import type { CallOptions } from "#machines/protocol/public-types";
+import { checkOptions } from "./arguments.ts";
+import { ignoredByKeyReads } from "./shared-options.ts";
+import type { Deadlines } from "./deadlines.ts";
+import type { StoreFailures } from "./store-failures.ts";
+import * as callErrors from "./call-errors.ts";
+
+/** How long answers are collected when not every node that should answer has. */
+export const surveyMs = 200;
+
+/** What each node that answered said of itself. */
+export type Answers = ReadonlyMap<NodeName, Located>;
+
+interface Survey {
+  /** Null: of all. */
+  readonly ensemble: EnsembleName | null;
+  readonly answers: Map<NodeName, Located>;
+  readonly end: () => void;
+  /** It waits for so much longer, if that is allowed. */
+  readonly extend: (ms: number) => void;
+}
+
+export interface SurveyPorts {
+  readonly cluster: string;
+  readonly bus: Bus;
+  readonly clock: Clock;
+  readonly deadlines: Deadlines;
+  readonly failures: StoreFailures;
+  readonly timeoutMs: number;
+  nextId(): number;
+  /** Why the answers cannot be used. */
+  refusal(): QuorateError | null;
+}
+
+export class Discovery {
+  readonly #ports: SurveyPorts;
+  readonly #open = new Map<number, Survey>();
+  #closed = false;
+
+  constructor(ports: SurveyPorts) {
+    this.#ports = ports;
+  }
+
+  /** Asks once. Ends when all members of the ensembles that were named have answered, or after `windowMs`; it may be empty. */
+  once(ensemble: EnsembleName | null, windowMs: number, longestMs = windowMs): Promise<Answers> {
+    const { bus, clock, deadlines } = this.#ports;
+    return new Promise((resolve) => {
+      const id = this.#ports.nextId();
+      const answers = new Map<NodeName, Located>();
+      const end = (): void => {
+        this.#open.delete(id);
+        deadlines.cancel(window);
+        resolve(answers);
+      };
+      const beganMs = clock.now();
+      const extend = (ms: number): void => {
+        deadlines.cancel(window);
+        window = deadlines.set(beganMs + Math.min(longestMs, windowMs + ms), end);
+      };
+      this.#open.set(id, { ensemble, answers, end, extend });
+      let window = deadlines.set(beganMs + windowMs, end);
+      if (this.#closed) end();
+      else bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble }]);
+    });
+  }
+
+  /**
+   * Asks until some node has answered.
+   * @throws QuorateError UNAVAILABLE when none has before the call's deadline; SPLIT_CLUSTER, CANCELLED, CLOSED.
+   */
+  async answered(what: string, ensemble: EnsembleName | null, options: CallOptions | undefined): Promise<Answers> {
+    const { clock, cluster } = this.#ports;
+    const deadlineMs = clock.now() + checkOptions(options, this.#ports.timeoutMs, [], ignoredByKeyReads);
+    for (;;) {
+      if (this.#closed) throw callErrors.closed();
+      if (options?.signal?.aborted === true) throw new QuorateError("CANCELLED", `${what} was cancelled`);
+      const leftMs = deadlineMs - clock.now();
+      if (leftMs <= 0) {
+        const advice = "check that its nodes run, that NATS is reachable and that the cluster's name is right";
+        const why = this.#ports.failures.describe() ?? `no node of cluster ${cluster} answered: ${advice}`;
+        throw new QuorateError("UNAVAILABLE", `${what}: ${why}`);
+      }
+      const answers = await this.once(ensemble, Math.min(surveyMs, leftMs), leftMs);
+      const refusal = this.#ports.refusal();
+      if (refusal !== null) throw refusal;
+      if (answers.size > 0) return answers;
+    }
+  }
+
+  receive(located: Located): void {
+    const survey = this.#open.get(located.id);
+    if (survey === undefined) return;
+    survey.answers.set(located.node, located);
+    if (isComplete(survey)) survey.end();
+    // Nodes with hundreds of peers take longer to answer.
+    else if (located.peers.length > 100) survey.extend(located.peers.length);
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const survey of [...this.#open.values()]) survey.end();
+  }
+}
+
+/** All members have answered: of the ensembles that were named, and of the cluster when all of it was asked for. */
+function isComplete({ ensemble, answers }: Survey): boolean {
+  let named = false;
+  for (const { peers, membership } of answers.values()) {
+    if (ensemble === null && membership !== null) {
+      named = true;
+      if (!membership.nodes.every((node) => answers.has(node))) return false;
+    }
+    for (const status of peers) {
+      named = true;
+      for (const member of membersOf(status.views)) if (!answers.has(nodeOf(member))) return false;
+    }
+  }
+  return named;
+}
+
+/** The newest that its members know of the cluster. Null when no node is in one. */
+export function membershipIn(answers: Answers): Membership | null {
+  let newest: Membership | null = null;
+  for (const { membership } of answers.values())
+    if (membership !== null && (newest === null || compareBallots(membership.vsn, newest.vsn) > 0)) newest = membership;
+  return newest;
+}
+
+/**
+ * What every node of the cluster knows, if none is behind.
+ * @throws QuorateError NOT_ENABLED, UNAVAILABLE, CONFIG
+ */
+export function commonFeatures(answers: Answers): readonly string[] {
+  const membership = membershipIn(answers);
+  if (membership === null) throw new QuorateError("NOT_ENABLED", "no node that answered is in a cluster");
+  const features = [...new Set([...answers.values()].flatMap(({ versions }) => versions?.features ?? []))].sort();
+  for (const node of membership.nodes) {
+    const answer = answers.get(node);
+    if (answer === undefined)
+      throw new QuorateError("UNAVAILABLE", `node ${node} did not say which version it runs: start it, or remove it`);
+    const unknown = features.filter((feature) => answer.versions?.features.includes(feature) !== true);
+    if (unknown.length > 0)
+      throw new QuorateError(
+        "CONFIG",
+        `node ${node} runs an older version, without ${unknown.join(", ")}: replace it first`,
+      );
+  }
+  return features;
+}
+
+/** The peer that serves `ensemble` in the highest epoch, among those that answered. */
+export function servingPeer(answers: Answers, ensemble: EnsembleName): PeerStatus | undefined {
+  let found: PeerStatus | undefined;
+  for (const status of statusesOf(answers, ensemble)) {
+    if (status.serving && (found === undefined || status.epoch > found.epoch)) found = status;
+  }
+  return found;
+}
+
+export function* statusesOf(answers: Answers, ensemble?: EnsembleName): Generator<PeerStatus> {
+  for (const { peers } of answers.values()) {
+    for (const status of peers) if (ensemble === undefined || status.ensemble === ensemble) yield status;
+  }
+}

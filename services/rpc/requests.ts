@@ -1,0 +1,580 @@
+/**
+ * The way of an operation: find the leader, send, wait for the answer, and decide what a refusal, silence, a deadline
+ * or an abort means.
+ *
+ *   submit -> (no leader) seek -> send -> answer
+ *      ^                            |
+ *      +---- refused: definitely not executed, may be sent again under a new id (any operation)
+ *                                   |
+ *                                   +-- silence: a read is asked again; a write only waits (PROTOCOL R9, HAZARDS P20)
+ *
+ * A write that was delivered, or may have been, is never sent again. Once a leader of a newer epoch serves, no answer to
+ * it can be expected any more, and it ends UNKNOWN_OUTCOME without waiting for its deadline.
+ */
+import { invariant, QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { ClientOp, ClientRequest, ClientResponse } from "#machines/protocol/messages";
+import type { Batch, Bus, Channel, Clock, Random } from "#machines/protocol/ports";
+import { onAbort } from "./abort.ts";
+import { checkOptions, invalid } from "./arguments.ts";
+import { elapsedBetween, type Instant, readInstant } from "../runtime/instant.ts";
+import type { CallOptions } from "#machines/protocol/public-types";
+import type { Deadlines } from "./deadlines.ts";
+import { type KnownLeader, type Locator, maxPauseMs, minPauseMs } from "./locator.ts";
+import { ByteWindow } from "./byte-window.ts";
+import type { Command } from "./command.ts";
+import type { Observers } from "./observers.ts";
+import { type RequestAttempt, ClientOperation, type OperationListener, type PublishedRequests } from "./operation.ts";
+import * as callErrors from "./call-errors.ts";
+import { isWriteOp } from "#machines/protocol/operations";
+import { ignoredByKeyReads, ignoredByKeyWrites, writeOptions } from "./shared-options.ts";
+import { InFlight } from "../runtime/in-flight.ts";
+
+/** Requests that may be without an answer at a time; further ones wait in order. A leader reads them in one turn, and sends no heartbeat meanwhile. */
+export const maxInFlight = 1024;
+/** How long a leader's time may be used. Nodes refuse writes that name one older than `clientMemoryMs` (30,000 ms). */
+const nodeTimeMs = 10_000;
+/** The shortest silence after which a request looks for a newer leader. */
+const minSilenceMs = 300;
+/** How long an answer of a superseded leader may still be under way. */
+const supersededGraceMs = 100;
+/** A node's clock may run this much faster than a client's, at the largest `clockDrift` that the settings allow. */
+const maxClockRatio = 1.5;
+/** What a request takes in a frame beside its own strings and bytes, at most. */
+const requestOverheadBytes = 128;
+/** Frames are filled to this part, since sizes are estimated. */
+const frameFill = 0.9;
+/** Sockets are read 64 KiB at a time. The NATS client copies a frame several times if it needs many reads. */
+const maxBatchBytes = 48_000;
+
+export interface RequestPorts {
+  readonly bus: Bus;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly deadlines: Deadlines;
+  readonly locator: Locator;
+  readonly timeoutMs: number;
+  /** Which of a node's channels takes the requests; `client` unless given. */
+  readonly inbox?: "client" | "admin";
+  /** The nodes' setting of this name, if the caller knows it. */
+  clientMemoryMs?(): number;
+  /** Why nothing may be asked now. */
+  refusal?(): QuorateError | null;
+  /** Nobody watches unless given. */
+  readonly observers?: Observers;
+}
+
+interface RequestBatch {
+  readonly requests: ClientRequest[];
+  readonly operations: ClientOperation[];
+  readonly leaders: KnownLeader[];
+  /** Each request's share of the byte window. */
+  readonly charges: number[];
+  readonly sentAt: Instant;
+  bytes: number;
+}
+
+export class Requests {
+  readonly #ports: RequestPorts;
+  /** By request id. */
+  readonly #open = new InFlight<number, RequestAttempt>();
+  /** By frame number. */
+  readonly #frames = new InFlight<number, PublishedRequests>();
+  /** Operations to send, in order, from `#readyFrom`. */
+  #ready: ClientOperation[] = [];
+  #readyFrom = 0;
+  readonly #all = new InFlight<ClientOperation, true>();
+  readonly #window = new ByteWindow();
+  #flushScheduled = false;
+  /** The last request left alone, with none before it without an answer: there is one caller, which waits for each answer. */
+  #isAlone = false;
+  #nextId = 1;
+  /** Every id below has its answer. */
+  #floor = 1;
+  readonly #inbox: "client" | "admin";
+  readonly #overseer: OperationListener = {
+    found: (operation, leader) => this.#found(operation, leader),
+    noSuchEnsemble: (operation, error) => this.#noSuchEnsemble(operation, error),
+  };
+  #connected = true;
+  #closed = false;
+
+  constructor(ports: RequestPorts) {
+    this.#ports = ports;
+    this.#inbox = ports.inbox ?? "client";
+  }
+
+  /** Requests without an answer: for tests and status. */
+  get inFlight(): number {
+    return this.#open.size;
+  }
+
+  /** @throws (rejects) QuorateError, see docs/ERRORS.md. */
+  call<T>(
+    command: Command,
+    options: CallOptions | undefined,
+    result: (response: ClientResponse, leader: KnownLeader) => T,
+  ): Promise<T> {
+    return new Promise<T>((resolve, reject) => {
+      const timeoutMs = checkOptions(options, this.#ports.timeoutMs, optionsOf[command.op], ignoredBy(command.op));
+      const signal = options?.signal;
+      if (this.#closed) throw callErrors.closed();
+      if (signal?.aborted === true) throw callErrors.cancelled(command, "not-sent");
+      const refusal = this.#ports.refusal?.() ?? null;
+      if (refusal !== null) throw refusal;
+      const { maxMessageBytes } = this.#ports.bus;
+      if (sizeOf(command) > maxMessageBytes) throw invalid(callErrors.tooLarge(command, maxMessageBytes));
+      const observer = this.#ports.observers?.begin(command);
+      const failed = (error: QuorateError): void => {
+        reject(error);
+        observer?.ended(error);
+      };
+      const answered = (response: ClientResponse, leader: KnownLeader): void => {
+        try {
+          resolve(result(response, leader));
+        } catch (error) {
+          return failed(error as QuorateError);
+        }
+        return observer?.ended(null);
+      };
+      const operation = this.#make(command, this.#ports.clock.now() + timeoutMs, answered, failed);
+      operation.observer = observer;
+      operation.hasDefaultTimeout = options?.timeoutMs === undefined;
+      if (signal !== undefined) operation.forgetSignal = onAbort(signal, () => this.#abort(operation));
+      this.#submit(operation);
+    });
+  }
+
+  /** Moves the deadline of calls that began with an earlier default timeout. */
+  moveDefaultDeadlines(byMs: number): void {
+    const { deadlines } = this.#ports;
+    for (const operation of this.#all.keys()) {
+      if (!operation.hasDefaultTimeout) continue;
+      deadlines.cancel(operation.deadline);
+      operation.deadlineMs += byMs;
+      operation.deadline = deadlines.set(operation.deadlineMs, () => this.#expire(operation));
+    }
+  }
+
+  #make(
+    command: Command,
+    deadlineMs: number,
+    answered: ClientOperation["answered"],
+    failed: ClientOperation["failed"],
+  ): ClientOperation {
+    const operation = new ClientOperation(this.#overseer, command, deadlineMs, answered, failed);
+    operation.deadline = this.#ports.deadlines.set(deadlineMs, () => this.#expire(operation));
+    this.#all.set(operation, true);
+    return operation;
+  }
+
+  #abort(operation: ClientOperation): void {
+    const sent = operation.open.length > 0 ? "sent" : "not-sent";
+    this.#fail(operation, callErrors.cancelled(operation.command, sent));
+  }
+
+  // ---------------------------------------------------------------------------------------------------------- sending
+
+  #submit(operation: ClientOperation): void {
+    if (this.#connected && this.#ports.locator.leaderOf(operation.command.ensemble) !== undefined)
+      this.#enqueue(operation);
+    else this.#ports.locator.waitForLeader(operation.command.ensemble, operation);
+  }
+
+  #enqueue(operation: ClientOperation): void {
+    if (operation.queued) return;
+    operation.queued = true;
+    this.#ready.push(operation);
+    this.#schedule();
+  }
+
+  /** Requests of one turn leave together. A single caller's waits for no other: it leaves as soon as the caller's code has run. */
+  #schedule(): void {
+    if (this.#flushScheduled) return;
+    this.#flushScheduled = true;
+    const flush = (): void => {
+      this.#flushScheduled = false;
+      this.#flush();
+    };
+    if (this.#isAlone && this.#open.size === 0) void Promise.resolve().then(flush);
+    else this.#ports.clock.defer(flush);
+  }
+
+  #flush(): void {
+    if (this.#closed) return;
+    const batches = new Map<NodeName, RequestBatch>();
+    const opened = this.#open.size;
+    const firstId = this.#nextId;
+    const now = readInstant(this.#ports.clock);
+    if (this.#window.hasWaiting && this.#open.size < maxInFlight) {
+      for (const operation of this.#window.takeAdmitted()) {
+        this.#send(batches, operation, now, true);
+        if (this.#open.size >= maxInFlight) break;
+      }
+    }
+    while (this.#readyFrom < this.#ready.length && this.#open.size < maxInFlight) {
+      const operation = this.#ready[this.#readyFrom] as ClientOperation;
+      this.#readyFrom += 1;
+      this.#send(batches, operation, now, false);
+    }
+    this.#isAlone = opened === 0 && this.#nextId === firstId + 1;
+    if (this.#readyFrom === this.#ready.length) {
+      this.#ready.length = 0;
+      this.#readyFrom = 0;
+    } else if (this.#readyFrom > maxInFlight) {
+      this.#ready = this.#ready.slice(this.#readyFrom);
+      this.#readyFrom = 0;
+    }
+    for (const [node, load] of batches) this.#publish(node, load);
+  }
+
+  /** @param isAdmitted the operation has waited in the byte window already. */
+  #send(batches: Map<NodeName, RequestBatch>, operation: ClientOperation, now: Instant, isAdmitted: boolean): void {
+    operation.queued = false;
+    if (operation.done) return;
+    const { ensemble } = operation.command;
+    const leader = this.#leaderOf(ensemble, now);
+    if (leader === undefined || !this.#connected) this.#ports.locator.waitForLeader(ensemble, operation);
+    else if (!isAdmitted && this.#window.holds(leader.node, operation)) operation.queued = true;
+    else this.#addToBatch(batches, operation, leader, now);
+  }
+
+  /** Also undefined if the client got the leader's time long ago. Then it asks again. */
+  #leaderOf(ensemble: EnsembleName, now: Instant): KnownLeader | undefined {
+    const leader = this.#ports.locator.leaderOf(ensemble);
+    const maxAgeMs = Math.min(nodeTimeMs, (this.#ports.clientMemoryMs?.() ?? Infinity) / 3);
+    if (leader === undefined || elapsedBetween(leader.time.receivedAt, now) <= maxAgeMs) return leader;
+    this.#ports.locator.invalidateLeader(ensemble, leader);
+    return undefined;
+  }
+
+  #addToBatch(
+    batches: Map<NodeName, RequestBatch>,
+    operation: ClientOperation,
+    leader: KnownLeader,
+    now: Instant,
+  ): void {
+    const bytes = sizeOf(operation.command) + leader.boot.length;
+    let load = batches.get(leader.node);
+    // One frame a publish: then an undelivered frame names exactly the requests that were in it.
+    if (load !== undefined && load.bytes + bytes > Math.min(maxBatchBytes, this.#ports.bus.maxFrameBytes * frameFill)) {
+      this.#publish(leader.node, load);
+      load = undefined;
+    }
+    if (load === undefined) {
+      load = { requests: [], operations: [], leaders: [], charges: [], bytes: 0, sentAt: now };
+      batches.set(leader.node, load);
+    }
+    invariant(!operation.isWrite || operation.open.length === 0, "a write is sent once");
+    const id = this.#nextId;
+    this.#nextId += 1;
+    // Reserved at once, so that the floor and the limit count it; the attempt itself follows with its frame.
+    this.#open.set(id, unsent);
+    const { ensemble, op, key, value, version, readRepair } = operation.command;
+    load.bytes += bytes;
+    load.operations.push(operation);
+    load.leaders.push(leader);
+    load.charges.push(this.#window.charge(leader.node, operation));
+    load.requests.push({
+      type: "request",
+      id,
+      floor: this.#currentFloor(),
+      boot: leader.boot,
+      nodeTime: leader.time.seconds,
+      epoch: leader.epoch,
+      timeoutMs: Math.max(1, Math.ceil(operation.deadlineMs - now.now)),
+      ensemble,
+      op,
+      key,
+      value,
+      version,
+      readRepair,
+    });
+  }
+
+  #publish(node: NodeName, load: RequestBatch): void {
+    let sent: { readonly frame: number; readonly frames: number };
+    try {
+      sent = this.#ports.bus.publish({ kind: this.#inbox, node }, load.requests);
+    } catch (error) {
+      this.#notPublished(node, load, error);
+      return;
+    }
+    const { frame: first, frames: count } = sent;
+    const { sentAt } = load;
+    const frames: PublishedRequests = {
+      node,
+      first,
+      count,
+      sentAt,
+      attempts: [],
+      left: load.requests.length,
+      lost: new Set(),
+    };
+    for (let frame = sent.frame; frame < sent.frame + sent.frames; frame += 1) this.#frames.set(frame, frames);
+    const nowMs = this.#ports.clock.now();
+    for (let index = 0; index < load.requests.length; index += 1) {
+      const { id } = load.requests[index] as ClientRequest;
+      const operation = load.operations[index] as ClientOperation;
+      const attempt: RequestAttempt = {
+        id,
+        operation,
+        leader: load.leaders[index] as KnownLeader,
+        frames,
+        bytes: load.charges[index] as number,
+        ended: false,
+      };
+      frames.attempts.push(attempt);
+      operation.open.push(attempt);
+      this.#open.set(id, attempt);
+      operation.observer?.sent(node);
+      this.#armSilenceTimer(operation, nowMs);
+    }
+  }
+
+  /** A bus that throws has published nothing of a single request; of several it may have. */
+  #notPublished(node: NodeName, load: RequestBatch, error: unknown): void {
+    for (const [index, request] of load.requests.entries()) {
+      const operation = load.operations[index] as ClientOperation;
+      this.#open.delete(request.id);
+      this.#window.release(node, load.charges[index] as number);
+      if (operation.isWrite && load.requests.length > 1)
+        this.#fail(operation, callErrors.unknown(operation.command, "sending it failed", error));
+      else if (error instanceof QuorateError) this.#fail(operation, error);
+      else this.#fail(operation, new QuorateError("UNAVAILABLE", `sending failed: ${String(error)}`, { cause: error }));
+    }
+    if (this.#window.hasWaiting) this.#schedule();
+  }
+
+  #currentFloor(): number {
+    while (this.#floor < this.#nextId && !this.#open.has(this.#floor)) this.#floor += 1;
+    return this.#floor;
+  }
+
+  // ---------------------------------------------------------------------------------------------------------- silence
+
+  /** Wakes the operation when its request stays without an answer for too long. */
+  #armSilenceTimer(operation: ClientOperation, nowMs = this.#ports.clock.now()): void {
+    const { deadlines } = this.#ports;
+    const leftMs = operation.deadlineMs - nowMs;
+    const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3);
+    deadlines.cancel(operation.wake);
+    operation.wake = undefined;
+    // Near the deadline nothing is gained any more.
+    if (silenceMs < leftMs) operation.wake = deadlines.set(nowMs + silenceMs, () => this.#silent(operation));
+  }
+
+  #silent(operation: ClientOperation): void {
+    const { locator } = this.#ports;
+    const { ensemble } = operation.command;
+    operation.wake = undefined;
+    for (const attempt of operation.open) locator.invalidateLeader(ensemble, attempt.leader);
+    locator.waitForLeader(ensemble, operation);
+  }
+
+  #found(operation: ClientOperation, leader: KnownLeader): void {
+    if (operation.done) return;
+    if (!operation.isWrite || operation.open.length === 0) {
+      this.#enqueue(operation);
+      return;
+    }
+    const { clock, deadlines } = this.#ports;
+    for (const attempt of operation.open) {
+      if (attempt.leader.epoch >= leader.epoch) continue;
+      const what = `${attempt.leader.node} did not answer, and ${leader.node} has taken over`;
+      operation.wake = deadlines.set(clock.now() + supersededGraceMs, () =>
+        this.#fail(operation, callErrors.unknown(operation.command, what)),
+      );
+      return;
+    }
+    this.#armSilenceTimer(operation);
+  }
+
+  #noSuchEnsemble(operation: ClientOperation, error: QuorateError): void {
+    // A write that is under way may still be answered.
+    if (operation.open.length === 0) this.#fail(operation, error);
+    else this.#armSilenceTimer(operation);
+  }
+
+  #expire(operation: ClientOperation): void {
+    const { locator } = this.#ports;
+    const isBacklog = operation.queued && operation.open.length === 0;
+    const why = isBacklog ? callErrors.backlog : locator.explain(operation.command.ensemble);
+    this.#fail(operation, callErrors.expired(operation, why));
+  }
+
+  // ---------------------------------------------------------------------------------------------------------- answers
+
+  /** An answer of a node. Answers to nothing, and of nodes that were not asked, are dropped. */
+  receive(batch: Batch, response: ClientResponse): void {
+    const attempt = this.#open.get(response.id);
+    if (attempt === undefined || attempt === unsent || attempt.leader.node !== batch.sender) return;
+    const { operation, leader } = attempt;
+    this.#forget(attempt);
+    if (batch.boot === leader.boot && response.nodeTime > leader.time.seconds) {
+      leader.time.seconds = response.nodeTime;
+      leader.time.receivedAt = readInstant(this.#ports.clock);
+    }
+    if (response.value !== null) this.#window.received(leader.node, response.value.length);
+    const code = batch.boot === leader.boot ? response.code : this.#codeOfOtherBoot(attempt, response);
+    switch (code) {
+      case "redirect":
+        this.#refused(operation, leader, response.message);
+        return;
+      case "UNAVAILABLE":
+        // pingQuorum and checkQuorum ask just this.
+        if (operation.isWrite || repeated.has(operation.command.op)) this.#refused(operation, leader, response.message);
+        else this.#finish(operation, response, leader);
+        return;
+      case "UNKNOWN_OUTCOME":
+      case "TIMEOUT":
+        this.#ports.locator.invalidateLeader(operation.command.ensemble, leader);
+        if (operation.isWrite)
+          this.#fail(
+            operation,
+            callErrors.unknown(operation.command, response.message || `${leader.node} could not tell`),
+          );
+        else this.#refused(operation, leader, response.message);
+        return;
+      default:
+        this.#finish(operation, response, leader);
+    }
+  }
+
+  /**
+   * Only the boot that a request names can have executed it (HAZARDS P20). If the request was sent after a later boot had taken the node over,
+   * the earlier one never received it.
+   */
+  #codeOfOtherBoot({ frames }: RequestAttempt, { code, value }: ClientResponse): "redirect" | "UNKNOWN_OUTCOME" {
+    const uptimeMs = code === "UNKNOWN_OUTCOME" && value !== null ? Number(new TextDecoder().decode(value)) : 0;
+    const ageMs = elapsedBetween(frames.sentAt, readInstant(this.#ports.clock));
+    return ageMs * maxClockRatio < uptimeMs ? "redirect" : "UNKNOWN_OUTCOME";
+  }
+
+  /** That frame had no subscriber. Its requests were not executed, and never will be. */
+  undelivered(channel: Channel, frame: number): void {
+    if (channel.kind !== this.#inbox) return;
+    const sent = this.#frames.get(frame);
+    if (sent === undefined || sent.node !== channel.node) return;
+    sent.lost.add(frame);
+    if (sent.lost.size < sent.count) return;
+    for (const attempt of sent.attempts) {
+      if (attempt.ended) continue;
+      this.#forget(attempt);
+      this.#refused(attempt.operation, attempt.leader, `node ${channel.node} is not there`);
+    }
+  }
+
+  /** The operation was definitely not executed by that request. */
+  #refused(operation: ClientOperation, leader: KnownLeader, why: string): void {
+    const { clock, deadlines, locator, random } = this.#ports;
+    locator.invalidateLeader(operation.command.ensemble, leader);
+    operation.lastRefusal = why;
+    if (operation.open.length > 0) return;
+    locator.stopWaiting(operation.command.ensemble, operation);
+    operation.refusals += 1;
+    deadlines.cancel(operation.wake);
+    operation.wake = undefined;
+    if (operation.refusals === 1) {
+      this.#submit(operation);
+      return;
+    }
+    const pauseMs = Math.min(maxPauseMs, minPauseMs * 2 ** Math.min(10, operation.refusals - 2));
+    const atMs = clock.now() + pauseMs + random.below(Math.ceil(pauseMs / 2) + 1);
+    operation.wake = deadlines.set(atMs, () => {
+      operation.wake = undefined;
+      this.#submit(operation);
+    });
+  }
+
+  // ------------------------------------------------------------------------------------------------------------- ends
+
+  #finish(operation: ClientOperation, response: ClientResponse, leader: KnownLeader): void {
+    if (operation.done) return;
+    this.#release(operation);
+    operation.answered(response, leader);
+  }
+
+  #fail(operation: ClientOperation, error: QuorateError): void {
+    if (operation.done) return;
+    this.#release(operation);
+    operation.failed(error);
+  }
+
+  #release(operation: ClientOperation): void {
+    const { deadlines, locator } = this.#ports;
+    operation.done = true;
+    this.#all.delete(operation);
+    deadlines.cancel(operation.deadline);
+    deadlines.cancel(operation.wake);
+    locator.stopWaiting(operation.command.ensemble, operation);
+    while (operation.open.length > 0) this.#forget(operation.open[0] as RequestAttempt);
+    operation.forgetSignal?.();
+  }
+
+  #forget(attempt: RequestAttempt): void {
+    const { frames } = attempt;
+    this.#open.delete(attempt.id);
+    if (this.#readyFrom < this.#ready.length || this.#window.hasWaiting) this.#schedule();
+    const { open } = attempt.operation;
+    const at = open.indexOf(attempt);
+    if (at !== -1) open.splice(at, 1);
+    if (attempt.ended) return;
+    attempt.ended = true;
+    this.#window.release(frames.node, attempt.bytes);
+    frames.left -= 1;
+    if (frames.left > 0) return;
+    for (let frame = frames.first; frame < frames.first + frames.count; frame += 1) this.#frames.delete(frame);
+  }
+
+  connection(connected: boolean): void {
+    this.#connected = connected;
+  }
+
+  /** Ends calls that cannot have been executed. A write that was sent before the permission was lost may still be answered. */
+  refused(error: QuorateError): void {
+    for (const operation of [...this.#all.keys()])
+      if (!operation.isWrite || operation.open.length === 0) this.#fail(operation, error);
+  }
+
+  /** Ends every call: writes under way UNKNOWN_OUTCOME, the others CLOSED. */
+  close(): void {
+    this.#closed = true;
+    for (const operation of [...this.#all.keys()]) {
+      const isUnknown = operation.isWrite && operation.open.length > 0;
+      this.#fail(
+        operation,
+        isUnknown ? callErrors.unknown(operation.command, "the client was closed") : callErrors.closed(),
+      );
+    }
+    this.#ready = [];
+    this.#readyFrom = 0;
+  }
+}
+
+/** Besides `timeoutMs` and `signal`. */
+const optionsOf: Readonly<Partial<Record<ClientOp, readonly string[]>>> = {
+  get: ["readRepair"],
+  delete: ["guard"],
+  ...Object.fromEntries(["put", "create", "update", "guarded"].map((op) => [op, writeOptions])),
+};
+
+function ignoredBy(op: ClientOp): readonly string[] {
+  return isWriteOp(op) ? ignoredByKeyWrites : ignoredByKeyReads;
+}
+
+/** Reads that are asked again when a leader could not answer them. */
+const repeated: ReadonlySet<ClientOp> = new Set(["get", "holders", "renew", "list", "watch"]);
+
+/** Stands for a request between its id and its frame. */
+const unsent = {} as RequestAttempt;
+
+function sizeOf(command: Command): number {
+  return (
+    requestOverheadBytes +
+    command.ensemble.length +
+    command.key.length * 3 +
+    command.version.length +
+    (command.value?.length ?? 0)
+  );
+}

@@ -1,0 +1,69 @@
+/** Values as users see them, and the opaque bytes that nodes keep. docs/API.md lists the stored form of each kind of value. */
+import { QuorateError } from "#machines/protocol/errors";
+import { invalid, formatArgument } from "../arguments.ts";
+import { packValue, unpackValue } from "./value-pack.ts";
+import { Unstorable, ValueWalk } from "./value-walk.ts";
+
+/** The longest path that a message shows. */
+const maxPathLength = 200;
+
+/**
+ * @throws QuorateError INVALID_ARGUMENT when a part cannot be stored (the message names its path), or when the bytes
+ * would be more than `maxBytes`.
+ */
+export function encodeValue(value: unknown, maxBytes: number): Uint8Array {
+  if (value === undefined) throw invalid("the value is undefined: use null for an empty value, or delete the key");
+  let bytes: Uint8Array;
+  try {
+    bytes = packValue(new ValueWalk(maxBytes).packable(value));
+  } catch (thrown) {
+    const error = Unstorable.at("value", thrown);
+    throw error instanceof Unstorable ? refusal(error) : tooLarge(maxBytes);
+  }
+  if (bytes.length > maxBytes) throw tooLarge(maxBytes);
+  return bytes;
+}
+
+function refusal({ path, message, cause }: Unstorable): QuorateError {
+  const place = path.length > maxPathLength ? `${path.slice(0, maxPathLength)}…` : path;
+  return new QuorateError("INVALID_ARGUMENT", `${place} ${message}`, cause === undefined ? undefined : { cause });
+}
+
+function tooLarge(maxBytes: number): QuorateError {
+  return invalid(`the value is too large: at most ${maxBytes} bytes are allowed. Split it, or store a reference`);
+}
+
+/**
+ * @param isOwn nobody else reads these bytes, so the value may share them.
+ * @throws QuorateError CORRUPT when the bytes are no value that `encodeValue` makes.
+ */
+export function decodeValue(bytes: Uint8Array, key: string, isOwn = false): unknown {
+  const head = bufferHeadBytes(bytes, 0, bytes.length);
+  if (head > 0) {
+    // A frame has at most one value of this size. It must not keep a much larger buffer alive.
+    const isShared = isOwn && bytes.length > 40_000 && 8 * bytes.length > bytes.buffer.byteLength;
+    return isShared
+      ? Buffer.from(bytes.buffer, bytes.byteOffset + head, bytes.length - head)
+      : Buffer.from(bytes.subarray(head));
+  }
+  try {
+    return unpackValue(bytes);
+  } catch (cause) {
+    throw corrupt(key, cause instanceof Error ? cause.message : String(cause), cause);
+  }
+}
+
+/** If exactly these bytes encode a Buffer: how many of them come before its content. Otherwise 0. */
+export function bufferHeadBytes(bytes: Uint8Array, start: number, length: number): number {
+  const token = bytes[start] ?? 0;
+  if (token < 0xc4 || token > 0xc6) return 0;
+  const head = 1 + (1 << (token - 0xc4));
+  let size = 0;
+  for (let at = 1; at < head; at += 1) size = 256 * size + (bytes[start + at] ?? 0);
+  return head + size === length ? head : 0;
+}
+
+function corrupt(key: string, what: string, cause?: unknown): QuorateError {
+  const message = `the stored value of ${formatArgument(key)} is no value that a client writes (${what}): put or delete the key to repair it`;
+  return new QuorateError("CORRUPT", message, { cause });
+}

@@ -1,0 +1,20 @@
+/** A reading of both clocks. The monotonic clock stands still while a machine is suspended, so elapsed time needs the wall clock too. */
+import type { Clock } from "#machines/protocol/ports";
+
+export interface Instant {
+  readonly now: number;
+  readonly wall: number;
+}
+
+export function readInstant(clock: Clock): Instant {
+  return { now: clock.now(), wall: clock.wall() };
+}
+
+/** Milliseconds since `since`: the larger of what both clocks say. */
+export function elapsedMs(clock: Clock, since: Instant): number {
+  return elapsedBetween(since, readInstant(clock));
+}
+
+export function elapsedBetween(since: Instant, now: Instant): number {
+  return Math.max(now.now - since.now, now.wall - since.wall);
+}

@@ -1,0 +1,33 @@
+/** The first response: the page with all that its first chart needs. A cluster's chart is drawn already, so it waits for no script. */
+import { shapesSvg } from "./chart/svg.ts";
+import type { PageFile } from "./page-files.ts";
+import { groupOf, usersFirst } from "./active-state.ts";
+import type { Opening } from "./stream.ts";
+
+/** The browser would paint nothing until it has fetched the style sheet. @param nonce of the response's content security policy. */
+export function withStyles(html: string, files: ReadonlyMap<string, PageFile>, nonce: string): string {
+  const link = /<link rel="stylesheet"[^>]* href="([^"]+)">/;
+  return html.replace(link, (_, path: string) => `<style nonce="${nonce}">${files.get(path)?.body.toString()}</style>`);
+}
+
+export function withOpening(html: string, opening: Opening): string {
+  // Names and contexts are foreign text. Without `<` they cannot end the element.
+  const json = JSON.stringify(opening).replaceAll("<", "\\u003c");
+  return html
+    .replace("<!-- preview -->", () => preview(opening))
+    .replace("<!-- opening -->", () => `<script type="application/json" id="opening">${json}</script>`);
+}
+
+/** In the place that the live chart takes afterwards. */
+function preview({ layout, world }: Opening): string {
+  if (layout?.view.hasTokens !== true) return "";
+  const actors = world.actors.filter(({ machine }) => machine === layout.machine);
+  const [group] = usersFirst(actors.map(({ actor }) => groupOf(actor)));
+  const shown = actors.filter(({ actor }) => groupOf(actor) === group).sort((a, b) => (a.node < b.node ? -1 : 1));
+  const shapes = shapesSvg(layout.drawing, { tokens: Object.fromEntries(shown.map(({ node, at }) => [node, at])) });
+  const { width, height } = layout.drawing;
+  return `<header class="top"><h1><span class="brand">Quorate</span></h1></header>
+    <div class="panes view-cluster"><div class="glance"></div><div class="pane chart-pane"><div class="chart-view preview">
+      <svg width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img" aria-label="Statechart">${shapes}</svg>
+    </div></div></div>`;
+}
