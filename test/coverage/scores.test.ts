@@ -1,6 +1,7 @@
 /** The mutation scores of Quorate's machines, with plans made anew. docs/evidence/coverage.md has the figures. */
 import { describe, expect, it } from "vitest";
 import { mutate, planTests, type MutationReport } from "#coverage/coverage";
+import { isFull } from "#test/support/short-run";
 import { models } from "./models.ts";
 
 /**
@@ -9,7 +10,10 @@ import { models } from "./models.ts";
  */
 const open = ["pending|xstate.after.pendingTimeout.peer.pending|1 ", '"repair" is entered without forgetCopy'];
 
-describe.each(Object.entries(models))("%s", (name, model) => {
+/** The mutants of these charts take most of a minute, so only `npm run test:release` runs them. */
+const large = ["peer", "manager", "exchange"];
+
+describe.each(Object.entries(models).filter(([name]) => isFull || !large.includes(name)))("%s", (name, model) => {
   let found: MutationReport;
 
   it("kills at least 97% of the mutants that are not equivalent", { timeout: 600_000 }, () => {

@@ -20,7 +20,7 @@ const command = join(root, "dist/cli/main.js");
 /** Pause between two looks at a condition. */
 const lookMs = 25;
 
-export const isFull = process.env["QUORATE_FULL"] === "1";
+export { isFull } from "./short-run.ts";
 
 const natsServer = (await findOrFetch()) ?? undefined;
 

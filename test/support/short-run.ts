@@ -4,3 +4,11 @@ export const shortRunFlags = [
   "--min-semi-space-size=16",
   "--single-threaded-gc",
 ];
+
+/** True under `npm run test:release`, which runs every sweep at its full length. `npm test` runs a sample of each. */
+export const isFull = process.env["QUORATE_FULL"] === "1";
+
+/** Picks the size of a sweep: `short` for `npm test`, `full` for `npm run test:release`. */
+export function sized<T>(short: T, full: T): T {
+  return isFull ? full : short;
+}
