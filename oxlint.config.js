@@ -46,7 +46,7 @@ const portFiles = [
   "api/**", // the composition root: holds the production ports
   "cli/**", // runs in a terminal, for people
   "visualizer/page/**", // runs in a browser, for people
-  "coverage/waiting.ts", // waits for systems that are no part of a node
+  "coverage/run/waiting.ts", // waits for systems that are no part of a node
   "coverage/freeze.ts", // makes time and chance of others stand still
   "test/**",
   "bench/**",

@@ -7,8 +7,8 @@ import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { threadId } from "node:worker_threads";
 import { Actor } from "xstate";
-import { CoverageRecorder } from "#coverage/recorder";
-import { watchActors } from "#coverage/watch-actors";
+import { CoverageRecorder } from "#coverage/record/recorder";
+import { watchActors } from "#coverage/record/watch-actors";
 import { makeId, systemRandom } from "./wiring/system-ports.ts";
 
 /** A process that is killed loses no more than what it did in this time. */

@@ -1,6 +1,6 @@
 /** The entry `quorate/coverage/browser`: a stand-in for what a browser has, for machines that look at it. It replaces nothing that is there. */
 
-import { shell } from "./phantom.ts";
+import { shell } from "./infer/recording-proxy.ts";
 
 /** Has every property and can be called; says nothing. */
 const nothing: object = new Proxy(shell, {

@@ -18,11 +18,11 @@ export {
   type PlanOptions,
   type PlanStep,
   type PlanTest,
-} from "./plan.ts";
-export { type Coverage, type CoverageItem, type CriterionCoverage } from "./cover.ts";
-export { findModel, type FindOptions, type Found } from "./find.ts";
+} from "./plan/plan.ts";
+export { type Coverage, type CoverageItem, type CriterionCoverage } from "./plan/cover.ts";
+export { findModel, type FindOptions, type Found } from "./infer/infer-model.ts";
 export { criteria, usualCriteria, type Criterion } from "./criteria.ts";
-export { MachineFailure } from "./explore.ts";
+export { MachineFailure } from "./plan/explore.ts";
 export {
   chartSut,
   runPath,
@@ -32,12 +32,12 @@ export {
   type Sut,
   type TestResult,
   type Wanted,
-} from "./run.ts";
-export type { StepFailure } from "./shorten.ts";
-export { emit, emitModel, type EmitOptions, type Source } from "./emit.ts";
-export { readKept } from "./kept.ts";
-export { startChart, type Seen, type TestChart } from "./test-chart.ts";
-export { machineIn } from "./made.ts";
+} from "./run/run.ts";
+export type { StepFailure } from "./run/shorten.ts";
+export { emit, emitModel, type EmitOptions, type Source } from "./emit/emit.ts";
+export { readKept } from "./emit/read-test-file.ts";
+export { startChart, type Seen, type TestChart } from "./run/test-chart.ts";
+export { machineIn } from "./infer/machine-factories.ts";
 export { anything } from "./values.ts";
 export {
   mutate,
@@ -46,11 +46,11 @@ export {
   type SuiteScore,
   type Survivor,
   type Equivalent,
-} from "./mutate.ts";
-export { operators, type Operator } from "./mutants.ts";
-export { report, type Report, toHtml, toJUnit, toText } from "./report.ts";
-export { CoverageRecorder, type Counts, type MachineCoverage, type Recorded } from "./recorder.ts";
-export { cellTable, cellText, type Cell, type CellTable, type EmptyCell, type SeenCells } from "./cells.ts";
-export { seenHtml, seenText } from "./seen.ts";
-export { watchActors } from "./watch-actors.ts";
-export { checkConformance, type ConformanceReport, type Nonconformance } from "./conformance.ts";
+} from "./mutate/mutate.ts";
+export { operators, type Operator } from "./mutate/mutants.ts";
+export { report, type Report, toHtml, toJUnit, toText } from "./emit/report.ts";
+export { CoverageRecorder, type Counts, type MachineCoverage, type Recorded } from "./record/recorder.ts";
+export { cellTable, cellText, type Cell, type CellTable, type EmptyCell, type SeenCells } from "./record/cells.ts";
+export { seenHtml, seenText } from "./record/observed-report.ts";
+export { watchActors } from "./record/watch-actors.ts";
+export { checkConformance, type ConformanceReport, type Nonconformance } from "./record/conformance.ts";

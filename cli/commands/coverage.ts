@@ -24,14 +24,14 @@ import {
   type Plan,
   type Report,
 } from "#coverage/coverage";
-import { below, percent } from "#coverage/report";
+import { below, percent } from "#coverage/emit/report";
 import { QuorateError } from "#machines/protocol/errors";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { chartSvg } from "#visualizer/chart/svg";
 import { loadModel, type LoadedModel } from "../coverage/load.ts";
 import { reachOf, searchModel } from "../coverage/search.ts";
 import { coversChart } from "../coverage/standalone-file.ts";
-import { isStandalone } from "#coverage/kept";
+import { isStandalone } from "#coverage/emit/read-test-file";
 import { runWritten } from "../coverage/written.ts";
 import type { RecordingOptions } from "../coverage/recording.ts";
 import { type Terminal, toJson, UsageError } from "../output.ts";

@@ -12,7 +12,7 @@ import {
 import { join } from "node:path";
 import type { AnyStateMachine } from "xstate";
 import { CoverageRecorder, type Recorded } from "#coverage/coverage";
-import { seenHtml, seenText } from "#coverage/seen";
+import { seenHtml, seenText } from "#coverage/record/observed-report";
 import { type Terminal, toJson, UsageError } from "../output.ts";
 import { isStream, parseJson, textOf } from "#api/wiring/input-files";
 

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { AnyStateMachine } from "xstate";
 import { checkConformance, type ConformanceReport, CoverageRecorder } from "#coverage/coverage";
-import { seenHtml, seenText } from "#coverage/seen";
+import { seenHtml, seenText } from "#coverage/record/observed-report";
 import { catalogue } from "#machines/catalogue";
 import { emptyCells } from "#machines/cells";
 import { QuorateError } from "#machines/protocol/errors";

@@ -4,7 +4,7 @@
  */
 import { type Criterion, planTests, readKept, repeatTests, usualCriteria } from "#coverage/coverage";
 import type { AnyModel } from "#coverage/model";
-import { criterionOf } from "#coverage/items";
+import { criterionOf } from "#coverage/plan/items";
 
 const structural: ReadonlySet<Criterion> = new Set(["states", "transitions"]);
 

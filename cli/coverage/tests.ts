@@ -1,6 +1,6 @@
 /** `quorate coverage --report recording`: the planned tests and what they cover, for `quorate inspect --recording`. */
 import type { Plan, Report } from "#coverage/coverage";
-import { playedTests } from "#coverage/played";
+import { playedTests } from "#coverage/emit/playback";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { boxesOf } from "#visualizer/active-state";
 import { type Definitions, type HelloFrame, type PlannedTest, streamVersion } from "#visualizer/stream";

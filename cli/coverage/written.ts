@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
-import type { WrittenResult } from "#coverage/report";
+import type { WrittenResult } from "#coverage/emit/report";
 import { aliasConfig, missingImport } from "./alias.ts";
 
 const configs = ["vitest.config", "vite.config"].flatMap((name) =>

@@ -2,9 +2,9 @@
 import { createMachine, setup } from "xstate";
 import { describe, expect, it } from "vitest";
 import { defineModel, mutate, operators, planTests, type Model } from "#coverage/coverage";
-import { mutantsOf } from "#coverage/mutants";
-import { isLikeOriginal } from "#coverage/mutate";
-import { firstDifference } from "#coverage/run";
+import { mutantsOf } from "#coverage/mutate/mutants";
+import { isLikeOriginal } from "#coverage/mutate/mutate";
+import { firstDifference } from "#coverage/run/run";
 import { readChart } from "#coverage/chart";
 import { door, doorModel, echo, loaderModel } from "./machines.ts";
 import { leaseModel } from "./models/lease.ts";

@@ -11,8 +11,8 @@ import {
   seenText,
   watchActors,
 } from "#coverage/coverage";
-import { configurationsOf } from "#coverage/cells";
-import { valueOf } from "#coverage/conformance";
+import { configurationsOf } from "#coverage/record/cells";
+import { valueOf } from "#coverage/record/conformance";
 import { catalogue } from "#machines/catalogue";
 import { managerConfigurations, managerEmptyCells } from "#machines/manager/cells";
 import { peerConfigurations, peerEmptyCells } from "#machines/peer/cells";

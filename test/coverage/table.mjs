@@ -14,7 +14,7 @@ const graphLimitMs = 20_000;
 /** What xstate/graph takes. Runs in its own process: it may never end. */
 async function graph(file) {
   const { findModel, planTests } = await import("quorate/coverage");
-  const { graphSuite } = await import(join(root, "dist/coverage/baselines.js"));
+  const { graphSuite } = await import(join(root, "dist/coverage/mutate/baselines.js"));
   const { loadModel } = await import(join(root, "dist/cli/coverage/load.js"));
   const { log } = console;
   for (const name of ["log", "info", "warn", "error", "debug"]) console[name] = () => {};

@@ -8,7 +8,7 @@
  * A step is an input of the model, then the states, the effects, and what has changed in the context. `=fact` is the value that the
  * context has under that name. Inputs after `-` change nothing and have no effect.
  */
-import type { KeptTest } from "#coverage/plan";
+import type { KeptTest } from "#coverage/plan/plan";
 import type { Expectation, Model, PlanTest } from "#coverage/coverage";
 import { isEqual, keyOf } from "#coverage/values";
 

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { repeatTests } from "#coverage/plan";
+import { repeatTests } from "#coverage/plan/plan";
 import { models, writtenPath } from "#test/coverage/models";
 import { readTests, writeTests } from "#test/coverage/written";
 

@@ -1,0 +1,450 @@
+/**
+ * Test files from a plan. They read as stories and are the same bytes for the same plan. A committed file is read back for its
+ * tests' inputs, so that a small edit of the chart changes few lines.
+ */
+import { startsOf } from "../plan/explore.ts";
+import { usualCase } from "../plan/inputs.ts";
+import type { AnyModel } from "../model.ts";
+import type { Expectation, Plan, PlanStep, PlanTest } from "../plan/plan.ts";
+import { describeEffect } from "../run/test-chart.ts";
+import { titlesOf } from "./titles.ts";
+import { bodyLiteral, keyOf, literal, loosened, type LiteralOptions } from "../values.ts";
+
+export type Runner = "vitest" | "node:test";
+
+/** Where a file takes its machine or model from. */
+export interface Source {
+  /** As it is written in the file. */
+  readonly path: string;
+  /** The export. */
+  readonly name: string;
+  readonly isModel: boolean;
+  /** What the machine is called in the file, where the export does not say it. */
+  readonly as?: string;
+  /** Code that gives the machine, where the export is a function that makes it, or where it is not exported. */
+  readonly made?: string;
+  /** A machine that needs a browser gets a stand-in for one. */
+  readonly needsBrowser?: boolean;
+}
+
+export interface EmitOptions {
+  readonly runner: Runner;
+  readonly from: Source;
+  /** The one command that makes the file again. */
+  readonly command?: string;
+  /** A line for the head of the file. */
+  readonly remark?: string;
+}
+
+/** Stands in `Source.made` for the path. */
+export const placeOfPath = "@PATH@";
+
+const width = 112;
+/** Values that are longer than this and occur more than once are written once. */
+const longValue = 60;
+/** What fits on a page. */
+const maxTestLines = 38;
+/** Values of more lines than this stand above the tests. */
+const maxLines = 6;
+const plainName = /^[A-Za-z_$][\w$]*$/;
+
+/** @throws Error for a model with reactions: its plan is for `runPlan`. */
+export function emit(plan: Plan, options: EmitOptions): string {
+  if (plan.model.reactions !== undefined) {
+    throw new Error(
+      `the model "${plan.model.name}" has reactions: run its plan with runPlan, it cannot be written as a file`,
+    );
+  }
+  return new TestWriter(plan, options).text();
+}
+
+/** A model as its own file: what was found, to be corrected and added to. */
+export function emitModel(model: AnyModel, from: Source): string {
+  const name = from.as ?? from.name;
+  return [
+    "// @ts-nocheck: found by `quorate coverage --init`. Names and values are guesses: correct them.",
+    ...importsOf(from, 'import { defineModel@HIDDEN@ } from "quorate/coverage";'),
+    "",
+    `export const ${name}Model = ${modelCode(name, model)};`,
+    "",
+  ].join("\n");
+}
+
+function importsOf({ path, name, as, made, needsBrowser }: Source, runtime: string): string[] {
+  const imported =
+    name === "default"
+      ? made === undefined
+        ? (as ?? "machine")
+        : "make"
+      : as === undefined || made !== undefined
+        ? `{ ${name} }`
+        : `{ ${name} as ${as} }`;
+  return [
+    ...(needsBrowser === true ? ['import "quorate/coverage/browser";'] : []),
+    runtime.replace("@HIDDEN@", made?.includes("machineIn") === true ? ", machineIn" : ""),
+    ...(made?.includes(placeOfPath) === true ? [] : [`import ${imported} from ${JSON.stringify(path)};`]),
+    ...(made === undefined
+      ? []
+      : ["", `const ${as ?? "machine"} = ${made.replace(placeOfPath, JSON.stringify(path))};`]),
+  ];
+}
+
+function modelCode(machine: string, model: AnyModel): string {
+  const { input, inputs, events, outcomes, outsideGuards, waits, abstract, cover, limits } = model;
+  const parts = { input, inputs, events, outcomes, outsideGuards, waits, abstract, cover, limits };
+  const given = Object.fromEntries(
+    Object.entries(parts).filter(
+      ([, part]) => part !== undefined && (typeof part !== "object" || Object.keys(part as object).length > 0),
+    ),
+  );
+  return Object.keys(given).length === 0 ? `defineModel(${machine})` : `defineModel(${machine}, ${literal(given)})`;
+}
+
+/** What the tests of a plan use of its model. */
+function usedParts(plan: Plan): AnyModel {
+  const { model, tests, graph } = plan;
+  const steps = tests.flatMap((test) => test.steps);
+  const labels = new Set(steps.map(({ label }) => label.replace(/ (if|unless) .*$/s, "")));
+  const asked = new Set(steps.flatMap(({ guards = {} }) => Object.keys(guards)));
+  const ended = new Set(
+    [...labels].flatMap((label) => {
+      const [, id = "", outcome = ""] = /^(.*)=([^=]*)$/s.exec(label) ?? [];
+      return [`${id}=${outcome}`, `${graph.chart.actors.get(id) ?? id}=${outcome}`];
+    }),
+  );
+  const pick = (all: object | undefined, isUsed: (group: string, name: string) => boolean): object | undefined => {
+    const groups = Object.entries(all ?? {}).map(
+      ([group, cases]) =>
+        [group, Object.fromEntries(Object.entries(cases as object).filter(([name]) => isUsed(group, name)))] as const,
+    );
+    const left = groups.filter(([, cases]) => Object.keys(cases).length > 0);
+    return left.length === 0 ? undefined : Object.fromEntries(left);
+  };
+  return {
+    ...model,
+    events: pick(model.events, (type, name) => labels.has(name === usualCase ? type : `${type}:${name}`)),
+    outcomes: pick(model.outcomes, (actor, name) => ended.has(`${actor}=${name}`)),
+    outsideGuards: model.outsideGuards?.filter((name) => asked.has(name)),
+    waits: undefined,
+    abstract: undefined,
+    cover: undefined,
+    limits: undefined,
+  } as unknown as AnyModel;
+}
+
+/** A test from its start, for people. */
+export interface WrittenTest {
+  readonly title: string;
+  readonly first: Expectation;
+  readonly steps: readonly { readonly called: string; readonly step: PlanStep }[];
+}
+
+/** The tests that `emit` writes. */
+export function writtenTests(plan: Plan): readonly WrittenTest[] {
+  return new TestWriter(plan, { runner: "vitest", from: { path: "", name: "machine", isModel: false } }).tests();
+}
+
+/** A test as it is written. */
+interface EmittedTest extends Pick<PlanTest, "start" | "first" | "steps"> {
+  /** The way to where it begins. */
+  readonly before: readonly PlanStep[];
+}
+
+class TestWriter {
+  readonly #plan: Plan;
+  readonly #options: EmitOptions;
+  /** The shortest name of each state that no other has. */
+  readonly #states: ReadonlyMap<string, string>;
+  readonly #names = new Map<string, { readonly name: string; readonly value: object; readonly depth: number }>();
+
+  constructor(plan: Plan, options: EmitOptions) {
+    this.#plan = plan;
+    this.#options = options;
+    this.#states = shortNames(plan.graph.chart.states.map(({ path }) => path));
+    this.#findLong();
+  }
+
+  text(): string {
+    const { runner, from, command, remark = "" } = this.#options;
+    const { model } = this.#plan;
+    const parts = this.#parts();
+    const titles = titlesOf(parts);
+    const body = [
+      ...startsOf(model).map(([start]) => this.#start(start)),
+      ...parts.map((part, at) => this.#test(part, titles[at] ?? "")),
+    ]
+      .filter((test) => test !== "")
+      .join("\n\n");
+    const constants = this.#constants();
+    const name = from.isModel ? "model" : (from.as ?? (from.name === "default" ? "machine" : from.name));
+    const source = from.isModel && from.name !== "model" ? { ...from, as: "model" } : from;
+    const used = ["anything", ...(from.isModel ? [] : ["defineModel"]), "startChart"].filter(
+      (one) => one !== "anything" || /\banything\b/.test(`${constants.join("\n")}${body}`),
+    );
+    return [
+      `// @ts-nocheck: written by ${command === undefined ? "quorate coverage" : `\`${command}\``}`,
+      "// A failing test says that the chart has changed, not that the change is wrong.",
+      ...(remark === "" ? [] : [`// ${remark}`]),
+      ...importsOf(source, `import { ${used.join(", ")}@HIDDEN@ } from "quorate/coverage";`),
+      ...(from.made === undefined && (!from.isModel || constants.length > 0) ? [""] : []),
+      ...(from.isModel ? [] : [`const model = ${modelCode(name, usedParts(this.#plan))};`]),
+      ...constants,
+      "",
+      `describe(${JSON.stringify(model.name)}, () => {`,
+      body,
+      "});",
+      "",
+    ]
+      .join("\n")
+      .replace(
+        /^import .* from "quorate\/coverage";$/m,
+        (line) => `${line}\nimport { describe, it } from "${runner}";`,
+      );
+  }
+
+  /** Each test as a whole, under the title that it is written with. */
+  tests(): WrittenTest[] {
+    const { model, tests } = this.#plan;
+    const firstOf = (start: string): Expectation[] =>
+      tests.filter((one) => one.start === start).map(({ first }) => first);
+    const whole = (title: string, start: string, steps: readonly PlanStep[]): WrittenTest[] =>
+      firstOf(start)
+        .slice(0, 1)
+        .map((first) => ({ title, first, steps: steps.map((step) => ({ called: this.#called(step), step })) }));
+    const parts = this.#parts();
+    const titles = titlesOf(parts);
+    return [
+      ...startsOf(model).flatMap(([start]) => whole(startTitle(start), start, [])),
+      ...parts.flatMap(({ start, before, steps }, at) => whole(titles[at] ?? "", start, [...before, ...steps])),
+    ];
+  }
+
+  /** The only test that looks at the whole context. */
+  #start(start: string): string {
+    const first = this.#plan.tests.find((test) => test.start === start)?.first;
+    if (first === undefined) return "";
+    return [
+      `  it(${JSON.stringify(startTitle(start))}, () => {`,
+      this.#is({ ...first, changes: {} }, first.changes).replace("    chart.", `    ${startCode(start)}.`),
+      "  });",
+    ].join("\n");
+  }
+
+  /**
+   * A way that a test before has gone is not looked at again, and a long way is told in parts. So each test is about one thing,
+   * and fits on a page.
+   */
+  #parts(): EmittedTest[] {
+    const known = new Set<string>();
+    const parts: EmittedTest[] = [];
+    for (const { start, first, steps } of this.#plan.tests) {
+      const ways = steps.map((_, at) => keyOf([start, ...steps.slice(0, at + 1).map(({ label }) => label)]));
+      const isNew = ways.findIndex((way) => !known.has(way));
+      for (const way of ways) known.add(way);
+      for (let at = isNew === -1 ? steps.length : isNew; at < steps.length;) {
+        const from = at;
+        for (let lines = 3; at < steps.length; at += 1) {
+          const next = steps[at] as PlanStep;
+          lines += next.kind === "send" && next.ignored ? 1 : 1 + this.#is(next.expect).split("\n").length;
+          if (lines > maxTestLines && at > from) break;
+        }
+        const before = steps.slice(0, from);
+        parts.push({ start, before, first: before.at(-1)?.expect ?? first, steps: steps.slice(from, at) });
+      }
+    }
+    return parts;
+  }
+
+  #test({ start, before, steps }: EmittedTest, title: string): string {
+    const lines: string[] = [];
+    let ignored: string[] = [];
+    const flush = (): void => {
+      if (ignored.length > 0) lines.push(filled("    chart.ignore(", ignored));
+      ignored = [];
+    };
+    for (const step of steps) {
+      if (step.kind === "send" && step.ignored) ignored.push(JSON.stringify(step.label));
+      else {
+        flush();
+        lines.push(this.#step(step), this.#is(step.expect));
+      }
+    }
+    flush();
+    const way = before
+      .filter((step) => step.kind !== "send" || !step.ignored)
+      .map((step) => JSON.stringify(this.#called(step)));
+    const chart = `    const chart = ${startCode(start)}`;
+    return [
+      `  it(${JSON.stringify(title)}, () => {`,
+      way.length === 0 ? `${chart};` : filled(`${chart}.after(`, way),
+      ...lines,
+      "  });",
+    ].join("\n");
+  }
+
+  /** A step as one text. */
+  #called(step: PlanStep): string {
+    if (step.kind === "send") return step.label;
+    if (step.kind === "advance") return [`${step.ms} ms`, guardIn(step.label)].join(" ").trim();
+    return `${this.#plan.graph.chart.actors.get(step.child) ?? step.child}${step.label.slice(step.child.length)}`;
+  }
+
+  #step(step: PlanStep): string {
+    const guard = guardIn(step.label);
+    if (step.kind === "advance")
+      return `    chart.advance(${step.ms}${guard === "" ? "" : `, ${JSON.stringify(guard)}`});`;
+    if (step.kind === "send") return `    chart.send(${JSON.stringify(step.label)});`;
+    const outcome = step.label.slice(step.child.length + 1);
+    return `    chart.settle(${JSON.stringify(this.#plan.graph.chart.actors.get(step.child) ?? step.child)}, ${JSON.stringify(outcome)});`;
+  }
+
+  #is({ states, status, effects, changes }: Expectation, context?: object): string {
+    const names = states.map((path) => this.#states.get(path) ?? path);
+    const place = names.length === 1 ? JSON.stringify(names[0]) : literal(names, "    ");
+    const does = effects.map((effect) => describeEffect(effect, this.#plan.graph.chart.actors));
+    const parts = [
+      ...(status === "active" ? [] : [`status: ${JSON.stringify(status)}`]),
+      ...(does.length === 0 ? [] : [`does: ${this.#write(does, "      ")}`]),
+      ...(Object.keys(changes).length === 0 ? [] : [`now: ${this.#changes(changes)}`]),
+      ...(context === undefined || Object.keys(context).length === 0
+        ? []
+        : [`context: ${this.#write(context, "      ")}`]),
+    ];
+    if (parts.length === 0) return `    chart.is(${place});`;
+    const flat = `    chart.is(${place}, { ${parts.join(", ")} });`;
+    if (flat.length <= width && !flat.includes("\n")) return flat;
+    return `    chart.is(${place}, {\n${parts.map((part) => `      ${part},\n`).join("")}    });`;
+  }
+
+  /** As an object's literal, but that a field that is gone is named. */
+  #changes(changes: Readonly<Record<string, unknown>>): string {
+    const texts = Object.entries(changes).map(([name, value]) => {
+      const key = plainName.test(name) ? name : JSON.stringify(name);
+      const text = value === undefined ? "undefined" : this.#write(value, "        ", name);
+      return text === key && plainName.test(key) ? key : `${key}: ${text}`;
+    });
+    return wrapped("{ ", texts, " }", "      ");
+  }
+
+  #write(value: unknown, indent: string, key = ""): string {
+    return literal(loosened(value, isWritable), indent, this.#literalOptions(), key);
+  }
+
+  #literalOptions(): LiteralOptions {
+    return { nameOf: (value) => this.#names.get(keyOf(value, { opaque: "name" }))?.name };
+  }
+
+  // -------------------------------------------------------------------------------------------- what is written once
+
+  #constants(): string[] {
+    return [...this.#names.values()]
+      .sort((a, b) => a.depth - b.depth || (a.name < b.name ? -1 : 1))
+      .map(({ name, value }) => `const ${name} = ${bodyLiteral(value, "", this.#literalOptions())};`);
+  }
+
+  #findLong(): void {
+    interface Long {
+      readonly value: object;
+      readonly key: string;
+      readonly depth: number;
+      times: number;
+    }
+    const found = new Map<string, Long>();
+    /** @returns how deep the value is */
+    const visit = (value: unknown, key: string): number => {
+      if (typeof value !== "object" || value === null) return 0;
+      const isPlain = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
+      const inner = isPlain
+        ? Object.entries(value).map(([name, one]) => visit(one, Array.isArray(value) ? key : name))
+        : [];
+      const depth = 1 + Math.max(0, ...inner);
+      const text = literal(value);
+      if (text.length <= longValue || !plainName.test(key)) return depth;
+      const id = keyOf(value, { opaque: "name" });
+      const known = found.get(id);
+      if (known === undefined) found.set(id, { value, key, depth, times: 1 });
+      else known.times += 1;
+      return depth;
+    };
+    const look = ({ changes, effects }: Expectation): void => {
+      for (const [name, value] of Object.entries(changes)) visit(loosened(value, isWritable), name);
+      for (const effect of effects) {
+        const described = describeEffect(effect, this.#plan.graph.chart.actors);
+        if (Array.isArray(described)) visit(loosened(described[1], isWritable), effect.type);
+      }
+    };
+    for (const { steps } of this.#plan.tests) for (const { expect } of steps) look(expect);
+    const names = new Set([
+      "model",
+      "chart",
+      "anything",
+      "describe",
+      "it",
+      "startChart",
+      "defineModel",
+      this.#options.from.name,
+      this.#options.from.as,
+    ]);
+    for (const [id, { value, key, depth, times }] of found) {
+      if (times < 2 && literal(value).split("\n").length <= maxLines) continue;
+      let name = key;
+      for (let at = 2; names.has(name); at += 1) name = `${key}${at}`;
+      names.add(name);
+      this.#names.set(id, { name, value, depth });
+    }
+  }
+}
+
+/** `advance if isOnline` says what a guard is told to answer. */
+function guardIn(label: string): string {
+  return /(?<= )(?:if|unless) .*$/s.exec(label)?.[0] ?? "";
+}
+
+/** Texts one after the other, as many as fit on each line. */
+function filled(open: string, texts: readonly string[]): string {
+  const flat = `${open}${texts.join(", ")});`;
+  if (flat.length <= width) return flat;
+  const lines = [""];
+  for (const text of texts) {
+    const line = `${lines.at(-1) ?? ""}${lines.at(-1) === "" ? "" : " "}${text},`;
+    if (line.length + 6 <= width) lines[lines.length - 1] = line;
+    else lines.push(`${text},`);
+  }
+  return `${open}\n${lines.map((line) => `      ${line}\n`).join("")}    );`;
+}
+
+function shortNames(paths: readonly string[]): Map<string, string> {
+  const endsOf = (path: string): string[] =>
+    path
+      .split(".")
+      .map((_, at, keys) => keys.slice(at).join("."))
+      .toReversed();
+  const counts = new Map<string, number>();
+  for (const end of paths.flatMap(endsOf)) counts.set(end, (counts.get(end) ?? 0) + 1);
+  return new Map(paths.map((path) => [path, endsOf(path).find((end) => counts.get(end) === 1) ?? path]));
+}
+
+function startTitle(start: string): string {
+  return `starts${start === "" ? "" : ` with ${start}`}`;
+}
+
+function startCode(start: string): string {
+  return start === "" ? "startChart(model)" : `startChart(model, ${JSON.stringify(start)})`;
+}
+
+function wrapped(open: string, parts: readonly string[], close: string, indent = "    "): string {
+  const flat = `${open}${parts.join(", ")}${close}`;
+  if (indent.length + flat.length <= width && !flat.includes("\n")) return flat;
+  return `${open.trimEnd()}\n${parts.map((part) => `${indent}  ${part},\n`).join("")}${indent}${close.trimStart()}`;
+}
+
+/** Whether a value can be written down and made again. */
+function isWritable(value: unknown): boolean {
+  let isWhole = true;
+  try {
+    keyOf(value, { opaque: "name", notice: () => void (isWhole = false) });
+  } catch {
+    return false;
+  }
+  return isWhole;
+}

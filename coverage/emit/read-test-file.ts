@@ -1,0 +1,53 @@
+/** Reads a written test file back. */
+import type { KeptTest } from "../plan/plan.ts";
+
+/** Whether a file has the form that release 5ade1a5 wrote: it brings its own harness, and imports nothing of this package. */
+export function isStandalone(text: string): boolean {
+  return text.startsWith("// @ts-nocheck: written by quorate coverage, do not edit.");
+}
+
+/** The inputs of the tests in an emitted file, for `PlanOptions.keep`. */
+export function readKept(text: string): KeptTest[] {
+  if (isStandalone(text)) return readStandalone(text);
+  const quoted = /"(?:[^"\\]|\\.)*"/g;
+  const textsIn = (code: string): string[] => [...code.matchAll(quoted)].map(([one]) => JSON.parse(one) as string);
+  const kept = text
+    .split(/^ {2}it\(/m)
+    .slice(1)
+    .map((body) => {
+      const begun = /^ {4}const chart = startChart\(model(.*?)\);$/ms.exec(body)?.[1] ?? "";
+      const [inputs = "", way = ""] = begun.split(".after(");
+      const [start = ""] = textsIn(inputs);
+      const before = textsIn(way).map((text) => text.replace(/^(\d+) ms/, "wait $1"));
+      const steps = [
+        ...body.matchAll(/^ {4}chart\.(send|ignore|settle|advance)\(((?:"(?:[^"\\]|\\.)*"|[^")])*)\);$/gm),
+      ];
+      const labels = steps.flatMap(([, kind, code = ""]) =>
+        kind === "advance"
+          ? [[`wait ${Number.parseInt(code, 10)}`, ...textsIn(code)].join(" ")]
+          : kind === "settle"
+            ? [textsIn(code).join("=")]
+            : textsIn(code),
+      );
+      return { start, labels: [...before, ...labels] };
+    })
+    .filter(({ labels }) => labels.length > 0);
+  // A long way is told in parts: the last one has all of it.
+  const isPart = ({ start, labels }: KeptTest, at: number): boolean =>
+    kept.slice(at + 1).some((other) => other.start === start && labels.every((label, n) => other.labels[n] === label));
+  return kept.filter((test, at) => !isPart(test, at));
+}
+
+function readStandalone(text: string): KeptTest[] {
+  return text
+    .split(/^ {2}it\(/m)
+    .slice(1)
+    .map((body) => {
+      const start = /\); \/\/ start ("(?:[^"\\]|\\.)*")$/m.exec(body)?.[1] ?? '""';
+      const steps = [...body.matchAll(/^ {4}chart\.(?:advance\(|(?:send|ignore|settle)\(("(?:[^"\\]|\\.)*"))/gm)];
+      return {
+        start: JSON.parse(start) as string,
+        labels: steps.map(([, label = '"advance"']) => JSON.parse(label) as string),
+      };
+    });
+}

@@ -1,0 +1,132 @@
+/**
+ * What of a context can change what a machine does: the fields that guards and delays read, and those from which these fields
+ * are computed. Everything else makes states look different that behave alike.
+ */
+import type { AnyStateMachine, AnyStateNode } from "xstate";
+import { definitionsOf, nodesBelow } from "../chart.ts";
+import { allowOperations, isPlain, phantom, phantomPath, type Uses } from "./recording-proxy.ts";
+import { isActorRef, tagOf } from "../values.ts";
+
+/** A field that an action writes, and the fields of the context that it reads for it. */
+interface FieldWrite {
+  readonly field: string;
+  readonly reads: readonly string[];
+}
+
+type Assigner = (args: object, params: unknown) => unknown;
+interface Builtin {
+  readonly assignment?: Assigner | Readonly<Record<string, unknown>>;
+  readonly collect?: Assigner;
+}
+
+const rootOf = (path: string): string => path.split(".", 1)[0] ?? "";
+
+/** `deciding`: paths that guards and delays were seen to read. */
+export function relevantPaths(machine: AnyStateMachine, deciding: ReadonlySet<string>): string[] {
+  const writes = writesOf(machine);
+  const relevant = new Set(deciding);
+  for (let size = -1; size !== relevant.size;) {
+    size = relevant.size;
+    const roots = new Set([...relevant].map(rootOf));
+    for (const { field, reads } of writes.filter((write) => roots.has(write.field)))
+      for (const read of reads) if (rootOf(read) !== field && !roots.has(rootOf(read))) relevant.add(read);
+  }
+  // The whole of a value is seen by its parts, where parts are read.
+  const all = [...relevant].sort();
+  return all.filter((path) => !all.some((other) => other.startsWith(`${path}.`)));
+}
+
+function writesOf(machine: AnyStateMachine): FieldWrite[] {
+  const named = machine.implementations.actions as Readonly<Record<string, unknown>>;
+  const inline = nodesBelow(machine.root as AnyStateNode).flatMap((node) => [
+    ...(node.entry as readonly unknown[]),
+    ...(node.exit as readonly unknown[]),
+    ...definitionsOf(node).flatMap(({ actions }) => actions as readonly unknown[]),
+  ]);
+  return [...Object.values(named), ...inline].flatMap((action) => writesOfAction(action, machine));
+}
+
+function writesOfAction(action: unknown, machine: AnyStateMachine): FieldWrite[] {
+  if (typeof action !== "function") return [];
+  const { assignment, collect } = action as Builtin;
+  if (collect !== undefined) {
+    const found: FieldWrite[] = [];
+    const uses: Uses = new Map();
+    const enqueue = Object.assign(() => undefined, {
+      assign: (inner: unknown) => void found.push(...writesOfAssignment(inner as never)),
+    });
+    const others = new Proxy(enqueue, { get: (target, name) => (name === "assign" ? target.assign : () => undefined) });
+    const check = (guard: unknown): boolean => {
+      const name = typeof guard === "string" ? guard : (guard as { readonly type?: string } | null)?.type;
+      const run = typeof guard === "function" ? guard : machine.implementations.guards[name ?? ""];
+      if (typeof run === "function") attempt(run as Assigner, uses);
+      return true;
+    };
+    attempt(collect, uses, { enqueue: others, check });
+    // What it looks at decides what it writes.
+    return found.map(({ field, reads }) => ({ field, reads: [...reads, ...uses.keys()] }));
+  }
+  return writesOfAssignment(assignment);
+}
+
+function writesOfAssignment(assignment: Builtin["assignment"]): FieldWrite[] {
+  if (assignment === undefined) return [];
+  if (typeof assignment === "function") {
+    const uses: Uses = new Map();
+    const made = attempt(assignment, uses);
+    if (!isPlain(made)) return [];
+    const reads = [...uses.keys()];
+    return Object.keys(made)
+      .filter((field) => phantomPath(made[field]) !== field)
+      .map((field) => ({ field, reads }));
+  }
+  return Object.entries(assignment).map(([field, value]) => {
+    const uses: Uses = new Map();
+    if (typeof value === "function") attempt(value as Assigner, uses);
+    return { field, reads: [...uses.keys()] };
+  });
+}
+
+/** Runs a function over a context and an event that have everything. */
+function attempt(run: Assigner, contextUses: Uses, more: object = {}): unknown {
+  const nothing = (): undefined => undefined;
+  allowOperations();
+  try {
+    const event = phantom(new Map(), "", { type: "" });
+    return run(
+      { context: phantom(contextUses), event, spawn: () => ({}), self: {}, system: { get: nothing }, ...more },
+      phantom(new Map()),
+    );
+  } catch {
+    return undefined;
+  }
+}
+
+/** What `paths` show of a context: single values as they are, of everything else only what it is and how much. */
+export function project(context: unknown, paths: readonly string[], largest = Infinity): Record<string, unknown> {
+  return Object.fromEntries(paths.map((path) => [path, shownAt(context, path === "" ? [] : path.split("."), largest)]));
+}
+
+const shownElements = 4;
+
+function shownAt(value: unknown, path: readonly string[], largest: number): unknown {
+  const [name, ...rest] = path;
+  if (Number.isInteger(value)) return Math.min(value as number, largest);
+  if (name === undefined || typeof value !== "object" || value === null) return brief(value);
+  if (name === "*" && Array.isArray(value)) {
+    const shown = value.slice(0, shownElements).map((item) => shownAt(item, rest, largest));
+    return [Math.min(value.length, shownElements), ...shown];
+  }
+  return shownAt((value as Readonly<Record<string, unknown>>)[name], rest, largest);
+}
+
+function brief(value: unknown): unknown {
+  if (typeof value === "function") return "a function";
+  if (typeof value === "symbol") return String(value);
+  if (typeof value !== "object" || value === null) return value;
+  if (isActorRef(value)) return "an actor";
+  if (tagOf(value) === "Date") return Number(value);
+  if (Array.isArray(value)) return `${Math.min(value.length, shownElements)} items`;
+  if (value instanceof Map || value instanceof Set) return `${Math.min(value.size, shownElements)} entries`;
+  return "an object";
+}

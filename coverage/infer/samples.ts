@@ -1,0 +1,285 @@
+/** Values to try: what shape a payload has by how it is used, and what may stand in each place of it. */
+import { dateAt, epochMs } from "../freeze.ts";
+import { isPlain, type Use, type Uses } from "./recording-proxy.ts";
+import { literal, withText } from "../values.ts";
+
+/** A place in a payload that can hold different values. */
+export interface PayloadSlot {
+  readonly path: string;
+  readonly kind: "text" | "number" | "flag" | "date" | "list" | "object" | "function" | "any";
+}
+
+/** What stands in a place: a value, or the value that the context holds somewhere. */
+export type Sample = { readonly value: unknown } | { readonly from: string };
+
+export type Samples = ReadonlyMap<string, Sample>;
+
+interface PayloadShape {
+  readonly path: string;
+  readonly name: string;
+  readonly use: Use | undefined;
+  readonly inner: Map<string, PayloadShape>;
+}
+
+const listCalls = /^(map|filter|forEach|some|every|find.*|reduce.*|push|pop|shift|flatMap|join|sort|toSorted|flat)$/;
+const textCalls =
+  /^(trim.*|to(Locale)?(Lower|Upper)Case|split|startsWith|endsWith|match|replace.*|substr.*|pad.*|normalize|search|charAt)$/;
+const dateCalls = /^(getTime|toISOString|getFullYear|toLocaleDateString|toLocaleTimeString)$/;
+
+function shapeOf(uses: Uses): PayloadShape {
+  const root: PayloadShape = { path: "", name: "", use: undefined, inner: new Map() };
+  for (const path of uses.keys()) {
+    let at = root;
+    for (const name of path.split(".")) {
+      const next = at.path === "" ? name : `${at.path}.${name}`;
+      if (!at.inner.has(name)) at.inner.set(name, { path: next, name, use: uses.get(next), inner: new Map() });
+      at = at.inner.get(name) as PayloadShape;
+    }
+  }
+  return root;
+}
+
+function kindOf({ path, use, inner }: PayloadShape, like: unknown): PayloadSlot["kind"] {
+  // What `isOk()` gives is called like the function.
+  const name = path.split(".").findLast((part) => part !== "()") ?? "";
+  const calls = [...(use?.calls ?? [])];
+  const names = [...inner.keys()];
+  if (names.includes("()")) return "function";
+  if (names.includes("*") || calls.some((call) => listCalls.test(call))) return "list";
+  if (names.some((one) => dateCalls.test(one))) return "date";
+  if (calls.some((call) => textCalls.test(call))) return "text";
+  if (names.some((one) => one !== "length")) return "object";
+  if (Array.isArray(like)) return "list";
+  if (typeof like === "string") return "text";
+  if (typeof like === "number") return "number";
+  if (typeof like === "boolean") return "flag";
+  if (isPlain(like)) return "object";
+  if (use?.hints.has("number") === true) return "number";
+  if (names.includes("length")) return name.endsWith("s") && !name.endsWith("ss") ? "list" : "text";
+  if (/^(is|has|can|should|was|are)[A-Z]|(enabled|disabled|valid|checked|muted|active|visible|success)$/i.test(name))
+    return "flag";
+  if (
+    /(count|index|size|length|amount|total|price|volume|progress|duration|position|score|number|quantity|level|percent|width|height|seconds|minutes)$/i.test(
+      name,
+    ) ||
+    // Not `items`.
+    /(^m|M)s$/.test(name)
+  )
+    return "number";
+  if (/(items|list|results|users|files|options|tracks|messages|rows|entries)$/i.test(name)) return "list";
+  return "any";
+}
+
+/** What a text of that name looks like where people use it. */
+function textFor(name: string): string {
+  if (/e?mail/i.test(name)) return "ann@example.com";
+  if (/url|href|link|uri/i.test(name)) return "https://example.com";
+  if (/password/i.test(name)) return "Passw0rd!";
+  if (/(^i|I)d$/.test(name)) return "id1";
+  if (/message|error|reason/i.test(name)) return "failed";
+  if (/name$/i.test(name)) return "Ann";
+  if (/phone/i.test(name)) return "+4930123456";
+  if (/date|At$/.test(name)) return "2030-01-01";
+  return /^[a-z][\w-]*$/i.test(name) ? name : "text";
+}
+
+const structured = [
+  "ann@example.com",
+  "Passw0rd!",
+  "12345678",
+  "123456",
+  "123",
+  "4242424242424242",
+  "12/34",
+  "https://example.com/a.png",
+  "2030-01-02",
+  "2031-01-02",
+  "2030-01-02T10:00:00Z",
+  "12:30",
+  "+4930123456",
+  "Ann Example of Example Street 12",
+];
+
+/** Values in the order in which they are tried; the first is the usual one. */
+export function candidates(place: PayloadSlot, literals: readonly unknown[]): unknown[] {
+  const name = place.path.split(".").findLast((part) => part !== "*" && part !== "()") ?? "";
+  const texts = literals.filter((one) => typeof one === "string");
+  const numbers = literals.filter((one) => typeof one === "number");
+  const near = numbers.flatMap((one) => [one, one + 1, one - 1]);
+  const times = /at$|date|time|expir|until|deadline/i.test(name) ? [epochMs + 3_600_000, epochMs - 3_600_000] : [];
+  switch (place.kind) {
+    case "text":
+      return unique([textFor(name), ...texts, "", ...structured, undefined]);
+    case "number":
+      return unique([1, ...times, 0, ...near, 2, 5, 10, 50, 100, 1000, -1]);
+    case "flag":
+      return [true, false];
+    case "date":
+      return [dateAt(epochMs), dateAt(epochMs + 3_600_000), dateAt(epochMs - 3_600_000)];
+    case "list":
+    case "object":
+      return [undefined];
+    case "function":
+      return [undefined];
+    case "any":
+      return unique([
+        textFor(name),
+        true,
+        false,
+        ...texts,
+        ...times,
+        ...near,
+        null,
+        0,
+        1,
+        "",
+        ...structured,
+        10,
+        100,
+        -1,
+        [{}],
+        undefined,
+      ]);
+  }
+}
+
+function unique(values: readonly unknown[]): unknown[] {
+  return [...new Set(values)];
+}
+
+/** How many elements a list is tried with; the first is the usual one. */
+const lengths = [1, 0, 2, 5];
+const maxLength = 2000;
+const shortList = 5;
+
+export class Template {
+  readonly #shape: PayloadShape;
+  readonly places: readonly PayloadSlot[];
+  readonly #kinds = new Map<string, PayloadSlot["kind"]>();
+  readonly #optional = new Set<string>();
+
+  /** @param likeAt the value that stands where a part of the payload goes to, if anything is known of it */
+  constructor(uses: Uses, likeAt: (path: string) => unknown = () => undefined) {
+    this.#shape = shapeOf(uses);
+    const places: PayloadSlot[] = [];
+    const visit = (shape: PayloadShape): void => {
+      const kind = shape.path === "" ? "object" : kindOf(shape, likeAt(shape.path));
+      this.#kinds.set(shape.path, kind);
+      if (shape.path !== "") places.push({ path: shape.path, kind });
+      if (shape.use?.hints.has("optional") === true) this.#optional.add(shape.path);
+      if (kind === "object" || kind === "list" || kind === "function")
+        for (const one of shape.inner.values()) visit(one);
+    };
+    visit(this.#shape);
+    this.places = places;
+  }
+
+  get isEmpty(): boolean {
+    return this.places.length === 0;
+  }
+
+  /** Nothing left out that may be there or not. */
+  get whole(): Samples {
+    const single = this.places.filter(({ kind }) => !["object", "list", "function"].includes(kind));
+    return new Map(single.map((place) => [place.path, { value: candidates(place, [])[0] }]));
+  }
+
+  /** Everything that is not in `samples` has its usual value. */
+  build(samples: Samples, context: unknown): unknown {
+    return this.#build(this.#shape, samples, context);
+  }
+
+  #build(shape: PayloadShape, samples: Samples, context: unknown): unknown {
+    const { path, inner } = shape;
+    const sample = samples.get(path);
+    if (sample !== undefined && "from" in sample) return valueAt(context, sample.from);
+    const given = sample === undefined ? undefined : sample.value;
+    const kind = this.#kinds.get(path) ?? "any";
+    const build = (one: PayloadShape): unknown => this.#build(one, samples, context);
+    if (kind === "list") {
+      if (sample !== undefined && typeof given !== "number") return given;
+      const element = inner.get("*");
+      // A long list of long lists would have no end.
+      const isInner = path.split(".").includes("*");
+      const length = Math.min(typeof given === "number" ? given : 1, isInner ? shortList : maxLength + 1);
+      return Array.from({ length }, () => (element === undefined ? "item" : build(element)));
+    }
+    if (sample !== undefined) return given;
+    const isWanted = [...samples.keys()].some((one) => one.startsWith(`${path}.`));
+    if (shape.use?.hints.has("optional") === true && !isWanted) return undefined;
+    if (kind === "function") {
+      const result = inner.get("()") as PayloadShape;
+      const made = build(result);
+      const returned = (): string => literal(made).replace(/^\{[^]*$/, "($&)");
+      return withText(
+        () => made,
+        () => `() => ${returned()}`,
+      );
+    }
+    if (kind !== "object") return candidates({ path, kind }, [])[0];
+    const parts = [...inner.values()].filter(({ name }) => name !== "length");
+    return Object.fromEntries(parts.map((one) => [one.name, build(one)]).filter(([, part]) => part !== undefined));
+  }
+
+  /** Values to try in a place. */
+  samplesFor(place: PayloadSlot, literals: readonly unknown[], fromContext: readonly string[]): Sample[] {
+    if (place.kind === "list") {
+      const limits = literals.filter(
+        (one): one is number => typeof one === "number" && one > 2 && one <= maxLength && Number.isInteger(one),
+      );
+      const beyond = limits.length === 0 ? [] : [Number(limits[0]) + 1, Math.max(...limits) + 1];
+      return unique([...lengths.slice(1), ...beyond]).map((value) => ({ value }));
+    }
+    if (place.kind === "object") return [{ value: null }, { value: undefined }];
+    if (place.kind === "function") return [];
+    const [first, ...others] = candidates(place, literals);
+    if (this.#optional.has(place.path)) others.unshift(first);
+    return [...others.map((value) => ({ value })), ...fromContext.map((from) => ({ from }))];
+  }
+}
+
+/** `*` is the first element. */
+export function valueAt(value: unknown, path: string): unknown {
+  let at = value;
+  for (const name of path === "" ? [] : path.split(".")) {
+    if (typeof at !== "object" || at === null) return undefined;
+    at = (at as Readonly<Record<string, unknown>>)[name === "*" ? "0" : name];
+  }
+  return at;
+}
+
+/** Texts and numbers that stand in source code. */
+export function literalsIn(source: string): unknown[] {
+  const texts = [...source.matchAll(/"((?:[^"\\\n]|\\.){0,60})"|'((?:[^'\\\n]|\\.){0,60})'|`([^`\\\n$]{0,60})`/g)];
+  const numbers = [...source.matchAll(/(?<![\w.$])(\d[\d_]{0,14}(?:\.\d+)?)(?![\w$])/g)];
+  return unique([
+    ...texts.map(([, one, two, three]) => one ?? two ?? three ?? ""),
+    ...numbers.map(([text]) => Number(text.replaceAll("_", ""))),
+  ]);
+}
+
+/** Texts and numbers that source code gives a name: constants, members of an enum or an object, lists. */
+export function namedLiterals(source: string): ReadonlyMap<string, readonly unknown[]> {
+  const value = String.raw`"[^"\n]{0,60}"|'[^'\n]{0,60}'|\d[\d_.]{0,14}`;
+  const pattern = new RegExp(
+    String.raw`([A-Za-z_$][\w$]*)["'\]]{0,2}\s*(?::[^=:;,\n"']{1,60})?[=:]\s*(?:new Set\(|Object\.freeze\()?(\[[^\]]{1,400}\]|${value})`,
+    "g",
+  );
+  const named = new Map<string, unknown[]>();
+  for (const [, name = "", text = ""] of source.matchAll(pattern))
+    named.set(name, [...(named.get(name) ?? []), ...literalsIn(text)]);
+  return named;
+}
+
+const maxPlaces = 24;
+
+/** Where single values stand in a context: what a payload may refer to. */
+export function placesIn(context: unknown, path = "", depth = 0): string[] {
+  if (typeof context === "string" || typeof context === "number") return context === "" || path === "" ? [] : [path];
+  if (typeof context !== "object" || context === null || depth > 3) return [];
+  if (Array.isArray(context)) return context.length === 0 ? [] : placesIn(context[0], `${path}.0`, depth + 1);
+  if (Object.getPrototypeOf(context) !== Object.prototype) return [];
+  return Object.entries(context)
+    .flatMap(([name, value]) => placesIn(value, path === "" ? name : `${path}.${name}`, depth + 1))
+    .slice(0, maxPlaces);
+}

@@ -1,0 +1,356 @@
+/**
+ * Running a plan: against the chart itself (a regression lock, no more), or against a system that is meant to behave as the
+ * chart says, behind an adapter (evidence).
+ */
+import { AssertionError } from "node:assert";
+import { readChart, type Chart } from "../chart.ts";
+import type { AnyModel, Outcome } from "../model.ts";
+import { Inputs } from "../plan/inputs.ts";
+import { poll } from "./waiting.ts";
+import { expectationOf, observed, type Expectation, type Plan, type PlanStep, type PlanTest } from "../plan/plan.ts";
+import { valueAt } from "../infer/samples.ts";
+import { shortened, type StepFailure } from "./shorten.ts";
+import { isLong, loosened, matches } from "../values.ts";
+import { messageOf, Stepper, type AnyEvent, type Effect, type Step, type World } from "../world.ts";
+
+/** Everything the chart says must be seen after a step. */
+export interface Wanted {
+  readonly states: readonly string[];
+  readonly status: string;
+  /** Of this step only. */
+  readonly effects: readonly Effect[];
+  /** The observed context, all of it. */
+  readonly context: Readonly<Record<string, unknown>>;
+}
+
+/** A system under test: a device, a service, a page. Its methods may be asynchronous. */
+export interface Sut {
+  start(input: unknown, test: PlanTest): unknown;
+  send(event: AnyEvent, step: PlanStep): unknown;
+  /** Lets the system's time pass. Without it, plans with timers cannot be run. */
+  advance?(ms: number, step: PlanStep): unknown;
+  /** An actor that the chart invoked ends: `actor` is its id, or its source where it has no id. Without it, plans with invoked actors cannot be run. */
+  settle?(actor: string, outcome: Outcome, step: PlanStep): unknown;
+  /** By state: checks that throw unless the system is there. Each active state's is called, and that of those around it. */
+  readonly states?: Readonly<Record<string, (wanted: Wanted) => unknown>>;
+  /** What can be seen, under any names; `effects`-like parts cover what happened since the last call. */
+  observe?(): unknown;
+  /** How long the system may take until it shows what it should. Default 0. */
+  readonly timeoutMs?: number;
+  /** What `observe` must give. Default: of `Wanted`, the parts that `observe` gave. */
+  expected?(wanted: Wanted, step: PlanStep | null): unknown;
+  /** Whether this system can be made to do a step. A test with one that it cannot do fails: plan without it (`PlanOptions.canDo`). */
+  canDo?(step: PlanStep): boolean;
+  stop?(): unknown;
+}
+
+export interface TestResult {
+  readonly id: string;
+  readonly name: string;
+  readonly failure: StepFailure | null;
+  readonly steps: number;
+  /** Steps that were not done, since one before them failed. */
+  readonly left: number;
+}
+
+export interface RunResult {
+  readonly tests: readonly TestResult[];
+  readonly failed: number;
+  readonly steps: number;
+  readonly left: number;
+  /** Items whose test steps were run and passed. */
+  readonly passed: boolean;
+}
+
+/** Runs every test of a plan, one after the other, each from a fresh start. */
+export async function runPlan(plan: Plan, sut: Sut = chartSut(plan.model)): Promise<RunResult> {
+  const tests: TestResult[] = [];
+  for (const test of plan.tests) tests.push(await runShortened(plan, test, sut));
+  const failed = tests.filter(({ failure }) => failure !== null).length;
+  return {
+    tests,
+    failed,
+    steps: tests.reduce((sum, { steps }) => sum + steps, 0),
+    left: tests.reduce((sum, { left }) => sum + left, 0),
+    passed: failed === 0,
+  };
+}
+
+/** Runs one test of a plan, for a test runner that is to show each by its name. @throws Error that says which steps led to it */
+export async function runPath(plan: Plan, test: PlanTest, sut: Sut): Promise<void> {
+  const { failure } = await runShortened(plan, test, sut);
+  if (failure === null) return;
+  const { expected, actual, path } = failure;
+  const message = `${path.length === 0 ? "after the start" : path.join(", ")}: ${failure.message}`;
+  // What the application's own checks have thrown says more than a comparison with it.
+  if (actual instanceof Error) throw new Error(message, { cause: actual });
+  throw new AssertionError({ message, expected, actual, operator: "deepStrictEqual" });
+}
+
+async function runShortened(plan: Plan, test: PlanTest, sut: Sut): Promise<TestResult> {
+  const { actors } = plan.graph.chart;
+  const result = await runTest(test, sut, actors);
+  const { failure } = result;
+  if (failure === null || failure.at < 0) return result;
+  const isImpossible = sut.canDo?.(test.steps[failure.at] as PlanStep) === false;
+  const run = async (shorter: PlanTest): Promise<StepFailure | null> => (await runTest(shorter, sut, actors)).failure;
+  const shortest = isImpossible ? failure : await shortened(plan, test, failure, run);
+  const called = (label: string): string => {
+    const [, id = "", outcome = ""] = /^(.*)(=[^=]*)$/s.exec(label) ?? [];
+    return actors.has(id) ? `${actors.get(id) ?? ""}${outcome}` : label;
+  };
+  return { ...result, failure: { ...shortest, label: called(shortest.label), path: shortest.path.map(called) } };
+}
+
+/** Names of actors by their ids, which XState makes up where there are none. */
+type ActorNames = ReadonlyMap<string, string>;
+
+async function runTest(test: PlanTest, sut: Sut, actors: ActorNames): Promise<TestResult> {
+  const { id, name } = test;
+  let failure: StepFailure | null = null;
+  let at = -1;
+  let wanted = wantedAfter(null, test.first);
+  try {
+    await sut.start(test.input, test);
+    failure = await compare(sut, wanted, at, null, "after the start");
+    for (const step of test.steps) {
+      if (failure !== null) break;
+      at += 1;
+      if (sut.canDo?.(step) === false) throw new Error("this system cannot be made to do it: plan without it");
+      failure = await runStep(sut, step, wanted, at, actors);
+      wanted = wantedAfter(wanted, step.expect);
+    }
+  } catch (thrown) {
+    const label = test.steps[at]?.label ?? "(start)";
+    failure = {
+      at,
+      label,
+      message: `the step failed: ${firstLine(thrown)}`,
+      expected: undefined,
+      actual: thrown,
+      path: [],
+    };
+  } finally {
+    await sut.stop?.();
+  }
+  const path = test.steps.slice(0, at + 1).map(({ label }) => label);
+  return {
+    id,
+    name,
+    failure: failure === null ? null : { ...failure, path },
+    steps: at + 1,
+    left: test.steps.length - at - 1,
+  };
+}
+
+async function runStep(
+  sut: Sut,
+  step: PlanStep,
+  before: Wanted,
+  at: number,
+  actors: ActorNames,
+): Promise<StepFailure | null> {
+  if (step.kind === "send") await sut.send(step.event, step);
+  else if (step.kind === "settle") {
+    if (sut.settle === undefined) throw new Error("this adapter has no `settle`: it cannot end an invoked actor");
+    await sut.settle(actors.get(step.child) ?? step.child, step.outcome, step);
+  } else if (sut.advance === undefined) throw new Error("this adapter has no `advance`: it cannot let time pass");
+  else {
+    const early = step.ms > 1 ? step.ms - 1 : 0;
+    if (early > 0) {
+      await sut.advance(early, step);
+      const failure = await compare(sut, { ...before, effects: [] }, at, step, `${early} ms: before its time`);
+      if (failure !== null) return failure;
+    }
+    await sut.advance(step.ms - early, step);
+  }
+  return compare(sut, wantedAfter(before, step.expect), at, step, "");
+}
+
+/** Looks until the system shows what it should, or its time is over. */
+function compare(
+  sut: Sut,
+  wanted: Wanted,
+  at: number,
+  step: PlanStep | null,
+  when: string,
+): Promise<StepFailure | null> {
+  return poll(sut.timeoutMs ?? 0, () => look(sut, wanted, at, step, when));
+}
+
+async function look(
+  sut: Sut,
+  wanted: Wanted,
+  at: number,
+  step: PlanStep | null,
+  when: string,
+): Promise<StepFailure | null> {
+  const label = step?.label ?? "(start)";
+  const note = when === "" ? "" : ` (${when})`;
+  const paths = new Set(
+    wanted.states.flatMap((leaf) => leaf.split(".").map((_, n, keys) => keys.slice(0, n + 1).join("."))),
+  );
+  for (const path of paths) {
+    try {
+      await sut.states?.[path]?.(wanted);
+    } catch (thrown) {
+      const message = `it does not look like "${path}"${note}: ${firstLine(thrown)}`;
+      return { at, label, message, expected: path, actual: thrown, path: [] };
+    }
+  }
+  const actual = ((await sut.observe?.()) ?? {}) as Readonly<Record<string, unknown>>;
+  const expected = (sut.expected?.(wanted, step) ?? wanted) as Readonly<Record<string, unknown>>;
+  for (const part of Object.keys(actual)) {
+    if (matches(actual[part], expected[part])) continue;
+    return {
+      at,
+      label,
+      message: `${part} is not as the chart says${note}`,
+      expected: expected[part],
+      actual: actual[part],
+      path: [],
+    };
+  }
+  return null;
+}
+
+/** Of a message: browsers add what they have tried. */
+function firstLine(thrown: unknown): string {
+  return messageOf(thrown).split("\n", 1)[0] ?? "";
+}
+
+function wantedAfter(before: Wanted | null, expect: Expectation): Wanted {
+  const context: Record<string, unknown> = { ...before?.context, ...expect.changes };
+  for (const key of Object.keys(context)) if (context[key] === undefined) delete context[key];
+  return { states: expect.states, status: expect.status, effects: expect.effects, context };
+}
+
+// ------------------------------------------------------------------------------------------------------ chart as a SUT
+
+/** The chart itself, or a changed copy of it, as the system under test. */
+export function chartSut(
+  model: AnyModel,
+  chart: Chart = readChart(model.machine),
+): Sut & Required<Pick<Sut, "advance" | "observe">> {
+  const stepper = new Stepper(chart, model);
+  const inputs = new Inputs(chart, model);
+  let world: World;
+  let effects: readonly Effect[] = [];
+  const done = (step: Step): void => {
+    if (step.error !== null) throw new Error(step.error);
+    ({ world, effects } = step);
+  };
+  return {
+    start: (input) => done(stepper.start(input)),
+    send: (event, { guards, label }) =>
+      done(stepper.decided(guards, () => stepper.send(world, inputs.eventAgain(world, label, event)))),
+    advance: (ms, { guards }) => done(stepper.decided(guards, () => stepper.wait(world, ms))),
+    settle: (actor, outcome, step) => {
+      const child = step.kind === "settle" ? step.child : actor;
+      done(stepper.decided(step.guards, () => stepper.settle(world, child, outcome)));
+    },
+    observe: () => {
+      const { states, status } = expectationOf(model, null, { world, effects: [] } as unknown as Step);
+      return { states, status, effects, context: defined(observed(model, world)) };
+    },
+  };
+}
+
+function defined(context: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(context).filter(([, value]) => value !== undefined));
+}
+
+/**
+ * The first step of the tests that a changed chart does differently, or null. The same comparison as `runPlan` on
+ * `chartSut`, without its waiting: mutants are many.
+ */
+export function firstDifference(
+  model: AnyModel,
+  chart: Chart,
+  tests: readonly PlanTest[],
+): { readonly test: PlanTest; readonly at: number } | null {
+  const stepper = new Stepper(chart, model);
+  for (const test of tests) {
+    let step = stepper.start(test.input);
+    if (step.error !== null || !isAsExpected(model, null, step, test.first)) return { test, at: -1 };
+    for (const [at, planned] of test.steps.entries()) {
+      const before = step.world;
+      step = repeat(stepper, before, planned);
+      if (step.error !== null || !isAsExpected(model, before, step, planned.expect)) return { test, at };
+    }
+  }
+  return null;
+}
+
+/**
+ * Does all tests again on the chart. What is different then is different in every run: it is not compared from then on, and
+ * told. A test ends where the chart goes another way. `machine`: the same of a file that was loaded anew.
+ */
+export function steadyPlan(
+  plan: Plan,
+  machine = plan.model.machine,
+): { readonly plan: Plan; readonly notices: readonly string[] } {
+  const { inputs } = plan.graph;
+  const stepper = new Stepper(readChart(machine), plan.model);
+  const notices = new Set<string>();
+  const steady = (expect: Expectation, before: World | null, step: Step): Expectation | null => {
+    if (step.error !== null) return null;
+    const actual = expectationOf(plan.model, before, step);
+    const note = (path: readonly string[]): void => {
+      const why = isLong(valueAt(expect, path.join("."))) ? "too long to be written down" : "different in every run";
+      notices.add(`${path.join(".").replace(/^changes/, "context")} is ${why}: it is not compared`);
+    };
+    const same = (value: unknown, path: readonly string[]): boolean =>
+      !isLong(value) && matches(valueAt(actual, path.join(".")), value);
+    const loose = loosened({ effects: expect.effects, changes: expect.changes }, same, note) as Expectation;
+    const steadied = { ...expect, ...loose };
+    return isAsExpected(plan.model, before, step, steadied) ? steadied : null;
+  };
+  const tests = plan.tests.map((test): PlanTest => {
+    let step = stepper.start(test.input);
+    const first = steady(test.first, null, step);
+    const steps: PlanStep[] = [];
+    for (const planned of first === null ? [] : test.steps) {
+      const before = step.world;
+      const event = planned.kind === "send" ? inputs.eventAgain(before, planned.label, planned.event) : null;
+      step = repeat(stepper, before, event === null ? planned : ({ ...planned, event } as PlanStep));
+      const expect = steady(planned.expect, before, step);
+      if (expect === null) {
+        notices.add(
+          `${planned.label} does not always lead to ${planned.expect.states.join(", ")}: tests end before it`,
+        );
+        break;
+      }
+      steps.push({ ...planned, expect });
+    }
+    return { ...test, first: first ?? test.first, steps };
+  });
+  return {
+    plan: { ...plan, tests, steps: tests.reduce((sum, { steps }) => sum + steps.length, 0) },
+    notices: [...notices],
+  };
+}
+
+function repeat(stepper: Stepper, world: World, planned: PlanStep): Step {
+  return stepper.decided(planned.guards, () => repeatStep(stepper, world, planned));
+}
+
+function repeatStep(stepper: Stepper, world: World, planned: PlanStep): Step {
+  if (planned.kind === "send") return stepper.send(world, planned.event);
+  if (planned.kind === "settle") return stepper.settle(world, planned.child, planned.outcome);
+  if (planned.ms <= 1) return stepper.wait(world, planned.ms);
+  const early = stepper.wait(world, planned.ms - 1);
+  // Whatever happened before its time shows as an effect or a change that is not expected then.
+  if (early.error !== null || early.taken.length > 0) return { ...early, error: early.error ?? "before its time" };
+  return stepper.wait(early.world, 1);
+}
+
+function isAsExpected(model: AnyModel, before: World | null, step: Step, expect: Expectation): boolean {
+  const actual = expectationOf(model, before, step);
+  return (
+    actual.status === expect.status &&
+    matches(actual.states, expect.states) &&
+    matches(actual.effects, expect.effects) &&
+    matches(actual.changes, expect.changes)
+  );
+}
