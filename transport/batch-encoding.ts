@@ -5,7 +5,8 @@
  * Values and hashes come out as views of the frame. Their receivers store them, decode them, or drop them.
  */
 import type { ClientRequest, ClientResponse, Message, Put, Reply } from "#machines/protocol/messages";
-import { clientOps, responseCodes } from "#machines/protocol/messages";
+import { responseCodes } from "#machines/protocol/messages";
+import { clientOps } from "#machines/protocol/operations";
 import * as f from "./fields.ts";
 
 /** Kinds are numbered apart from messages: never renumber. */

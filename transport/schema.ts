@@ -13,7 +13,6 @@ import {
   adminCommands,
   beatBuckets,
   beatSumBytes,
-  clientOps,
   membersCodes,
   nackReasons,
   responseCodes,
@@ -55,6 +54,7 @@ import {
   type TreeRequest,
   type TraceRequest,
 } from "#machines/protocol/messages";
+import { clientOps } from "#machines/protocol/operations";
 import type { LockGranted } from "#machines/protocol/lock";
 import { maxMembers } from "#machines/protocol/quorum";
 import { maxPartitions } from "#machines/protocol/ring";

@@ -14,6 +14,7 @@ import type { EnsembleName, NodeName, PeerId } from "./identifiers.ts";
 import type { LockGranted } from "./lock.ts";
 import type { Fact, Joined, Views } from "./fact.ts";
 import type { StoredObject } from "./object.ts";
+import type { ClientOp } from "./operations.ts";
 import type { RingRequest, RingResponse, VnodeCommand, VnodeReply } from "./ring-messages.ts";
 import type { TraceRecord } from "./trace.ts";
 import type { InnerPage, SegmentPage } from "./tree.ts";
@@ -194,38 +195,6 @@ export interface BeatReply {
 }
 
 // ------------------------------------------------------------------------------------------------------------- clients
-
-export const clientOps = [
-  "get",
-  "put",
-  "create",
-  "update",
-  "delete",
-  "safeDelete",
-  "pingQuorum",
-  "checkQuorum",
-  /** Applies a registered modifier; the value carries its name, its argument and what to begin from. */
-  "modify",
-  /** Answers how many members still follow, as decimal digits in the value. */
-  "countQuorum",
-  /** A read after which no earlier write can appear: the leader replaces whatever a member may still hold. */
-  "settle",
-  /** A command about a lock, or a counter (machines/protocol/lock). */
-  "lock",
-  /** Who holds a lock. */
-  "holders",
-  /** A page of keys; the request's key is what they begin with. */
-  "list",
-  /** A client watches keys, or goes on watching them. */
-  "watch",
-  /** A client's session goes on, or ends. */
-  "renew",
-  /** A write that is done only while a lock is held. */
-  "guarded",
-  /** Another expiry for what is there. */
-  "touch",
-] as const;
-export type ClientOp = (typeof clientOps)[number];
 
 /**
  * A client's request to the node that leads. A write names the boot and the epoch it is meant for (PROTOCOL R9): the leader

@@ -1,26 +1,98 @@
-/** Which operations change something, and which have a time that metrics can show. */
-import type { ClientOp } from "./messages.ts";
+/**
+ * The table of client operations. Clients, nodes and the wire format all read their rules for an operation from its row.
+ *
+ * A row's position is the operation's code in a batch (transport/batch-encoding.ts). Append new rows, and never reorder them.
+ */
 
-/** They are sent once only (PROTOCOL R9). */
-const writes: ReadonlySet<ClientOp> = new Set([
-  "put",
-  "create",
-  "update",
-  "delete",
-  "safeDelete",
-  "modify",
-  "lock",
-  "guarded",
-  "touch",
-]);
-
-/** They wait for others, or have no time of their own. */
-const untimed: ReadonlySet<ClientOp> = new Set(["lock", "holders", "renew", "list", "watch"]);
-
-export function isTimed(op: ClientOp): boolean {
-  return !untimed.has(op);
+export interface OperationRules {
+  /** The part of the leader that executes the operation. */
+  readonly owner: "core" | "locks" | "lists" | "watches" | "expiry";
+  /**
+   * What the request's key is.
+   * - `data`: a user's key.
+   * - `lock`: the internal key of a lock, a counter or a session.
+   * - `prefix`: the common prefix of a range of keys. It can be empty.
+   * - `none`: the operation ignores the key.
+   */
+  readonly key: "data" | "lock" | "prefix" | "none";
+  /**
+   * The right that the user needs for the key (docs/ACCESS.md).
+   * - `session`: the leader checks the rights, because only the leader knows what the session holds.
+   * - `none`: every user may call the operation, even before the node has read the access rules.
+   */
+  readonly access: "read" | "write" | "session" | "none";
+  /**
+   * When a client sends the request again.
+   * - `ifNotExecuted`: only after a definite refusal. These operations are the writes, and nodes deduplicate them (PROTOCOL R9).
+   * - `always`: after a refusal, after silence and after an unknown outcome.
+   * - `unlessUnavailable`: like `always`, except that UNAVAILABLE is returned to the caller as the result.
+   */
+  readonly retry: "ifNotExecuted" | "always" | "unlessUnavailable";
+  /** The call options that the operation accepts in addition to `timeoutMs` and `signal`. */
+  readonly options: readonly string[];
+  /** The latency histogram that records the operation. It is `none` for operations that are not a plain read or write of one key. */
+  readonly histogram: "read" | "write" | "none";
+  /** Which value counts against the client's limit of bytes in flight (services/rpc/byte-window.ts). */
+  readonly throttledBy: "request" | "response" | "none";
 }
 
+/** The options of a call that stores a value. */
+export const writeOptions: readonly string[] = ["guard", "ttlMs", "session"];
+
+const read: OperationRules = {
+  owner: "core",
+  key: "data",
+  access: "read",
+  retry: "always",
+  options: [],
+  histogram: "read",
+  throttledBy: "request",
+};
+const write: OperationRules = { ...read, access: "write", retry: "ifNotExecuted", histogram: "write" };
+const quorumCheck: OperationRules = { ...read, key: "none", access: "none", retry: "unlessUnavailable" };
+
+const rows = {
+  get: { ...read, options: ["readRepair"], throttledBy: "response" },
+  put: { ...write, options: writeOptions },
+  /** Writes only if the key is absent. */
+  create: { ...write, options: writeOptions },
+  /** Writes only if the key has the request's version. */
+  update: { ...write, options: writeOptions },
+  delete: { ...write, options: ["guard"] },
+  /** Deletes only if the key has the request's version. */
+  safeDelete: write,
+  pingQuorum: quorumCheck,
+  checkQuorum: quorumCheck,
+  /** Applies a registered modifier. The request's value holds the modifier's name, its argument and the initial value. */
+  modify: write,
+  /** Counts the members that follow the leader. The response's value holds the count as decimal digits. */
+  countQuorum: quorumCheck,
+  /** A read after which no earlier write can appear, because the leader overwrites every unfinished write that a member may hold. */
+  settle: { ...read, access: "write", retry: "unlessUnavailable" },
+  /** Executes a command on a lock or a counter (lock.ts). */
+  lock: { ...write, owner: "locks", key: "lock", histogram: "none" },
+  /** Reads the holders of a lock. */
+  holders: { ...read, owner: "locks", key: "lock", histogram: "none" },
+  /** Reads one page of a range of keys. */
+  list: { ...read, owner: "lists", key: "prefix", histogram: "none", throttledBy: "response" },
+  /** Starts or renews a watch. */
+  watch: { ...read, owner: "watches", key: "prefix", histogram: "none" },
+  /** Renews or ends a session. A renewal must not wait behind large values, because the session could expire. */
+  renew: { ...read, owner: "locks", key: "lock", access: "session", histogram: "none", throttledBy: "none" },
+  /** A write that is applied only while a lock is held. */
+  guarded: { ...write, owner: "locks", options: writeOptions },
+  /** Gives an existing entry a new time to live. */
+  touch: { ...write, owner: "expiry" },
+} as const satisfies Record<string, OperationRules>;
+
+export type ClientOp = keyof typeof rows;
+
+export const operations: Readonly<Record<ClientOp, OperationRules>> = rows;
+
+/** All operations, in the order of their wire codes. */
+export const clientOps = Object.keys(rows) as readonly ClientOp[];
+
+/** Whether the operation changes data, so that it must be executed at most once (PROTOCOL R9). */
 export function isWriteOp(op: ClientOp): boolean {
-  return writes.has(op);
+  return operations[op].retry === "ifNotExecuted";
 }

@@ -2,6 +2,7 @@
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { type EnsembleName, isName } from "#machines/protocol/identifiers";
+import { operations, writeOptions } from "#machines/protocol/operations";
 import { encodeGuarded, type Guarded } from "#machines/protocol/lock";
 import type { ClientResponse } from "#machines/protocol/messages";
 import type { Clock, Log, Random } from "#machines/protocol/ports";
@@ -21,7 +22,7 @@ import { commandOf, nameOf, throwFailure } from "../rpc/command.ts";
 import type { Command } from "../rpc/command.ts";
 import type { Requests } from "../rpc/requests.ts";
 import { entryOf, ttlBytes, withOptions } from "../features/expiry/client/expiry.ts";
-import { ignoredByKeyWrites, ignoredByRangeReads, writeOptions } from "../rpc/shared-options.ts";
+import { ignoredByKeyWrites, ignoredByRangeReads } from "../rpc/shared-options.ts";
 import { snapshotOf } from "../features/lists/client/snapshot.ts";
 import { encodeValue } from "../rpc/values/values.ts";
 import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
@@ -69,7 +70,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
   };
   const remove = async (op: Guarded["op"], key: string, version: string, options?: WriteOptions): Promise<void> => {
     const stored = checkedStoredKey(key);
-    checkOptions(options, 1, op === "delete" ? ["guard"] : [], ignoredByKeyWrites);
+    checkOptions(options, 1, operations[op].options, ignoredByKeyWrites);
     const command = guarded(commandOf(name, op, stored, { version }), options, warn);
     return requests.call(command, options, (response) => removed(response, command));
   };

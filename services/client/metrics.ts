@@ -5,7 +5,7 @@ import type { Command } from "../rpc/command.ts";
 import type { ConnectionWatch } from "./connection-watch.ts";
 import type { Observers, RequestObserver } from "../rpc/observers.ts";
 import { counter, gauge, head, Histogram } from "../runtime/prometheus.ts";
-import { isTimed, isWriteOp } from "#machines/protocol/operations";
+import { operations } from "#machines/protocol/operations";
 
 /** Answers that are no failure of the cluster. */
 const sound: ReadonlySet<ErrorCode> = new Set(["PRECONDITION_FAILED", "LOCK_LOST"]);
@@ -32,7 +32,8 @@ export class ClientMetrics {
       ended: (error) => {
         if (error !== null && !sound.has(error.code))
           this.#errors.set(error.code, (this.#errors.get(error.code) ?? 0) + 1);
-        else if (isTimed(op)) (isWriteOp(op) ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
+        else if (operations[op].histogram !== "none")
+          (operations[op].histogram === "write" ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
       },
     };
   }

@@ -18,6 +18,7 @@ import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { readListRequest } from "#machines/protocol/list";
 import { isLockKey, nameOfLock, readLockCommand } from "#machines/protocol/lock";
 import type { ClientRequest } from "#machines/protocol/messages";
+import { operations } from "#machines/protocol/operations";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { RingRequest } from "#machines/protocol/ring-messages";
 import type { Settings } from "#machines/protocol/settings";
@@ -37,7 +38,6 @@ export interface AccessPorts {
   confirmed(): void;
 }
 
-const reading: ReadonlySet<ClientRequest["op"]> = new Set(["get", "holders", "list", "watch"]);
 /** Requests that wait for the rules. Each can be as large as a frame. */
 const maxWaiting = 256;
 
@@ -101,10 +101,11 @@ export class AccessControl {
   forbids(user: string, request: ClientRequest): string | null {
     const { rules } = this;
     const { ensemble, op, key, value } = request;
+    const { access } = operations[op];
     // The leader checks sessions and releases itself: only it knows what they hold (services/features/locks/session-rights.ts).
-    if (rules.length === 0 || op === "renew") return null;
+    if (rules.length === 0 || access === "session" || access === "none") return null;
     const page = op === "list" ? readListRequest(value) : null;
-    const right = reading.has(op) && page?.clears !== true ? "read" : "write";
+    const right = page?.clears === true ? "write" : access;
     const forbidden = forbiddenBy(
       rules,
       user,

@@ -8,7 +8,7 @@ import { valueTooLarge } from "#machines/protocol/object";
 import type { Batch } from "#machines/protocol/ports";
 import { isEscapedKey } from "#machines/protocol/stored-key";
 import { includesPeer } from "#machines/protocol/views";
-import { isWriteOp } from "#machines/protocol/operations";
+import { isWriteOp, operations } from "#machines/protocol/operations";
 import type { Result } from "../consensus/leader/results.ts";
 import { closedGate } from "../consensus/gate.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
@@ -21,11 +21,10 @@ const guardBytes = 8192;
 
 /** Why a request cannot be served, or null. Before it gets a ballot: later its outcome would be unknown. */
 export function validateRequest(request: ClientRequest, maxValueBytes: number, maxMessageBytes: number): string | null {
-  if (request.op === "pingQuorum" || request.op === "checkQuorum" || request.op === "countQuorum") return null;
-  // Their keys are what others begin with.
-  if (request.op === "list" || request.op === "watch") return null;
+  const { key: keyKind } = operations[request.op];
+  if (keyKind === "none" || keyKind === "prefix") return null;
   if (request.key === "") return "a key has at least one character";
-  if (isLockKey(request.key) !== isAboutLocks(request.op)) return "the operation does not fit this kind of key";
+  if (isLockKey(request.key) !== (keyKind === "lock")) return "the operation does not fit this kind of key";
   const bytes = request.value?.length ?? 0;
   // A modification carries an argument beside the value that it begins from.
   const besides = request.op === "modify" ? maxValueBytes : request.op === "guarded" ? guardBytes : 0;
@@ -55,10 +54,6 @@ export function checkFeatureGate(
 
 function untilFinalized(what: string): string {
   return `${what} until every node runs this version. Then call: quorate cluster finalize`;
-}
-
-function isAboutLocks(op: ClientRequest["op"]): boolean {
-  return op === "lock" || op === "holders" || op === "renew";
 }
 
 export function isPeerMessage(message: Batch["messages"][number]): message is PeerMessage {

@@ -43,7 +43,7 @@ import {
   isSender,
   responseTo,
 } from "./request-validation.ts";
-import { isWriteOp } from "#machines/protocol/operations";
+import { isWriteOp, operations } from "#machines/protocol/operations";
 import type { Identity } from "../cluster/identity/identity.ts";
 import type { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
 import type { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
@@ -278,7 +278,7 @@ export class Router {
     for (const message of batch.messages) {
       if (message.type === "ringRequest") this.#ringRequest(asker, message);
       if (message.type !== "request") continue;
-      const isRootWrite = message.ensemble === rootEnsemble && !isRead(message);
+      const isRootWrite = message.ensemble === rootEnsemble && isWriteOp(message.op);
       if (!isRootWrite) this.#clientRequest(asker, message);
       else {
         const why = "the root ensemble is changed by the cluster's own calls only";
@@ -317,7 +317,7 @@ export class Router {
     const memory = this.#ports.memories.of(user);
     const peer = peers.get(request.ensemble);
     if (request.op === "settle") memory.settle(address, request);
-    if (isRead(request)) {
+    if (!isWriteOp(request.op)) {
       return this.#run(asker, request, peer, (answer) => {
         metrics.answered(request.op, answer.code, sinceMs);
         this.#respond(asker, responseTo(request, this.#deliverable(user, answer), peer, this.#nodeTime()));
@@ -357,7 +357,7 @@ export class Router {
       return answer(refused("NO_SUCH_ENSEMBLE", `ensemble ${request.ensemble} was deleted`));
     if (peer === undefined) return answer(refused("redirect", `${name} runs no peer of ${request.ensemble}`));
     // A write that is refused here is remembered like any other, so that it does not run later, should it come twice.
-    if (asker.user !== nodesUser && !isAboutQuorum(request)) {
+    if (asker.user !== nodesUser && operations[request.op].access !== "none") {
       // Clients repeat every kind of request after a redirect.
       if (!access.isCurrent) return answer(refused("redirect", access.reason));
       const forbidden = access.forbids(asker.user, request);
@@ -563,14 +563,6 @@ function objectIn(json: string): Readonly<Record<string, unknown>> {
   } catch {
     throw new QuorateError("INVALID_ARGUMENT", "the ensemble's options are no JSON");
   }
-}
-
-function isRead(request: ClientRequest): boolean {
-  return !isWriteOp(request.op);
-}
-
-function isAboutQuorum({ op }: ClientRequest): boolean {
-  return op === "pingQuorum" || op === "checkQuorum" || op === "countQuorum";
 }
 
 function refused(code: Result["code"], message: string): Result {

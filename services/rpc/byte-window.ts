@@ -5,6 +5,7 @@
  * Small requests, such as the renewal of a session, pass the waiting ones, unless one of those has the same key.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
+import { operations } from "#machines/protocol/operations";
 import type { ClientOperation } from "./operation.ts";
 
 /** A request is sent while fewer bytes than this are in flight, so a value of any size fits. */
@@ -78,8 +79,9 @@ export class ByteWindow {
   }
 
   #costOf(node: NodeName, { command: { op, value } }: ClientOperation): number {
-    const bytes = op === "get" || op === "list" ? (this.#nodes.get(node)?.readBytes ?? 0) : (value?.length ?? 0);
-    return bytes > smallBytes && op !== "renew" ? bytes : 0;
+    const { throttledBy } = operations[op];
+    const bytes = throttledBy === "response" ? (this.#nodes.get(node)?.readBytes ?? 0) : (value?.length ?? 0);
+    return bytes > smallBytes && throttledBy !== "none" ? bytes : 0;
   }
 
   #windowOf(node: NodeName): NodeWindow {

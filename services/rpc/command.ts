@@ -2,7 +2,8 @@
 import { answerError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { isLockKey } from "#machines/protocol/lock";
-import type { ClientOp, ClientResponse } from "#machines/protocol/messages";
+import type { ClientResponse } from "#machines/protocol/messages";
+import type { ClientOp } from "#machines/protocol/operations";
 import { userKeyOf } from "#machines/protocol/stored-key";
 import { formatArgument } from "./arguments.ts";
 

@@ -13,7 +13,7 @@
  */
 import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
-import type { ClientOp, ClientRequest, ClientResponse } from "#machines/protocol/messages";
+import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock, Random } from "#machines/protocol/ports";
 import { onAbort } from "./abort.ts";
 import { checkOptions, invalid } from "./arguments.ts";
@@ -26,8 +26,8 @@ import type { Command } from "./command.ts";
 import type { Observers } from "./observers.ts";
 import { type RequestAttempt, ClientOperation, type OperationListener, type PublishedRequests } from "./operation.ts";
 import * as callErrors from "./call-errors.ts";
-import { isWriteOp } from "#machines/protocol/operations";
-import { ignoredByKeyReads, ignoredByKeyWrites, writeOptions } from "./shared-options.ts";
+import { isWriteOp, operations } from "#machines/protocol/operations";
+import { ignoredByKeyReads, ignoredByKeyWrites } from "./shared-options.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 
 /** Requests that may be without an answer at a time; further ones wait in order. A leader reads them in one turn, and sends no heartbeat meanwhile. */
@@ -116,7 +116,8 @@ export class Requests {
     result: (response: ClientResponse, leader: KnownLeader) => T,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      const timeoutMs = checkOptions(options, this.#ports.timeoutMs, optionsOf[command.op], ignoredBy(command.op));
+      const ignored = isWriteOp(command.op) ? ignoredByKeyWrites : ignoredByKeyReads;
+      const timeoutMs = checkOptions(options, this.#ports.timeoutMs, operations[command.op].options, ignored);
       const signal = options?.signal;
       if (this.#closed) throw callErrors.closed();
       if (signal?.aborted === true) throw callErrors.cancelled(command, "not-sent");
@@ -422,9 +423,8 @@ export class Requests {
         this.#refused(operation, leader, response.message);
         return;
       case "UNAVAILABLE":
-        // pingQuorum and checkQuorum ask just this.
-        if (operation.isWrite || repeated.has(operation.command.op)) this.#refused(operation, leader, response.message);
-        else this.#finish(operation, response, leader);
+        if (operations[operation.command.op].retry === "unlessUnavailable") this.#finish(operation, response, leader);
+        else this.#refused(operation, leader, response.message);
         return;
       case "UNKNOWN_OUTCOME":
       case "TIMEOUT":
@@ -551,20 +551,6 @@ export class Requests {
     this.#readyFrom = 0;
   }
 }
-
-/** Besides `timeoutMs` and `signal`. */
-const optionsOf: Readonly<Partial<Record<ClientOp, readonly string[]>>> = {
-  get: ["readRepair"],
-  delete: ["guard"],
-  ...Object.fromEntries(["put", "create", "update", "guarded"].map((op) => [op, writeOptions])),
-};
-
-function ignoredBy(op: ClientOp): readonly string[] {
-  return isWriteOp(op) ? ignoredByKeyWrites : ignoredByKeyReads;
-}
-
-/** Reads that are asked again when a leader could not answer them. */
-const repeated: ReadonlySet<ClientOp> = new Set(["get", "holders", "renew", "list", "watch"]);
 
 /** Stands for a request between its id and its frame. */
 const unsent = {} as RequestAttempt;

@@ -20,6 +20,3 @@ export const ignoredByKeyReads: readonly string[] = [...ignoredByAll, ...ofChang
 export function givenNames(options: object): string[] {
   return Object.keys(options).filter((name) => Reflect.get(options, name) !== undefined);
 }
-
-/** What a write takes beside `timeoutMs` and `signal`. */
-export const writeOptions = ["guard", "ttlMs", "session"];

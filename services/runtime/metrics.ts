@@ -3,11 +3,11 @@
  *
  * Times of requests are measured from the first look on: who never looks pays nothing. The log hears of a slow disk.
  */
-import type { ClientOp, ResponseCode } from "#machines/protocol/messages";
+import type { ResponseCode } from "#machines/protocol/messages";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { NodeStatus } from "#machines/protocol/public-types";
 import { counter, gauge, head, Histogram } from "./prometheus.ts";
-import { isTimed, isWriteOp } from "#machines/protocol/operations";
+import { type ClientOp, operations } from "#machines/protocol/operations";
 
 /** Answers that are no failure of the cluster. */
 const sound: ReadonlySet<ResponseCode> = new Set(["ok", "absent", "redirect", "PRECONDITION_FAILED"]);
@@ -65,8 +65,10 @@ export class Metrics {
     if (sinceMs === 0 || code === "redirect") return;
     if (op === "get") {
       if (sinceMs !== asLastGet) this.#lastGetMs = this.#clock.now() - sinceMs;
-      this.#reads.add(this.#lastGetMs);
-    } else if (isTimed(op)) (isWriteOp(op) ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
+      return this.#reads.add(this.#lastGetMs);
+    }
+    const { histogram } = operations[op];
+    if (histogram !== "none") (histogram === "write" ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
   }
 
   /** A write to disk has ended. */

@@ -8,7 +8,6 @@ import {
   adminCommands,
   beatBuckets,
   beatSumBytes,
-  clientOps,
   membersCodes,
   type Message,
   type MessageType,
@@ -16,6 +15,7 @@ import {
   type ReplyBody,
   responseCodes,
 } from "#machines/protocol/messages";
+import { clientOps } from "#machines/protocol/operations";
 import { ringEnds, ringOps, type VnodeBody, vnodeErrors } from "#machines/protocol/ring-messages";
 import { hashBytes, type StoredObject } from "#machines/protocol/object";
 import type { Stamp } from "#machines/protocol/ring-stamp";

@@ -1,6 +1,7 @@
 /** A leader's data plane over ports that a test holds in its hands. */
 import type { PeerId } from "#machines/protocol/identifiers";
-import type { ClientOp, ClientRequest, ReplyBody } from "#machines/protocol/messages";
+import type { ClientRequest, ReplyBody } from "#machines/protocol/messages";
+import type { ClientOp } from "#machines/protocol/operations";
 import type { StoredObject } from "#machines/protocol/object";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { ByteBudget } from "#services/runtime/byte-budget";

@@ -2,8 +2,9 @@
 import { QuorateError } from "#machines/protocol/errors";
 import { expiryIn, type Expiry, maxTtlMs, valueIn, withExpiry } from "#machines/protocol/expiry";
 import type { EnsembleName } from "#machines/protocol/identifiers";
+import { writeOptions } from "#machines/protocol/operations";
 import { checkOptions, invalid, formatNumber } from "../../../rpc/arguments.ts";
-import { ignoredByKeyWrites, writeOptions } from "../../../rpc/shared-options.ts";
+import { ignoredByKeyWrites } from "../../../rpc/shared-options.ts";
 import type { Entry, Session, WriteOptions } from "#machines/protocol/public-types";
 import { decodeValue } from "../../../rpc/values/values.ts";
 
