@@ -1,6 +1,6 @@
 /**
- * The package's entry `quorate/inspector/browser`: shows the XState 5 actors of a browser tab on the page of `quorate inspect --app`.
- * docs/INSPECTOR.md has an example.
+ * The entry `quorate/inspector/browser`: shows a browser tab's XState 5 actors on the page of `quorate inspect --app`.
+ * See docs/INSPECTOR.md.
  */
 import type { AnyActorRef } from "xstate";
 import { QuorateError } from "#machines/protocol/errors";
@@ -10,18 +10,18 @@ import { type ActorOptions, checkActor, InspectedActors } from "./inspection/ins
 export { QuorateError } from "#machines/protocol/errors";
 
 export interface InspectActorOptions extends ActorOptions {
-  /** The address for applications that `quorate inspect --app` prints: `ws://…`, with its token. */
+  /** The `server` address that `quorate inspect --app` prints: `ws://…`, including its token. */
   readonly server: string;
 }
 
 export interface ActorInspection {
-  /** Follows the actor no more; the last one closes the connection. */
+  /** Stops observing the actor. Stopping the last inspection also closes the connection. */
   stop(): void;
 }
 
 interface Connection {
   readonly actors: InspectedActors;
-  readonly unfollows: Set<() => void>;
+  readonly subscriptions: Set<() => void>;
   close(): void;
 }
 
@@ -29,19 +29,24 @@ const maxUnsentBytes = 1_000_000;
 const connections = new Map<string, Connection>();
 
 /**
- * Follows an actor of a machine, with all machines that it invokes and spawns: call it before or after `start`. If the inspector does not answer or goes
- * away, the console gets a warning and the application goes on.
- * @throws QuorateError INVALID_ARGUMENT when the actor runs no machine, CONFIG when the browser refuses `server`.
+ * Sends the steps of an actor, and of every machine that it invokes or spawns, to `quorate inspect --app`. Call it before or after
+ * `actor.start()`. If the inspector is unreachable or disconnects, a warning is logged and the application continues.
+ *
+ * @throws QuorateError INVALID_ARGUMENT if the actor does not run a state machine; CONFIG if `server` is not a WebSocket address.
+ * @example
+ * const actor = createActor(machine);
+ * inspectActor(actor, { server: import.meta.env.VITE_INSPECTOR });
+ * actor.start();
  */
 export function inspectActor(actor: AnyActorRef, options: InspectActorOptions): ActorInspection {
   checkActor(actor);
-  const { actors, unfollows, close } = connections.get(options.server) ?? connect(options.server);
-  const unfollow = actors.follow(actor, options);
-  unfollows.add(unfollow);
+  const { actors, subscriptions, close } = connections.get(options.server) ?? connect(options.server);
+  const unsubscribe = actors.follow(actor, options);
+  subscriptions.add(unsubscribe);
   return {
     stop: () => {
-      unfollow();
-      if (unfollows.delete(unfollow) && unfollows.size === 0) close();
+      unsubscribe();
+      if (subscriptions.delete(unsubscribe) && subscriptions.size === 0) close();
     },
   };
 }
@@ -52,11 +57,11 @@ function connect(server: string): Connection {
     isReady: () => socket.readyState === WebSocket.OPEN && socket.bufferedAmount < maxUnsentBytes,
     sendFrame: (frame) => socket.send(JSON.stringify(frame)),
   });
-  const unfollows = new Set<() => void>();
+  const subscriptions = new Set<() => void>();
   const close = (): void => {
     connections.delete(server);
-    for (const unfollow of unfollows) unfollow();
-    unfollows.clear();
+    for (const unsubscribe of subscriptions) unsubscribe();
+    subscriptions.clear();
     actors.close();
     socket.close();
   };
@@ -65,17 +70,17 @@ function connect(server: string): Connection {
     try {
       actors.send(JSON.parse(String(data)) as SendFrame);
     } catch {
-      // This is no inspector.
+      // A server that sends anything but JSON frames is not an inspector.
       socket.close();
     }
   });
   socket.addEventListener("close", ({ reason }) => {
-    if (unfollows.size === 0) return;
+    if (subscriptions.size === 0) return;
     const advice = 'start "quorate inspect --app", and use the address that it prints';
     console.warn(`The Quorate inspector is not connected: ${reason || advice}.`);
     close();
   });
-  const connection = { actors, unfollows, close };
+  const connection = { actors, subscriptions, close };
   connections.set(server, connection);
   return connection;
 }

@@ -1,7 +1,4 @@
-/**
- * The package's entry `quorate/inspector`: shows your own XState 5 actors in the page that Quorate's nodes are watched in.
- * docs/INSPECTOR.md has an example.
- */
+/** The entry `quorate/inspector`: shows your own XState 5 actors on the inspector's page. See docs/INSPECTOR.md. */
 import "./wiring/bundled-require.ts";
 import type { AnyActorRef } from "xstate";
 import { forApplications, type Inspector, startInspector } from "#visualizer/server";
@@ -12,44 +9,50 @@ import { systemClock, systemRandom } from "./wiring/system-ports.ts";
 export { QuorateError } from "#machines/protocol/errors";
 
 export interface InspectActorOptions extends ActorOptions {
-  /** Interface to listen on; default 127.0.0.1. */
+  /** The network interface to listen on. Default: 127.0.0.1. */
   readonly host?: string;
-  /** Default 7070; 0 takes a free one. Of the first call: later ones add to the same page. */
+  /** The port of the page; 0 selects a free one. Default: 7070. Only the first call sets it, because later calls share that page. */
   readonly port?: number;
 }
 
 export interface ActorInspection {
-  /** What to open: it carries the page's key. */
+  /** The page's address, including its access token. */
   readonly url: string;
-  /** For `createWebSocketReceiver` of @statelyai/inspect. */
+  /** The `server` option for `createWebSocketReceiver` of @statelyai/inspect. */
   readonly statelyUrl: string;
-  /** Follows the actor no more; the last one closes the page's server. */
+  /** Stops observing the actor. Stopping the last inspection also closes the page's server. */
   stop(): Promise<void>;
 }
 
 interface SharedInspector {
   readonly inspector: Promise<Inspector>;
   readonly actors: InspectedActors;
-  readonly unfollows: Set<() => void>;
+  readonly subscriptions: Set<() => void>;
 }
 
-/** The page of this process; made by the first call. */
-let site: SharedInspector | null = null;
+/** The inspector that all inspections in this process share. The first call starts it. */
+let shared: SharedInspector | null = null;
 
 /**
- * Follows an actor of a machine, with all machines that it invokes and spawns: call it before or after `start`. The page also shows the newest steps from
- * before it was opened. Nothing of it can throw into the program that is watched.
- * @throws QuorateError CONFIG when the port is taken, INVALID_ARGUMENT when the actor runs no machine.
+ * Shows an actor, and every machine that it invokes or spawns, on a local web page. Call it before or after `actor.start()`.
+ * The page also shows the most recent steps from before it was opened. Observation never throws into your program.
+ *
+ * @throws QuorateError CONFIG if the port is in use; INVALID_ARGUMENT if the actor does not run a state machine.
+ * @example
+ * const actor = createActor(machine);
+ * const { url, stop } = await inspectActor(actor, { port: 7071 });
+ * console.log(url);
+ * actor.start();
  */
 export async function inspectActor(actor: AnyActorRef, options: InspectActorOptions = {}): Promise<ActorInspection> {
   checkActor(actor);
-  const { inspector, actors, unfollows } = (site ??= open(options));
-  const unfollow = actors.follow(actor, options);
-  unfollows.add(unfollow);
+  const { inspector, actors, subscriptions } = (shared ??= open(options));
+  const unsubscribe = actors.follow(actor, options);
+  subscriptions.add(unsubscribe);
   const stop = async (): Promise<void> => {
-    unfollow();
-    if (!unfollows.delete(unfollow) || unfollows.size > 0) return;
-    site = null;
+    unsubscribe();
+    if (!subscriptions.delete(unsubscribe) || subscriptions.size > 0) return;
+    shared = null;
     actors.close();
     await (await inspector.catch(() => null))?.close();
   };
@@ -74,5 +77,5 @@ function open({ host = "127.0.0.1", port = 7070 }: InspectActorOptions): SharedI
     link = started.connect((frame) => actors.send(frame));
     return started;
   });
-  return { inspector, actors, unfollows: new Set() };
+  return { inspector, actors, subscriptions: new Set() };
 }

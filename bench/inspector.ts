@@ -1,5 +1,5 @@
 /**
- * `node dist/bench/inspector.js`: the targets of docs/evidence/inspector.md, measured on the real page in Chromium. A part of them with
+ * `node dist/bench/inspector.js`: the figures of docs/INSPECTOR.md, measured on the real page in Chromium. A part of them with
  * `--only 1,2,5`; `--minutes M` sets how long target 3 runs (10 in full), `--blocks B` how
  * often target 7 measures each kind, `--rate R` at how many puts a second (0: as many as it can).
  */

@@ -1,27 +1,27 @@
-/** Where an actor is, as far as a chart's boxes go. Shared by the server and the page. */
+/** Derives top-level states, ensembles and elections from trace records. The server and the page both use this module. */
 import type { TraceRecord } from "#machines/protocol/trace";
 
-/** Records of this machine are messages that no chart handles (services/runtime/tracer). */
+/** The machine name of trace records for key/value messages, which no statechart handles (see services/runtime/tracer). */
 export const messageMachine = "messages";
-/** Records of this machine have a `LocksReport` as their context, or an empty one. */
+/** The machine name of trace records whose context is a `LocksReport`, or is empty if the peer has nothing to report. */
 export const locksMachine = "locks";
 
-/** The boxes that the state paths lie in: one, or each region of a root that is parallel. */
+/** Returns the distinct top-level states of these state paths: one, or one per region if the root is parallel. */
 export function boxesOf(paths: readonly string[]): readonly string[] {
   return [...new Set(paths.map((path) => path.split(".", 1)[0] ?? ""))];
 }
 
-/** The box that the state paths lie in: `leading`; all paths where the root is parallel; empty when nowhere. */
+/** Returns the top-level state that contains all paths, such as `leading`. Paths without a common one are joined by spaces. */
 export function placeOf(paths: readonly string[]): string {
   const [first = ""] = paths;
   const prefix = first.slice(0, first.indexOf(".") + 1);
   return prefix !== "" && paths.every((path) => path.startsWith(prefix)) ? prefix.slice(0, -1) : paths.join(" ");
 }
 
-/** Whether the record took its actor to another box. Steps inside one (heartbeats) are not moves. */
+/** Returns whether the record is a move: a change of top-level state, or the stop of an actor. A heartbeat is not a move. */
 export function isMove(record: TraceRecord): boolean {
   if (record.kind !== "step") return record.kind === "stopped" && placeOf(record.before) !== "stopped";
-  // Asked of every entry, ten times a second: mostly nothing has to be built to answer it.
+  // The page calls this for every entry ten times a second, so the common case must not allocate.
   const { before, after } = record;
   if (isSame(before, after)) return false;
   return placeOf(before) !== placeOf(after);
@@ -33,48 +33,48 @@ function isSame(a: readonly string[], b: readonly string[]): boolean {
   return true;
 }
 
-/** What follows the machine: `demo/n1`. In a user's program `parent/child`. */
+/** Returns an actor's name without its machine prefix: `demo/n1` for `peer:demo/n1`, or `parent/child` in an application. */
 export function nameOf(actor: string): string {
   return actor.slice(actor.indexOf(":") + 1);
 }
 
-/** `peer:demo/n1` belongs to `demo`, `supervisor:n1` to nobody: empty. */
+/** Returns an actor's ensemble: `demo` for `peer:demo/n1`, and an empty string for a node-wide actor such as `supervisor:n1`. */
 export function groupOf(actor: string): string {
   const name = nameOf(actor);
   const end = name.indexOf("/");
   return end === -1 ? "" : name.slice(0, end);
 }
 
-/** The peer that an actor belongs to, as messages name it: `n1` of `peer:demo/n1`. */
+/** Returns the peer id that messages use for an actor: `n1` for `peer:demo/n1`. */
 export function ownerOf(actor: string): string {
   const name = nameOf(actor);
   return name.slice(name.indexOf("/") + 1);
 }
 
-/** The group of a record: its actor's, or the ensemble that a message names. */
+/** Returns a record's ensemble: the one in the traced message, or else that of its actor. */
 export function groupOfRecord(record: TraceRecord): string {
   const { ensemble } = record.data;
   return record.machine === messageMachine && typeof ensemble === "string" ? ensemble : groupOf(record.actor);
 }
 
-/** Ensembles by name, with the root ensemble last. */
+/** Sorts ensembles by name, with the root ensemble last. */
 export function usersFirst(ensembles: readonly string[]): string[] {
   return ensembles.toSorted().sort((a, b) => Number(a === "root") - Number(b === "root"));
 }
 
 const leading = "leading";
 
-/** Whether the record made its actor the leader of its group. */
+/** Returns whether a peer entered `leading` in this record. */
 export function isElection(record: TraceRecord): boolean {
   return record.machine === "peer" && record.kind === "step" && isMove(record) && placeOf(record.after) === leading;
 }
 
-/** Whether the record ended its actor's leadership. */
+/** Returns whether an actor left `leading` in this record. */
 export function isAbdication(record: TraceRecord): boolean {
   return isMove(record) && placeOf(record.before) === leading;
 }
 
-/** Members by the newest accepted fact among these peers, newest view first; several while membership changes. */
+/** Returns the membership views of the newest fact in these peers' contexts, newest view first. There are several during a membership change. */
 export function viewsOf(contexts: readonly TraceRecord["context"][]): readonly (readonly string[])[] {
   const newest = contexts.reduce<TraceRecord["context"] | null>(
     (best, context) => (best === null || isNewer(context, best) ? context : best),
@@ -94,13 +94,13 @@ function ballotOf(context: TraceRecord["context"]): { readonly epoch: number; re
   return { epoch: epoch ?? -1, seq: seq ?? -1 };
 }
 
-/** `n1, n2, n3`, or both views while they are joint. */
+/** Formats membership views as `n1, n2, n3`, or as `old → new` during joint consensus. */
 export function viewsText(views: readonly (readonly string[])[]): string {
   const [newest = [], ...older] = views.map((view) => view.join(", "));
   return older.length === 0 ? String(newest) : `${older.join(" and ")} → ${String(newest)}`;
 }
 
-/** The wanted name, with a number if it is taken. */
+/** Returns `wanted`, with a numeric suffix if that name is taken. */
 export function freeName(taken: { has(name: string): boolean }, wanted: string): string {
   let name = wanted;
   for (let count = 2; taken.has(name); count += 1) name = `${wanted}-${count}`;

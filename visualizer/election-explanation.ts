@@ -1,26 +1,26 @@
-/** Why the leader changed: the chain of steps from the old leader's end to the new one's beginning, told in sentences. */
+/** Explains an election in sentences: how the previous leadership ended, and each state change of the winning peer. */
 import { Causes, isMessageRecord } from "./causes.ts";
 import { groupOf, isAbdication, isElection, isMove, placeOf } from "./active-state.ts";
 import type { ChartTransition } from "./chart/definition.ts";
 import type { StreamEntry, LogEntry } from "./stream.ts";
 
-export interface StoryLine {
+export interface ExplanationLine {
   readonly entry: StreamEntry;
   readonly text: string;
-  /** `end`: how the leader before ended; `way`: how the new one came; `lead`: it leads. */
+  /** `end`: the end of the previous leadership. `way`: a state change of the candidate. `lead`: the candidate became leader. */
   readonly part: "end" | "way" | "lead";
 }
 
-export interface Story {
+export interface ElectionExplanation {
   readonly election: LogEntry;
   readonly group: string;
   readonly title: string;
-  /** The node that led before; empty when that is not known. */
+  /** The node of the previous leader, or an empty string if it is unknown. */
   readonly old: string;
-  readonly lines: readonly StoryLine[];
+  readonly lines: readonly ExplanationLine[];
 }
 
-/** The elections of a group, newest first. */
+/** Returns the elections of an ensemble, newest first. An empty `group` selects all ensembles. */
 export function elections(entries: readonly StreamEntry[], group: string): LogEntry[] {
   return entries
     .filter((entry): entry is LogEntry => entry.what === "record" && isElection(entry.record))
@@ -30,18 +30,22 @@ export function elections(entries: readonly StreamEntry[], group: string): LogEn
 
 export type FindTransition = (machine: string, id: string) => ChartTransition | undefined;
 
-/** A node that was killed is known to be gone only once it has been silent for a while. */
-const noticedWithinMs = 10_000;
-/** The sender of an older message is not looked for: that would mean to index all entries. */
-const deliveredWithinMs = 2000;
+/** The inspector detects a killed node by its silence, so the `gone` entry can follow the election by up to this long. */
+const maxDetectionMs = 10_000;
+/** Senders are searched only this far back from the candidate's first move. A longer search would have to index all entries. */
+const maxDeliveryMs = 2000;
 
-export function storyOf(election: LogEntry, entries: readonly StreamEntry[], find: FindTransition): Story {
+export function explainElection(
+  election: LogEntry,
+  entries: readonly StreamEntry[],
+  find: FindTransition,
+): ElectionExplanation {
   const group = groupOf(election.record.actor);
   const before = entries.filter(({ serial }) => serial <= election.serial);
   const previous = elections(before, group).find(({ serial }) => serial < election.serial);
   const since = previous?.serial ?? 0;
-  const way = wayOf(election, before, since);
-  const earliest = (way[0] ?? election).time - deliveredWithinMs;
+  const way = candidateMoves(election, before, since);
+  const earliest = (way[0] ?? election).time - maxDeliveryMs;
   const causes = new Causes(
     before.filter((entry) =>
       entry.time < earliest
@@ -49,20 +53,20 @@ export function storyOf(election: LogEntry, entries: readonly StreamEntry[], fin
         : !isMessageRecord(entry),
     ),
   );
-  const old = previous?.record.node ?? leaderBefore(way[0], causes);
+  const old = previous?.record.node ?? previouslyFollowed(way[0], causes);
   const ends =
     old === ""
       ? []
-      : endOf(
+      : leadershipEnd(
           old,
           group,
           entries.filter(({ serial }) => serial > since),
           election,
           way[0] ?? election,
         );
-  const lines: StoryLine[] = [
-    ...ends.map((entry): StoryLine => ({ entry, part: "end", text: describeEnd(entry, find) })),
-    ...way.map((entry): StoryLine => ({ entry, part: "way", text: describeStep(entry, causes, find) })),
+  const lines: ExplanationLine[] = [
+    ...ends.map((entry): ExplanationLine => ({ entry, part: "end", text: describeEnd(entry, find) })),
+    ...way.map((entry): ExplanationLine => ({ entry, part: "way", text: describeStep(entry, causes, find) })),
     { entry: election, part: "lead", text: describeStep(election, causes, find) },
   ];
   const { node, context } = election.record;
@@ -77,21 +81,24 @@ export function storyOf(election: LogEntry, entries: readonly StreamEntry[], fin
   };
 }
 
-/** Whom the new leader followed before it set out, where its election was not seen. */
-function leaderBefore(start: LogEntry | undefined, causes: Causes): string {
+/** Returns the leader that the candidate followed before its first move. It is used when the previous election was not observed. */
+function previouslyFollowed(start: LogEntry | undefined, causes: Causes): string {
   const leader = start === undefined ? undefined : (causes.before(start) ?? start).record.context["leader"];
   return typeof leader === "string" ? (leader.split("#", 1)[0] ?? "") : "";
 }
 
-/** What ended the leader before: a command of this page, its leaving `leading`, its node's end. A quick restart is all that shows of some ends. */
-function endOf(
+/**
+ * Returns the entries that explain why the previous leadership ended: a command from the page, the peer leaving `leading`,
+ * or its node going silent. If a node restarts quickly, the restart is the only trace of its crash.
+ */
+function leadershipEnd(
   old: string,
   group: string,
   since: readonly StreamEntry[],
   election: LogEntry,
   start: LogEntry,
 ): StreamEntry[] {
-  const asked = since.findLast(
+  const command = since.findLast(
     (entry) =>
       entry.what === "note" &&
       entry.kind === "command" &&
@@ -99,23 +106,23 @@ function endOf(
       entry.text.split(/[ ,:]+/).includes(old),
   );
   const own = since.find((entry) => {
-    // A leader that was elected again had not ended.
+    // If the same node was re-elected, entries after that election belong to its new term.
     if (old === election.record.node && entry.serial > election.serial) return false;
     if (entry.what === "node")
       return (
         entry.node.node === old &&
         (entry.node.state === "gone" || entry.serial > start.serial) &&
-        entry.time < election.time + noticedWithinMs
+        entry.time < election.time + maxDetectionMs
       );
     if (entry.what !== "record" || entry.serial > election.serial) return false;
     const { record } = entry;
     return record.node === old && groupOf(record.actor) === group && isAbdication(record);
   });
-  return [...(asked === undefined ? [] : [asked]), ...(own === undefined ? [] : [own])];
+  return [...(command === undefined ? [] : [command]), ...(own === undefined ? [] : [own])];
 }
 
-/** The new leader's moves since it last followed or started. */
-function wayOf(election: LogEntry, before: readonly StreamEntry[], sinceSerial: number): LogEntry[] {
+/** Returns the new leader's top-level state changes since it last left `following` or `setup`. */
+function candidateMoves(election: LogEntry, before: readonly StreamEntry[], sinceSerial: number): LogEntry[] {
   const { actor, boot } = election.record;
   const moves = before.filter(
     (entry): entry is LogEntry =>
@@ -152,7 +159,7 @@ function describeEnd(entry: StreamEntry, find: FindTransition): string {
   }
 }
 
-/** Words for what a reader would have to know the protocol to understand; whatever is not here is told by its name. */
+/** Plain-language phrases for the protocol's events. An event without a phrase is shown by its name. */
 const phrases: Readonly<Record<string, string>> = {
   "after followerTimeout": "it had heard nothing from the leader for as long as a follower waits",
   leaderGone: "the bus said that nobody is there to answer for the leader",

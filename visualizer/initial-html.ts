@@ -1,24 +1,28 @@
-/** The first response: the page with all that its first chart needs. A cluster's chart is drawn already, so it waits for no script. */
+/** Builds the page's HTML with its styles and initial data inlined. A cluster's chart is pre-rendered, so it appears before any script runs. */
 import { shapesSvg } from "./chart/svg.ts";
 import type { PageFile } from "./page-files.ts";
 import { groupOf, usersFirst } from "./active-state.ts";
 import type { Opening } from "./stream.ts";
 
-/** The browser would paint nothing until it has fetched the style sheet. @param nonce of the response's content security policy. */
+/**
+ * Inlines the style sheet, because a linked one would block the first paint.
+ * @param nonce the style nonce in the Content-Security-Policy header of this response.
+ */
 export function withStyles(html: string, files: ReadonlyMap<string, PageFile>, nonce: string): string {
   const link = /<link rel="stylesheet"[^>]* href="([^"]+)">/;
   return html.replace(link, (_, path: string) => `<style nonce="${nonce}">${files.get(path)?.body.toString()}</style>`);
 }
 
+/** Embeds the initial data as JSON, and the pre-rendered chart. */
 export function withOpening(html: string, opening: Opening): string {
-  // Names and contexts are foreign text. Without `<` they cannot end the element.
+  // Names and contexts are untrusted. Escaping `<` keeps them from closing the script element.
   const json = JSON.stringify(opening).replaceAll("<", "\\u003c");
   return html
     .replace("<!-- preview -->", () => preview(opening))
     .replace("<!-- opening -->", () => `<script type="application/json" id="opening">${json}</script>`);
 }
 
-/** In the place that the live chart takes afterwards. */
+/** Renders a static chart at the position that the live chart takes once the script has loaded. */
 function preview({ layout, world }: Opening): string {
   if (layout?.view.hasTokens !== true) return "";
   const actors = world.actors.filter(({ machine }) => machine === layout.machine);

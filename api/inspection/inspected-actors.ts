@@ -1,6 +1,6 @@
 /**
- * Follows actors of the user's program, with all machines that they invoke or spawn, and tells an inspector of their steps. It runs in Node.js and in
- * browsers, and never throws into the program.
+ * Observes an application's actors, with every machine that they invoke or spawn, and sends their steps to an inspector.
+ * This module runs in Node.js and in browsers, and never throws into the application.
  */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, InspectionEvent } from "xstate";
 import { QuorateError } from "#machines/protocol/errors";
@@ -13,36 +13,36 @@ import { freeName } from "#visualizer/active-state";
 import { PlainReader } from "./plain-data.ts";
 
 export interface ActorOptions {
-  /** How the actor is called on the page; default: its id, or that of its machine. */
+  /** The actor's name on the page. Default: the actor's id, or the machine's id if the actor has none. */
   readonly name?: string;
-  /** What of the context is shown; default: all of it, shortened. */
+  /** Selects the part of this actor's context that the page shows. Default: the whole context, truncated. */
   readonly context?: (context: unknown) => unknown;
-  /** Whether the page may send events to the actor and its children; default true. */
+  /** Whether the page may send events to the actor and its children. Default: true. */
   readonly controls?: boolean;
 }
 
-/** The way to the inspector. */
-export interface Outlet {
-  /** False while it takes nothing: steps then wait, and the oldest are left out. */
+/** The connection to the inspector. */
+export interface FrameSink {
+  /** Returns false while the connection accepts no frames. Records are then queued, and the oldest are dropped. */
   isReady(): boolean;
   sendFrame(frame: ApplicationFrame, machine?: AnyStateMachine): void;
 }
 
-interface Followed {
+interface ObservedActor {
   readonly actor: AnyActorRef;
   readonly name: string;
   readonly machine: string;
   readonly options: ActorOptions;
-  readonly children: Set<Followed>;
+  readonly children: Set<ObservedActor>;
   at: readonly string[];
   effects: string[];
 }
 
 const maxActors = 1000;
-const maxWaiting = 500;
+const maxQueued = 500;
 const flushAfterMs = 25;
 
-/** Recognised by its form: the program may have another copy of XState. */
+/** Returns the actor's machine. The check is structural, because the application may use another copy of XState. */
 function machineOf(actor: AnyActorRef | undefined): AnyStateMachine | undefined {
   const logic = (actor as { readonly logic?: Partial<AnyStateMachine> } | undefined)?.logic;
   const isMachine = typeof logic?.transition === "function" && logic.root !== undefined && logic.states !== undefined;
@@ -59,61 +59,61 @@ export function checkActor(actor: AnyActorRef): void {
 }
 
 export class InspectedActors {
-  readonly #outlet: Outlet;
+  readonly #sink: FrameSink;
   readonly #reader = new PlainReader(() => performance.now());
-  readonly #named = new Map<string, Followed>();
+  readonly #named = new Map<string, ObservedActor>();
   readonly #keys = new WeakMap<AnyStateMachine, string>();
-  readonly #newMachines = new Map<string, Parameters<Outlet["sendFrame"]>>();
-  #waiting: TraceRecord[] = [];
-  /** Of the records that were left out, the last of each actor: it says where that actor is. */
-  readonly #overtaken = new Map<string, TraceRecord>();
+  readonly #newMachines = new Map<string, Parameters<FrameSink["sendFrame"]>>();
+  #queue: TraceRecord[] = [];
+  /** The last dropped record of each actor. It is still sent, so that the page knows the current state of that actor. */
+  readonly #lastDropped = new Map<string, TraceRecord>();
   #gap = 0;
   #n = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(outlet: Outlet) {
-    this.#outlet = outlet;
+  constructor(sink: FrameSink) {
+    this.#sink = sink;
   }
 
-  /** @returns follows it no more. */
+  /** Starts observing an actor and its descendants. @returns a function that stops observing them. */
   follow(root: AnyActorRef, options: ActorOptions): () => void {
-    const tree = new Map<unknown, Followed>();
+    const tree = new Map<unknown, ObservedActor>();
     const name = options.name ?? (root.id === root.sessionId ? (machineOf(root)?.id ?? "") : root.id);
     this.#safely(() => this.#add(tree, root, name, options));
     const subscription = root.system.inspect((event) => {
-      const followed = tree.get(event.actorRef);
-      if (followed !== undefined) this.#safely(() => this.#inspected(tree, followed, event));
+      const observed = tree.get(event.actorRef);
+      if (observed !== undefined) this.#safely(() => this.#onInspectionEvent(tree, observed, event));
     });
     return () => {
       subscription.unsubscribe();
-      const followed = tree.get(root);
-      if (followed !== undefined) this.#safely(() => this.#remove(tree, followed));
+      const observed = tree.get(root);
+      if (observed !== undefined) this.#safely(() => this.#remove(tree, observed));
     };
   }
 
-  /** Carries out what the page asks for, and answers. */
+  /** Delivers an event from the page to an actor, and reports the outcome. */
   send({ id, actor, event }: SendFrame): void {
     let outcome: SendOutcome = "failed";
     this.#safely(() => (outcome = this.#deliver(this.#named.get(actor), event)));
     this.flush();
-    this.#safely(() => this.#outlet.sendFrame({ type: "sent", id, outcome }));
+    this.#safely(() => this.#sink.sendFrame({ type: "sent", id, outcome }));
   }
 
-  /** Tells what waits, as soon as the outlet takes it. */
+  /** Sends the queued records, or retries later if the connection is not ready. */
   flush(): void {
     this.close();
-    if (!this.#outlet.isReady()) return this.#schedule();
-    const records = [...this.#overtaken.values(), ...this.#waiting].sort((a, b) => a.n - b.n);
+    if (!this.#sink.isReady()) return this.#schedule();
+    const records = [...this.#lastDropped.values(), ...this.#queue].sort((a, b) => a.n - b.n);
     const frames = [...this.#newMachines.values()];
-    frames.push([{ type: "records", records, gap: this.#gap - this.#overtaken.size }]);
+    frames.push([{ type: "records", records, gap: this.#gap - this.#lastDropped.size }]);
     this.#newMachines.clear();
-    this.#overtaken.clear();
-    this.#waiting = [];
+    this.#lastDropped.clear();
+    this.#queue = [];
     this.#gap = 0;
-    return frames.forEach((frame) => this.#safely(() => this.#outlet.sendFrame(...frame)));
+    return frames.forEach((frame) => this.#safely(() => this.#sink.sendFrame(...frame)));
   }
 
-  /** Leaves no timer behind. Call it after the last actor is followed no more. */
+  /** Cancels the flush timer. Call it after the last actor has been unsubscribed. */
   close(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
@@ -131,34 +131,40 @@ export class InspectedActors {
     }
   }
 
-  #deliver(followed: Followed | undefined, event: SendFrame["event"]): SendOutcome {
-    const status = (): string | undefined => (followed?.actor.getSnapshot() as AnyMachineSnapshot | undefined)?.status;
-    if (followed === undefined || status() !== "active") return "stopped";
-    if (followed.options.controls === false) return "refused";
+  #deliver(observed: ObservedActor | undefined, event: SendFrame["event"]): SendOutcome {
+    const status = (): string | undefined => (observed?.actor.getSnapshot() as AnyMachineSnapshot | undefined)?.status;
+    if (observed === undefined || status() !== "active") return "stopped";
+    if (observed.options.controls === false) return "refused";
     const before = this.#n;
-    followed.actor.send(event);
+    observed.actor.send(event);
     if (status() === "error") return "failed";
     return this.#n > before ? "taken" : "ignored";
   }
 
-  #inspected(tree: Map<unknown, Followed>, followed: Followed, event: InspectionEvent): void {
+  #onInspectionEvent(tree: Map<unknown, ObservedActor>, observed: ObservedActor, event: InspectionEvent): void {
     if (event.type === "@xstate.action" && !event.action.type.startsWith("xstate."))
-      followed.effects.push(event.action.type);
+      observed.effects.push(event.action.type);
     if (event.type === "@xstate.snapshot") {
-      followed.effects = [];
-      this.#renewChildren(tree, followed, event.snapshot);
+      observed.effects = [];
+      this.#syncChildren(tree, observed, event.snapshot);
     }
     if (event.type !== "@xstate.microstep" || event._transitions.length === 0) return;
     const data = Object.fromEntries(Object.entries(this.#reader.read(event.event)).filter(([name]) => name !== "type"));
     const step = { event: String(event.event.type), data, transitions: event._transitions.map(transitionId) };
-    this.#record(followed, "step", event.snapshot, { ...step, effects: followed.effects.splice(0) });
+    this.#record(observed, "step", event.snapshot, { ...step, effects: observed.effects.splice(0) });
   }
 
-  #add(tree: Map<unknown, Followed>, actor: AnyActorRef, id: string, options: ActorOptions, parent?: Followed): void {
+  #add(
+    tree: Map<unknown, ObservedActor>,
+    actor: AnyActorRef,
+    id: string,
+    options: ActorOptions,
+    parent?: ObservedActor,
+  ): void {
     const machine = machineOf(actor);
     if (machine === undefined || tree.has(actor) || this.#named.size >= maxActors) return;
     const name = freeName(this.#named, `${parent === undefined ? "" : `${parent.name}/`}${id.replaceAll("/", "-")}`);
-    const followed: Followed = {
+    const observed: ObservedActor = {
       actor,
       name,
       machine: this.#keyOf(machine),
@@ -167,19 +173,19 @@ export class InspectedActors {
       at: [],
       effects: [],
     };
-    tree.set(actor, followed);
-    this.#named.set(name, followed);
-    parent?.children.add(followed);
-    this.#record(followed, "snapshot", actor.getSnapshot());
-    this.#renewChildren(tree, followed, actor.getSnapshot());
+    tree.set(actor, observed);
+    this.#named.set(name, observed);
+    parent?.children.add(observed);
+    this.#record(observed, "snapshot", actor.getSnapshot());
+    this.#syncChildren(tree, observed, actor.getSnapshot());
   }
 
-  /** A step may have started and stopped children. */
-  #renewChildren(tree: Map<unknown, Followed>, parent: Followed, snapshot: unknown): void {
+  /** Adds the children that a step started, and removes those that it stopped. */
+  #syncChildren(tree: Map<unknown, ObservedActor>, parent: ObservedActor, snapshot: unknown): void {
     const { children = {} } = snapshot as { readonly children?: Readonly<Record<string, AnyActorRef>> };
-    const there = new Set(Object.values(children));
+    const current = new Set(Object.values(children));
     for (const child of parent.children) {
-      if (there.has(child.actor)) continue;
+      if (current.has(child.actor)) continue;
       parent.children.delete(child);
       this.#remove(tree, child);
     }
@@ -187,14 +193,14 @@ export class InspectedActors {
     for (const [id, child] of Object.entries(children)) this.#add(tree, child, id, options, parent);
   }
 
-  #remove(tree: Map<unknown, Followed>, followed: Followed): void {
-    for (const child of followed.children) this.#remove(tree, child);
-    tree.delete(followed.actor);
-    this.#named.delete(followed.name);
-    this.#record(followed, "stopped", followed.actor.getSnapshot());
+  #remove(tree: Map<unknown, ObservedActor>, observed: ObservedActor): void {
+    for (const child of observed.children) this.#remove(tree, child);
+    tree.delete(observed.actor);
+    this.#named.delete(observed.name);
+    this.#record(observed, "stopped", observed.actor.getSnapshot());
   }
 
-  /** The same for a machine that the program makes again and again. */
+  /** Returns the hash of the machine's definition, so that equal machines from a factory share one chart. */
   #keyOf(machine: AnyStateMachine): string {
     const known = this.#keys.get(machine);
     if (known !== undefined) return known;
@@ -205,21 +211,26 @@ export class InspectedActors {
     return key;
   }
 
-  #record(followed: Followed, kind: TraceRecord["kind"], snapshot: unknown, step: Partial<TraceRecord> = {}): void {
-    const { name: actor, machine, at: before, options } = followed;
-    followed.at = statesOf(snapshot);
+  #record(
+    observed: ObservedActor,
+    kind: TraceRecord["kind"],
+    snapshot: unknown,
+    step: Partial<TraceRecord> = {},
+  ): void {
+    const { name: actor, machine, at: before, options } = observed;
+    observed.at = statesOf(snapshot);
     this.#n += 1;
-    this.#waiting.push({
-      ...{ node: "", boot: "", n: this.#n, at: Date.now(), actor, machine, kind, before, after: followed.at },
+    this.#queue.push({
+      ...{ node: "", boot: "", n: this.#n, at: Date.now(), actor, machine, kind, before, after: observed.at },
       ...{ event: "", data: {}, transitions: [], effects: [], cause: "", ...step },
       context: this.#contextOf(snapshot, options),
     });
     this.#schedule();
-    if (this.#waiting.length <= maxWaiting) return;
-    const oldest = this.#waiting.shift()!;
+    if (this.#queue.length <= maxQueued) return;
+    const oldest = this.#queue.shift()!;
     const key = `${oldest.machine} ${oldest.actor}`;
     this.#gap += 1;
-    if (this.#overtaken.size < 2 * maxActors || this.#overtaken.has(key)) this.#overtaken.set(key, oldest);
+    if (this.#lastDropped.size < 2 * maxActors || this.#lastDropped.has(key)) this.#lastDropped.set(key, oldest);
   }
 
   #contextOf(snapshot: unknown, { context = (all) => all }: ActorOptions): TraceRecord["context"] {

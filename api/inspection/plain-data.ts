@@ -1,6 +1,6 @@
 /**
- * What the inspector shows of a user's data: plain, shallow and short. Whatever the data is, nothing is thrown and none of the
- * user's code runs: getters and proxies are named, not asked. Only a browser cannot tell a proxy, and reads it like an object.
+ * Converts an application's data to JSON of bounded depth and size. The conversion never throws and runs no application code:
+ * getters and proxies become placeholders. A browser cannot detect a proxy, so there it is read like an object.
  */
 import type { Json } from "#machines/protocol/trace";
 
@@ -16,16 +16,16 @@ const types = globalThis.process?.getBuiltinModule?.("node:util").types ?? {
 const maxDepth = 5;
 const maxItems = 50;
 const maxText = 500;
-/** Of one event or context. */
+/** The size limit for one event or context. */
 const maxCharacters = 16_000;
 const maxMs = 5;
-/** Of all events and contexts together: at most this share of the time goes into them, beyond a first burst. */
+/** All conversions together may use this fraction of the elapsed time, after an initial budget of `burstMs`. */
 const maxShare = 0.05;
 const burstMs = 50;
 
 type Plain = { readonly [key: string]: Json };
 
-/** Reads whatever is to be shown of one program. */
+/** Converts the events and contexts of one application, within a shared time budget. */
 export class PlainReader {
   readonly #now: () => number;
   #spentMs = 0;
@@ -40,7 +40,7 @@ export class PlainReader {
     this.#spentMs = Math.max(0, this.#spentMs - (startMs - this.#lastMs) * maxShare);
     this.#lastMs = startMs;
     if (this.#spentMs > burstMs) return { "…": "left out: to read it each time takes too long" };
-    const plain = new Reading(() => this.#now() > startMs + maxMs).convert(value, maxDepth);
+    const plain = new Conversion(() => this.#now() > startMs + maxMs).convert(value, maxDepth);
     this.#spentMs += this.#now() - startMs;
     return isRecord(plain) ? plain : value === undefined ? {} : { value: plain };
   }
@@ -50,17 +50,17 @@ function isRecord(plain: Json): plain is Plain {
   return typeof plain === "object" && plain !== null && !Array.isArray(plain);
 }
 
-class Reading {
+class Conversion {
   readonly #isLate: () => boolean;
-  #left = maxCharacters;
+  #remaining = maxCharacters;
 
   constructor(isLate: () => boolean) {
     this.#isLate = isLate;
   }
 
   convert(value: unknown, depth: number): Json {
-    if (this.#left <= 0 || this.#isLate()) return "…";
-    this.#left -= 8;
+    if (this.#remaining <= 0 || this.#isLate()) return "…";
+    this.#remaining -= 8;
     try {
       if (typeof value === "string") return this.#text(value);
       return typeof value === "object" && value !== null ? this.#object(value, depth) : scalar(value);
@@ -70,9 +70,9 @@ class Reading {
   }
 
   #text(value: string): string {
-    const shown = value.length <= maxText ? value : `${value.slice(0, maxText)}… (${value.length} characters)`;
-    this.#left -= shown.length;
-    return shown;
+    const result = value.length <= maxText ? value : `${value.slice(0, maxText)}… (${value.length} characters)`;
+    this.#remaining -= result.length;
+    return result;
   }
 
   #object(value: object, depth: number): Json {
@@ -81,10 +81,10 @@ class Reading {
       const ms = Date.prototype.getTime.call(value);
       return Number.isNaN(ms) ? "invalid date" : new Date(ms).toISOString();
     }
-    if (types.isNativeError(value)) return this.#text(`${textIn(value, "name")}: ${textIn(value, "message")}`);
+    if (types.isNativeError(value)) return this.#text(`${readString(value, "name")}: ${readString(value, "message")}`);
     if (ArrayBuffer.isView(value)) return `(${value.byteLength} bytes)`;
     if (types.isAnyArrayBuffer(value)) return `(${value.byteLength} bytes)`;
-    if (Object.hasOwn(value, "sessionId") && "send" in value) return `actor ${textIn(value, "id")}`;
+    if (Object.hasOwn(value, "sessionId") && "send" in value) return `actor ${readString(value, "id")}`;
     if (types.isMap(value)) return this.#map(value, depth);
     if (types.isSet(value)) return this.#list(Set.prototype.values.call(value), value.size, depth);
     if (Array.isArray(value)) return this.#list(ownItems(value), value.length, depth);
@@ -93,9 +93,9 @@ class Reading {
 
   #list(items: Iterable<unknown>, length: number, depth: number): Json {
     if (depth <= 0) return `[${length} items]`;
-    const shown: Json[] = [];
-    for (const item of first(items)) shown.push(this.convert(item, depth - 1));
-    return length > shown.length ? [...shown, `… ${length - shown.length} more`] : shown;
+    const result: Json[] = [];
+    for (const item of first(items)) result.push(this.convert(item, depth - 1));
+    return length > result.length ? [...result, `… ${length - result.length} more`] : result;
   }
 
   #map(value: ReadonlyMap<unknown, unknown>, depth: number): Json {
@@ -112,14 +112,14 @@ class Reading {
   }
 
   #fields(entries: Iterable<readonly [unknown, unknown]>, size: number, depth: number): Json {
-    const shown: [string, Json][] = [];
+    const result: [string, Json][] = [];
     for (const [key, item] of entries) {
       const name = typeof key === "string" ? this.#text(key) : JSON.stringify(this.convert(key, 0));
-      // A field of this name would change what the object is.
-      if (name !== "__proto__") shown.push([name, this.convert(item, depth - 1)]);
+      // A `__proto__` key would replace the prototype of an object that the receiver copies it to.
+      if (name !== "__proto__") result.push([name, this.convert(item, depth - 1)]);
     }
-    if (size > maxItems) shown.push(["…", `${size - maxItems} more`]);
-    return Object.fromEntries(shown);
+    if (size > maxItems) result.push(["…", `${size - maxItems} more`]);
+    return Object.fromEntries(result);
   }
 }
 
@@ -134,13 +134,13 @@ function scalar(value: unknown): Json {
     case "symbol":
       return value.toString();
     case "function":
-      return types.isProxy(value) ? "(proxy)" : `function ${textIn(value, "name")}`;
+      return types.isProxy(value) ? "(proxy)" : `function ${readString(value, "name")}`;
     default:
       return null;
   }
 }
 
-/** The value of a field, without running a getter. Errors keep some of theirs in the prototype. */
+/** Reads a property without running a getter. The prototype chain is searched too, because errors inherit `name`. */
 function own(value: object, name: string): unknown {
   for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at) as object | null) {
     if (types.isProxy(at)) return "(proxy)";
@@ -150,7 +150,7 @@ function own(value: object, name: string): unknown {
   return undefined;
 }
 
-function textIn(value: object, name: string): string {
+function readString(value: object, name: string): string {
   const text = own(value, name);
   return typeof text === "string" ? text : "";
 }

@@ -76,7 +76,7 @@ async function operate(operation: string): Promise<string | null> {
 }
 
 /** Opened: on a busy machine further elections may have followed. */
-async function storyOfKill() {
+async function explainElectionKill() {
   const story = page.locator("[data-story]", { hasText: "was killed" });
   if ((await story.getAttribute("open")) === null) await story.locator("summary").click();
   return story;
@@ -228,7 +228,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
 
   it("why: one click tells the chain, from the kill to the new leader, each step a link to its moment", async () => {
     await show("why");
-    const story = await storyOfKill();
+    const story = await explainElectionKill();
     await story.getByText(`${killed}, which led, fell silent`).waitFor();
     next = (await story.getAttribute("data-story")) ?? "";
     await story.locator('[data-story-line="lead"]').click();
@@ -243,12 +243,12 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await page.locator("[data-detail]", { hasText: next }).waitFor();
     const before = await told();
     await show("why");
-    await (await storyOfKill()).locator('[data-story-line="lead"]').click();
+    await (await explainElectionKill()).locator('[data-story-line="lead"]').click();
     await eventually("the election is later than its cause", async () => (await told()) > before);
   });
 
   it("timeline: scrubbing back shows the state before, a step forward the next, and live the present", async () => {
-    await (await storyOfKill()).locator("[data-story-line]").first().click();
+    await (await explainElectionKill()).locator("[data-story-line]").first().click();
     await page.locator('[data-live="false"]').waitFor();
     await show("cluster");
     // The killed leader leads again, and the address says so.

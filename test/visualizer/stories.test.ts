@@ -6,7 +6,7 @@ import { parseFilter } from "#visualizer/filter";
 import { causalOrder, sequenceOf, countSkipped } from "#visualizer/sequence";
 import { viewsOf, viewsText } from "#visualizer/active-state";
 import { entryOf, markOf } from "#visualizer/world";
-import { elections, storyOf } from "#visualizer/election-explanation";
+import { elections, explainElection } from "#visualizer/election-explanation";
 import { Script } from "./entries.ts";
 
 let script: Script;
@@ -174,7 +174,7 @@ describe("the story of a leader change", () => {
     elect("n2");
     script.gone("n1");
     const [election] = elections(script.entries, "demo");
-    const story = storyOf(election!, script.entries, find);
+    const story = explainElection(election!, script.entries, find);
     expect(story.title).toBe("n2 leads demo in epoch 5 after n1");
     expect(story.lines.map(({ part }) => part)).toEqual(["end", "end", "way", "way", "way", "way", "lead"]);
     expect(story.lines[0]?.text).toContain("n1 was killed");
@@ -188,7 +188,7 @@ describe("the story of a leader change", () => {
     elect("n2");
     script.entries.push({ serial: 7, time: 1007, what: "node", node: { node: "n1", boot: "n1-2", state: "live" } });
     const [election] = elections(script.entries, "demo");
-    expect(storyOf(election!, script.entries, find).lines[0]?.text).toContain(
+    expect(explainElection(election!, script.entries, find).lines[0]?.text).toContain(
       "n1, which led, ended and was started again",
     );
   });
@@ -197,7 +197,7 @@ describe("the story of a leader change", () => {
     script.record("n2", { before: ["following"], after: ["following"], context: { leader: "n1" } });
     elect("n2");
     const [election] = elections(script.entries, "demo");
-    expect(storyOf(election!, script.entries, find).title).toBe("n2 leads demo in epoch 5 after n1");
+    expect(explainElection(election!, script.entries, find).title).toBe("n2 leads demo in epoch 5 after n1");
   });
 
   it("is the same for who knows what was long ago by its marks only", () => {
@@ -210,7 +210,8 @@ describe("the story of a leader change", () => {
       return entry.what === "record" || mark === null ? [entry] : entryOf(mark);
     });
     const [election] = elections(script.entries, "demo");
-    const told = (entries: typeof script.entries) => storyOf(election!, entries, find).lines.map(({ text }) => text);
+    const told = (entries: typeof script.entries) =>
+      explainElection(election!, entries, find).lines.map(({ text }) => text);
     expect(told(script.entries)).toHaveLength(7);
     expect(told(remembered)).toEqual(told(script.entries));
   });
@@ -220,7 +221,7 @@ describe("the story of a leader change", () => {
     script.move("n1", "leading", "probe", { event: "stepDown", data: { reason: "asked by an operator" } });
     elect("n2");
     const [election] = elections(script.entries, "demo");
-    expect(storyOf(election!, script.entries, find).lines[0]).toMatchObject({
+    expect(explainElection(election!, script.entries, find).lines[0]).toMatchObject({
       part: "end",
       text: "n1, which led, went to probe: asked by an operator.",
     });

@@ -5,7 +5,7 @@ import { ActorList, ContextPane, NoActors, SendPane } from "./actor-panes.tsx";
 import { ChartPane } from "./chart-pane.tsx";
 import { ControlsPane } from "./controls-pane.tsx";
 import { DetailPane } from "./detail-pane.tsx";
-import { Glance } from "./overview.tsx";
+import { Overview } from "./overview.tsx";
 import { GridPane } from "./grid-pane.tsx";
 import { KeysPane } from "./keys-pane.tsx";
 import { LockList } from "./lock-list.tsx";
@@ -152,7 +152,7 @@ function viewOf(view: PageView): ComponentChildren {
       return (
         <>
           <Later space="glance">
-            <Glance />
+            <Overview />
           </Later>
           <ChartPane />
           <Side>

@@ -1,8 +1,8 @@
-/** The three answers of the first page: whether the cluster is healthy, who leads what, and what happened last and why. */
+/** The three cards of the cluster view: health, the leader of each ensemble, and the last change with its cause. */
 import { computed, untracked } from "@preact/signals";
 import { grouped } from "../chart/boxes.ts";
 import { groupOf, isElection, viewsOf } from "../active-state.ts";
-import { storyOf } from "../election-explanation.ts";
+import { explainElection } from "../election-explanation.ts";
 import { entryOf } from "../world.ts";
 import { steady } from "./memo.ts";
 import { cursor, marks, moves, nodes, slowMaterial } from "./model.ts";
@@ -13,10 +13,10 @@ import { cell, timeText } from "./text.ts";
 import { Badge } from "./widgets.tsx";
 
 const maxNamed = 3;
-/** Elections so close together mostly have one cause. */
-const togetherMs = 5000;
+/** Elections within this interval usually share one cause, such as a killed node. */
+const sameCauseMs = 5000;
 
-const standings = steady(() => {
+const ensembleStatus = steady(() => {
   const peers = grouped(
     actors.value.filter(({ machine }) => machine === "peer"),
     ({ actor }) => groupOf(actor),
@@ -28,7 +28,7 @@ const standings = steady(() => {
   });
 });
 
-export function Glance() {
+export function Overview() {
   return (
     <div class="glance">
       <Health />
@@ -38,21 +38,22 @@ export function Glance() {
   );
 }
 
-function some(names: readonly string[]): string {
+function formatNames(names: readonly string[]): string {
   return `${names.slice(0, maxNamed).join(", ")}${names.length > maxNamed ? ` and ${names.length - maxNamed} more` : ""}`;
 }
 
 function healthOf(): readonly [health: string, verdict: string, reason: string] {
-  // A member that was down before the page opened has never been heard.
-  const members = standings.value.flatMap(({ views }) => views.flat().map((peer) => peer.split("#", 1)[0] ?? ""));
+  // A member that went down before the page opened has sent no trace, so only the membership views name it.
+  const members = ensembleStatus.value.flatMap(({ views }) => views.flat().map((peer) => peer.split("#", 1)[0] ?? ""));
   const all = [...new Set([...nodes.value.keys(), ...members])].sort();
   const silent = all.filter((node) => nodes.value.get(node)?.state !== "live");
-  const idle = standings.value.filter(({ leader }) => leader === "").map(({ ensemble }) => ensemble);
+  const idle = ensembleStatus.value.filter(({ leader }) => leader === "").map(({ ensemble }) => ensemble);
   const count = `${all.length - silent.length} of ${all.length} nodes answer.`;
   if (silent.length === all.length) return ["bad", "No node answers", "Start nodes with quorate up."];
-  if (standings.value.length === 0) return ["weak", "No ensemble yet", `${count} Run quorate cluster enable.`];
-  if (idle.length > 0) return ["bad", `No leader for ${some(idle)}`, `${count} Reads and writes there wait.`];
-  if (silent.length > 0) return ["weak", `Working without ${some(silent)}`, `${count} Every ensemble has a leader.`];
+  if (ensembleStatus.value.length === 0) return ["weak", "No ensemble yet", `${count} Run quorate cluster enable.`];
+  if (idle.length > 0) return ["bad", `No leader for ${formatNames(idle)}`, `${count} Reads and writes there wait.`];
+  if (silent.length > 0)
+    return ["weak", `Working without ${formatNames(silent)}`, `${count} Every ensemble has a leader.`];
   return ["good", "Healthy", `${count} Every ensemble has a leader.`];
 }
 
@@ -71,12 +72,12 @@ function Health() {
 }
 
 function Leaders() {
-  const more = standings.value.length - maxNamed;
+  const more = ensembleStatus.value.length - maxNamed;
   return (
     <section class="pane card" aria-label="Leaders">
       <h2>Leaders {more > 0 && <span class="count">{`${more} more in the table`}</span>}</h2>
-      {standings.value.length === 0 && <p class="empty">Leaders appear here when an ensemble runs.</p>}
-      {standings.value.slice(0, maxNamed).map(({ ensemble, leader, epoch }) => (
+      {ensembleStatus.value.length === 0 && <p class="empty">Leaders appear here when an ensemble runs.</p>}
+      {ensembleStatus.value.slice(0, maxNamed).map(({ ensemble, leader, epoch }) => (
         <p key={ensemble} class="leads cut" data-leader={leader}>
           {leader === "" ? "Nobody" : <Badge name={leader} />} leads <strong>{ensemble}</strong>{" "}
           {leader !== "" && <span class="hint">{`in epoch ${epoch}`}</span>}
@@ -86,29 +87,29 @@ function Leaders() {
   );
 }
 
-/** The newest; of several at once, that of the ensemble whose chart is shown. */
+/** The newest election. Among elections within `sameCauseMs`, that of the displayed ensemble is preferred. */
 const election = computed(() => {
   const all = moves.value.filter(({ serial, record }) => serial <= (cursor.value ?? Infinity) && isElection(record));
-  const since = (all.at(-1)?.time ?? 0) - togetherMs;
+  const since = (all.at(-1)?.time ?? 0) - sameCauseMs;
   return all.findLast(({ time, record }) => time > since && groupOf(record.actor) === group.value) ?? all.at(-1);
 });
 
-/** Reads all entries, so it is told anew only when a leader or a node has changed. */
-const story = computed(() => {
+/** Explaining an election scans all entries, so it is recomputed only when a leader or a node changes. */
+const explanation = computed(() => {
   reads(slowNodes.value);
   const entry = election.value;
-  return entry === undefined ? null : untracked(() => storyOf(entry, slowMaterial.value, findTransition));
+  return entry === undefined ? null : untracked(() => explainElection(entry, slowMaterial.value, findTransition));
 });
 
-/** As `slowMaterial` knows them. */
+/** The nodes, sampled only when `moves` or the cursor changes, so that they match `slowMaterial`. */
 const slowNodes = computed(() => {
   reads(moves.value, cursor.value);
   return nodes.peek();
 });
 
-/** A node that went after the last election, and is no part of its story. */
-const loss = steady(() => {
-  const since = story.value?.election.serial ?? 0;
+/** The last node that went down after the newest election, unless the explanation of that election already names it. */
+const lostNode = steady(() => {
+  const since = explanation.value?.election.serial ?? 0;
   const entries = marks.value
     .filter(({ serial }) => serial > since && serial <= (cursor.value ?? Infinity))
     .flatMap(entryOf);
@@ -116,23 +117,23 @@ const loss = steady(() => {
     (entry) =>
       entry.what === "node" && entry.node.state === "gone" && nodes.value.get(entry.node.node)?.state === "gone",
   );
-  if (gone?.what !== "node" || story.value?.lines.some(({ entry }) => entry.serial === gone.serial) === true)
+  if (gone?.what !== "node" || explanation.value?.lines.some(({ entry }) => entry.serial === gone.serial) === true)
     return null;
   return { node: gone.node.node, time: gone.time };
 });
 
 function LastChange() {
-  if (loss.value !== null)
+  if (lostNode.value !== null)
     return (
       <section class="pane card" aria-label="Last change">
         <h2>
-          Last change <span class="count">{timeText(loss.value.time).slice(0, 8)}</span>
+          Last change <span class="count">{timeText(lostNode.value.time).slice(0, 8)}</span>
         </h2>
-        <p class="verdict" role="status">{`${loss.value.node} is gone`}</p>
+        <p class="verdict" role="status">{`${lostNode.value.node} is gone`}</p>
         <p>It was stopped, killed or cut off. No leader has been elected since.</p>
       </section>
     );
-  if (story.value === null)
+  if (explanation.value === null)
     return (
       <section class="pane card" aria-label="Last change">
         <h2>Last change</h2>
@@ -151,7 +152,7 @@ function LastChange() {
     lines,
     group: ensemble,
     election: { record },
-  } = story.value;
+  } = explanation.value;
   const cause = lines[0]?.text ?? "";
   const isHandedOver = old !== "" && old !== record.node;
   return (

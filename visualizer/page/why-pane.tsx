@@ -1,6 +1,6 @@
 /** Why the leader changed, told step by step; each step is a link to its moment. */
 import { computed } from "@preact/signals";
-import { elections, type Story, storyOf } from "../election-explanation.ts";
+import { elections, type ElectionExplanation, explainElection } from "../election-explanation.ts";
 import { cursor, isLive, look, news, slowMaterial } from "./model.ts";
 import { ensembles, findTransition, group } from "./selection.ts";
 import { reads } from "./reads.ts";
@@ -19,7 +19,7 @@ const stories = computed(() => {
   const entries = isLive.value ? slowMaterial.peek() : slowMaterial.value;
   return elections(entries, owner.value)
     .slice(0, maxStories)
-    .map((election) => storyOf(election, entries, findTransition));
+    .map((election) => explainElection(election, entries, findTransition));
 });
 
 export function WhyPane() {
@@ -40,7 +40,7 @@ export function WhyPane() {
   );
 }
 
-function StoryOf({ story, isOpen }: { readonly story: Story; readonly isOpen: boolean }) {
+function StoryOf({ story, isOpen }: { readonly story: ElectionExplanation; readonly isOpen: boolean }) {
   return (
     <details class="story" open={isOpen} data-story={story.election.record.node}>
       <summary>{`${timeText(story.election.record.at)} ${story.title}`}</summary>
