@@ -26,7 +26,7 @@ const isolated = [
   "test/cli/open-telemetry.test.ts",
 ];
 
-/** Measurements for docs/evidence/reliability.md, not checks: only when they are asked for. */
+/** Measurements (see docs/PLANTED.md), not checks: only when they are asked for. */
 const measurements = process.env["PLANTED_RANDOM"] === undefined ? ["test/planted/random-seeds.test.ts"] : [];
 
 /** `npm run coverage:all`: the machines of every test file are counted. Otherwise nothing is loaded. */

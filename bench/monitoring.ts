@@ -1,4 +1,4 @@
-/** `npm run bench:monitoring [-- cost ready prometheus]`: figures of docs/evidence/operations.md. */
+/** `npm run bench:monitoring [-- cost ready prometheus]`: figures of docs/PERFORMANCE.md. */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";

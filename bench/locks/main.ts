@@ -1,4 +1,4 @@
-/** `npm run bench:locks [-- compare faults waiters rest]`: the figures of docs/evidence/locks.md. */
+/** `npm run bench:locks [-- compare faults waiters rest]`: the figures of docs/PERFORMANCE.md. */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -43,7 +43,7 @@ export function reportOf(
   return { ...circumstances, ...summary, ...figures, goals: goalsOf(figures) };
 }
 
-/** As Markdown, for docs/evidence/performance.md and for people. */
+/** As Markdown, for docs/PERFORMANCE.md and for people. */
 export function tables(report: Report): string {
   const { machine, disk, rounds, seconds, took, commit, loadBefore } = report;
   const sync = Number.isNaN(disk.p50Ms) ? "" : ` append + fdatasync ${disk.p50Ms} ms (p99 ${disk.p99Ms});`;

@@ -77,7 +77,7 @@ function summaryOf({ name, title, durable }: System, samples: readonly Sample[])
 
 const titles: Readonly<Record<Operation, string>> = { put: "Put", update: "Compare and swap", get: "Get" };
 
-/** As Markdown, for docs/evidence/performance.md and for people. */
+/** As Markdown, for docs/PERFORMANCE.md and for people. */
 export function throughputTables(report: Summary): string[] {
   const lines: string[] = [];
   for (const operation of order) {

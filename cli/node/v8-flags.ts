@@ -1,13 +1,12 @@
 /**
- * What Node.js is told when it runs a node of ours. Measured: docs/evidence/performance.md.
+ * Returns the V8 flags of a node process. `npm run bench` measures their effect.
  *
- * Young objects are given twice the usual room: a busy leader has some thousand requests in hand, and each collection copies what
- * belongs to them.
+ * The young generation is twice its default size, because a busy leader holds thousands of requests, and each scavenge copies their objects.
  *
- * V8 of Node.js 20 compiles functions for speed after a seventh of what it waits for: much of a node's code runs once a turn, and
- * would be slow for the first ten thousand turns. Later ones count calls, know no such option, and refuse to start with it.
+ * On Node.js 20, a smaller interrupt budget makes V8 optimize functions sooner. Much of a node's code runs once per turn, and would stay
+ * unoptimized for the first ten thousand turns. Later versions of Node.js refuse to start with this flag.
  *
- * V8 gets fewer helper threads than there are processors, instead of four. So compiling does not take the processor from the node.
+ * V8 sizes its thread pool below the number of processors, instead of using four threads, so that compilation does not starve the node.
  */
 export function flagsFor(version: string): string[] {
   const compiledSooner = version.startsWith("20.") ? ["--interrupt-budget=10000"] : [];

@@ -3,8 +3,8 @@
  * Source: HAZARDS P8, P10, P18.
  *
  * For each damage: it is noticed (or it is none that could matter), who serves meanwhile, how it is mended, and that no wrong or
- * vanished value is ever answered: every call is recorded and judged. With QUORATE_FULL=1 all of them; the table is that of
- * docs/evidence/reliability.md.
+ * vanished value is ever answered: every call is recorded and judged. With QUORATE_FULL=1 all of them; docs/RELIABILITY.md
+ * summarizes the results.
  */
 import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -316,7 +316,7 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
   });
 
   afterAll(async () => {
-    // As docs/evidence/reliability.md has it.
+    // Prints one table row for each case.
     process.stdout.write(rows.map((row) => `| ${row.join(" | ")} |\n`).join(""));
     await operator?.close();
     await cluster?.stop();

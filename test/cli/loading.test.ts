@@ -1,4 +1,4 @@
-/** What a command loads: each is to start quickly. Source: docs/evidence/performance.md, the time from start to first put. */
+/** What a command loads: each is to start quickly. Source: docs/PERFORMANCE.md, the time from start to first put. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

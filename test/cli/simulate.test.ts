@@ -66,7 +66,7 @@ it(
       seeds: 24,
       failed: [],
     });
-    // Some are rare. The run before a release shows those that never fire (docs/evidence/reliability.md).
+    // Some are rare. The run before a release shows those that never fire (docs/RELIABILITY.md).
     const counts = Object.values(totals.fired).flatMap((group) => Object.values(group));
     expect(counts.length).toBeGreaterThan(60);
     expect(counts.filter((count) => count > 0).length).toBeGreaterThan(0.6 * counts.length);

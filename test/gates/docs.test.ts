@@ -40,8 +40,8 @@ describe("docs/SETTINGS.md", () => {
   });
 });
 
-describe("docs/evidence/reliability.md", () => {
-  const page = read("docs/evidence/reliability.md");
+describe("docs/SCENARIOS.md", () => {
+  const page = read("docs/SCENARIOS.md");
   const rowsOf = (text: string): RegExpExecArray[] => [
     ...text.matchAll(/^\| ([^|]*) \|[^|]*\| `(test\/[\w./-]+)`: (.+) \|$/gm),
   ];

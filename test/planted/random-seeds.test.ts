@@ -1,6 +1,6 @@
 /**
  * Random seeds against planted bugs: each plant's variant alone, without its script and settings, under the faults that a
- * seed draws. Measured on demand, since it takes minutes; the table is in docs/evidence/reliability.md.
+ * seed draws. Measured on demand, since it takes minutes; docs/PLANTED.md has the command.
  *
  *   PLANTED_RANDOM=200 npx vitest run --project unit test/planted/random-seeds.test.ts -t "R3"
  *

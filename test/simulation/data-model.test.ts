@@ -1,5 +1,5 @@
 /**
- * Data under the rule of trust, to small bounds. Larger ones are in docs/evidence/reliability.md. Then the same without one part of the rules: each time
+ * Data under the rule of trust, to small bounds. Larger ones are in docs/RELIABILITY.md. Then the same without one part of the rules: each time
  * something must be lost. Source: docs/decisions/0015; PROTOCOL R1, R3, R10, R12, R14, R16-R21.
  */
 import { describe, expect, it } from "vitest";

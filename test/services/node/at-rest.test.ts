@@ -1,4 +1,4 @@
-/** What many ensembles cost a node while nobody asks for anything. Source: docs/evidence/performance.md. */
+/** What many ensembles cost a node while nobody asks for anything. Source: docs/PERFORMANCE.md. */
 import { expect, it } from "vitest";
 import { initialFact } from "#machines/protocol/fact";
 import { ensembleNamed, newCluster } from "#machines/protocol/cluster-state";
