@@ -1,9 +1,9 @@
-/** The entry `quorate/coverage/browser`: a stand-in for what a browser has, for machines that look at it. It replaces nothing that is there. */
+/** The entry `quorate/coverage/browser`: stubs of browser globals, for machines that use them. Existing globals are not replaced. */
 
-import { shell } from "./infer/recording-proxy.ts";
+import { proxyTarget } from "./infer/recording-proxy.ts";
 
-/** Has every property and can be called; says nothing. */
-const nothing: object = new Proxy(shell, {
+/** An inert stub. Every property access, call and construction returns the stub itself. */
+const nothing: object = new Proxy(proxyTarget, {
   get: (_, name) =>
     name === Symbol.toPrimitive ? () => "" : typeof name === "symbol" || name === "then" ? undefined : nothing,
   set: () => true,

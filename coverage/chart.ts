@@ -1,6 +1,6 @@
 /**
- * A chart as coverage sees it: a copy of the user's machine whose transitions have names and whose guards say how they came
- * out. The copy is made by XState from the same configuration (`provide`), so the user's machine is never touched.
+ * An instrumented copy of the user's machine: each transition has an id, and each guard records its results. XState builds the copy
+ * from the same configuration (`provide`), so the user's machine is never modified.
  */
 import {
   fromPromise,
@@ -11,17 +11,17 @@ import {
 } from "xstate";
 
 export interface TransitionInfo {
-  /** `<source path>|<event>|<index>`: the ids that traces and drawings use too. */
+  /** The id `<source path>|<event>|<index>`, which traces and diagrams use too. */
   readonly id: string;
-  /** Path of the state that declares it; empty for the root. */
+  /** The path of the state that declares the transition. The root's path is empty. */
   readonly source: string;
   readonly event: string;
   readonly index: number;
   readonly targets: readonly string[];
   readonly guarded: boolean;
-  /** The conditions inside `and`, `or` and `not`, each by its place; empty for a plain guard. */
+  /** The operands of `and`, `or` and `not`, each named by its position in the guard. A simple guard has none. */
   readonly conditions: readonly string[];
-  /** For people: the guard as written. */
+  /** The guard's name or expression, for reports. */
   readonly guardText: string;
   readonly definition: AnyTransitionDefinition;
 }
@@ -32,61 +32,64 @@ export interface StateInfo {
   readonly node: AnyStateNode;
 }
 
-/** How one guard of one transition came out, in order of evaluation. */
+/** The result of one evaluation of a transition's guard. */
 export interface GuardOutcome {
   readonly transition: string;
-  /** Empty: the guard as a whole. */
+  /** The operand of `and`, `or` or `not` that was evaluated, or an empty string for the whole guard. */
   readonly condition: string;
   readonly value: boolean;
 }
 
-/** While payloads are looked for: which transition is taken whatever its guard says, and whether a guard or a delay runs now. */
+/**
+ * Overrides guards during payload inference. Only the transition `forced` is enabled, and `isDeciding` is true while a guard or delay
+ * runs.
+ */
 export interface GuardProbe {
   readonly forced: string;
   isDeciding: boolean;
 }
 
-/** What guards say whose answer comes from outside of the machine: by the guard's name, or its transition's id. */
+/** Stubbed results of guards that depend on something outside the machine, keyed by guard name or transition id. */
 export type Decisions = Readonly<Record<string, boolean>>;
 
 export interface Chart {
   readonly machine: AnyStateMachine;
-  /** In place of what the guards would say. */
+  /** The guard results that replace real evaluation in the current step. */
   decisions: Decisions;
-  /** Set only while payloads are looked for. */
+  /** The guard override of payload inference, or null when guards run normally. */
   probe: GuardProbe | null;
-  /** Whether a guard runs now. */
-  isAsking: boolean;
+  /** Whether a guard is being evaluated. */
+  isInGuard: boolean;
   readonly states: readonly StateInfo[];
   readonly transitions: readonly TransitionInfo[];
   readonly byId: ReadonlyMap<string, TransitionInfo>;
   idOf(definition: AnyTransitionDefinition): string | undefined;
-  /** A transition's guard as it was written. */
+  /** Returns a transition's original guard, without the instrumentation. */
   guardOf(id: string): unknown;
-  /** The innermost region of a parallel state that holds a state; empty where there is none. */
+  /** Returns the path of the innermost parallel region that contains a state, or an empty string if there is none. */
   regionOf(path: string): string;
-  /** What people call an invoked actor, by its id: the name of its source, else its id, else the state that invokes it. */
+  /** Display names of invoked actors by id. The name is the actor's `src`, else its explicit id, else the key of the invoking state. */
   readonly actors: ReadonlyMap<string, string>;
-  /** Guards report here until it is emptied. */
+  /** Guards append their results to this buffer. The stepper clears it for each step. */
   readonly outcomes: GuardOutcome[];
-  /** Transitions whose guard has thrown. */
+  /** The ids of transitions whose guard has thrown. */
   readonly thrown: Set<string>;
-  /** States that are active when the machine starts, before any eventless transition. */
+  /** The paths of the initial states, before any eventless transition is taken. */
   readonly initial: readonly string[];
 }
 
 export type EditNodes = (nodes: readonly AnyStateNode[], machine: AnyStateMachine) => void;
 
-/** Reads a machine. `edit` may change the copy first: that is how mutants are made. */
+/** Creates the instrumented copy of a machine. Mutation testing passes `edit` to change the copy before it is instrumented. */
 export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
   const deciding: { chart: Chart | null } = { chart: null };
-  const copy = machine.provide({ delays: watchedDelays(machine, deciding) as never }) as AnyStateMachine;
+  const copy = machine.provide({ delays: instrumentDelays(machine, deciding) as never }) as AnyStateMachine;
   const { implementations } = copy as unknown as { readonly implementations: Record<string, object> };
-  // What its application gives a machine may be missing here.
+  // Actors and delays that the application supplies later through `provide` get default implementations.
   implementations["actors"] = withDefault(implementations["actors"] ?? {}, idleActor);
-  implementations["delays"] = withDefault(implementations["delays"] ?? {}, usualDelayMs);
+  implementations["delays"] = withDefault(implementations["delays"] ?? {}, defaultDelayMs);
   const nodes = nodesBelow(copy.root as AnyStateNode);
-  // Names come from the chart as it was written, whatever is changed afterwards.
+  // Ids are assigned before `edit` runs, so a mutant keeps the ids of the original chart.
   const ids = new Map<AnyTransitionDefinition, string>();
   for (const node of nodes)
     for (const definition of definitionsOf(node)) ids.set(definition, nameTransition(definition));
@@ -100,13 +103,13 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
       const id = ids.get(definition) ?? nameTransition(definition);
       transitions.push(readTransition(id, definition, copy));
       guards.set(id, definition.guard);
-      if (definition.guard !== undefined) watchGuard(id, definition, outcomes, deciding);
+      if (definition.guard !== undefined) instrumentGuard(id, definition, outcomes, deciding);
     }
   }
   const chart: Chart = {
     machine: copy,
     probe: null,
-    isAsking: false,
+    isInGuard: false,
     decisions: {},
     states: nodes
       .filter((node) => node.parent !== undefined)
@@ -126,7 +129,7 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
 }
 
 const idleActor = fromPromise(() => new Promise(() => undefined));
-const usualDelayMs = 1000;
+const defaultDelayMs = 1000;
 
 function withDefault(given: object, missing: unknown): object {
   return new Proxy(given, {
@@ -134,8 +137,11 @@ function withDefault(given: object, missing: unknown): object {
   });
 }
 
-/** Delays that are functions, as they are, but for a probe that is told when one runs. */
-function watchedDelays(machine: AnyStateMachine, deciding: { readonly chart: Chart | null }): Record<string, unknown> {
+/** Wraps the machine's delay functions so that `GuardProbe.isDeciding` is true while they run. */
+function instrumentDelays(
+  machine: AnyStateMachine,
+  deciding: { readonly chart: Chart | null },
+): Record<string, unknown> {
   const delays = machine.implementations.delays as Readonly<Record<string, unknown>>;
   return Object.fromEntries(
     Object.entries(delays).map(([name, delay]) => [
@@ -201,7 +207,7 @@ export function definitionsOf(node: AnyStateNode): AnyTransitionDefinition[] {
   return [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
 }
 
-/** As machines/transition-id names it; a test holds both together. */
+/** Returns a transition's id. A test checks that the format equals that of machines/transition-id. */
 export function nameTransition(definition: AnyTransitionDefinition): string {
   const { source, eventType } = definition;
   const siblings = eventType === "" ? source.always : source.transitions.get(eventType);
@@ -240,7 +246,7 @@ function initialPaths(node: AnyStateNode): string[] {
   return [];
 }
 
-/** Paths of every active state of a value, leaves and those around them. */
+/** Returns the paths of all active states of a state value, including the ancestors of the leaf states. */
 export function activePaths(value: unknown, above = ""): string[] {
   if (typeof value === "string") return [join(above, value)];
   if (typeof value !== "object" || value === null) return [];
@@ -250,7 +256,7 @@ export function activePaths(value: unknown, above = ""): string[] {
   ]);
 }
 
-/** Paths of the innermost active states: `["leading.tree.ready", "leading.commit.idle"]`. */
+/** Returns the paths of the active leaf states, such as `["leading.tree.ready", "leading.commit.idle"]`. */
 export function leafPaths(value: unknown, above = ""): string[] {
   if (typeof value === "string") return [join(above, value)];
   const inner = Object.entries((value ?? {}) as object);
@@ -264,7 +270,7 @@ function join(above: string, name: string): string {
 
 // ------------------------------------------------------------------------------------------------------------- guards
 
-/** What XState accepts as a guard: a name, a name with parameters, a function, or one that combines others. */
+/** The `check` method through which XState evaluates its built-in guards (`and`, `or`, `not`, `stateIn`). */
 type GuardCheck = (snapshot: AnyMachineSnapshot, args: GuardArgs, self: unknown) => boolean;
 interface GuardArgs {
   readonly context: unknown;
@@ -317,8 +323,8 @@ function guardText(guard: unknown, machine: AnyStateMachine): string {
     : resolved.name;
 }
 
-/** Puts a guard in the place of a transition's own that answers the same and keeps a record. */
-function watchGuard(
+/** Replaces a transition's guard with a wrapper that returns the same result and appends it to `outcomes`. */
+function instrumentGuard(
   id: string,
   definition: AnyTransitionDefinition,
   outcomes: GuardOutcome[],
@@ -334,7 +340,7 @@ function watchGuard(
       return chart.probe.forced === id;
     }
     const { decisions = {} } = chart ?? {};
-    if (chart !== null) chart.isAsking = true;
+    if (chart !== null) chart.isInGuard = true;
     try {
       const value = decisions[id] ?? evaluate(original, snapshot, args, "", note, decisions);
       note("", value);
@@ -343,26 +349,26 @@ function watchGuard(
       chart?.thrown.add(id);
       throw error;
     } finally {
-      if (chart !== null) chart.isAsking = false;
+      if (chart !== null) chart.isInGuard = false;
     }
   };
-  // XState calls `check` of a guard that has one, with the whole snapshot.
+  // If a guard has a `check` method, XState calls that method and passes the whole snapshot.
   (definition as { guard: unknown }).guard = watched;
 }
 
-/** Runs all conditions of a guard, also those that its answer does not need: a probe wants to know what they read. */
+/** Evaluates every operand of a guard without short-circuiting, so that payload inference records the reads of all operands. */
 function runEach(guard: unknown, snapshot: AnyMachineSnapshot, args: GuardArgs): void {
   const resolved = resolveGuard(guard, snapshot.machine as unknown as AnyStateMachine);
   if (isComposite(resolved)) return resolved.guards.forEach((inner) => runEach(inner, snapshot, args));
   try {
     evaluate(guard, snapshot, args, "", () => undefined);
   } catch {
-    // What it read until then is recorded.
+    // The reads before the exception are already recorded.
   }
   return undefined;
 }
 
-/** Evaluates as XState does, telling `note` how each condition inside a combined guard came out. */
+/** Evaluates a guard as XState does, and passes the result of each operand of `and`, `or` and `not` to `note`. */
 export function evaluate(
   guard: unknown,
   snapshot: AnyMachineSnapshot,
@@ -375,7 +381,7 @@ export function evaluate(
   if (decided !== undefined) return decided;
   const machine = snapshot.machine as unknown as AnyStateMachine;
   const resolved = resolveGuard(guard, machine);
-  // Its application gives it. Until a test says otherwise it does not hold.
+  // The application supplies this guard later through `provide`. It is false unless a test stubs its result.
   if (resolved === undefined || isStub(resolved)) return false;
   if (isComposite(resolved)) {
     const inner = (at: number): boolean =>
@@ -395,7 +401,7 @@ export function evaluate(
 
 const stubs = new WeakMap<object, boolean>();
 
-/** Whether a guard only throws: `() => { throw new Error("not implemented") }`. */
+/** Whether a guard is a placeholder that only throws, such as `() => { throw new Error("not implemented") }`. */
 function isStub(guard: GuardFunction): boolean {
   const known = stubs.get(guard) ?? /^[^{]*\{\s*throw\b/.test(String(guard));
   stubs.set(guard, known);

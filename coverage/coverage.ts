@@ -1,4 +1,4 @@
-/** The entry `quorate/coverage`: tests that cover a statechart, and how good they are. docs/COVERAGE.md is its tutorial. */
+/** The entry `quorate/coverage`: generates tests that cover a statechart, and measures them. See docs/COVERAGE.md. */
 export {
   defineModel,
   type EventCases,

@@ -1,16 +1,17 @@
-/** What tests can be asked to cover. */
+/** The names of the coverage criteria. */
 export const criteria = ["states", "transitions", "guards", "cases", "forbidden", "effects", "pairs"] as const;
 /**
+ * A coverage criterion:
  * - `states`: every state was active.
- * - `transitions`: every transition definition was taken.
- * - `guards`: every guard held once and failed once, and so did each condition inside `and`, `or` and `not`.
- * - `cases`: every payload case was sent in every configuration that has a transition for its event, time passed and actors
- *   ended in every configuration that waits for them, and each of these led to every configuration that it can lead to.
- * - `forbidden`: in every configuration, every event that has no transition there was sent, and nothing happened.
- * - `effects`: every transition was seen to do each different thing it can do: which effects, which parts of the context.
- * - `pairs`: every transition after every other that can follow it.
+ * - `transitions`: every transition was taken.
+ * - `guards`: every guard was true once and false once, and so was each operand of `and`, `or` and `not`.
+ * - `cases`: every payload case, timer and actor outcome was applied in every configuration that handles it, and led to every
+ *   configuration that it can lead to.
+ * - `forbidden`: every event was sent in every configuration that has no transition for it, and changed nothing.
+ * - `effects`: every transition was taken with each distinct combination of effects and changed context fields.
+ * - `pairs`: every transition was taken after every transition that can precede it.
  */
 export type Criterion = (typeof criteria)[number];
 
-/** Without effects and pairs: there are many of them, and most charts need neither. */
+/** The default criteria. They exclude `effects` and `pairs`, which have many items and which most charts do not need. */
 export const usualCriteria: readonly Criterion[] = ["states", "transitions", "guards", "cases", "forbidden"];

@@ -1,16 +1,16 @@
 /**
- * Time and chance stand still while a chart takes a step, so that the same step gives the same values: in a plan, in a second
- * run, and in a written test. Between steps everything is as always.
+ * Makes clocks and random numbers deterministic while a chart takes a step, so that the step gives the same values in planning and in
+ * a generated test. Outside a step, the real clocks and generators are used.
  */
 
 interface Frozen {
   readonly nowMs: number;
-  /** How many random numbers were taken. */
+  /** How many random numbers the step has drawn. */
   taken: number;
   readonly seed: number;
 }
 
-/** 1 January 2030: after the dates that people write into code as past ones. */
+/** The start of virtual time, 1 January 2030. It is later than the past dates that code usually contains. */
 export const epochMs = 1_893_456_000_000;
 
 export const dateAt = (ms: number): Date => new Date(ms);
@@ -18,7 +18,7 @@ export const dateAt = (ms: number): Date => new Date(ms);
 let frozen: Frozen | null = null;
 let isInstalled = false;
 
-/** Runs `step` at `nowMs` after the start. Two steps with the same `seed` get the same random numbers. */
+/** Runs `step` with the clock fixed at `nowMs` after `epochMs`. Steps with the same `seed` draw the same random numbers. */
 export function freeze<T>(nowMs: number, seed: number, step: () => T): T {
   install();
   const before = frozen;
@@ -30,7 +30,7 @@ export function freeze<T>(nowMs: number, seed: number, step: () => T): T {
   }
 }
 
-/** Between 0 and 1, different for each seed and each call. */
+/** Returns a pseudo-random number from 0 to 1, which depends on the seed and on the number of earlier draws. */
 function nextRandom(state: Frozen): number {
   state.taken += 1;
   let value = Math.imul(state.seed * 1000 + state.taken, 0x9e3779b1);
@@ -43,7 +43,10 @@ function uuid(state: Frozen): `${string}-${string}-${string}-${string}-${string}
   return `00000000-0000-4000-8000-${String(state.seed * 1000 + state.taken).padStart(12, "0")}`;
 }
 
-/** Puts functions in the place of the global ones that ask `frozen` first. Done once: code may have kept a reference. */
+/**
+ * Replaces the global clocks and generators with wrappers that consult `frozen`. They stay installed, because code may hold references
+ * to them.
+ */
 function install(): void {
   if (isInstalled) return;
   isInstalled = true;

@@ -1,8 +1,8 @@
-/** What a user says about a machine so that it can be explored: examples of payloads, outcomes of invoked actors, limits. */
+/** The model: the data that is needed to explore a machine, such as example payloads, outcomes of invoked actors, and limits. */
 import type { AnyMachineSnapshot, AnyStateMachine, ContextFrom, EventFromLogic, InputFrom } from "xstate";
 import type { Criterion } from "./criteria.ts";
 
-/** A payload (without `type`), or one made from where the machine is; `undefined` where the case makes no sense. */
+/** An event's fields without `type`, or a function that computes them. The function returns `undefined` where the case does not apply. */
 export type Payload<Context, P> =
   | P
   | ((args: {
@@ -14,65 +14,65 @@ export type Payload<Context, P> =
 type EventOf<M extends AnyStateMachine> = EventFromLogic<M>;
 type PayloadOf<Event, Type> = Omit<Extract<Event, { type: Type }>, "type">;
 
-/** Payload cases of each event by name. An event without payload needs no entry. */
+/** The named payload cases of each event type. An event without a payload needs no entry. */
 export type EventCases<M extends AnyStateMachine> = {
   readonly [Type in EventOf<M>["type"]]?: Readonly<
     Record<string, Payload<ContextFrom<M>, PayloadOf<EventOf<M>, Type>>>
   >;
 };
 
-/** What an invoked actor may do: finish, fail, or show a snapshot. */
+/** A result of an invoked actor: its output, its error, or a snapshot that it emits. */
 export type Outcome = { readonly done: unknown } | { readonly error: unknown } | { readonly snapshot: unknown };
 
-/** An event that the machine's surroundings send by themselves some time after an effect. */
+/** An event that the machine's environment sends some time after an effect. */
 export interface Reaction {
   /** A later reaction with the same id replaces the earlier one. */
   readonly id: string;
   readonly afterMs: number;
-  /** Of a reaction with this id that is still waiting, the later time stands. */
+  /** If true and a reaction with this id is pending, the later of the two due times is used. */
   readonly keepLater?: boolean;
-  /** Null: forget what waits under `id`. */
+  /** The event to send. Null cancels the pending reaction with this id. */
   readonly event: { readonly type: string } | null;
 }
 
 export interface Limits {
-  /** Abstract states explored at most. Default 20,000. */
+  /** The maximum number of abstract states to explore. Default 20,000. */
   readonly states?: number;
-  /** Abstract states of one configuration at most: an endless counter in one state leaves the others alone. Default 400. */
+  /** The maximum number of abstract states per configuration, so that an unbounded counter cannot use up `states`. Default 400. */
   readonly perConfiguration?: number;
-  /** Whole numbers in the context from this one on count as equal. Default: none do. */
+  /** Integers at the `abstract` paths count as equal from this value upward. By default all integers are distinct. */
   readonly number?: number;
-  /** Steps tried at most while exploring. Default 400,000. */
+  /** The maximum number of steps during exploration. Default 400,000. */
   readonly steps?: number;
 }
 
 export interface ModelOptions<M extends AnyStateMachine> {
-  /** Names files and reports. Default: the machine's id. */
+  /** The name of the model in file names and reports. Default: the machine's id. */
   readonly name?: string;
   readonly input?: InputFrom<M>;
-  /** Several ways to start, by name, instead of `input`. */
+  /** Several named inputs, as an alternative to `input`. Tests start the machine with each of them. */
   readonly inputs?: Readonly<Record<string, InputFrom<M>>>;
   readonly events?: EventCases<M>;
-  /** Events that only the machine itself raises: never sent from outside. */
+  /** Event types that only the machine itself raises. Tests never send them. */
   readonly internal?: readonly string[];
-  /** By the invocation's id or the name of its source. Without an entry: done without output, and failed where `onError` is. */
+  /** Named outcomes of invoked actors, keyed by id or `src`. By default an actor finishes without output, or fails if it has `onError`. */
   readonly outcomes?: Readonly<Record<string, Readonly<Record<string, Outcome>>>>;
-  /** What of the context tells two states apart, as paths or as a function. Default: all of it. Fewer distinctions, fewer states. */
+  /** The part of the context that distinguishes states during exploration, as paths or as a function. Default: the whole context. */
   readonly abstract?: readonly string[] | ((context: ContextFrom<M>, snapshot: AnyMachineSnapshot) => unknown);
-  /** What tests check of the context after each step. Default: all of it. */
+  /** Selects the part of the context that tests assert after each step. Default: the whole context. */
   readonly observe?: (context: ContextFrom<M>, snapshot: AnyMachineSnapshot) => Readonly<Record<string, unknown>>;
-  /** What the surroundings do about an effect, by the effect's name. */
+  /** The environment's reaction to each effect, keyed by the effect's name. */
   readonly reactions?: Readonly<
     Record<string, (params: never, args: { readonly context: ContextFrom<M> }) => Reaction | undefined>
   >;
-  /** Times to let pass where no timer waits, for guards that look at the clock. */
+  /** Durations in milliseconds by which tests advance the clock when no timer is pending. Guards that read the clock need them. */
   readonly waits?: readonly number[];
-  /** Guards that ask something outside of the machine, by name or by their transition's id. Tests say what they answer. */
+  /** Guards whose results the tests stub, by name or by transition id. Use it for guards that depend on something outside the machine. */
   readonly outsideGuards?: readonly string[];
   readonly limits?: Limits;
-  /** What tests of it cover unless told otherwise. Default: all but effects and pairs. */
+  /** The criteria to cover if `PlanOptions.cover` is absent. Default: all except `effects` and `pairs`. */
   readonly cover?: readonly Criterion[];
-  /** Items that cannot be covered, by id (a trailing `*` stands for any rest), each with its reason. One that is covered is an error. */
+  /** Reasons why items cannot be covered, keyed by item id. A trailing `*` is a wildcard. Covering such an item is an error. */
   readonly unreachable?: Readonly<Record<string, string>>;
 }
 
@@ -82,12 +82,12 @@ export interface Model<M extends AnyStateMachine = AnyStateMachine> extends Mode
   readonly name: string;
 }
 
-/** A machine with what it takes to explore it. */
+/** Combines a machine with the data that is needed to explore it. */
 export function defineModel<M extends AnyStateMachine>(machine: M, options: ModelOptions<M> = {}): Model<M> {
   return { ...options, kind: "quorate.coverage.model", machine, name: options.name ?? machine.id };
 }
 
-/** Any model: options are read, never called with foreign types. */
+/** A model of any machine, for code that does not depend on the machine's types. */
 export type AnyModel = Model<AnyStateMachine>;
 
 export function isMachine(value: unknown): value is AnyStateMachine {

@@ -1,4 +1,4 @@
-/** Numbers that look random and are the same for the same seed: a 32-bit mixing generator (mulberry32). */
+/** A seeded pseudo-random number generator (mulberry32). */
 export class RepeatableRandom {
   #state: number;
 
@@ -6,7 +6,7 @@ export class RepeatableRandom {
     this.#state = seed >>> 0;
   }
 
-  /** From 0 up to, not including, `end`. */
+  /** Returns an integer from 0 to `end - 1`. */
   below(end: number): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0;
     let mixed = Math.imul(this.#state ^ (this.#state >>> 15), this.#state | 1);
@@ -28,7 +28,7 @@ export class RepeatableRandom {
   }
 }
 
-/** A few of many, from all parts of the list. */
+/** Picks up to `count` evenly spaced elements of a list. */
 export function spread<T>(all: readonly T[], count: number): T[] {
   if (all.length <= count) return [...all];
   return Array.from({ length: count }, (_, at) => all[Math.floor((at * (all.length - 1)) / (count - 1))] as T);

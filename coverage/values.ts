@@ -1,11 +1,10 @@
 /**
- * Values of contexts, events and effects: one text a value (to tell states apart), equality, and a source text that makes
- * the value again (for test files).
+ * Operations on the values in contexts, events and effects: canonical keys, structural equality, and literals for test files.
  *
- * Plain JSON is not enough: it throws on BigInt and turns every Map into `{}`, so that different states merge in silence.
+ * JSON is not sufficient: it throws on BigInt and turns every Map into `{}`, which would silently merge different states.
  */
 
-/** Something in a context that has no value of its own: told with the place where it stands. */
+/** Thrown for a value that cannot be compared structurally, such as a function. The message contains the value's path. */
 export class OpaqueValueError extends Error {
   override readonly name = "OpaqueValueError";
 }
@@ -14,14 +13,14 @@ export function tagOf(value: object): string {
   return Object.prototype.toString.call(value).slice(8, -1);
 }
 
-/** Actor references: known by what they can do, whichever copy of xstate made them. */
+/** Detects an actor reference by its members, so that references from any copy of xstate are recognized. */
 export function isActorRef(value: unknown): value is { readonly id: string } {
   return (
     typeof value === "object" && value !== null && "sessionId" in value && "send" in value && "getSnapshot" in value
   );
 }
 
-/** Copies plain objects and lists, at any depth, `limit` at most; everything else is the same. */
+/** Deep-copies up to `limit` plain objects and arrays. All other values are shared with the original. */
 export function copyPlain<T>(value: T, limit = Infinity, known = new Map<unknown, unknown>()): T {
   if (typeof value !== "object" || value === null) return value;
   const before = known.get(value);
@@ -37,26 +36,26 @@ export function copyPlain<T>(value: T, limit = Infinity, known = new Map<unknown
 
 export interface KeyOptions {
   /**
-   * What to do with functions, symbols and actor references: throw (what a given abstraction must not hold), or stand in
-   * for them by name and tell `notice` where they were.
+   * How to treat functions, symbols, actor references and cycles: `refuse` throws, and `name` represents them by name and passes their
+   * paths to `notice`.
    */
   readonly opaque: "refuse" | "name";
   readonly notice?: (path: string, what: string) => void;
 }
 
-/** The same text for equal values and only for those. @throws OpaqueValueError */
+/** Returns a canonical key: two values have the same key if they are structurally equal. @throws OpaqueValueError */
 export function keyOf(value: unknown, options: KeyOptions = { opaque: "refuse" }): string {
   return textOf(value, "", { ...options, above: new Set(), known: new Map() });
 }
 
 interface KeyWalk extends KeyOptions {
-  /** Objects that are being written: one of them again is a cycle. */
+  /** The ancestors of the current value, for cycle detection. */
   readonly above: Set<object>;
-  /** Objects that were written: what is shared many times over is walked once. */
+  /** The keys of finished objects, so that a shared object is traversed only once. */
   readonly known: Map<object, string>;
 }
 
-/** Longer texts inside others are replaced by their hash, or values that share parts would grow without bound. */
+/** A longer key is replaced by its hash. Otherwise the keys of values with shared parts would grow exponentially. */
 const longText = 400;
 
 function textOf(value: unknown, path: string, options: KeyWalk): string {
@@ -133,10 +132,10 @@ function bytesOf(view: ArrayBufferView): number[] {
   return [...new Uint8Array(view.buffer, view.byteOffset, view.byteLength)];
 }
 
-/** Values with more parts, or deeper ones, are compared by their keys: there, what is shared is walked once, and cycles end. */
+/** Larger or deeper values are compared by `keyOf`, which traverses shared objects once and handles cycles. */
 const maxCompared = { parts: 500_000, depth: 100 };
 
-/** By value; functions, symbols and actor references by name. `budget`: how many parts may still be looked at. */
+/** Tests structural equality. Functions, symbols and actor references are compared by name. `budget` limits the recursion. */
 export function isEqual(a: unknown, b: unknown, budget = { parts: maxCompared.parts }, depth = 0): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) {
@@ -154,7 +153,7 @@ export function isEqual(a: unknown, b: unknown, budget = { parts: maxCompared.pa
     if (isList && a.length !== (b as readonly unknown[]).length) return false;
     const [one, other] = [a, b] as readonly Readonly<Record<string, unknown>>[];
     const names = Object.keys(a);
-    // Most parts are the same object before and after a step.
+    // This is usually fast, because a step leaves most fields identical.
     if (!names.every((name) => isEqual(one?.[name], other?.[name], budget, depth + 1))) return false;
     return isList || Object.keys(b).every((name) => other?.[name] === undefined || name in a);
   }
@@ -165,10 +164,10 @@ function isBare(value: object): boolean {
   return Object.getPrototypeOf(value) === Object.prototype && !isActorRef(value);
 }
 
-/** Stands in an expectation for what is different in every run, or cannot be written down. */
+/** A wildcard in an expectation. It replaces a value that differs between runs or cannot be printed as a literal. */
 export const anything: unique symbol = Symbol("anything");
 
-/** As `isEqual`, where `anything` stands for any value. `above`: what is being compared already; a value may be part of itself. */
+/** Like `isEqual`, but `anything` in `expected` matches any value. `above` has the ancestors of `expected`, for cycle detection. */
 export function matches(actual: unknown, expected: unknown, above: readonly unknown[] = []): boolean {
   if (expected === anything || isEqual(actual, expected) || above.includes(expected)) return true;
   const inside = (one: unknown, other: unknown): boolean => matches(one, other, [...above, expected]);
@@ -188,10 +187,10 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && tagOf(value) === "Object" && !isActorRef(value);
 }
 
-/** Lists and objects with more parts are not written down. */
+/** An array or object with more entries is not printed in a test. */
 const maxWritten = 200;
 
-/** Whether nobody would want to read a value in a test. */
+/** Whether a value is too large to print in a test. */
 export function isLong(value: unknown, left = { parts: 10 * maxWritten }): boolean {
   if (typeof value !== "object" || value === null || isActorRef(value)) return false;
   const items = Object.values(value) as unknown[];
@@ -204,7 +203,7 @@ function areAlike(items: readonly unknown[]): boolean {
   return items.length > manyElements && items.every((item) => isEqual(item, items[0]));
 }
 
-/** The same with `anything` in each place that `isKept` refuses; `notice` is told which. */
+/** Copies a value, and replaces the innermost parts that `isKept` rejects with `anything`. `notice` receives their paths. */
 export function loosened(
   value: unknown,
   isKept: (part: unknown, path: readonly string[]) => boolean,
@@ -228,7 +227,7 @@ export function loosened(
 
 // ------------------------------------------------------------------------------------------------------- source text
 
-/** Code that stands for itself in a literal. */
+/** Source text that `literal` prints unchanged. */
 export class Expression {
   readonly text: string;
 
@@ -239,7 +238,7 @@ export class Expression {
 
 const texts = new WeakMap<object, () => string>();
 
-/** A function that can be written down. */
+/** Registers the source text that `literal` prints for a function, and returns the function. */
 export function withText<F extends (...args: never) => unknown>(run: F, text: () => string): F {
   texts.set(run, text);
   return run;
@@ -248,23 +247,23 @@ export function withText<F extends (...args: never) => unknown>(run: F, text: ()
 const width = 112;
 const plainName = /^[A-Za-z_$][\w$]*$/;
 
-/** So many equal elements are not written one by one. */
+/** An array with more elements, all equal, is printed as `Array.from(...)`. */
 const manyElements = 12;
 
-/** How a literal refers to values that are written elsewhere. */
+/** Lets `literal` refer to shared constants. */
 export interface LiteralOptions {
-  /** A name to write instead of the value. */
+  /** Returns the name of the constant to print in place of a value, if there is one. */
   readonly nameOf?: (value: object, key: string) => string | undefined;
 }
 
-/** JavaScript that makes an equal value, broken over lines where it is long; `indent` is that of its first line. */
+/** Prints a value as a JavaScript expression, on several lines if it is long. `indent` is the indentation of its first line. */
 export function literal(value: unknown, indent = "", options: LiteralOptions = {}, key = ""): string {
   if (typeof value !== "object" || value === null) return scalarLiteral(value);
   const name = options.nameOf?.(value, key);
   return name ?? bodyLiteral(value, indent, options);
 }
 
-/** As `literal`, but the value itself is always written out. */
+/** Like `literal`, but never replaces the top-level value with the name of a constant. */
 export function bodyLiteral(value: object, indent: string, options: LiteralOptions): string {
   const tag = tagOf(value);
   const inner = `${indent}  `;
@@ -343,13 +342,13 @@ function wrap(open: string, parts: readonly string[], close: string, indent: str
 
 // --------------------------------------------------------------------------------------------------------------- hash
 
-/** Eight hex digits, the same in every process: names things by what they hold. Not for security. */
+/** Returns a stable, non-cryptographic hash of eight hex digits. */
 export function shortHash(text: string): string {
   const whole = longHash(text);
   return whole.slice(0, 4) + whole.slice(8, 12);
 }
 
-/** Sixteen hex digits. */
+/** Returns a stable, non-cryptographic hash of sixteen hex digits. */
 function longHash(text: string): string {
   let high = 0xdeadbeef;
   let low = 0x41c6ce57;

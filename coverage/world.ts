@@ -1,9 +1,9 @@
 /**
- * A chart run without a host: pure steps over a world of one snapshot, virtual time, waiting timers and invoked actors that
- * never run. Nothing is carried out; effects are told as data.
+ * Runs a chart as pure steps over a `World`: a snapshot, virtual time, pending timers, and invoked actors that never start. Actions
+ * are not executed; a step returns them as data.
  *
- * It uses what XState runs actors with: `machine.transition` with a scope of our own, and the microstep inspection event,
- * whose `_transitions` are the definitions taken (a test pins that underscore).
+ * The stepper calls `machine.transition` with its own actor scope. It reads the transitions taken from the `_transitions` field of
+ * XState's microstep inspection event. A test checks that this field exists.
  */
 import {
   createActor,
@@ -40,28 +40,28 @@ export interface World {
   readonly snapshot: AnyMachineSnapshot;
   readonly nowMs: number;
   readonly timers: readonly PendingTimer[];
-  /** Invoked actors that have ended already. */
+  /** The references of the invoked actors that have completed. */
   readonly settled: ReadonlySet<unknown>;
   readonly order: number;
-  /** Events since the start that took a transition: what random numbers depend on. */
+  /** The number of events that have taken a transition. It seeds the random numbers of the next step. */
   readonly events: number;
 }
 
 export interface Step {
   readonly world: World;
-  /** Ids of the transitions taken, in order. */
+  /** The ids of the transitions taken, in order. */
   readonly taken: readonly string[];
   readonly outcomes: readonly GuardOutcome[];
   readonly effects: readonly Effect[];
-  /** Every state that was active at some microstep. */
+  /** The paths of all states that were active in any microstep. */
   readonly visited: ReadonlySet<string>;
-  /** A guard or an action threw, or the machine ended with an error: the step did not happen. */
+  /** The message if a guard or action threw or the machine failed, else null. A failed step leaves the world unchanged. */
   readonly error: string | null;
 }
 
-/** A machine that takes more microsteps than this in one step loops for ever. */
+/** A step with more microsteps is treated as an infinite loop. */
 const maxMicrosteps = 1000;
-/** Events that a machine sends to itself in one step. */
+/** The maximum number of events that a machine may send to itself in one step. */
 const maxOwnEvents = 200;
 
 interface ExecutableAction {
@@ -69,7 +69,7 @@ interface ExecutableAction {
   readonly params: unknown;
 }
 
-/** What the builtin actions hand over, as far as it is read here. */
+/** The fields of the built-in actions' resolved parameters that the stepper reads. */
 interface RaiseParams {
   readonly event: AnyEvent;
   readonly id?: string;
@@ -96,7 +96,7 @@ interface WorldDraft {
   readonly outcomes: GuardOutcome[];
   readonly effects: Effect[];
   readonly visited: Set<string>;
-  /** Events that the machine has sent to itself. */
+  /** The queue of events that the machine has sent to itself. */
   readonly own: AnyEvent[];
 }
 
@@ -106,25 +106,25 @@ export class Stepper {
   readonly #self: AnyActorRef;
   readonly #parent: AnyActorRef;
   readonly #scope: object;
-  readonly #habits: MutationFlags;
+  readonly #mutation: MutationFlags;
   #actions: ExecutableAction[] = [];
   #draft: WorldDraft | null = null;
-  /** Steps taken so far. */
+  /** The number of steps taken so far. */
   count = 0;
 
   constructor(chart: Chart, model: AnyModel) {
     this.chart = chart;
     this.#model = model;
-    this.#habits = habitsOf(model.machine);
+    this.#mutation = mutationFlagsOf(model.machine);
     (chart.machine as { options: object }).options = { ...chart.machine.options, maxIterations: maxMicrosteps };
-    // A parent, so that a chart written as a child may send to it; its inspector sees every microstep.
+    // The machine gets a parent, so that `sendParent` works. The parent's inspector receives every microstep.
     const parent = createActor(
       fromTransition((state) => state, null),
       { inspect: (event) => this.#inspected(event) },
     );
     this.#parent = parent;
     const system = parent.system as unknown as { _set: unknown; get: unknown };
-    // Each step starts its actors anew: a second actor of one system id takes the name over.
+    // The search starts the same actor many times, so a second actor with one system id replaces the first instead of throwing.
     const named = new Map<string, unknown>();
     // oxlint-disable-next-line no-underscore-dangle -- XState has no other way to free the name of an actor that never ran
     system._set = (id: string, actor: unknown) => void named.set(id, actor);
@@ -165,7 +165,7 @@ export class Stepper {
     return this.#on(world, (draft) => this.#receive(draft, event));
   }
 
-  /** Takes a step in which some guards say what they are told to. */
+  /** Runs `step` with the results of some guards stubbed. */
   decided<T>(guards: Decisions | undefined, step: () => T): T {
     if (guards === undefined) return step();
     this.chart.decisions = guards;
@@ -176,13 +176,13 @@ export class Stepper {
     }
   }
 
-  /** Lets time pass up to the next timer and fires what is due then. */
+  /** Advances the clock to the next timer, and fires the timers that are due then. */
   advance(world: World): Step {
     const due = nextDueMs(world);
     return this.wait(world, due === null ? 0 : due - world.nowMs);
   }
 
-  /** Lets `ms` pass and fires each timer at its own time. */
+  /** Advances the clock by `ms`, and fires each timer at its due time. */
   wait(world: World, ms: number): Step {
     return this.#on(world, (draft) => {
       const until = world.nowMs + ms;
@@ -199,12 +199,12 @@ export class Stepper {
     });
   }
 
-  /** An invoked actor ends, or shows a snapshot. */
+  /** Delivers an invoked actor's output, error or snapshot to the machine. */
   settle(world: World, child: string, outcome: Outcome): Step {
     return this.settled(world, child, outcomeEvent(child, outcome), !("snapshot" in outcome));
   }
 
-  /** As `settle`, with the event that tells of it. */
+  /** Like `settle`, but takes the ready-made event. If `isEnd` is true, the actor counts as completed afterwards. */
   settled(world: World, child: string, event: AnyEvent, isEnd: boolean): Step {
     return this.#on(world, (draft) => {
       const ref = (world.snapshot.children as Readonly<Record<string, unknown>>)[child];
@@ -258,14 +258,14 @@ export class Stepper {
   }
 
   #handle(draft: WorldDraft, event: AnyEvent): void {
-    // An actor whose machine is done takes nothing any more.
+    // A machine that is done ignores all events.
     if (draft.snapshot.status !== "active") return;
     const taken = draft.taken.length;
     const { snapshot } = draft;
-    const isTried = (this.#habits.tried.get(event.type) ?? 0) < triesForHabit;
-    // What another step still needs must stay as it is.
-    if (isTried || this.#habits.isInPlace)
-      draft.snapshot = withCopiedContext(snapshot, this.#habits.isInPlace ? Infinity : maxTried);
+    const isChecked = (this.#mutation.tried.get(event.type) ?? 0) < mutationChecks;
+    // Other steps start from the same snapshot, so a machine that may mutate its context gets a copy.
+    if (isChecked || this.#mutation.isInPlace)
+      draft.snapshot = withCopiedContext(snapshot, this.#mutation.isInPlace ? Infinity : maxCheckedObjects);
     const copy = draft.snapshot;
     this.#macrostep(draft, () => {
       const { snapshot } = draft;
@@ -273,9 +273,9 @@ export class Stepper {
       return this.chart.machine.transition(draft.snapshot, event, this.#scope as never);
     });
     if (draft.taken.length > taken) draft.events += 1;
-    if (!isTried) return;
-    this.#habits.tried.set(event.type, (this.#habits.tried.get(event.type) ?? 0) + 1);
-    if (!isEqual(copy.context, snapshot.context)) this.#habits.isInPlace = true;
+    if (!isChecked) return;
+    this.#mutation.tried.set(event.type, (this.#mutation.tried.get(event.type) ?? 0) + 1);
+    if (!isEqual(copy.context, snapshot.context)) this.#mutation.isInPlace = true;
   }
 
   #macrostep(draft: WorldDraft, step: () => AnyMachineSnapshot): void {
@@ -301,7 +301,7 @@ export class Stepper {
     for (const path of activePaths((event.snapshot as AnyMachineSnapshot).value)) draft.visited.add(path);
   }
 
-  /** What an action asks for: a timer, an event to itself, or an effect that is only told. */
+  /** Interprets an action: it starts or cancels a timer, queues an event for the machine itself, or records an effect. */
   #take(draft: WorldDraft, { type, params }: ExecutableAction): void {
     switch (type) {
       case "xstate.raise": {
@@ -379,20 +379,20 @@ export class Stepper {
   }
 }
 
-/** Whether a machine changes its context in place, as far as was seen. */
+/** Whether a machine was seen to mutate its context in place, and how often each event type was checked for that. */
 interface MutationFlags {
   isInPlace: boolean;
   readonly tried: Map<string, number>;
 }
 
-const habits = new WeakMap<object, MutationFlags>();
-const triesForHabit = 3;
-/** To see whether a machine does it, so many objects are enough. */
-const maxTried = 2000;
+const mutationFlags = new WeakMap<object, MutationFlags>();
+const mutationChecks = 3;
+/** The check for in-place mutation copies at most this many objects. */
+const maxCheckedObjects = 2000;
 
-function habitsOf(machine: object): MutationFlags {
-  const known = habits.get(machine) ?? { isInPlace: false, tried: new Map<string, number>() };
-  habits.set(machine, known);
+function mutationFlagsOf(machine: object): MutationFlags {
+  const known = mutationFlags.get(machine) ?? { isInPlace: false, tried: new Map<string, number>() };
+  mutationFlags.set(machine, known);
   return known;
 }
 
@@ -423,7 +423,7 @@ export function nextDueMs(world: World): number | null {
   return world.timers.length === 0 ? null : Math.min(...world.timers.map(({ dueMs }) => dueMs));
 }
 
-/** Invoked and spawned actors that have not ended. */
+/** Lists the invoked and spawned actors that have not completed. */
 export function liveChildren(world: World): { readonly id: string; readonly src: string }[] {
   return Object.entries(world.snapshot.children as Readonly<Record<string, AnyActorRef | undefined>>)
     .filter(([, ref]) => ref !== undefined && !world.settled.has(ref))

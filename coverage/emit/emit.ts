@@ -1,9 +1,9 @@
 /**
- * Test files from a plan. They read as stories and are the same bytes for the same plan. A committed file is read back for its
- * tests' inputs, so that a small edit of the chart changes few lines.
+ * Writes a plan as a test file. The same plan always gives the same bytes. When a file is regenerated, its existing tests are reused
+ * (read-test-file.ts), so that a small edit of the chart changes few lines.
  */
 import { startsOf } from "../plan/explore.ts";
-import { usualCase } from "../plan/inputs.ts";
+import { defaultCase } from "../plan/inputs.ts";
 import type { AnyModel } from "../model.ts";
 import type { Expectation, Plan, PlanStep, PlanTest } from "../plan/plan.ts";
 import { describeEffect } from "../run/test-chart.ts";
@@ -12,43 +12,43 @@ import { bodyLiteral, keyOf, literal, loosened, type LiteralOptions } from "../v
 
 export type Runner = "vitest" | "node:test";
 
-/** Where a file takes its machine or model from. */
+/** Describes how a generated file imports its machine or model. */
 export interface Source {
-  /** As it is written in the file. */
+  /** The import specifier, as it appears in the generated file. */
   readonly path: string;
-  /** The export. */
+  /** The name of the export. */
   readonly name: string;
   readonly isModel: boolean;
-  /** What the machine is called in the file, where the export does not say it. */
+  /** The local name of the machine in the generated file, if it differs from the export's name. */
   readonly as?: string;
-  /** Code that gives the machine, where the export is a function that makes it, or where it is not exported. */
+  /** An expression that creates the machine. It is needed if the export is a factory, or if the machine is not exported. */
   readonly made?: string;
-  /** A machine that needs a browser gets a stand-in for one. */
+  /** If true, the generated file imports the browser stubs before the machine. */
   readonly needsBrowser?: boolean;
 }
 
 export interface EmitOptions {
   readonly runner: Runner;
   readonly from: Source;
-  /** The one command that makes the file again. */
+  /** The command that regenerates the file. It is printed in the file's header. */
   readonly command?: string;
-  /** A line for the head of the file. */
+  /** An extra comment line for the file's header. */
   readonly remark?: string;
 }
 
-/** Stands in `Source.made` for the path. */
+/** The placeholder for the import specifier in `Source.made`. */
 export const placeOfPath = "@PATH@";
 
 const width = 112;
-/** Values that are longer than this and occur more than once are written once. */
+/** A value that is longer than this many characters and occurs more than once becomes a shared constant. */
 const longValue = 60;
-/** What fits on a page. */
+/** A test with more lines is split, so that each test fits on a screen. */
 const maxTestLines = 38;
-/** Values of more lines than this stand above the tests. */
+/** A value with more lines becomes a constant above the tests. */
 const maxLines = 6;
 const plainName = /^[A-Za-z_$][\w$]*$/;
 
-/** @throws Error for a model with reactions: its plan is for `runPlan`. */
+/** Returns the source text of a test file. @throws Error if the model has reactions. Such a plan must be run with `runPlan`. */
 export function emit(plan: Plan, options: EmitOptions): string {
   if (plan.model.reactions !== undefined) {
     throw new Error(
@@ -58,7 +58,7 @@ export function emit(plan: Plan, options: EmitOptions): string {
   return new TestWriter(plan, options).text();
 }
 
-/** A model as its own file: what was found, to be corrected and added to. */
+/** Returns the source text of a model file, which the user can correct and extend. */
 export function emitModel(model: AnyModel, from: Source): string {
   const name = from.as ?? from.name;
   return [
@@ -100,12 +100,12 @@ function modelCode(machine: string, model: AnyModel): string {
   return Object.keys(given).length === 0 ? `defineModel(${machine})` : `defineModel(${machine}, ${literal(given)})`;
 }
 
-/** What the tests of a plan use of its model. */
+/** Reduces the plan's model to the payload cases, outcomes and stubbed guards that its tests use. */
 function usedParts(plan: Plan): AnyModel {
   const { model, tests, graph } = plan;
   const steps = tests.flatMap((test) => test.steps);
   const labels = new Set(steps.map(({ label }) => label.replace(/ (if|unless) .*$/s, "")));
-  const asked = new Set(steps.flatMap(({ guards = {} }) => Object.keys(guards)));
+  const stubbed = new Set(steps.flatMap(({ guards = {} }) => Object.keys(guards)));
   const ended = new Set(
     [...labels].flatMap((label) => {
       const [, id = "", outcome = ""] = /^(.*)=([^=]*)$/s.exec(label) ?? [];
@@ -122,9 +122,9 @@ function usedParts(plan: Plan): AnyModel {
   };
   return {
     ...model,
-    events: pick(model.events, (type, name) => labels.has(name === usualCase ? type : `${type}:${name}`)),
+    events: pick(model.events, (type, name) => labels.has(name === defaultCase ? type : `${type}:${name}`)),
     outcomes: pick(model.outcomes, (actor, name) => ended.has(`${actor}=${name}`)),
-    outsideGuards: model.outsideGuards?.filter((name) => asked.has(name)),
+    outsideGuards: model.outsideGuards?.filter((name) => stubbed.has(name)),
     waits: undefined,
     abstract: undefined,
     cover: undefined,
@@ -132,28 +132,28 @@ function usedParts(plan: Plan): AnyModel {
   } as unknown as AnyModel;
 }
 
-/** A test from its start, for people. */
+/** A generated test with all steps from the initial state, for display. */
 export interface WrittenTest {
   readonly title: string;
   readonly first: Expectation;
   readonly steps: readonly { readonly called: string; readonly step: PlanStep }[];
 }
 
-/** The tests that `emit` writes. */
+/** Lists the tests that `emit` writes for a plan. */
 export function writtenTests(plan: Plan): readonly WrittenTest[] {
   return new TestWriter(plan, { runner: "vitest", from: { path: "", name: "machine", isModel: false } }).tests();
 }
 
-/** A test as it is written. */
+/** One `it` block of the generated file. */
 interface EmittedTest extends Pick<PlanTest, "start" | "first" | "steps"> {
-  /** The way to where it begins. */
+  /** The steps that lead to the test's first state. The test replays them without assertions. */
   readonly before: readonly PlanStep[];
 }
 
 class TestWriter {
   readonly #plan: Plan;
   readonly #options: EmitOptions;
-  /** The shortest name of each state that no other has. */
+  /** The shortest unique path suffix of each state, keyed by its full path. */
   readonly #states: ReadonlyMap<string, string>;
   readonly #names = new Map<string, { readonly name: string; readonly value: object; readonly depth: number }>();
 
@@ -161,7 +161,7 @@ class TestWriter {
     this.#plan = plan;
     this.#options = options;
     this.#states = shortNames(plan.graph.chart.states.map(({ path }) => path));
-    this.#findLong();
+    this.#findSharedConstants();
   }
 
   text(): string {
@@ -202,7 +202,7 @@ class TestWriter {
       );
   }
 
-  /** Each test as a whole, under the title that it is written with. */
+  /** Lists each test with its title and all its steps, including the replayed prefix. */
   tests(): WrittenTest[] {
     const { model, tests } = this.#plan;
     const firstOf = (start: string): Expectation[] =>
@@ -210,7 +210,7 @@ class TestWriter {
     const whole = (title: string, start: string, steps: readonly PlanStep[]): WrittenTest[] =>
       firstOf(start)
         .slice(0, 1)
-        .map((first) => ({ title, first, steps: steps.map((step) => ({ called: this.#called(step), step })) }));
+        .map((first) => ({ title, first, steps: steps.map((step) => ({ called: this.#formatStep(step), step })) }));
     const parts = this.#parts();
     const titles = titlesOf(parts);
     return [
@@ -219,7 +219,7 @@ class TestWriter {
     ];
   }
 
-  /** The only test that looks at the whole context. */
+  /** Writes the test of the initial state. It is the only test that asserts the whole context. */
   #start(start: string): string {
     const first = this.#plan.tests.find((test) => test.start === start)?.first;
     if (first === undefined) return "";
@@ -231,16 +231,16 @@ class TestWriter {
   }
 
   /**
-   * A way that a test before has gone is not looked at again, and a long way is told in parts. So each test is about one thing,
-   * and fits on a page.
+   * Splits the plan into `it` blocks. Steps that an earlier test has asserted become an unchecked prefix, and a long path is split
+   * into several tests.
    */
   #parts(): EmittedTest[] {
     const known = new Set<string>();
     const parts: EmittedTest[] = [];
     for (const { start, first, steps } of this.#plan.tests) {
-      const ways = steps.map((_, at) => keyOf([start, ...steps.slice(0, at + 1).map(({ label }) => label)]));
-      const isNew = ways.findIndex((way) => !known.has(way));
-      for (const way of ways) known.add(way);
+      const prefixes = steps.map((_, at) => keyOf([start, ...steps.slice(0, at + 1).map(({ label }) => label)]));
+      const isNew = prefixes.findIndex((path) => !known.has(path));
+      for (const path of prefixes) known.add(path);
       for (let at = isNew === -1 ? steps.length : isNew; at < steps.length;) {
         const from = at;
         for (let lines = 3; at < steps.length; at += 1) {
@@ -259,7 +259,7 @@ class TestWriter {
     const lines: string[] = [];
     let ignored: string[] = [];
     const flush = (): void => {
-      if (ignored.length > 0) lines.push(filled("    chart.ignore(", ignored));
+      if (ignored.length > 0) lines.push(formatCall("    chart.ignore(", ignored));
       ignored = [];
     };
     for (const step of steps) {
@@ -270,20 +270,20 @@ class TestWriter {
       }
     }
     flush();
-    const way = before
+    const path = before
       .filter((step) => step.kind !== "send" || !step.ignored)
-      .map((step) => JSON.stringify(this.#called(step)));
+      .map((step) => JSON.stringify(this.#formatStep(step)));
     const chart = `    const chart = ${startCode(start)}`;
     return [
       `  it(${JSON.stringify(title)}, () => {`,
-      way.length === 0 ? `${chart};` : filled(`${chart}.after(`, way),
+      path.length === 0 ? `${chart};` : formatCall(`${chart}.after(`, path),
       ...lines,
       "  });",
     ].join("\n");
   }
 
-  /** A step as one text. */
-  #called(step: PlanStep): string {
+  /** Formats a step as an argument of `TestChart.after`. */
+  #formatStep(step: PlanStep): string {
     if (step.kind === "send") return step.label;
     if (step.kind === "advance") return [`${step.ms} ms`, guardIn(step.label)].join(" ").trim();
     return `${this.#plan.graph.chart.actors.get(step.child) ?? step.child}${step.label.slice(step.child.length)}`;
@@ -316,7 +316,7 @@ class TestWriter {
     return `    chart.is(${place}, {\n${parts.map((part) => `      ${part},\n`).join("")}    });`;
   }
 
-  /** As an object's literal, but that a field that is gone is named. */
+  /** Prints context changes as an object literal. A removed field is printed as `undefined`. */
   #changes(changes: Readonly<Record<string, unknown>>): string {
     const texts = Object.entries(changes).map(([name, value]) => {
       const key = plainName.test(name) ? name : JSON.stringify(name);
@@ -334,7 +334,7 @@ class TestWriter {
     return { nameOf: (value) => this.#names.get(keyOf(value, { opaque: "name" }))?.name };
   }
 
-  // -------------------------------------------------------------------------------------------- what is written once
+  // ----------------------------------------------------------------------------------------------------- shared constants
 
   #constants(): string[] {
     return [...this.#names.values()]
@@ -342,7 +342,7 @@ class TestWriter {
       .map(({ name, value }) => `const ${name} = ${bodyLiteral(value, "", this.#literalOptions())};`);
   }
 
-  #findLong(): void {
+  #findSharedConstants(): void {
     interface Long {
       readonly value: object;
       readonly key: string;
@@ -350,7 +350,7 @@ class TestWriter {
       times: number;
     }
     const found = new Map<string, Long>();
-    /** @returns how deep the value is */
+    /** Counts the occurrences of long values inside `value`, and returns its nesting depth. */
     const visit = (value: unknown, key: string): number => {
       if (typeof value !== "object" || value === null) return 0;
       const isPlain = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
@@ -366,14 +366,14 @@ class TestWriter {
       else known.times += 1;
       return depth;
     };
-    const look = ({ changes, effects }: Expectation): void => {
+    const collect = ({ changes, effects }: Expectation): void => {
       for (const [name, value] of Object.entries(changes)) visit(loosened(value, isWritable), name);
       for (const effect of effects) {
         const described = describeEffect(effect, this.#plan.graph.chart.actors);
         if (Array.isArray(described)) visit(loosened(described[1], isWritable), effect.type);
       }
     };
-    for (const { steps } of this.#plan.tests) for (const { expect } of steps) look(expect);
+    for (const { steps } of this.#plan.tests) for (const { expect } of steps) collect(expect);
     const names = new Set([
       "model",
       "chart",
@@ -395,13 +395,13 @@ class TestWriter {
   }
 }
 
-/** `advance if isOnline` says what a guard is told to answer. */
+/** Extracts the stubbed guard results from a step label: `advance if isOnline` gives `if isOnline`. */
 function guardIn(label: string): string {
   return /(?<= )(?:if|unless) .*$/s.exec(label)?.[0] ?? "";
 }
 
-/** Texts one after the other, as many as fit on each line. */
-function filled(open: string, texts: readonly string[]): string {
+/** Formats a call with as many arguments on each line as fit. */
+function formatCall(open: string, texts: readonly string[]): string {
   const flat = `${open}${texts.join(", ")});`;
   if (flat.length <= width) return flat;
   const lines = [""];
@@ -438,7 +438,7 @@ function wrapped(open: string, parts: readonly string[], close: string, indent =
   return `${open.trimEnd()}\n${parts.map((part) => `${indent}  ${part},\n`).join("")}${indent}${close.trimStart()}`;
 }
 
-/** Whether a value can be written down and made again. */
+/** Whether a value can be printed as a literal. Functions, symbols, actor references and cycles cannot. */
 function isWritable(value: unknown): boolean {
   let isWhole = true;
   try {

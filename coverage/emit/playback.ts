@@ -1,4 +1,4 @@
-/** The tests of a plan as plain data: the inspector plays them on the chart. */
+/** Converts the tests of a plan to plain data, which the inspector plays back on the diagram. */
 import { writtenTests } from "./emit.ts";
 import type { Expectation, Plan, PlanStep } from "../plan/plan.ts";
 import { describeEffect } from "../run/test-chart.ts";
@@ -6,20 +6,20 @@ import { literal } from "../values.ts";
 
 export interface PlayedTest {
   readonly title: string;
-  /** The first is the start. */
+  /** The steps of the test. The first one is the start of the machine. */
   readonly steps: readonly PlayedStep[];
 }
 
 export interface PlayedStep {
-  /** `push:strong`, `500 ms`, `save=done`; several events that are ignored are one step. */
+  /** The label of the step: `push:strong`, `500 ms`, `save=done`. Consecutive ignored events are merged into one step. */
   readonly called: string;
-  /** The event as the chart declares it; empty where nothing was taken. */
+  /** The event descriptor of the transition taken, or an empty string if none was taken. */
   readonly event: string;
-  /** Innermost active states afterwards. */
+  /** The active leaf states after the step. */
   readonly states: readonly string[];
-  /** Ids of transitions. */
+  /** The ids of the transitions taken. */
   readonly taken: readonly string[];
-  /** What the chart asked for, and what has changed in its context: as code. */
+  /** The step's effects (`does`) and context changes (`now`), as source text. */
   readonly does: readonly string[];
   readonly now: Readonly<Record<string, string>>;
 }

@@ -1,12 +1,12 @@
-/** Reads a written test file back. */
+/** Parses a generated test file, so that regenerating the file can reuse its tests. */
 import type { KeptTest } from "../plan/plan.ts";
 
-/** Whether a file has the form that release 5ade1a5 wrote: it brings its own harness, and imports nothing of this package. */
+/** Whether a file has the standalone format of the first release, which includes its own harness and does not import this package. */
 export function isStandalone(text: string): boolean {
   return text.startsWith("// @ts-nocheck: written by quorate coverage, do not edit.");
 }
 
-/** The inputs of the tests in an emitted file, for `PlanOptions.keep`. */
+/** Returns the input sequence of each test in a generated file, for `PlanOptions.keep`. */
 export function readKept(text: string): KeptTest[] {
   if (isStandalone(text)) return readStandalone(text);
   const quoted = /"(?:[^"\\]|\\.)*"/g;
@@ -32,7 +32,7 @@ export function readKept(text: string): KeptTest[] {
       return { start, labels: [...before, ...labels] };
     })
     .filter(({ labels }) => labels.length > 0);
-  // A long way is told in parts: the last one has all of it.
+  // A long path is split into several tests, and the last of them contains the whole path. Its prefixes are dropped.
   const isPart = ({ start, labels }: KeptTest, at: number): boolean =>
     kept.slice(at + 1).some((other) => other.start === start && labels.every((label, n) => other.labels[n] === label));
   return kept.filter((test, at) => !isPart(test, at));

@@ -1,18 +1,18 @@
-/** What was found, for people (text, HTML) and for tools (JSON, JUnit XML). */
+/** Builds the coverage report, and formats it as text, HTML or JUnit XML. */
 import type { CoverageItem, CriterionCoverage } from "../plan/cover.ts";
 import type { Criterion } from "../criteria.ts";
 import type { MutationReport } from "../mutate/mutate.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run/run.ts";
 
-/** What came of running a written file. */
+/** The result of running a generated test file. */
 export interface WrittenResult {
   readonly path: string;
   readonly passed: boolean;
   readonly tests: number;
-  /** Why it did not pass; empty if it did. */
+  /** The reason for the failure, or an empty string if the file passed. */
   readonly message: string;
-  /** Settings of the test runner that had to be written; else empty. */
+  /** The path of the test runner configuration that had to be created, or an empty string. */
   readonly config: string;
 }
 
@@ -20,19 +20,19 @@ export interface Report {
   readonly machine: string;
   readonly tests: number;
   readonly steps: number;
-  /** Transition definitions of the chart: `steps` is to be read beside it. */
+  /** The number of transitions in the chart. */
   readonly transitions: number;
   readonly explored: { readonly states: number; readonly steps: number; readonly complete: boolean };
   readonly criteria: readonly CriterionCoverage[];
-  /** What is not covered, each with its reason. */
+  /** The uncovered items, each with its reason. */
   readonly uncovered: readonly Pick<CoverageItem, "id" | "criterion" | "unreachable" | "reason">[];
   readonly cuts: readonly string[];
   readonly notices: readonly string[];
-  /** Faults of the chart itself. */
+  /** Messages about defects in the chart. */
   readonly lint: readonly string[];
   readonly failures: readonly { readonly configuration: string; readonly input: string; readonly message: string }[];
   readonly wrongClaims: readonly string[];
-  /** How often the tests take each transition and are in each state: what a drawing is coloured by. */
+  /** How often the tests take each transition (`taken`) and visit each state (`visited`). Diagrams are coloured by these counts. */
   readonly taken: Readonly<Record<string, number>>;
   readonly visited: Readonly<Record<string, number>>;
   readonly run: {
@@ -42,7 +42,7 @@ export interface Report {
     readonly left: number;
   } | null;
   readonly mutation: MutationReport | null;
-  /** The written test file, run by its own runner. */
+  /** The result of running the generated file with its test runner, or null if no file was run. */
   readonly written: WrittenResult | null;
 }
 
@@ -60,7 +60,7 @@ export function report(
     for (const { states } of [test.first, ...test.steps.map(({ expect }) => expect)]) {
       for (const path of new Set(states.flatMap(pathsTo))) count(visited, path);
     }
-    // States that are passed through within one step are covered too.
+    // A transient state is in no step's final configuration, but it is covered too.
     for (const id of test.covers) {
       const path = id.startsWith("state ") ? id.slice("state ".length) : "";
       if (path !== "" && visited.get(path) === 0) visited.set(path, 1);
@@ -98,14 +98,14 @@ function pathsTo(leaf: string): string[] {
   return keys.map((_, at) => keys.slice(0, at + 1).join("."));
 }
 
-/** Criteria whose ratio is below `threshold` (0 to 1). */
+/** Lists the criteria whose ratio is below `threshold` (0 to 1). */
 export function below(found: Report, threshold: number): Criterion[] {
   return found.criteria.filter(({ ratio }) => ratio < threshold).map(({ criterion }) => criterion);
 }
 
 // --------------------------------------------------------------------------------------------------------------- text
 
-const shown = 40;
+const maxListed = 40;
 
 export function toText(found: Report): string {
   const lines = [
@@ -143,11 +143,11 @@ export function toText(found: Report): string {
 
 function sections(title: string, lines: readonly string[]): string[] {
   if (lines.length === 0) return [];
-  const more = lines.length > shown ? [`    and ${lines.length - shown} more (--report json shows all)`] : [];
-  return [`  ${title}:`, ...lines.slice(0, shown).map((line) => `    ${oneLine(line)}`), ...more];
+  const more = lines.length > maxListed ? [`    and ${lines.length - maxListed} more (--report json shows all)`] : [];
+  return [`  ${title}:`, ...lines.slice(0, maxListed).map((line) => `    ${oneLine(line)}`), ...more];
 }
 
-/** The same message for several payloads of an event is one line. */
+/** Formats the exceptions. Payloads of one event that throw the same message share one line. */
 function thrownLines(failures: Report["failures"]): string[] {
   const lines = new Map<string, number>();
   for (const { configuration, input, message } of failures) {
@@ -186,7 +186,7 @@ function mutationLines(found: MutationReport): string[] {
   ];
 }
 
-/** Both ways of counting: with equivalent mutants as survivors, and without them. */
+/** Formats the mutation score both with and without the equivalent mutants. */
 function scoreText({ killed, mutants, equivalent, score }: MutationReport): string {
   const all = `${killed} of ${mutants} killed`;
   return equivalent.length === 0
@@ -195,7 +195,7 @@ function scoreText({ killed, mutants, equivalent, score }: MutationReport): stri
 }
 
 export function percent(ratio: number): string {
-  // Never round up to all.
+  // Rounding down ensures that only complete coverage is shown as 100%.
   return `${(Math.floor(ratio * 1000) / 10).toFixed(1)}%`;
 }
 
@@ -203,7 +203,7 @@ function oneLine(text: string): string {
   return text.replaceAll(/\s+/g, " ").trim();
 }
 
-// ---------------------------------------------------------------------------------------------------------- machines
+// ------------------------------------------------------------------------------------------------------- XML and HTML
 
 export function toJUnit(reports: readonly Report[], coverageOf: (found: Report) => readonly CoverageItem[]): string {
   const suites = reports.map((found) => {
@@ -233,7 +233,7 @@ export function escape(text: string): string {
     '"': "&quot;",
     "'": "&#39;",
   };
-  // XML knows no control characters, not even escaped ones.
+  // XML does not allow control characters, even as character references.
   return text
     .replaceAll(/[^\n\t\u0020-\uffff]/g, "")
     .replaceAll(/[&<>"']/g, (character) => named[character] ?? character);
@@ -245,7 +245,7 @@ export const style =
   "th{font-weight:600}td.n,th.n{text-align:right}code{font:13px ui-monospace,Menlo,Consolas,monospace}.picture{overflow:auto;border:1px solid #d9dee3}" +
   ".bar{display:inline-block;width:9rem;height:.6rem;background:#f3d9c9}.bar i{display:block;height:100%;background:#0b5cad}";
 
-/** One page, nothing loaded. `picture`: an SVG of the chart, put in as it is. */
+/** Formats a report as a self-contained HTML page. `picture` is an SVG diagram of the chart, and is inserted without escaping. */
 export function toHtml(found: Report, picture = ""): string {
   const rows = found.criteria.map(
     ({ criterion, covered, total, unreachable, ratio }) =>

@@ -1,9 +1,9 @@
-/** Titles of written tests: which way a test goes, in words. */
+/** Generates test titles from the states that each test visits. */
 import type { PlanStep, PlanTest } from "../plan/plan.ts";
 
-type Way = Pick<PlanTest, "first" | "steps">;
+type TestPath = Pick<PlanTest, "first" | "steps">;
 
-/** `waitingForPayment` as `waiting for payment`. */
+/** Converts a state's key to words: `waitingForPayment` becomes `waiting for payment`. */
 function words(path: string): string {
   const name = path.split(".").at(-1) ?? path;
   return name
@@ -17,16 +17,16 @@ function list(parts: readonly string[]): string {
   return parts.length < 2 ? parts.join("") : `${parts.slice(0, -1).join(", ")} and ${parts.at(-1) ?? ""}`;
 }
 
-/** The states that a test comes to, one after the other; of parallel states only those that are new. */
-function wayOf({ first, steps }: Way): string[][] {
-  const way: string[][] = [];
+/** Lists the states that each step of a test enters, at most two per step. */
+function enteredStates({ first, steps }: TestPath): string[][] {
+  const entered: string[][] = [];
   let before = first.states;
   for (const { expect } of steps) {
     const added = expect.states.filter((path) => !before.includes(path)).map(words);
-    if (added.length > 0) way.push([...new Set(added)].slice(0, 2));
+    if (added.length > 0) entered.push([...new Set(added)].slice(0, 2));
     before = expect.states;
   }
-  return way;
+  return entered;
 }
 
 function nameOfStep(step: PlanStep): string {
@@ -34,18 +34,18 @@ function nameOfStep(step: PlanStep): string {
   return step.kind === "send" ? step.label.replace(":", " ") : step.label.replace(/^.*=/, "");
 }
 
-function titleOf(test: Way): string {
-  const way = wayOf(test);
-  const last = way.pop();
+function titleOf(test: TestPath): string {
+  const entered = enteredStates(test);
+  const last = entered.pop();
   const home = list([...new Set(test.first.states.map(words))].slice(0, 2));
   if (last === undefined) return `stays in ${home}`;
-  const through = [...new Set(way.flat())].filter((name) => !last.includes(name));
+  const through = [...new Set(entered.flat())].filter((name) => !last.includes(name));
   const middle = through.length <= 2 ? through : [through[0] ?? "", through.at(-1) ?? ""];
   return `${list(last) === home ? "returns to" : "reaches"} ${list(last)}${middle.length === 0 ? "" : ` through ${list(middle)}`}`;
 }
 
-/** Each title once: what two tests share is told apart by the events in which they differ, else by a number. */
-export function titlesOf(tests: readonly Way[]): string[] {
+/** Returns a unique title for each test. Equal titles are distinguished by an event, or else by a number. */
+export function titlesOf(tests: readonly TestPath[]): string[] {
   const used = new Set<string>();
   const shared = new Map<string, number>();
   for (const test of tests) shared.set(titleOf(test), (shared.get(titleOf(test)) ?? 0) + 1);

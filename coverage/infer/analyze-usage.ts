@@ -1,6 +1,6 @@
 /**
- * What a machine does with its events and its context, found out by running its functions over stand-ins: which fields they read,
- * which field of the context a part of a payload ends up in, and what decides.
+ * Analyses how a machine uses its events and its context, by running its functions on recording proxies. The analysis yields the
+ * payload fields that are read, the context fields that they are assigned to, and the context fields that guards depend on.
  */
 import type { AnyTransitionDefinition } from "xstate";
 import type { Chart } from "../chart.ts";
@@ -14,12 +14,12 @@ import {
   type AnyFunction,
 } from "./functions.ts";
 import {
-  allowOperations,
+  resetOperationLimit,
   isPlain,
   join,
   markerPattern,
-  phantom,
-  phantomPath,
+  recordingProxy,
+  proxyPath,
   spy,
   useAt,
   type Uses,
@@ -27,17 +27,20 @@ import {
 import { literalsIn, namedLiterals, Template, valueAt } from "./samples.ts";
 import type { Stepper, World } from "../world.ts";
 
-/** What can be done next. `key` names what it takes: an event's type, `done save`, `error save`. */
-export interface LearningMove {
+/** An input of the search, without its payload. `key` identifies its payload cases: an event type, `done save` or `error save`. */
+export interface SearchMove {
   readonly kind: "send" | "done" | "error" | "snapshot" | "advance";
   readonly key: string;
   readonly type: string;
   readonly child: string;
-  /** So long, where no timer waits. */
+  /** The duration of an `advance` when no timer is pending. */
   readonly ms?: number;
 }
 
-/** A part of a payload and where it ends up. `field`: the part that names the last key of the place, for `[event.field]: event.value`. */
+/**
+ * An assignment of the payload field `leaf` to the context path `place`. For `[event.field]: event.value`, `field` is the path of the
+ * key.
+ */
 export interface Flow {
   readonly type: string;
   readonly leaf: string;
@@ -47,8 +50,8 @@ export interface Flow {
 
 const maxAttempts = 3;
 const maxLiterals = 160;
-/** Counters matter up to here, whatever guards say. */
-const maxSteps = 3;
+/** The search distinguishes counter values up to this number, even if no guard contains a larger literal. */
+const minCounterLimit = 3;
 const isSmall = (value: unknown): value is number => typeof value === "number" && value <= 1000;
 
 export class UsageAnalysis {
@@ -59,47 +62,47 @@ export class UsageAnalysis {
   readonly #extended = new Map<string, number>();
   readonly #attempts = new Map<string, number>();
   readonly #contextUses: Uses = new Map();
-  /** Paths of the context that guards and delays read. */
+  /** The context paths that guards and delays read. */
   readonly deciding = new Set<string>();
   readonly flows: Flow[] = [];
   readonly literals: readonly unknown[];
   readonly #named: ReadonlyMap<string, readonly unknown[]>;
-  /** One more than the largest small number that a guard names: larger ones make no difference. */
+  /** One more than the largest literal up to 1000 in the source. The search treats all larger integers as equal. */
   readonly largest: number;
   initialContext: unknown = {};
 
   constructor(chart: Chart, stepper: Stepper, source: string) {
     this.#chart = chart;
     this.#stepper = stepper;
-    for (const { definition, event } of chart.transitions) this.#study(definition, this.keyOf(event));
+    for (const { definition, event } of chart.transitions) this.#analyzeTransition(definition, this.keyOf(event));
     const inGuards = chart.transitions.flatMap(({ id }) => literalsIn(sourceOfGuard(chart.guardOf(id), chart.machine)));
-    this.largest = 1 + Math.max(maxSteps, ...[...inGuards, ...literalsIn(source)].filter(isSmall));
+    this.largest = 1 + Math.max(minCounterLimit, ...[...inGuards, ...literalsIn(source)].filter(isSmall));
     this.#named = namedLiterals(source);
     const own = sourcesOf(chart.machine);
     this.literals = [...new Set([...this.#literalsOf(own), ...literalsIn(source)])].slice(0, maxLiterals);
   }
 
-  /** What an event's payload is kept under: its type, or the actor whose end it tells. */
+  /** Returns the case key of an event type. An actor's result is keyed by its kind and the actor's name, as in `done save`. */
   keyOf(type: string): string {
     const [, kind = "", id = ""] = /^xstate\.(done|error|snapshot)\.(?:actor\.)?(.*)$/.exec(type) ?? [];
     return kind === "" ? type : `${kind} ${this.#chart.actors.get(id) ?? id}`;
   }
 
-  /** Runs the functions of a transition over a context and a payload that have everything. */
-  #study(definition: AnyTransitionDefinition, key: string): void {
+  /** Runs the guard, actions and input functions of a transition with recording proxies as context and event. */
+  #analyzeTransition(definition: AnyTransitionDefinition, key: string): void {
     const { machine } = this.#chart;
     const contextUses: Uses = new Map();
-    const context = phantom(contextUses, "", {}, false);
-    const event = phantom(this.usesOf(key), "", { type: definition.eventType });
+    const context = recordingProxy(contextUses, "", {}, false);
+    const event = recordingProxy(this.usesOf(key), "", { type: definition.eventType });
     const nothing = (): undefined => undefined;
     const enqueue = new Proxy(nothing, { get: () => nothing });
     const args = { context, event, spawn: () => ({}), self: {}, system: { get: nothing }, enqueue, check: () => true };
     const attempt = (run: () => unknown): unknown => {
-      allowOperations();
+      resetOperationLimit();
       try {
         return run();
       } catch {
-        return undefined; // What it read until then is recorded.
+        return undefined; // The reads before the exception are already recorded.
       }
     };
     const { check } = (definition.guard ?? {}) as { readonly check?: (snapshot: unknown, args: object) => unknown };
@@ -108,7 +111,7 @@ export class UsageAnalysis {
     this.#chart.probe = null;
     for (const path of contextUses.keys())
       if (!path.includes("()")) this.deciding.add(path.replace(/\.(length|size)$/, ""));
-    const params = phantom(new Map());
+    const params = recordingProxy(new Map());
     for (const action of actionsAround(definition)) {
       for (const run of functionsOfAction(action, machine)) attempt(() => run(args, params));
       const assignment = assignmentOf(action, machine);
@@ -130,8 +133,8 @@ export class UsageAnalysis {
     }
   }
 
-  /** Takes each transition that is declared for an event here, whatever its guard says, with a payload that has everything. */
-  learn(world: World, { key, type, child }: LearningMove, transitions: readonly string[]): void {
+  /** Forces each of `transitions` in a real world, with a recording proxy as the event, and records the reads and assignments. */
+  learn(world: World, { key, type, child }: SearchMove, transitions: readonly string[]): void {
     for (const id of transitions) {
       const times = this.#attempts.get(`${type} ${id}`) ?? 0;
       if (times >= maxAttempts) continue;
@@ -150,9 +153,9 @@ export class UsageAnalysis {
         },
       );
       this.#chart.probe = probe;
-      allowOperations();
+      resetOperationLimit();
       try {
-        const event = phantom(uses, "", { type, actorId: child }) as never;
+        const event = recordingProxy(uses, "", { type, actorId: child }) as never;
         const step = this.#stepper.send({ ...world, snapshot: spied }, event);
         if (step.error !== null) continue;
         this.#attempts.set(`${type} ${id}`, maxAttempts);
@@ -169,7 +172,7 @@ export class UsageAnalysis {
     return uses;
   }
 
-  /** Finds the parts of a payload in a context. */
+  /** Records a `Flow` for each payload proxy that is found in a context. */
   noteFlows(type: string, context: unknown): void {
     const add = (leaf: string, place: string, field: string | null): void => {
       const isKnown = this.flows.some((flow) => flow.type === type && flow.leaf === leaf && flow.place === place);
@@ -177,15 +180,15 @@ export class UsageAnalysis {
       this.flows.push({ type, leaf, place, field });
     };
     const visit = (value: unknown, place: string, field: string | null, depth: number): void => {
-      const leaf = phantomPath(value) ?? (typeof value === "string" ? markerPattern.exec(value)?.[1] : undefined);
+      const leaf = proxyPath(value) ?? (typeof value === "string" ? markerPattern.exec(value)?.[1] : undefined);
       if (leaf !== undefined) add(leaf, place, field);
       else if (Array.isArray(value)) value.slice(-2).forEach((item) => visit(item, join(place, "*"), field, depth + 1));
       else if (isPlain(value) && depth < 4) {
         for (const [name, inner] of Object.entries(value)) {
           const key = markerPattern.exec(name)?.[1];
           if (key === undefined) visit(inner, join(place, name), field, depth + 1);
-          else if (phantomPath(inner) === key)
-            add(key, place, null); // `...`
+          else if (proxyPath(inner) === key)
+            add(key, place, null); // The payload was spread into this object.
           else visit(inner, place, key, depth + 1);
         }
       }
@@ -193,7 +196,7 @@ export class UsageAnalysis {
     visit(context, "", null, 0);
   }
 
-  /** What is read of the context later must be in the payload that it came with. */
+  /** Adds fields to a payload's shape: if the payload is assigned to the context, it must have the fields that are read there later. */
   #extend(type: string): void {
     for (const { leaf, place, field } of this.flows.filter((flow) => flow.type === type)) {
       if (field !== null) continue;
@@ -203,7 +206,7 @@ export class UsageAnalysis {
         const rest = place === "" ? path : path.slice(place.length + 1);
         if (leaf === "" && rest === "") continue;
         const known = useAt(this.usesOf(type), rest === "" ? leaf : join(leaf, rest));
-        // Copied as a whole, over what is there already: any of it may be left out.
+        // The payload is spread over the existing context, so each of its fields is optional.
         if (place === "") known.hints.add("optional");
         for (const call of use.calls) known.calls.add(call);
         for (const hint of use.hints) known.hints.add(hint);
@@ -232,13 +235,13 @@ export class UsageAnalysis {
     return template;
   }
 
-  /** Texts and numbers in a transition's guard, then those of the whole machine if `isWide`. */
+  /** Returns the string and number literals of the transitions' guards, followed by those of the whole machine if `isWide` is set. */
   literalsFor(ids: readonly string[], isWide = true): unknown[] {
     const guards = ids.map((id) => sourceOfGuard(this.#chart.guardOf(id), this.#chart.machine));
     return [...new Set([...this.#literalsOf(guards.join("\n")), ...(isWide ? this.literals : [])])];
   }
 
-  /** Those that stand in code, and those that it names. A member of an enum that stands elsewhere is taken for its name. */
+  /** Returns the literals in `code` and the values of the constants that it names. An unknown enum member is assumed to equal its name. */
   #literalsOf(code: string): unknown[] {
     const names = new Set(code.match(/[A-Za-z_$][\w$]*/g));
     const members = new Set(code.match(/(?<=\b[A-Z][\w$]*\.)[A-Z]\w*\b(?!\()/g));

@@ -1,4 +1,4 @@
-/** What a context must hold for a transition to be taken, or for its guard to fail, and which payloads bring it there. */
+/** Finds context values that enable a transition or make its guard fail, and the payloads that store those values in the context. */
 import type { Chart, TransitionInfo } from "../chart.ts";
 import type { Cases } from "./inferred-cases.ts";
 import { freeze } from "../freeze.ts";
@@ -9,36 +9,36 @@ import { candidates, valueAt, type PayloadSlot, type Sample, type Samples } from
 import { keyOf } from "../values.ts";
 import type { World } from "../world.ts";
 
-/** The wanted values of the context, by path. */
+/** The desired context values, keyed by path. */
 export type ContextTarget = ReadonlyMap<string, unknown>;
 
 interface ValuePool {
   readonly path: string;
   readonly values: readonly unknown[];
-  /** Those that look like what has come there before: it has passed the checks on the way. */
+  /** The candidates with the same format as earlier payload values. They are likely to pass the guards that precede the assignment. */
   readonly alike: readonly unknown[];
 }
 
 const maxTries = 500;
-/** So many are made only of values like those that have passed before. */
-const fewTries = 60;
+/** The first tries, up to this number, use only the candidates in `ValuePool.alike`. */
+const similarTries = 60;
 const maxTargets = 6;
 const maxBases = 4;
 
 export class ContextTargets {
   readonly #chart: Chart;
-  readonly #lessons: UsageAnalysis;
+  readonly #usage: UsageAnalysis;
   readonly #cases: Cases;
   readonly #random: RepeatableRandom;
 
-  constructor(chart: Chart, lessons: UsageAnalysis, cases: Cases, random: RepeatableRandom) {
+  constructor(chart: Chart, usage: UsageAnalysis, cases: Cases, random: RepeatableRandom) {
     this.#chart = chart;
-    this.#lessons = lessons;
+    this.#usage = usage;
     this.#cases = cases;
     this.#random = random;
   }
 
-  /** @param value whether the transition is wanted, or only that its guard is asked and fails */
+  /** @param value true to find contexts that enable the transition, false to find contexts in which its guard is evaluated and fails */
   find({ snapshot, nowMs }: World, transition: TransitionInfo, value: boolean): ContextTarget[] {
     const { source, event, index, id } = transition;
     const rows = this.#chart.transitions.filter(
@@ -50,7 +50,7 @@ export class ContextTargets {
       reads.add(path);
       read += 1;
     };
-    /** Null: a row before it is taken. */
+    /** Evaluates the transition's guard on a context. Returns null if an earlier transition is enabled or a guard throws. */
     const decide = (given: unknown): boolean | null => {
       read = 0;
       const context = spy(given, note);
@@ -74,30 +74,30 @@ export class ContextTargets {
     };
     decide(snapshot.context);
     const pools = new Map<string, ValuePool>();
-    const literals = this.#lessons.literalsFor([id]);
+    const literals = this.#usage.literalsFor([id]);
     const targets = new Map<string, ContextTarget>();
     let best: ContextTarget = new Map();
-    let most = 0;
+    let maxReads = 0;
     for (let tries = 0; tries < maxTries && targets.size < maxTargets; tries += 1) {
-      // A guard that finds nothing wrong reads on.
+      // A guard reads further fields once its earlier checks pass, so new paths can appear in each try.
       for (const path of reads)
         if (!pools.has(path) && this.#isPlace(path, reads)) pools.set(path, this.#pool(path, snapshot, literals));
       if (pools.size === 0) break;
       const { path, values, alike } = this.#random.pick([...pools.values()]);
-      const isAlike = alike.length > 0 && (tries < fewTries || tries % 2 === 0);
+      const isAlike = alike.length > 0 && (tries < similarTries || tries % 2 === 0);
       const chosen =
         pools.size === 1 && !isAlike ? values[tries % values.length] : this.#random.pick(isAlike ? alike : values);
       const target = new Map(best).set(path, chosen);
-      const answer = decide(changedContext(snapshot.context, target));
-      if (answer === value) targets.set(keyOf([...target], { opaque: "name" }), target);
-      if (answer !== value && read < most) continue;
-      best = answer === value ? new Map() : target;
-      most = answer === value ? 0 : read;
+      const result = decide(changedContext(snapshot.context, target));
+      if (result === value) targets.set(keyOf([...target], { opaque: "name" }), target);
+      if (result !== value && read < maxReads) continue;
+      best = result === value ? new Map() : target;
+      maxReads = result === value ? 0 : read;
     }
     return [...targets.values()];
   }
 
-  /** Only single values are wished for, and only where some payload ends up. */
+  /** Whether the search may vary a context path. The path must be a leaf, and some payload must be assigned to it. */
   #isPlace(path: string, reads: ReadonlySet<string>): boolean {
     return ![...reads].some((other) => other.startsWith(`${path}.`)) && this.#flowTo(path) !== undefined;
   }
@@ -114,9 +114,9 @@ export class ContextTargets {
     return { path, values, alike: values.filter((one) => before.has(patternOf(one))) };
   }
 
-  /** Which part of which payload ends up in a place of the context. */
+  /** Finds the payload field that is assigned to a context path. */
   #flowTo(path: string): Flow | undefined {
-    const { flows } = this.#lessons;
+    const { flows } = this.#usage;
     const whole = flows.find(({ place, field }) => place === path || (field !== null && path.startsWith(place)));
     if (whole !== undefined) return whole;
     const isAround = ({ place, field }: Flow): boolean => field === null && path.startsWith(`${place}.`);
@@ -127,8 +127,8 @@ export class ContextTargets {
   }
 
   /**
-   * Payloads that bring the wanted values, by what they are kept under. Each list has the same values in others of the payloads
-   * that are known: the rest of them may have to pass checks on the way.
+   * Builds payloads that assign the target's values, each with its case key. Every returned list starts from a different known case,
+   * because the other fields of a payload may have to pass guards too.
    */
   payloadsFor(target: ContextTarget): { readonly key: string; readonly samples: Samples }[][] {
     const byKey = new Map<string, Map<string, Sample>[]>();
@@ -158,19 +158,19 @@ export class ContextTargets {
 }
 
 function placeLike(path: string, value: unknown): PayloadSlot {
-  // A text may stand there only because nothing better was known.
+  // A string may be only the default for a field of unknown type, so its slot accepts any value.
   const kinds: Readonly<Record<string, PayloadSlot["kind"]>> = { number: "number", boolean: "flag" };
   return { path, kind: kinds[typeof value] ?? "any" };
 }
 
-/** `2030-01-02` and `1999-12-31` look alike. */
+/** Reduces a value to its format, so that `2030-01-02` and `1999-12-31` give the same pattern. */
 function patternOf(value: unknown): string {
   return `${typeof value} ${String(value)
     .replaceAll(/\d/g, "0")
     .replaceAll(/[a-z]+/gi, "a")}`;
 }
 
-/** A copy of a context with other values in some places. */
+/** Returns a copy of a context with the values of `changes` at their paths. */
 function changedContext(context: unknown, changes: ContextTarget): unknown {
   let made = context;
   for (const [path, value] of changes) made = withValue(made, path.split("."), value);

@@ -1,4 +1,4 @@
-/** The functions that a machine is given: found wherever they stand, to be run over stand-ins. Actors and custom actions are never run. */
+/** Extracts the functions of a machine's definition, and analyses their source text. Actors and custom actions are never run. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { definitionsOf, nodesBelow, type Chart } from "../chart.ts";
 import { isPlain } from "./recording-proxy.ts";
@@ -9,7 +9,10 @@ interface Assigning {
   readonly assignment?: AnyFunction | Readonly<Record<string, unknown>>;
 }
 
-/** Builtin actions keep what was given to them as properties; a custom one has none. */
+/**
+ * Returns the parameter functions of an action. XState's built-in actions store their arguments as properties; custom actions have
+ * none.
+ */
 export function functionsOfAction(action: unknown, machine: AnyStateMachine): AnyFunction[] {
   if (typeof action === "string") return functionsOfAction(named(machine, action), machine);
   if (typeof action === "object" && action !== null) {
@@ -27,7 +30,7 @@ function named(machine: AnyStateMachine, name: string): unknown {
   return typeof found === "string" ? undefined : found;
 }
 
-/** What an action writes into the context: a function that gives some fields, or one function or value a field. */
+/** Returns the argument of an `assign` action: a function that returns fields, or an object with a function or value per field. */
 export function assignmentOf(action: unknown, machine: AnyStateMachine): Assigning["assignment"] {
   if (typeof action === "string") return assignmentOf(named(machine, action), machine);
   if (typeof action === "object" && action !== null)
@@ -40,7 +43,7 @@ function functionsIn(value: unknown): AnyFunction[] {
   return isPlain(value) ? Object.values(value).filter((one): one is AnyFunction => typeof one === "function") : [];
 }
 
-/** Actions that run when a transition is taken: its own, and those of the states that it enters, as far as they are known. */
+/** Returns the actions that a transition can run: its own, and the entry and eventless actions of the states that it enters. */
 export function actionsAround({ actions, target }: AnyTransitionDefinition): readonly unknown[] {
   const entered = (target ?? []).flatMap((node) => enteredWith(node as AnyStateNode));
   return [
@@ -49,7 +52,7 @@ export function actionsAround({ actions, target }: AnyTransitionDefinition): rea
   ];
 }
 
-/** The inputs of actors that start when a transition is taken. */
+/** Returns the `input` functions of the actors that a transition starts. */
 export function inputsAround({ target }: AnyTransitionDefinition): AnyFunction[] {
   const entered = (target ?? []).flatMap((node) => enteredWith(node as AnyStateNode));
   return entered.flatMap((node) => node.invoke.flatMap(({ input }) => functionsIn(input)));
@@ -81,25 +84,26 @@ function textOfParams(params: unknown): string {
     : "";
 }
 
-const ownWords = new Set(
+const builtinNames = new Set(
   (
     "Math Object Array String Number Boolean Date JSON RegExp Error Map Set Symbol BigInt Promise parseInt parseFloat isNaN isFinite console " +
     "if for while switch return typeof function catch new await async void delete in of instanceof super"
   ).split(" "),
 );
 const outsideValues = /\bthrow\b|\b(this|window|document|navigator|location|process|globalThis)\??\./;
-/** Asked of constants: lists, patterns. */
-const ofConstants = /\.(includes|has|test|some|every|find|indexOf|match|filter|map|exec|get|at|startsWith|endsWith)$/;
+/** Matches methods that guards call on constant lists and regular expressions. Such calls are not external dependencies. */
+const constantMethods =
+  /\.(includes|has|test|some|every|find|indexOf|match|filter|map|exec|get|at|startsWith|endsWith)$/;
 
-/** Whether code calls something that it was not handed and does not declare: a service, a store, the browser. */
-function asksOutside(source: string): boolean {
-  // Not implemented here.
+/** Whether a guard's source calls something that is neither a parameter nor a local, such as a service, a store or the browser. */
+function callsExternalCode(source: string): boolean {
+  // A guard without source text is supplied later by the application.
   if (source.trim() === "") return true;
   const code = source.replaceAll(/"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|\/\/.*|\/\*[^]*?\*\//g, '""');
   if (outsideValues.test(code) || /\binstanceof\s+(?!Error\b|Date\b|Array\b)/.test(code)) return true;
-  const handed = [...code.matchAll(/\(([^()]*)\)\s*(?:=>|\{)|\b(?:const|let|var)\s+([^=;]+)=|([\w$]+)\s*=>/g)];
+  const parameters = [...code.matchAll(/\(([^()]*)\)\s*(?:=>|\{)|\b(?:const|let|var)\s+([^=;]+)=|([\w$]+)\s*=>/g)];
   const declared = new Set(
-    handed.flatMap(
+    parameters.flatMap(
       (match) =>
         match
           .slice(1)
@@ -109,11 +113,11 @@ function asksOutside(source: string): boolean {
   );
   const calls = [...code.matchAll(/(?<![\w$.?])([A-Za-z_$][\w$]*)((?:\??\.[\w$]+)*)\)?\s*(?:\?\.)?[([]/g)];
   return calls.some(
-    ([, root = "", rest = ""]) => !ownWords.has(root) && !declared.has(root) && !ofConstants.test(rest),
+    ([, root = "", rest = ""]) => !builtinNames.has(root) && !declared.has(root) && !constantMethods.test(rest),
   );
 }
 
-/** Fields of the context that custom actions write in place: they are not run, so nothing is known of what they write. */
+/** Finds the context fields that the source mutates in place. Custom actions are not run, so the values that they write are unknown. */
 function writtenInPlace(source: string): string[] {
   const written = [
     /\bcontext\.([\w$]+)(?:\.[\w$]+)*\s*(?:=(?!=)|\+\+|--|[+-]=)/g,
@@ -122,12 +126,12 @@ function writtenInPlace(source: string): string[] {
   return written.flatMap((pattern) => [...source.matchAll(pattern)].map(([, name = ""]) => name));
 }
 
-/** Whether code looks at the clock. */
-export function asksClock(source: string): boolean {
+/** Whether source text reads the current time. */
+export function readsClock(source: string): boolean {
   return /\bDate\.now\b|\bnew Date\(\)|\bperformance\.now\b/.test(source);
 }
 
-/** The text of everything that a machine is given: its literals are what people compare with. */
+/** Returns the source text of a machine's guards, actions and input functions. Its literals become candidate values. */
 export function sourcesOf(machine: AnyStateMachine): string {
   const { guards, actions } = machine.implementations as unknown as Readonly<
     Record<string, Readonly<Record<string, unknown>>>
@@ -149,7 +153,7 @@ export function sourcesOf(machine: AnyStateMachine): string {
     .join("\n");
 }
 
-/** Open guards whose answer no payload can bring about, by name, or by the id of their transition where they have none. */
+/** Lists the uncovered guards that no payload controls. A guard without a name is identified by its transition's id. */
 export function outsideGuards(chart: Chart, text: string, isOpen: (id: string) => boolean): string[] {
   const { transitions, machine, guardOf, thrown } = chart;
   const written = writtenInPlace(`${sourcesOf(machine)}\n${text}`);
@@ -157,7 +161,7 @@ export function outsideGuards(chart: Chart, text: string, isOpen: (id: string) =
     if (!isOpen(id)) return false;
     if (thrown.has(id)) return true;
     const source = sourceOfGuard(guardOf(id), machine);
-    return asksOutside(source) || written.some((name) => source.includes(`.${name}`));
+    return callsExternalCode(source) || written.some((name) => source.includes(`.${name}`));
   };
   const names = transitions
     .filter(({ id, guarded }) => guarded && isOutside(id))

@@ -1,49 +1,49 @@
 /**
- * Finds a model for a machine that comes alone: payloads, outputs of actors, an input, and what of the context matters. It goes
- * through the machine as a fuzzer does: whatever reaches something new is kept and gone on from.
+ * Infers a model from a machine alone: event payloads, actor outputs, the input, and the context fields that affect behaviour. The
+ * search works like a coverage-guided fuzzer: it keeps each state that adds coverage, and continues from there.
  */
 import type { AnyStateMachine } from "xstate";
 import { readChart, type Chart, type Decisions } from "../chart.ts";
-import { asksClock, outsideGuards, sourceOfGuard } from "./functions.ts";
-import { answersOf, answerText, asks } from "../plan/inputs.ts";
+import { readsClock, outsideGuards, sourceOfGuard } from "./functions.ts";
+import { stubCombinations, formatStubs, usesGuard } from "../plan/inputs.ts";
 import { Cases, type Case } from "./inferred-cases.ts";
 import { declaredFor } from "../plan/declared.ts";
 import { configurationOf, criterionOf, isIn, item, itemsOf } from "../plan/items.ts";
-import { UsageAnalysis, type LearningMove } from "./analyze-usage.ts";
+import { UsageAnalysis, type SearchMove } from "./analyze-usage.ts";
 import { defineModel, type Model, type ModelOptions } from "../model.ts";
-import { attempt, phantom, spy, useAt } from "./recording-proxy.ts";
+import { attempt, recordingProxy, spy, useAt } from "./recording-proxy.ts";
 import type { KeptTest } from "../plan/plan.ts";
 import { RepeatableRandom, spread } from "../random.ts";
 import { project, relevantPaths } from "./relevant-context.ts";
-import { placesIn, type Samples } from "./samples.ts";
+import { primitivePaths, type Samples } from "./samples.ts";
 import { keyOf } from "../values.ts";
 import { ContextTargets, type ContextTarget } from "./context-targets.ts";
 import { liveChildren, nextDueMs, outcomeEvent, Stepper, type AnyEvent, type Step, type World } from "../world.ts";
 
 export interface FindOptions {
-  /** The text of the machine's file: constants that stand outside of its functions are tried too. */
+  /** The source text of the machine's file. Constants that are declared outside the machine's functions become candidate values too. */
   readonly source?: string;
-  /** Asked now and then: whether to stop with what was found. */
+  /** Polled during the search. If it returns true, the search stops and returns what it has found. */
   readonly isOver?: () => boolean;
-  /** Steps tried at most. Default 25,000. */
+  /** The maximum number of steps to try. Default 25,000. */
   readonly steps?: number;
 }
 
 export interface Found {
   readonly model: Model;
-  /** Steps that were tried. */
+  /** The number of steps that the search tried. */
   readonly steps: number;
-  /** How everything was reached that was: tests for `PlanOptions.keep`. */
+  /** The input sequences that reached each covered item. Pass them as `PlanOptions.routes`. */
   readonly routes: readonly KeptTest[];
 }
 
 interface RouteStep {
-  readonly move: LearningMove;
+  readonly move: SearchMove;
   readonly one: Case | null;
   readonly guards?: Decisions | undefined;
 }
 
-/** A place that was reached, and how. */
+/** A state that the search has reached, with the inputs that lead to it. */
 interface ReachedState {
   readonly world: World;
   readonly start: Case;
@@ -51,7 +51,7 @@ interface ReachedState {
 }
 
 const maxSteps = 25_000;
-/** So many steps without anything new end a part of the search. */
+/** A phase of the search ends after this many steps without new coverage. */
 const idleSteps = { narrow: 500, target: 200, wide: 4000 };
 const perConfiguration = 40;
 const maxTries = 160;
@@ -59,45 +59,48 @@ const entriesTriedAgain = 4;
 const maxRounds = 4;
 const maxWalks = 80;
 const maxPasses = 4;
-/** Longer than anything that expires. */
+/** A wait of one year, which outlasts the expiry times that guards check. */
 const yearMs = 31_536_000_000;
 const searchesPerGoal = 4;
 const maxRoute = 40;
 
 /** @throws MachineFailure when the machine does not start with any input that was tried. */
 export function findModel(machine: AnyStateMachine, options: FindOptions = {}): Found {
-  return new Finder(machine, options).find();
+  return new ModelInference(machine, options).find();
 }
 
-class Finder {
+class ModelInference {
   readonly #machine: AnyStateMachine;
   readonly #options: FindOptions;
   readonly #chart: Chart;
   readonly #stepper: Stepper;
-  readonly #lessons: UsageAnalysis;
+  readonly #usage: UsageAnalysis;
   readonly #cases: Cases;
   readonly #random = new RepeatableRandom(1);
   readonly #covered = new Set<string>();
   readonly #goals: readonly string[];
   readonly #routes: ReachedState[] = [];
-  /** Where to go on from: what reached something new comes first. */
-  readonly #fresh: ReachedState[] = [];
-  readonly #others: ReachedState[] = [];
+  /** The queue of states that added coverage. They are expanded before the states in `#queue`. */
+  readonly #priorityQueue: ReachedState[] = [];
+  readonly #queue: ReachedState[] = [];
   readonly #seen = new Set<string>();
   readonly #counts = new Map<string, number>();
-  /** Some entries of each configuration. */
+  /** A sample of the reached states of each configuration. */
   readonly #known = new Map<string, ReachedState[]>();
   readonly #searches = new Map<string, number>();
   readonly #targets: ContextTargets;
   readonly #waits: readonly number[];
-  /** Guards that ask something outside, and never gave the answer that was wanted. */
+  /** The guards to stub: they depend on something outside the machine, and no payload gave both results. */
   #outside: readonly string[] = [];
-  /** Only values that guards name are tried at first, then what leads to values of the context, then all values. */
-  #part: keyof typeof idleSteps = "narrow";
+  /**
+   * The search phase. `narrow` tries the literals of guards, `target` tries payloads that set context values, and `wide` tries all
+   * literals.
+   */
+  #phase: keyof typeof idleSteps = "narrow";
   #lastGain = 0;
-  /** What was read of the last payload, and what guards have read of it. */
+  /** How many fields of the last payload were read in total (`#reads`), and how many of them by guards (`#guardReads`). */
   #reads = 0;
-  #asked = 0;
+  #guardReads = 0;
   #paths: readonly string[] = [];
   #decidingSize = -1;
 
@@ -105,13 +108,13 @@ class Finder {
     this.#machine = machine;
     this.#options = options;
     this.#chart = readChart(machine);
-    const input = phantom(new Map());
+    const input = recordingProxy(new Map());
     this.#stepper = new Stepper(this.#chart, { ...defineModel(machine), input } as never);
-    this.#lessons = new UsageAnalysis(this.#chart, this.#stepper, options.source ?? "");
-    this.#cases = new Cases(this.#lessons);
-    this.#targets = new ContextTargets(this.#chart, this.#lessons, this.#cases, this.#random);
+    this.#usage = new UsageAnalysis(this.#chart, this.#stepper, options.source ?? "");
+    this.#cases = new Cases(this.#usage);
+    this.#targets = new ContextTargets(this.#chart, this.#usage, this.#cases, this.#random);
     const { transitions, guardOf } = this.#chart;
-    const isTimed = transitions.some(({ id }) => asksClock(sourceOfGuard(guardOf(id), machine)));
+    const isTimed = transitions.some(({ id }) => readsClock(sourceOfGuard(guardOf(id), machine)));
     this.#waits = isTimed ? [yearMs] : [];
     this.#goals = this.#chart.transitions.flatMap(({ id, guarded }) => [
       item.transition(id),
@@ -121,36 +124,36 @@ class Finder {
 
   find(): Found {
     this.#start();
-    this.#goOn();
-    this.#part = "target";
+    this.#expandQueued();
+    this.#phase = "target";
     this.#reachAllTargets();
-    this.#part = "wide";
-    for (const entries of this.#known.values()) this.#fresh.push(...entries.slice(0, entriesTriedAgain));
-    this.#goOn();
+    this.#phase = "wide";
+    for (const entries of this.#known.values()) this.#priorityQueue.push(...entries.slice(0, entriesTriedAgain));
+    this.#expandQueued();
     this.#reachAllTargets();
-    if (this.#wander()) this.#goOn();
-    while (this.#decideOutside()) {
+    if (this.#randomWalks()) this.#expandQueued();
+    while (this.#stubExternalGuards()) {
       for (const entry of [...this.#known.values()].flat()) this.#expand(entry);
-      this.#goOn();
+      this.#expandQueued();
     }
     return this.#found();
   }
 
-  /** Until nothing new was seen for long. */
-  #goOn(): void {
+  /** Expands queued states until the queues are empty or coverage has stopped rising. */
+  #expandQueued(): void {
     this.#lastGain = this.#stepper.count;
     while (!this.#isOver()) {
-      const entry = this.#fresh.shift() ?? this.#others.shift();
+      const entry = this.#priorityQueue.shift() ?? this.#queue.shift();
       if (entry === undefined) break;
       this.#expand(entry);
     }
     this.#lastGain = this.#stepper.count;
   }
 
-  /** Some things need many steps in the right order, as winning a game: goes any way, with any payload. */
-  #wander(): boolean {
+  /** Takes random walks with random payloads, to reach items that need a long sequence of steps. Returns whether coverage rose. */
+  #randomWalks(): boolean {
     const starts = [...this.#known.values()].flatMap((entries) => entries.slice(0, 1));
-    const { literals } = this.#lessons;
+    const { literals } = this.#usage;
     const before = this.#covered.size;
     for (let walk = 0; walk < maxWalks && starts.length > 0 && !this.#isDone(); walk += 1) {
       let at = this.#random.pick(starts);
@@ -160,7 +163,7 @@ class Finder {
         const move = this.#random.pick(moves);
         let one: Case | null = null;
         if (move.kind !== "advance") {
-          const template = this.#lessons.templateOf(move.key);
+          const template = this.#usage.templateOf(move.key);
           const place = template.places.length === 0 ? undefined : this.#random.pick(template.places);
           const samples = place === undefined ? [] : template.samplesFor(place, literals, []).slice(0, 24);
           one =
@@ -171,15 +174,15 @@ class Finder {
         const step = this.#take(at.world, move, one);
         if (step === null || step.error !== null) continue;
         at = { world: step.world, start: at.start, route: [...at.route, { move, one }] };
-        if (!this.#gain(itemsOf(this.#chart, null, null, step))) continue;
+        if (!this.#addCoverage(itemsOf(this.#chart, null, null, step))) continue;
         this.#add(at, true);
       }
     }
     return this.#covered.size > before;
   }
 
-  /** The last resort: guards that no payload satisfies, since they ask a service or a store, say what a test tells them to. */
-  #decideOutside(): boolean {
+  /** As a last resort, stubs the guards that no payload controls because they call a service or a store. Returns whether any were added. */
+  #stubExternalGuards(): boolean {
     const isOpen = (id: string): boolean =>
       [true, false].some((value) => !this.#covered.has(item.guard(id, "", value)));
     const added = outsideGuards(this.#chart, this.#options.source ?? "", isOpen).filter(
@@ -190,7 +193,7 @@ class Finder {
   }
 
   #isOver(): boolean {
-    const idle = this.#lastGain + idleSteps[this.#part];
+    const idle = this.#lastGain + idleSteps[this.#phase];
     if (this.#stepper.count >= Math.min(this.#options.steps ?? maxSteps, idle)) return true;
     return this.#isDone();
   }
@@ -207,19 +210,19 @@ class Finder {
     if (typeof context === "function") {
       const made = attempt(() =>
         (context as (args: object) => unknown)({
-          input: phantom(this.#lessons.usesOf(key)),
+          input: recordingProxy(this.#usage.usesOf(key)),
           spawn: () => ({}),
           self: {},
         }),
       );
-      this.#lessons.noteFlows(key, made);
+      this.#usage.noteFlows(key, made);
     }
     const usual = this.#cases.usual(key);
     const first = this.#begin(usual);
-    const template = this.#lessons.templateOf(key);
+    const template = this.#usage.templateOf(key);
     if (template.isEmpty) return;
     if (!first && this.#begin(this.#cases.draft(template.whole))) return;
-    const literals = this.#lessons.literals.slice(0, 30);
+    const literals = this.#usage.literals.slice(0, 30);
     for (const place of template.places) {
       for (const sample of template.samplesFor(place, literals, []).slice(0, 24)) {
         if (this.#begin(this.#cases.draft(new Map([[place.path, sample]])), first)) break;
@@ -227,13 +230,13 @@ class Finder {
     }
   }
 
-  /** @returns whether it started, and with `isNewOnly` whether something new was seen */
+  /** Starts the machine with an input case. Returns whether it started and, if `isNewOnly` is set, also added coverage. */
   #begin(one: Case, isNewOnly = false): boolean {
     const step = this.#stepper.start(this.#cases.payload("input", one, {}));
     if (step.error !== null) return false;
-    const gained = this.#gain(itemsOf(this.#chart, null, null, step));
+    const gained = this.#addCoverage(itemsOf(this.#chart, null, null, step));
     if (!gained && isNewOnly) return false;
-    this.#lessons.initialContext = step.world.snapshot.context;
+    this.#usage.initialContext = step.world.snapshot.context;
     this.#add({ world: step.world, start: one, route: [] }, gained);
     return true;
   }
@@ -250,18 +253,18 @@ class Finder {
         continue;
       }
       const declared = declaredFor(this.#chart, world, move.type).map(({ id }) => id);
-      this.#lessons.learn(world, move, declared);
+      this.#usage.learn(world, move, declared);
       for (const one of this.#cases.of(move.key)) this.#follow(entry, move, one);
       const near = this.#chart.transitions.filter(({ id, event }) => event === "" || declared.includes(id));
-      const names = this.#outside.filter((guard) => near.some((transition) => asks(transition, guard)));
-      for (const guards of answersOf(names)) this.#follow(entry, move, this.#cases.usual(move.key), guards);
+      const names = this.#outside.filter((guard) => near.some((transition) => usesGuard(transition, guard)));
+      for (const guards of stubCombinations(names)) this.#follow(entry, move, this.#cases.usual(move.key), guards);
       this.#search(entry, move, declared);
     }
   }
 
-  #movesAt(world: World): LearningMove[] {
+  #movesAt(world: World): SearchMove[] {
     const types = new Set(this.#chart.transitions.map(({ event }) => event));
-    const moves: LearningMove[] = [];
+    const moves: SearchMove[] = [];
     for (const type of types) {
       if (type === "" || type.startsWith("xstate.")) continue;
       const sent = type === "*" ? "anything" : type.endsWith(".*") ? `${type.slice(0, -1)}anything` : type;
@@ -283,17 +286,17 @@ class Finder {
     return moves;
   }
 
-  /** @returns whether something new was seen */
-  #follow(entry: ReachedState, move: LearningMove, one: Case | null, guards?: Decisions): boolean {
+  /** Takes one step from a reached state and queues the result. Returns whether the step added coverage. */
+  #follow(entry: ReachedState, move: SearchMove, one: Case | null, guards?: Decisions): boolean {
     const step = this.#stepper.decided(guards, () => this.#take(entry.world, move, one));
     if (step === null || step.error !== null) return false;
-    const gained = this.#gain(itemsOf(this.#chart, null, null, step));
+    const gained = this.#addCoverage(itemsOf(this.#chart, null, null, step));
     this.#add({ world: step.world, start: entry.start, route: [...entry.route, { move, one, guards }] }, gained);
     return gained;
   }
 
-  /** `isWatched`: what is read of the payload and is not in it will be from then on. */
-  #take(world: World, move: LearningMove, one: Case | null, isWatched = false): Step | null {
+  /** Takes one step. If `isWatched` is set, payload fields that the machine reads are added to the payload's template. */
+  #take(world: World, move: SearchMove, one: Case | null, isWatched = false): Step | null {
     if (move.kind === "advance")
       return move.ms === undefined ? this.#stepper.advance(world) : this.#stepper.wait(world, move.ms);
     const { context } = world.snapshot;
@@ -302,10 +305,10 @@ class Finder {
         ? this.#cases.eventOf(move, one as Case, context)
         : outcomeEvent(move.child, this.#cases.outcomeOf(move, one as Case, context));
     if (event === undefined) return null;
-    const uses = this.#lessons.usesOf(move.key);
+    const uses = this.#usage.usesOf(move.key);
     const note = (path: string): void => {
       this.#reads += 1;
-      if (this.#chart.isAsking) this.#asked += 1;
+      if (this.#chart.isInGuard) this.#guardReads += 1;
       if (!/^(type|actorId)$|\.(stack|cause)$/.test(path)) useAt(uses, path);
     };
     const sent = isWatched ? (spy(event, note) as AnyEvent) : event;
@@ -319,7 +322,7 @@ class Finder {
     return before >= times;
   }
 
-  #gain(items: readonly string[]): boolean {
+  #addCoverage(items: readonly string[]): boolean {
     const before = this.#covered.size;
     for (const id of items) if (["states", "transitions", "guards"].includes(criterionOf(id))) this.#covered.add(id);
     if (this.#covered.size === before) return false;
@@ -338,11 +341,11 @@ class Finder {
     if (count >= perConfiguration && !isNew) return;
     this.#counts.set(configuration, count + 1);
     this.#known.set(configuration, [...(this.#known.get(configuration) ?? []), entry]);
-    (isNew ? this.#fresh : this.#others).push(entry);
+    (isNew ? this.#priorityQueue : this.#queue).push(entry);
   }
 
   #keyOf(world: World): string {
-    const { deciding } = this.#lessons;
+    const { deciding } = this.#usage;
     if (deciding.size !== this.#decidingSize) {
       this.#decidingSize = deciding.size;
       this.#paths = relevantPaths(this.#machine, deciding);
@@ -351,7 +354,7 @@ class Finder {
     const children = liveChildren(world).map(({ id }) => id);
     const waited = this.#waits.filter((ms) => world.nowMs >= ms).length;
     return keyOf(
-      [project(world.snapshot.context, this.#paths, this.#lessons.largest), timers, children.slice(0, 4), waited],
+      [project(world.snapshot.context, this.#paths, this.#usage.largest), timers, children.slice(0, 4), waited],
       {
         opaque: "name",
       },
@@ -368,60 +371,60 @@ class Finder {
     });
   }
 
-  /** Tries other payloads for an event whose transitions are not all taken, or whose guards always say the same. */
-  #search(entry: ReachedState, move: LearningMove, declared: readonly string[]): void {
-    const uses = this.#lessons.usesOf(move.key);
+  /** Tries other payloads for an event that has an untaken transition, or a guard with only one observed result. */
+  #search(entry: ReachedState, move: SearchMove, declared: readonly string[]): void {
+    const uses = this.#usage.usesOf(move.key);
     for (let size = -1, rounds = 0; size !== uses.size && rounds < 4; rounds += 1) {
       size = uses.size;
       this.#searchOnce(entry, move, declared);
     }
   }
 
-  #searchOnce(entry: ReachedState, move: LearningMove, declared: readonly string[]): void {
-    const template = this.#lessons.templateOf(move.key);
-    this.#asked = 0;
+  #searchOnce(entry: ReachedState, move: SearchMove, declared: readonly string[]): void {
+    const template = this.#usage.templateOf(move.key);
+    this.#guardReads = 0;
     const usual = this.#take(entry.world, move, this.#cases.usual(move.key), true);
-    // What the usual payload leads to may be decided at once by eventless transitions.
+    // Eventless transitions in the same step can depend on the payload too.
     const next = (usual?.outcomes ?? []).map(({ transition }) => transition).filter((id) => !declared.includes(id));
-    // Where no guard looks at the payload, all payloads go the same way.
-    const goals = [...new Set([...(usual === null || this.#asked > 0 ? declared : []), ...next])];
+    // If no guard reads the payload, every payload selects the same transition.
+    const goals = [...new Set([...(usual === null || this.#guardReads > 0 ? declared : []), ...next])];
     const open = this.#openGoals(goals);
     if (template.isEmpty || open.length === 0) return;
-    const inContext = placesIn(entry.world.snapshot.context);
-    const goal = `${this.#part} ${move.key} ${open.join(" ")} ${this.#lessons.usesOf(move.key).size}`;
+    const inContext = primitivePaths(entry.world.snapshot.context);
+    const goal = `${this.#phase} ${move.key} ${open.join(" ")} ${this.#usage.usesOf(move.key).size}`;
     if (this.#isTriedEnough(goal, 12) || this.#isTriedEnough(`${goal} ${inContext.join(" ")}`, searchesPerGoal)) return;
-    const literals = this.#lessons.literalsFor(open, this.#part === "wide");
-    // Lists come last: an empty one satisfies every `every`, and leads nowhere.
+    const literals = this.#usage.literalsFor(open, this.#phase === "wide");
+    // Lists are varied last, because an empty list satisfies any `every` check but is useless for later steps.
     const places = template.places.toSorted((a, b) => Number(a.kind === "list") - Number(b.kind === "list"));
     const pools = places.map((place) => ({ place, samples: template.samplesFor(place, literals, inContext) }));
     let best: Samples = new Map();
-    let most = 0;
+    let maxReads = 0;
     const tryOut = (samples: Samples): void => {
       const draft = this.#cases.draft(samples);
       this.#reads = 0;
       const step = this.#take(entry.world, move, draft, true);
-      // A guard that finds nothing wrong reads on.
-      if (this.#reads > most) {
+      // A guard reads further fields once its earlier checks pass, so the payload with the most reads is the most promising.
+      if (this.#reads > maxReads) {
         best = samples;
-        most = this.#reads;
+        maxReads = this.#reads;
       }
       if (step === null || step.error !== null) return;
-      if (!this.#gain(itemsOf(this.#chart, null, null, step))) return;
+      if (!this.#addCoverage(itemsOf(this.#chart, null, null, step))) return;
       const one = this.#cases.keep(move.key, draft);
       const again = this.#take(entry.world, move, one);
       if (again === null || again.error !== null) return;
       this.#add({ world: again.world, start: entry.start, route: [...entry.route, { move, one }] }, true);
     };
     const isOpen = (): boolean => !this.#isOver() && this.#openGoals(goals).length > 0;
-    for (let before = -1, passes = 0; before < most && passes < maxPasses; passes += 1) {
-      before = most;
+    for (let before = -1, passes = 0; before < maxReads && passes < maxPasses; passes += 1) {
+      before = maxReads;
       const base = best;
       for (const { place, samples } of pools)
         for (const sample of samples) if (isOpen()) tryOut(new Map([...base, [place.path, sample]]));
     }
     const wide = pools.filter(({ samples }) => samples.length > 0);
     for (let tries = 0; tries < maxTries && wide.length > 1 && isOpen(); tries += 1) {
-      // From the payload that came farthest, or from one that has led somewhere.
+      // Mutate the most promising payload, or occasionally a payload that has added coverage.
       const before = tries % 4 === 0 ? this.#random.pick(this.#cases.of(move.key)).samples : best;
       const changed = Array.from({ length: 1 + this.#random.below(2) }, () => this.#random.pick(wide));
       tryOut(
@@ -437,9 +440,8 @@ class Finder {
   }
 
   /**
-   * Transitions that only the context decides: finds values of the context for them, then events that bring these values, and
-   * goes on from there.
-   * @returns whether any were brought
+   * Handles transitions whose guards depend on the context: finds suitable context values, sends events that assign them, and
+   * continues the search from there. Returns whether any such event was accepted.
    */
   #reachTargets(): boolean {
     let isMoving = false;
@@ -450,13 +452,13 @@ class Finder {
         if ((!guarded && (!value || index === 0)) || this.#covered.has(goal) || this.#isOver()) continue;
         const known = [...this.#known.values()].flat();
         const inside = known.filter(({ world }) => isIn(world, source));
-        // A state that is left at once is never one to start from.
+        // A transient state never appears among the reached states, so all reached states are used in that case.
         for (const entry of spread(inside.length > 0 ? inside : known, 3)) {
           if (this.#isTriedEnough(`target ${goal} ${this.#keyOf(entry.world)}`, 1)) continue;
           const targets = this.#targets.find(entry.world, transition, value);
           if (targets.filter((target) => this.#reachTarget(target)).length === 0) continue;
           isMoving = true;
-          this.#goOn();
+          this.#expandQueued();
           break;
         }
       }
@@ -464,7 +466,7 @@ class Finder {
     return isMoving;
   }
 
-  /** Adds payloads that bring the wanted values, and sends them one after the other from wherever that can begin. */
+  /** Builds payloads that assign the target's values, and sends them in sequence from a sample of the reached states. */
   #reachTarget(target: ContextTarget): boolean {
     return this.#targets.payloadsFor(target).filter((payloads) => this.#reachWith(payloads)).length > 0;
   }
@@ -482,7 +484,7 @@ class Finder {
           const move = this.#movesAt(at.world).find(({ key }) => key === want.key);
           const step = move === undefined ? null : this.#take(at.world, move, want.one);
           if (move === undefined || step === null || step.error !== null) continue;
-          const gained = this.#gain(itemsOf(this.#chart, null, null, step));
+          const gained = this.#addCoverage(itemsOf(this.#chart, null, null, step));
           at = { world: step.world, start: at.start, route: [...at.route, { move, one: want.one }] };
           this.#add(at, gained);
           left.delete(want);
@@ -490,7 +492,7 @@ class Finder {
           isGranted = true;
         }
       }
-      if (left.size === 0) this.#fresh.push(at);
+      if (left.size === 0) this.#priorityQueue.push(at);
     }
     return isGranted;
   }
@@ -506,18 +508,18 @@ class Finder {
       this.#routes.flatMap(({ start, route }) => [start, ...route.flatMap(({ one }) => (one === null ? [] : [one]))]),
     );
     const parts = this.#cases.parts(used);
-    const paths = relevantPaths(this.#machine, this.#lessons.deciding);
+    const paths = relevantPaths(this.#machine, this.#usage.deciding);
     const options: ModelOptions<AnyStateMachine> = {
       ...(parts as ModelOptions<AnyStateMachine>),
       ...(this.#waits.length === 0 ? {} : { waits: this.#waits }),
       ...(this.#outside.length === 0 ? {} : { outsideGuards: this.#outside }),
       abstract: paths,
       cover: ["states", "transitions", "guards", "effects"],
-      limits: { states: 1000, perConfiguration, steps: 8000, number: this.#lessons.largest },
+      limits: { states: 1000, perConfiguration, steps: 8000, number: this.#usage.largest },
     };
     const routes = this.#routes.map(({ start, route }) => ({
       start: this.#cases.startName(start),
-      labels: route.map(({ move, one, guards = {} }) => `${this.#cases.labelOf(move, one)}${answerText(guards)}`),
+      labels: route.map(({ move, one, guards = {} }) => `${this.#cases.labelOf(move, one)}${formatStubs(guards)}`),
     }));
     return { model: defineModel(this.#machine, options), steps: this.#stepper.count, routes };
   }

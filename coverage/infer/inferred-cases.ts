@@ -1,6 +1,6 @@
-/** Payloads that were found: what is sent, what actors answer, what the machine starts with. Each has a name that says why it is there. */
-import { usualCase } from "../plan/inputs.ts";
-import type { UsageAnalysis, LearningMove } from "./analyze-usage.ts";
+/** The inferred cases: event payloads, actor outcomes and machine inputs. Each case is named after the values that distinguish it. */
+import { defaultCase } from "../plan/inputs.ts";
+import type { UsageAnalysis, SearchMove } from "./analyze-usage.ts";
 import type { Outcome } from "../model.ts";
 import { valueAt, type Samples } from "./samples.ts";
 import { Expression, literal, withText } from "../values.ts";
@@ -12,11 +12,11 @@ export interface Case {
 }
 
 export class Cases {
-  readonly #lessons: UsageAnalysis;
+  readonly #usage: UsageAnalysis;
   readonly #cases = new Map<string, Case[]>();
 
-  constructor(lessons: UsageAnalysis) {
-    this.#lessons = lessons;
+  constructor(usage: UsageAnalysis) {
+    this.#usage = usage;
   }
 
   usual(key: string): Case {
@@ -25,7 +25,7 @@ export class Cases {
 
   of(key: string): readonly Case[] {
     let cases = this.#cases.get(key);
-    if (cases === undefined) this.#cases.set(key, (cases = [{ name: usualCase, samples: new Map() }]));
+    if (cases === undefined) this.#cases.set(key, (cases = [{ name: defaultCase, samples: new Map() }]));
     return cases;
   }
 
@@ -33,7 +33,7 @@ export class Cases {
     return { name: "", samples };
   }
 
-  /** Keeps a draft under a name of what is special in it. */
+  /** Adds a draft to the cases of `key`, under a unique name that is derived from its values. */
   keep(key: string, draft: Case): Case {
     const cases = [...this.of(key)];
     if (cases.includes(draft)) return draft;
@@ -47,20 +47,20 @@ export class Cases {
   }
 
   payload(key: string, { samples }: Case, context: unknown): unknown {
-    const template = this.#lessons.templateOf(key);
+    const template = this.#usage.templateOf(key);
     if (template.isEmpty && samples.size === 0) return undefined;
     for (const sample of samples.values())
       if ("from" in sample && valueAt(context, sample.from) === undefined) return undefined;
     return template.build(samples, context);
   }
 
-  eventOf(move: LearningMove, one: Case, context: unknown): AnyEvent | undefined {
+  eventOf(move: SearchMove, one: Case, context: unknown): AnyEvent | undefined {
     const payload = this.payload(move.key, one, context);
     if (payload === undefined && one.samples.size > 0) return undefined;
     return { ...(payload as object | undefined), type: move.type };
   }
 
-  outcomeOf(move: LearningMove, one: Case, context: unknown): Outcome {
+  outcomeOf(move: SearchMove, one: Case, context: unknown): Outcome {
     const payload = this.payload(move.key, one, context) as Readonly<Record<string, unknown>> | undefined;
     if (move.kind === "done") return { done: payload?.["output"] };
     if (move.kind === "snapshot") return { snapshot: payload?.["snapshot"] };
@@ -74,11 +74,11 @@ export class Cases {
     };
   }
 
-  labelOf(move: LearningMove, one: Case | null): string {
+  labelOf(move: SearchMove, one: Case | null): string {
     if (move.kind === "advance") return move.ms === undefined ? "advance" : `wait ${move.ms}`;
     const name = (one as Case).name;
-    if (move.kind !== "send") return `${move.child}=${endName(move.kind, name)}`;
-    return this.#isPlain(move.key) || name === usualCase ? move.type : `${move.type}:${name}`;
+    if (move.kind !== "send") return `${move.child}=${outcomeName(move.kind, name)}`;
+    return this.#isPlain(move.key) || name === defaultCase ? move.type : `${move.type}:${name}`;
   }
 
   startName({ name }: Case): string {
@@ -86,10 +86,10 @@ export class Cases {
   }
 
   #isPlain(key: string): boolean {
-    return this.#lessons.templateOf(key).isEmpty;
+    return this.#usage.templateOf(key).isEmpty;
   }
 
-  /** What a model says: `events`, `outcomes`, `input` or `inputs`. Cases that nothing was reached by are left out. */
+  /** Builds the model options `events`, `outcomes`, and `input` or `inputs`. Cases that are not in `used` are omitted. */
   parts(used: ReadonlySet<Case>): object {
     const events: Record<string, Record<string, unknown>> = {};
     const outcomes: Record<string, Record<string, unknown>> = {};
@@ -100,10 +100,10 @@ export class Cases {
       const [kind = "", name = ""] = /^(done|error|snapshot) (.*)$/.exec(key)?.slice(1) ?? [];
       if (key === "input") inputs = Object.fromEntries(all.map((one) => [one.name, this.payload(key, one, {})]));
       else if (kind !== "") {
-        const move = { kind, key, type: "", child: "" } as LearningMove;
+        const move = { kind, key, type: "", child: "" } as SearchMove;
         outcomes[name] = {
           ...outcomes[name],
-          ...Object.fromEntries(cases.map((one) => [endName(kind, one.name), this.outcomeOf(move, one, {})])),
+          ...Object.fromEntries(cases.map((one) => [outcomeName(kind, one.name), this.outcomeOf(move, one, {})])),
         };
       } else if (!this.#isPlain(key))
         events[key] = Object.fromEntries(cases.map((one) => [one.name, this.#given(key, one)]));
@@ -112,13 +112,13 @@ export class Cases {
     const start =
       names.length > 1
         ? { inputs }
-        : names.length === 1 && inputs[usualCase] !== undefined
-          ? { input: inputs[usualCase] }
+        : names.length === 1 && inputs[defaultCase] !== undefined
+          ? { input: inputs[defaultCase] }
           : {};
     return { ...start, events, outcomes };
   }
 
-  /** A payload, or a function where it takes something from the context. */
+  /** Returns a case's payload. If the case copies a value from the context, the payload is a function. */
   #given(key: string, one: Case): unknown {
     const takesContext = [...one.samples.values()].some((sample) => "from" in sample);
     if (!takesContext) return this.payload(key, one, {}) ?? {};
@@ -130,12 +130,12 @@ export class Cases {
     );
     return withText(
       ({ context }: { readonly context: unknown }) => this.payload(key, one, context),
-      () => `({ context }) => (${literal(this.#lessons.templateOf(key).build(written, {}))})`,
+      () => `({ context }) => (${literal(this.#usage.templateOf(key).build(written, {}))})`,
     );
   }
 }
 
-/** `items.0.id` as code. */
+/** Converts a path such as `items.0.id` to the expression `context.items?.[0]?.id`. */
 function codeFor(path: string): string {
   const [first = "", ...rest] = path.split(".");
   const parts = rest.map((name) => {
@@ -145,8 +145,8 @@ function codeFor(path: string): string {
   return `context.${first}${parts.join("")}`;
 }
 
-function endName(kind: string, name: string): string {
-  return name === usualCase ? kind : name;
+function outcomeName(kind: string, name: string): string {
+  return name === defaultCase ? kind : name;
 }
 
 function errorLike(parts: Readonly<Record<string, unknown>>): Error {

@@ -1,32 +1,32 @@
-/** Machines that no export gives: made while a file is loaded, or by a function that somebody must call. */
+/** Captures machines that are not exported: those that a module creates while it loads, and those that a factory creates. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { StateMachine, type AnyStateMachine } from "xstate";
-import { allowOperations, phantom, type Uses } from "./recording-proxy.ts";
+import { resetOperationLimit, recordingProxy, type Uses } from "./recording-proxy.ts";
 import { Template } from "./samples.ts";
 import { literal } from "../values.ts";
 
-/** A project may have an xstate of its own beside the one that is used here. */
+/** Returns the `StateMachine` classes to patch. The user's project may have its own copy of xstate. */
 function machineClasses(from: string): Set<{ readonly prototype: object }> {
   const classes = new Set<{ readonly prototype: object }>([StateMachine]);
   try {
     const own = createRequire(from)("xstate") as { StateMachine: typeof StateMachine };
     classes.add(own.StateMachine);
   } catch {
-    // There is one only.
+    // The project has no xstate of its own.
   }
   return classes;
 }
 
-const makers = new WeakMap<AnyStateMachine, string>();
+const creationStacks = new WeakMap<AnyStateMachine, string>();
 
-/** Those that the code of a file has made; all where it has made none. Packages that it imports may have machines too. */
+/** Selects the machines that the file at `path` created, which excludes those of its imports. Returns all if the file created none. */
 export function madeIn(path: string, machines: readonly AnyStateMachine[]): readonly AnyStateMachine[] {
-  const own = machines.filter((machine) => makers.get(machine)?.includes(path));
+  const own = machines.filter((machine) => creationStacks.get(machine)?.includes(path));
   return own.length > 0 ? own : machines;
 }
 
-/** All machines that are made while `run` runs, in order. `from`: a file of the project that makes them. */
+/** Collects the machines that are created while `run` runs, in order. `from` is a file of the project, used to resolve its xstate. */
 export async function machinesMade(
   run: () => unknown,
   from = join(process.cwd(), "package.json"),
@@ -35,13 +35,13 @@ export async function machinesMade(
   const name = "getInitialSnapshot";
   const undo = [...machineClasses(from)].map(({ prototype }) => {
     const own = Object.getOwnPropertyDescriptor(prototype, name) as PropertyDescriptor;
-    // The constructor binds this method: that is when a machine shows itself.
+    // XState's constructor reads this method to bind it, so a getter observes every new machine.
     Object.defineProperty(prototype, name, {
       configurable: true,
       get(this: AnyStateMachine) {
         if ((this as object) !== prototype && !machines.includes(this)) {
           machines.push(this);
-          makers.set(this, String(new Error("made here").stack));
+          creationStacks.set(this, String(new Error("made here").stack));
         }
         return own.value as unknown;
       },
@@ -58,7 +58,7 @@ export async function machinesMade(
   }
 }
 
-/** The machine with this id that is made while `run` runs, for tests of machines that are not exported. */
+/** Returns the machine with this id that `run` creates. Generated tests use it for machines that are not exported. */
 export async function machineIn(run: () => unknown, id: string): Promise<AnyStateMachine> {
   const { machines } = await machinesMade(run);
   const found = machines.findLast((machine) => machine.id === id);
@@ -66,17 +66,17 @@ export async function machineIn(run: () => unknown, id: string): Promise<AnyStat
   return found;
 }
 
-/** Calls a function with arguments that it can use. @returns what it gave, and the arguments as code */
+/** Calls a factory with arguments that are inferred from the fields it reads. Returns its result, and the arguments as source text. */
 export function callWithGuesses(
   run: (...args: unknown[]) => unknown,
   count: number,
 ): { readonly result: unknown; readonly code: string } {
   const uses = Array.from({ length: Math.max(count, 1) }, (): Uses => new Map());
-  allowOperations();
+  resetOperationLimit();
   try {
-    run(...uses.map((use) => phantom(use)));
+    run(...uses.map((use) => recordingProxy(use)));
   } catch {
-    // What it read until then is recorded.
+    // The reads before the exception are already recorded.
   }
   const args = uses.map((use) => (use.size === 0 ? undefined : new Template(use).build(new Map(), {})));
   while (args.length > 0 && args.at(-1) === undefined) args.pop();

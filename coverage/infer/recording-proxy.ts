@@ -1,35 +1,35 @@
 /**
- * Stand-ins for values that nobody has given. A phantom has every property and can be called, iterated and made a text; it
- * records what was done with it, which shows the shape that a payload must have.
+ * Recording proxies, which replace unknown values. A proxy has every property, and can be called, iterated and converted to a string.
+ * It records each operation, which reveals the shape that the real value must have.
  */
 
-/** How code used a value. */
+/** The operations that code has applied to one value. */
 export interface Use {
-  /** Methods that were called on it. */
+  /** The names of the methods that were called on the value. */
   readonly calls: Set<string>;
-  /** `number`, `string` or `default`: as what it was taken. `optional`: usually not there. */
+  /** The coercion hints (`number`, `string`, `default`) applied to the value, and `optional` if payloads omit it by default. */
   readonly hints: Set<string>;
 }
 
-/** By path: `output.user.name`, `items.*.id` for what is in a list, `isOk.()` for what a function returns. */
+/** Recorded operations by path: `output.user.name`, `items.*.id` for list elements, `isOk.()` for a function's result. */
 export type Uses = Map<string, Use>;
 
 const separator = ".";
 const elementKey = "*";
 const resultKey = "()";
-/** Code that walks up `node.parent.parent` would never end. */
+/** Limits the depth of proxies, because a loop over `node.parent` would otherwise never end. */
 const maxDepth = 10;
 const maxReads = 20_000;
-/** What one function may do with phantoms: `while (list.find(...))` would never end. */
+/** Limits the proxy operations of one function, because a loop such as `while (list.find(...))` would otherwise never end. */
 const maxOperations = 3000;
 let operations = 0;
 
-/** To be called before each function that is run over phantoms. */
-export function allowOperations(): void {
+/** Resets the operation limit. Call it before each function that runs on recording proxies. */
+export function resetOperationLimit(): void {
   operations = 0;
 }
 
-/** What code gives that may not be made for phantoms; undefined if it throws. */
+/** Runs user code that may fail on recording proxies. Returns undefined if the code throws. */
 export function attempt<T>(run: () => T): T | undefined {
   try {
     return run();
@@ -48,16 +48,16 @@ const absent = new Set([
   "constructor",
   "__esModule",
 ]);
-/** Asked by the language itself. */
-const ofEveryValue = new Set(["toString", "valueOf", "toJSON", "then", "constructor"]);
-/** Methods whose result stands for the same value. */
+/** Properties that JavaScript itself reads from any value. Reading them reveals nothing about the shape. */
+const implicitProperties = new Set(["toString", "valueOf", "toJSON", "then", "constructor"]);
+/** Methods whose result is recorded under the same path as their receiver. */
 const sameValue = new Set(
   (
     "trim trimStart trimEnd toLowerCase toUpperCase toLocaleLowerCase toLocaleUpperCase normalize padStart padEnd replace replaceAll " +
     "slice substring substr concat filter map flatMap sort toSorted reverse toReversed flat split join toString valueOf toFixed with toSpliced"
   ).split(" "),
 );
-/** Methods whose result is something inside. */
+/** Methods that return an element of their receiver. */
 const element = new Set("find findLast at pop shift get reduce reduceRight".split(" "));
 const callbacks = new Set(
   "filter map flatMap find findLast findIndex findLastIndex some every forEach reduce reduceRight sort toSorted".split(
@@ -72,15 +72,15 @@ const tests = new Set(
 
 const paths = new WeakMap<object, string>();
 
-/** Can be called and constructed, and has no property that a proxy must show. */
-export const shell = function shell(): void {}.bind(null) as () => unknown;
+/** The target of proxies. A bound function is callable and constructible, and has no non-configurable property that a proxy must expose. */
+export const proxyTarget = function proxyTarget(): void {}.bind(null) as () => unknown;
 
-/** Where a phantom came from; undefined for real values. */
-export function phantomPath(value: unknown): string | undefined {
+/** Returns the path of a recording proxy, or undefined for any other value. */
+export function proxyPath(value: unknown): string | undefined {
   return (typeof value === "object" && value !== null) || typeof value === "function" ? paths.get(value) : undefined;
 }
 
-/** What a text made of a phantom looks like: `§path§`. */
+/** Matches the string form of a recording proxy, `§path§`. */
 export const markerPattern = /§([^§]*)§/;
 
 export function useAt(uses: Uses, path: string): Use {
@@ -94,17 +94,18 @@ export function join(path: string, name: string): string {
 }
 
 /**
- * @param known properties that are real, at the root only
- * @param isFollowed whether it can be found again in what code makes of it
+ * Creates a recording proxy that writes the operations on it to `uses`.
+ * @param known real property values, for the root proxy only
+ * @param isTraceable whether `proxyPath` and `markerPattern` can identify the proxy in values that code derives from it
  */
-export function phantom(
+export function recordingProxy(
   uses: Uses,
   path = "",
   known: Readonly<Record<string, unknown>> = {},
-  isFollowed = true,
+  isTraceable = true,
 ): object {
-  const inner = (name: string): object => phantom(uses, join(path, name), {}, isFollowed);
-  const marker = isFollowed ? `§${path}§` : "text";
+  const inner = (name: string): object => recordingProxy(uses, join(path, name), {}, isTraceable);
+  const marker = isTraceable ? `§${path}§` : "text";
   const read = (name: string): unknown => {
     operations += 1;
     if (operations > maxOperations) throw new Error("it does not end over a value that has everything");
@@ -114,7 +115,7 @@ export function phantom(
     useAt(uses, join(path, name));
     return inner(name);
   };
-  const made: object = new Proxy(shell, {
+  const made: object = new Proxy(proxyTarget, {
     get: (_, name) => {
       if (name === Symbol.toPrimitive) {
         return (hint: string) => {
@@ -127,7 +128,7 @@ export function phantom(
           yield read(elementKey);
         };
       }
-      // What `...` copies: the whole of it.
+      // Spread syntax copies the only own key, the marker, whose value is the whole proxy.
       if (name === marker) return made;
       return typeof name === "symbol" ? undefined : read(name);
     },
@@ -139,22 +140,22 @@ export function phantom(
     ownKeys: () => [marker],
     getOwnPropertyDescriptor: (_, name) =>
       name === marker ? { value: made, enumerable: true, configurable: true } : undefined,
-    apply: (_, __, args: unknown[]) => (isAssigning(args) ? made : callPhantom(uses, path, args, isFollowed)),
+    apply: (_, __, args: unknown[]) => (isAssigning(args) ? made : callProxy(uses, path, args, isTraceable)),
     construct: () => inner(resultKey),
   });
-  if (isFollowed) paths.set(made, path);
+  if (isTraceable) paths.set(made, path);
   return made;
 }
 
-/** XState calls what is given to `enqueue.assign({ last: event.price })`, if it looks like a function. */
+/** Detects a call by XState itself. In `enqueue.assign({ last: event.price })`, XState takes the callable proxy for an assigner. */
 function isAssigning([args]: readonly unknown[]): boolean {
   return typeof args === "object" && args !== null && "context" in args && "event" in args && "self" in args;
 }
 
-function callPhantom(uses: Uses, path: string, args: readonly unknown[], isFollowed: boolean): unknown {
+function callProxy(uses: Uses, path: string, args: readonly unknown[], isTraceable: boolean): unknown {
   operations += 1;
   if (operations > maxOperations) throw new Error("it does not end over a value that has everything");
-  const inner = (at: string): object => phantom(uses, at, {}, isFollowed);
+  const inner = (at: string): object => recordingProxy(uses, at, {}, isTraceable);
   const at = path.lastIndexOf(separator);
   const owner = at === -1 ? "" : path.slice(0, at);
   const method = path.slice(at + 1);
@@ -178,7 +179,7 @@ function callPhantom(uses: Uses, path: string, args: readonly unknown[], isFollo
   return sameValue.has(method) ? inner(owner) : true;
 }
 
-/** Errors count as plain: a guard may read their `code`. */
+/** Makes a shallow copy. The copy of an error keeps its prototype and own fields, because a guard may read its `code`. */
 function copyOf(value: object): object {
   if (Array.isArray(value)) return [...(value as unknown[])];
   if (!(value instanceof Error)) return { ...value };
@@ -186,7 +187,7 @@ function copyOf(value: object): object {
   return Object.assign(Object.create(Object.getPrototypeOf(value) as object) as object, value, { message, name });
 }
 
-/** A real value whose reads are told to `note`. Only plain objects and lists are looked into. */
+/** Wraps a real value so that `note` receives the path of each read. Only plain objects, arrays and errors are wrapped. */
 export function spy(
   value: unknown,
   note: (path: string) => void,
@@ -196,16 +197,16 @@ export function spy(
   if (!isPlain(value) && !Array.isArray(value) && !(value instanceof Error)) return value;
   const before = known.get(value);
   if (before !== undefined) return before;
-  // A copy: a frozen object would forbid a proxy to show anything else than its own values.
+  // The proxy wraps a copy, because a proxy of a frozen object must return the original property values.
   const copy = copyOf(value);
   const made = new Proxy(copy, {
     get: (target, name) => {
-      // As `list[event.at]` asks: nothing inside of it is meant.
+      // A coercion, as in `list[event.at]`, uses the value as a whole and is not recorded as a read.
       if (name === Symbol.toPrimitive)
         return (hint: string) => (hint === "number" ? Number(value) : `${value as unknown as string}`);
       const found: unknown = Reflect.get(target, name);
       const isOwn = Array.isArray(value) && typeof found === "function";
-      if (typeof name === "symbol" || isOwn || ofEveryValue.has(name)) return found;
+      if (typeof name === "symbol" || isOwn || implicitProperties.has(name)) return found;
       const next = join(path, Array.isArray(value) && /^\d+$/.test(name) ? elementKey : name);
       note(next);
       return spy(found, note, next, known);

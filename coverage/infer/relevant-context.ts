@@ -1,13 +1,13 @@
 /**
- * What of a context can change what a machine does: the fields that guards and delays read, and those from which these fields
- * are computed. Everything else makes states look different that behave alike.
+ * Finds the context fields that affect a machine's behaviour: the fields that guards and delays read, and the fields that those are
+ * computed from. Exploration ignores the other fields, which would only multiply equivalent states.
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { definitionsOf, nodesBelow } from "../chart.ts";
-import { allowOperations, isPlain, phantom, phantomPath, type Uses } from "./recording-proxy.ts";
+import { resetOperationLimit, isPlain, recordingProxy, proxyPath, type Uses } from "./recording-proxy.ts";
 import { isActorRef, tagOf } from "../values.ts";
 
-/** A field that an action writes, and the fields of the context that it reads for it. */
+/** A context field that an action assigns, and the context paths that the assigned value depends on. */
 interface FieldWrite {
   readonly field: string;
   readonly reads: readonly string[];
@@ -21,7 +21,7 @@ interface Builtin {
 
 const rootOf = (path: string): string => path.split(".", 1)[0] ?? "";
 
-/** `deciding`: paths that guards and delays were seen to read. */
+/** Extends `deciding`, the paths that guards and delays read, with the paths that they are computed from. */
 export function relevantPaths(machine: AnyStateMachine, deciding: ReadonlySet<string>): string[] {
   const writes = writesOf(machine);
   const relevant = new Set(deciding);
@@ -31,7 +31,7 @@ export function relevantPaths(machine: AnyStateMachine, deciding: ReadonlySet<st
     for (const { field, reads } of writes.filter((write) => roots.has(write.field)))
       for (const read of reads) if (rootOf(read) !== field && !roots.has(rootOf(read))) relevant.add(read);
   }
-  // The whole of a value is seen by its parts, where parts are read.
+  // A path is dropped if a longer path below it is in the list, because only that part of the value is read.
   const all = [...relevant].sort();
   return all.filter((path) => !all.some((other) => other.startsWith(`${path}.`)));
 }
@@ -63,7 +63,7 @@ function writesOfAction(action: unknown, machine: AnyStateMachine): FieldWrite[]
       return true;
     };
     attempt(collect, uses, { enqueue: others, check });
-    // What it looks at decides what it writes.
+    // The fields that an `enqueueActions` callback reads control which assignments it enqueues.
     return found.map(({ field, reads }) => ({ field, reads: [...reads, ...uses.keys()] }));
   }
   return writesOfAssignment(assignment);
@@ -77,7 +77,7 @@ function writesOfAssignment(assignment: Builtin["assignment"]): FieldWrite[] {
     if (!isPlain(made)) return [];
     const reads = [...uses.keys()];
     return Object.keys(made)
-      .filter((field) => phantomPath(made[field]) !== field)
+      .filter((field) => proxyPath(made[field]) !== field)
       .map((field) => ({ field, reads }));
   }
   return Object.entries(assignment).map(([field, value]) => {
@@ -87,46 +87,48 @@ function writesOfAssignment(assignment: Builtin["assignment"]): FieldWrite[] {
   });
 }
 
-/** Runs a function over a context and an event that have everything. */
+/** Runs a function with recording proxies as context and event. Returns undefined if it throws. */
 function attempt(run: Assigner, contextUses: Uses, more: object = {}): unknown {
   const nothing = (): undefined => undefined;
-  allowOperations();
+  resetOperationLimit();
   try {
-    const event = phantom(new Map(), "", { type: "" });
+    const event = recordingProxy(new Map(), "", { type: "" });
     return run(
-      { context: phantom(contextUses), event, spawn: () => ({}), self: {}, system: { get: nothing }, ...more },
-      phantom(new Map()),
+      { context: recordingProxy(contextUses), event, spawn: () => ({}), self: {}, system: { get: nothing }, ...more },
+      recordingProxy(new Map()),
     );
   } catch {
     return undefined;
   }
 }
 
-/** What `paths` show of a context: single values as they are, of everything else only what it is and how much. */
+/** Abstracts a context to its values at `paths`. Primitives are kept, and other values are reduced to their kind and size. */
 export function project(context: unknown, paths: readonly string[], largest = Infinity): Record<string, unknown> {
-  return Object.fromEntries(paths.map((path) => [path, shownAt(context, path === "" ? [] : path.split("."), largest)]));
+  return Object.fromEntries(
+    paths.map((path) => [path, projectAt(context, path === "" ? [] : path.split("."), largest)]),
+  );
 }
 
-const shownElements = 4;
+const maxElements = 4;
 
-function shownAt(value: unknown, path: readonly string[], largest: number): unknown {
+function projectAt(value: unknown, path: readonly string[], largest: number): unknown {
   const [name, ...rest] = path;
   if (Number.isInteger(value)) return Math.min(value as number, largest);
-  if (name === undefined || typeof value !== "object" || value === null) return brief(value);
+  if (name === undefined || typeof value !== "object" || value === null) return summarize(value);
   if (name === "*" && Array.isArray(value)) {
-    const shown = value.slice(0, shownElements).map((item) => shownAt(item, rest, largest));
-    return [Math.min(value.length, shownElements), ...shown];
+    const shown = value.slice(0, maxElements).map((item) => projectAt(item, rest, largest));
+    return [Math.min(value.length, maxElements), ...shown];
   }
-  return shownAt((value as Readonly<Record<string, unknown>>)[name], rest, largest);
+  return projectAt((value as Readonly<Record<string, unknown>>)[name], rest, largest);
 }
 
-function brief(value: unknown): unknown {
+function summarize(value: unknown): unknown {
   if (typeof value === "function") return "a function";
   if (typeof value === "symbol") return String(value);
   if (typeof value !== "object" || value === null) return value;
   if (isActorRef(value)) return "an actor";
   if (tagOf(value) === "Date") return Number(value);
-  if (Array.isArray(value)) return `${Math.min(value.length, shownElements)} items`;
-  if (value instanceof Map || value instanceof Set) return `${Math.min(value.size, shownElements)} entries`;
+  if (Array.isArray(value)) return `${Math.min(value.length, maxElements)} items`;
+  if (value instanceof Map || value instanceof Set) return `${Math.min(value.size, maxElements)} entries`;
   return "an object";
 }

@@ -1,15 +1,15 @@
-/** Values to try: what shape a payload has by how it is used, and what may stand in each place of it. */
+/** Generates candidate payloads: derives a payload's shape from the recorded operations, and lists values to try for each field. */
 import { dateAt, epochMs } from "../freeze.ts";
 import { isPlain, type Use, type Uses } from "./recording-proxy.ts";
 import { literal, withText } from "../values.ts";
 
-/** A place in a payload that can hold different values. */
+/** A field of a payload, with its inferred type. */
 export interface PayloadSlot {
   readonly path: string;
   readonly kind: "text" | "number" | "flag" | "date" | "list" | "object" | "function" | "any";
 }
 
-/** What stands in a place: a value, or the value that the context holds somewhere. */
+/** The value of a payload field: a constant, or a copy of the context value at the path `from`. */
 export type Sample = { readonly value: unknown } | { readonly from: string };
 
 export type Samples = ReadonlyMap<string, Sample>;
@@ -40,7 +40,7 @@ function shapeOf(uses: Uses): PayloadShape {
 }
 
 function kindOf({ path, use, inner }: PayloadShape, like: unknown): PayloadSlot["kind"] {
-  // What `isOk()` gives is called like the function.
+  // A function's result is typed by the function's name, so `isOk()` is a boolean.
   const name = path.split(".").findLast((part) => part !== "()") ?? "";
   const calls = [...(use?.calls ?? [])];
   const names = [...inner.keys()];
@@ -62,7 +62,7 @@ function kindOf({ path, use, inner }: PayloadShape, like: unknown): PayloadSlot[
     /(count|index|size|length|amount|total|price|volume|progress|duration|position|score|number|quantity|level|percent|width|height|seconds|minutes)$/i.test(
       name,
     ) ||
-    // Not `items`.
+    // This matches `ms` and `delayMs`, but not `items`.
     /(^m|M)s$/.test(name)
   )
     return "number";
@@ -70,7 +70,7 @@ function kindOf({ path, use, inner }: PayloadShape, like: unknown): PayloadSlot[
   return "any";
 }
 
-/** What a text of that name looks like where people use it. */
+/** Returns a plausible string for a field with this name. */
 function textFor(name: string): string {
   if (/e?mail/i.test(name)) return "ann@example.com";
   if (/url|href|link|uri/i.test(name)) return "https://example.com";
@@ -100,7 +100,7 @@ const structured = [
   "Ann Example of Example Street 12",
 ];
 
-/** Values in the order in which they are tried; the first is the usual one. */
+/** Lists the values to try for a field, in order. The first value is the field's default. */
 export function candidates(place: PayloadSlot, literals: readonly unknown[]): unknown[] {
   const name = place.path.split(".").findLast((part) => part !== "*" && part !== "()") ?? "";
   const texts = literals.filter((one) => typeof one === "string");
@@ -147,7 +147,7 @@ function unique(values: readonly unknown[]): unknown[] {
   return [...new Set(values)];
 }
 
-/** How many elements a list is tried with; the first is the usual one. */
+/** The list lengths to try. The first is the default. */
 const lengths = [1, 0, 2, 5];
 const maxLength = 2000;
 const shortList = 5;
@@ -158,7 +158,7 @@ export class Template {
   readonly #kinds = new Map<string, PayloadSlot["kind"]>();
   readonly #optional = new Set<string>();
 
-  /** @param likeAt the value that stands where a part of the payload goes to, if anything is known of it */
+  /** @param likeAt returns the initial value of the context field that a payload field is assigned to, as a hint of its type */
   constructor(uses: Uses, likeAt: (path: string) => unknown = () => undefined) {
     this.#shape = shapeOf(uses);
     const places: PayloadSlot[] = [];
@@ -178,13 +178,13 @@ export class Template {
     return this.places.length === 0;
   }
 
-  /** Nothing left out that may be there or not. */
+  /** Samples that set every primitive field, including the optional ones, to its default. */
   get whole(): Samples {
     const single = this.places.filter(({ kind }) => !["object", "list", "function"].includes(kind));
     return new Map(single.map((place) => [place.path, { value: candidates(place, [])[0] }]));
   }
 
-  /** Everything that is not in `samples` has its usual value. */
+  /** Builds a payload. Fields that are not in `samples` get their default values. */
   build(samples: Samples, context: unknown): unknown {
     return this.#build(this.#shape, samples, context);
   }
@@ -199,7 +199,7 @@ export class Template {
     if (kind === "list") {
       if (sample !== undefined && typeof given !== "number") return given;
       const element = inner.get("*");
-      // A long list of long lists would have no end.
+      // Nested lists stay short, because their sizes multiply.
       const isInner = path.split(".").includes("*");
       const length = Math.min(typeof given === "number" ? given : 1, isInner ? shortList : maxLength + 1);
       return Array.from({ length }, () => (element === undefined ? "item" : build(element)));
@@ -221,7 +221,7 @@ export class Template {
     return Object.fromEntries(parts.map((one) => [one.name, build(one)]).filter(([, part]) => part !== undefined));
   }
 
-  /** Values to try in a place. */
+  /** Lists the samples to try for a field, other than its default. */
   samplesFor(place: PayloadSlot, literals: readonly unknown[], fromContext: readonly string[]): Sample[] {
     if (place.kind === "list") {
       const limits = literals.filter(
@@ -238,7 +238,7 @@ export class Template {
   }
 }
 
-/** `*` is the first element. */
+/** Reads the value at a dotted path. The segment `*` selects the first element. */
 export function valueAt(value: unknown, path: string): unknown {
   let at = value;
   for (const name of path === "" ? [] : path.split(".")) {
@@ -248,7 +248,7 @@ export function valueAt(value: unknown, path: string): unknown {
   return at;
 }
 
-/** Texts and numbers that stand in source code. */
+/** Extracts the string and number literals from source text. */
 export function literalsIn(source: string): unknown[] {
   const texts = [...source.matchAll(/"((?:[^"\\\n]|\\.){0,60})"|'((?:[^'\\\n]|\\.){0,60})'|`([^`\\\n$]{0,60})`/g)];
   const numbers = [...source.matchAll(/(?<![\w.$])(\d[\d_]{0,14}(?:\.\d+)?)(?![\w$])/g)];
@@ -258,7 +258,7 @@ export function literalsIn(source: string): unknown[] {
   ]);
 }
 
-/** Texts and numbers that source code gives a name: constants, members of an enum or an object, lists. */
+/** Extracts named literals from source text: constants, members of enums and objects, and the elements of named lists. */
 export function namedLiterals(source: string): ReadonlyMap<string, readonly unknown[]> {
   const value = String.raw`"[^"\n]{0,60}"|'[^'\n]{0,60}'|\d[\d_.]{0,14}`;
   const pattern = new RegExp(
@@ -273,13 +273,13 @@ export function namedLiterals(source: string): ReadonlyMap<string, readonly unkn
 
 const maxPlaces = 24;
 
-/** Where single values stand in a context: what a payload may refer to. */
-export function placesIn(context: unknown, path = "", depth = 0): string[] {
+/** Lists the paths of the strings and numbers in a context. A payload may have to repeat one of these values. */
+export function primitivePaths(context: unknown, path = "", depth = 0): string[] {
   if (typeof context === "string" || typeof context === "number") return context === "" || path === "" ? [] : [path];
   if (typeof context !== "object" || context === null || depth > 3) return [];
-  if (Array.isArray(context)) return context.length === 0 ? [] : placesIn(context[0], `${path}.0`, depth + 1);
+  if (Array.isArray(context)) return context.length === 0 ? [] : primitivePaths(context[0], `${path}.0`, depth + 1);
   if (Object.getPrototypeOf(context) !== Object.prototype) return [];
   return Object.entries(context)
-    .flatMap(([name, value]) => placesIn(value, path === "" ? name : `${path}.${name}`, depth + 1))
+    .flatMap(([name, value]) => primitivePaths(value, path === "" ? name : `${path}.${name}`, depth + 1))
     .slice(0, maxPlaces);
 }

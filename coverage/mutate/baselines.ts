@@ -1,6 +1,6 @@
 /**
- * What a suite is measured against: paths of xstate/graph, and random walks of as many steps. Both get the same payload cases,
- * the same abstraction and the same strict comparison after each step as our own tests.
+ * Baseline suites for mutation testing: the paths of xstate/graph, and random walks with as many steps as the plan. Both use the
+ * plan's payload cases, state abstraction and per-step assertions.
  */
 import { getNextTransitions, type AnyMachineSnapshot, type AnyStateMachine } from "xstate";
 import { getAdjacencyMap, getShortestPaths, getSimplePaths } from "xstate/graph";
@@ -14,14 +14,14 @@ import { abstractOf, type Graph, type GraphStart } from "../plan/explore.ts";
 export interface Suite {
   readonly name: string;
   readonly tests: readonly PlanTest[];
-  /** What had to be done to make it run, or why it did not. */
+  /** The restrictions that were needed to build the suite, or the error that prevented it. */
   readonly note: string;
 }
 
 const walkLength = 20;
-/** Simple paths explode: so many are taken at most. */
+/** The number of simple paths grows exponentially, so the baseline is limited to this many. */
 const maxSimplePaths = 400;
-/** Steps that xstate/graph may try. */
+/** The iteration limit that is passed to xstate/graph. */
 const maxGraphSteps = 1_000_000;
 
 export function baselineSuites(plan: Plan, seed = 1): Suite[] {
@@ -30,7 +30,7 @@ export function baselineSuites(plan: Plan, seed = 1): Suite[] {
 
 // -------------------------------------------------------------------------------------------------------------- walks
 
-/** Random walks over the same inputs, as many steps as the plan has. */
+/** Builds random walks over the plan's inputs, with the same total number of steps as the plan. */
 function randomSuite(plan: Plan, seed: number): Suite {
   const { graph } = plan;
   const random = new RepeatableRandom(seed);
@@ -46,7 +46,7 @@ function randomSuite(plan: Plan, seed: number): Suite {
   return { name: `random walks, seed ${seed}`, tests, note: "as many steps as the plan" };
 }
 
-/** Makes a test of what is done to the chart. */
+/** Applies inputs to the chart and records them as one test. */
 class Recorder {
   readonly #graph: Graph;
   readonly #start: GraphStart;
@@ -68,7 +68,7 @@ class Recorder {
     return true;
   }
 
-  /** An event as xstate/graph names it: a delay is let pass where it is the next one, anything else is sent. */
+  /** Applies an event of an xstate/graph path. The event of the next timer advances the clock; any other event is sent. */
   play(event: AnyEvent): boolean {
     const next = nextDueMs(this.world);
     const timer = this.world.timers.find(({ dueMs }) => dueMs === next);
@@ -105,7 +105,7 @@ class Recorder {
 
 type GraphOptions = Parameters<typeof getShortestPaths<AnyStateMachine>>[1] & { readonly input?: unknown };
 
-/** Every start has its paths; what xstate/graph does not survive is told in the note. */
+/** Builds the xstate/graph paths of every start. An error thrown by xstate/graph is reported in the suite's `note`. */
 export function graphSuite(plan: Plan, kind: "shortest" | "simple"): Suite {
   const name = `xstate/graph ${kind} paths`;
   const tests: PlanTest[] = [];
@@ -132,7 +132,7 @@ function shortest(graph: Graph, start: GraphStart): { readonly paths: AnyEvent[]
   return { paths: paths.map(({ steps }) => eventsOf(steps)), note: "" };
 }
 
-/** By state value only, and by few ways out of each state: their number explodes. */
+/** Finds simple paths. To limit their number, states are identified by state value only, and outgoing edges are capped. */
 function simple(graph: Graph, start: GraphStart): { readonly paths: AnyEvent[][]; readonly note: string } {
   const byValue = (snapshot: AnyMachineSnapshot): string => keyOf(snapshot.value);
   const options = graphOptions(graph, start, byValue);
@@ -146,33 +146,33 @@ function simple(graph: Graph, start: GraphStart): { readonly paths: AnyEvent[][]
       }
     >
   >;
-  const ways = new Map<string, Map<string, AnyEvent>>();
+  const successors = new Map<string, Map<string, AnyEvent>>();
   for (const [from, { transitions }] of Object.entries(map)) {
     const out = new Map<string, AnyEvent>();
     for (const { event, state } of Object.values(transitions)) {
       const to = byValue(state);
       if (to !== from && !out.has(to)) out.set(to, event);
     }
-    ways.set(from, out);
+    successors.set(from, out);
   }
   const first = byValue(start.step.world.snapshot);
-  const most = Math.max(0, ...[...ways.values()].map((out) => out.size));
-  let width = most;
-  while (width > 1 && countSimplePaths(ways, first, width) > maxSimplePaths) width -= 1;
+  const maxWidth = Math.max(0, ...[...successors.values()].map((out) => out.size));
+  let width = maxWidth;
+  while (width > 1 && countSimplePaths(successors, first, width) > maxSimplePaths) width -= 1;
   const allowed = (snapshot: AnyMachineSnapshot): AnyEvent[] =>
-    [...(ways.get(byValue(snapshot))?.values() ?? [])].slice(0, width);
+    [...(successors.get(byValue(snapshot))?.values() ?? [])].slice(0, width);
   const paths = getSimplePaths(graph.model.machine, { ...options, events: allowed } as never);
   return {
     paths: paths.map(({ steps }) => eventsOf(steps)),
     note:
-      width === most
+      width === maxWidth
         ? "by state value"
-        : `by state value, ${width} of up to ${most} ways out of each: with more there are over ${maxSimplePaths} paths`,
+        : `by state value, ${width} of up to ${maxWidth} ways out of each: with more there are over ${maxSimplePaths} paths`,
   };
 }
 
 function countSimplePaths(
-  ways: ReadonlyMap<string, ReadonlyMap<string, AnyEvent>>,
+  successors: ReadonlyMap<string, ReadonlyMap<string, AnyEvent>>,
   first: string,
   width: number,
 ): number {
@@ -181,7 +181,7 @@ function countSimplePaths(
     count += 1;
     if (count > maxSimplePaths) return;
     above.add(at);
-    for (const to of [...(ways.get(at)?.keys() ?? [])].slice(0, width))
+    for (const to of [...(successors.get(at)?.keys() ?? [])].slice(0, width))
       if (!above.has(to) && count <= maxSimplePaths) visit(to, above);
     above.delete(at);
   };
@@ -207,7 +207,10 @@ function stateKey(graph: Graph, snapshot: AnyMachineSnapshot): string {
   return `${keyOf(snapshot.value)} ${keyOf(abstractOf(graph.model, snapshot), { opaque: "name" })}`;
 }
 
-/** Payload cases as events, and the delays and ends of actors that the state waits for. What throws is left out: it would end all. */
+/**
+ * Lists the events to try in a snapshot: payload cases, delays and actor results. Events that throw would abort xstate/graph and are
+ * omitted.
+ */
 function eventsAt(graph: Graph, snapshot: AnyMachineSnapshot): AnyEvent[] {
   if (snapshot.status !== "active") return [];
   const world = { ...(graph.starts[0] as GraphStart).step.world, snapshot, nowMs: 0 };

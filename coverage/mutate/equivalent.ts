@@ -1,37 +1,37 @@
 /**
- * Mutants that are no faults, by proof from the chart alone: they do what the right chart does, whatever comes. What only no
- * explored step tells apart is not claimed here.
+ * Proves from the chart's structure that a mutant is equivalent, that is, behaves like the original for every input. A mutant that
+ * merely matches the original in all explored steps does not count as equivalent.
  */
 import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { isPassing } from "../record/cells.ts";
+import { isTransient } from "../record/cells.ts";
 
-/** Why nothing changes when this row is deleted; empty where it may. */
-export function whyNotMissed(deleted: AnyTransitionDefinition): string {
+/** Returns the reason why deleting a transition cannot change behaviour, or an empty string if there is no proof. */
+export function proveDeletionEquivalent(deleted: AnyTransitionDefinition): string {
   const { eventType, guard } = deleted;
   const source = deleted.source as AnyStateNode;
-  // An error that nothing handles ends the actor; eventless rows are tried again and again.
+  // An unhandled error stops the actor, and eventless transitions are evaluated after every step, so both matter even without actions.
   if (eventType === "" || eventType.startsWith("xstate.error") || guard !== undefined) return "";
   const own = candidatesOf(source, eventType);
   if (own?.at(-1) !== deleted) return "";
   const around = nearest(source, eventType);
   if (around === "unclear") return "";
   if (around === null) {
-    return isNothing(deleted) ? "it does nothing, and no state around it takes the event" : "";
+    return hasNoEffect(deleted) ? "it does nothing, and no state around it takes the event" : "";
   }
   const instead = around.findIndex((row) => row.guard === undefined);
   const row = around[instead];
-  if (row === undefined || !isSameDeed(row, deleted)) return "";
+  if (row === undefined || !hasSameEffect(row, deleted)) return "";
   const tried = own.slice(0, -1);
   const isTried = around.slice(0, instead).every((other) => tried.some((one) => isSameGuard(one.guard, other.guard)));
   return isTried ? "the state around it does the same, after guards that have failed by then" : "";
 }
 
-/** Why no event ever finds this state active; empty where one may. */
-export function whyNeverMet(node: AnyStateNode): string {
-  return isPassing(node) ? "no event finds the state active: it is left within the step that enters it" : "";
+/** Returns the reason why a state can never receive an event, or an empty string if there is no proof. */
+export function proveTransient(node: AnyStateNode): string {
+  return isTransient(node) ? "no event finds the state active: it is left within the step that enters it" : "";
 }
 
-/** The rows that are tried for an event, in order; undefined where wildcards mix in. */
+/** Returns a state's transitions for an event in priority order, or undefined if a wildcard matches the event too. */
 function candidatesOf(node: AnyStateNode, event: string): readonly AnyTransitionDefinition[] | undefined {
   const matching = [...node.transitions.keys()].filter(
     (descriptor) => descriptor === event || isWildcard(descriptor, event),
@@ -46,7 +46,7 @@ function isWildcard(descriptor: string, event: string): boolean {
   return descriptor.endsWith(".*") && `${event}.`.startsWith(descriptor.slice(0, -1));
 }
 
-/** Rows of the nearest state around that takes the event; null where there is none. */
+/** Returns the transitions of the nearest ancestor that handles the event, or null if no ancestor handles it. */
 function nearest(source: AnyStateNode, event: string): readonly AnyTransitionDefinition[] | "unclear" | null {
   let isRegion = false;
   for (
@@ -57,18 +57,18 @@ function nearest(source: AnyStateNode, event: string): readonly AnyTransitionDef
     isRegion ||= at.type === "parallel";
     const rows = candidatesOf(at, event);
     if (rows === undefined) return "unclear";
-    // Beside another region that takes the event, a parallel state's own row is not tried.
+    // XState skips a parallel state's own transitions if another of its regions handles the event.
     if (rows.length > 0) return isRegion ? "unclear" : rows;
   }
   return null;
 }
 
-function isNothing({ target, actions }: AnyTransitionDefinition): boolean {
+function hasNoEffect({ target, actions }: AnyTransitionDefinition): boolean {
   return target === undefined && actions.length === 0;
 }
 
-/** Neither goes anywhere, and both do the same, by the very same action objects. */
-function isSameDeed(one: AnyTransitionDefinition, other: AnyTransitionDefinition): boolean {
+/** Whether two transitions are targetless and have identical action objects. */
+function hasSameEffect(one: AnyTransitionDefinition, other: AnyTransitionDefinition): boolean {
   return (
     one.target === undefined &&
     other.target === undefined &&
@@ -77,7 +77,7 @@ function isSameDeed(one: AnyTransitionDefinition, other: AnyTransitionDefinition
   );
 }
 
-/** The same name, or the very same function or object. */
+/** Whether two guards have the same name, or are the same function or object. */
 function isSameGuard(one: unknown, other: unknown): boolean {
   return one !== undefined && one === other;
 }

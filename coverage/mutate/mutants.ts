@@ -1,7 +1,7 @@
-/** Mutants: charts with one fault each. A suite that lets a mutant live would let that fault live. */
+/** Generates mutants: copies of a chart with one fault each. A suite that misses a mutant would miss the same real fault. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { definitionsOf, nameTransition, nodesBelow, pathOf, type EditNodes } from "../chart.ts";
-import { whyNeverMet, whyNotMissed } from "./equivalent.ts";
+import { proveTransient, proveDeletionEquivalent } from "./equivalent.ts";
 import { item } from "../plan/items.ts";
 
 export const operators = [
@@ -18,12 +18,12 @@ export type Operator = (typeof operators)[number];
 
 export interface Mutant {
   readonly operator: Operator;
-  /** What is wrong with it, in words. */
+  /** A description of the fault, for reports. */
   readonly text: string;
   readonly edit: EditNodes;
-  /** Items of which a test must cover one to meet the fault at all; a trailing `*` stands for any rest. */
+  /** A test can detect the fault only if it covers one of these items. `*` matches every test. */
   readonly touches: readonly string[];
-  /** Why it does what the right chart does, by proof from the chart alone; empty where that is not proved. */
+  /** The proof that the mutant behaves like the original chart, or an empty string if there is none. */
   readonly equivalent: string;
 }
 
@@ -33,7 +33,7 @@ interface ActionLike {
   readonly event?: { readonly type?: string };
 }
 
-/** Every mutant of a machine, in a fixed order. `events`: what can be sent, for added transitions. */
+/** Lists all mutants of a machine in a fixed order. `events` are the event types for which transitions may be added. */
 export function mutantsOf(machine: AnyStateMachine, events: readonly string[]): Mutant[] {
   const nodes = nodesBelow(machine.root as AnyStateNode);
   return nodes.flatMap((node) => [
@@ -53,7 +53,7 @@ function transitionMutants(definition: AnyTransitionDefinition): Mutant[] {
       operator: "transition deleted",
       text: `${id} is missing`,
       touches: taken,
-      equivalent: whyNotMissed(definition),
+      equivalent: proveDeletionEquivalent(definition),
       edit: onTransition(id, (found) => remove(found)),
     },
   ];
@@ -98,7 +98,7 @@ function guardMutants(id: string): Mutant[] {
   ];
 }
 
-/** As XState's own `not`, which is known by its `check` and `guards`. */
+/** Imitates XState's `not` guard, which `evaluate` recognizes by its name and its `check` and `guards` properties. */
 function negated(guard: unknown): unknown {
   function not(): boolean {
     return false;
@@ -143,7 +143,7 @@ function stateMutants(node: AnyStateNode): Mutant[] {
   return mutants;
 }
 
-/** What XState adds to entry and exit for `after`. */
+/** Whether an action is one of the entry and exit actions that XState generates for `after`. */
 function isDelay(action: unknown): boolean {
   const { type } = action as ActionLike;
   return type === "xstate.cancel" || (type === "xstate.raise" && (action as ActionLike).delay !== undefined);
@@ -168,7 +168,7 @@ function doubled(path: string, at: number, action: ActionLike, touches: readonly
   };
 }
 
-/** One for each event that an innermost state has no transition for, its own or one around it. */
+/** Creates one mutant for each event that neither a leaf state nor its ancestors handle. The mutant adds a transition for the event. */
 function addedTransitions(node: AnyStateNode, events: readonly string[]): Mutant[] {
   if (node.type !== "atomic" || node.parent === undefined) return [];
   const path = pathOf(node);
@@ -188,7 +188,7 @@ function addedTransitions(node: AnyStateNode, events: readonly string[]): Mutant
         operator: "transition added",
         text: `"${path}" takes ${event} and leads to "${pathOf(target)}"`,
         touches: [item.state(path)],
-        equivalent: whyNeverMet(node),
+        equivalent: proveTransient(node),
         edit: (nodes) => {
           const source = nodeAt(nodes, path);
           const added = {

@@ -1,4 +1,4 @@
-/** How good a suite is: the share of charts with one fault each that it tells from the right one. */
+/** Mutation testing: measures the share of mutants that a suite distinguishes from the original chart. */
 import { activePaths, readChart, type Chart } from "../chart.ts";
 import { baselineSuites, type Suite } from "./baselines.ts";
 import type { GraphEdge } from "../plan/explore.ts";
@@ -14,7 +14,7 @@ import { Stepper, type AnyEvent, type World } from "../world.ts";
 export interface Survivor {
   readonly operator: Operator;
   readonly text: string;
-  /** Nothing that was explored tells it from the right chart: probably it is no fault. */
+  /** Whether the mutant matches the original in every explored step. Such a mutant is probably equivalent. */
   readonly isLike: boolean;
 }
 
@@ -28,7 +28,7 @@ export interface SuiteScore {
   readonly name: string;
   readonly tests: number;
   readonly steps: number;
-  /** Transition definitions taken. */
+  /** The number of distinct transitions that the suite takes. */
   readonly transitions: number;
   readonly killed: number;
   readonly score: number;
@@ -45,22 +45,22 @@ export interface OperatorScore {
 export interface MutationReport {
   readonly mutants: number;
   readonly killed: number;
-  /** Mutants that are no faults, by proof from the chart; none of them can be killed. */
+  /** The mutants that provably behave like the original chart. No test can kill them. */
   readonly equivalent: readonly Equivalent[];
-  /** Killed mutants among those that are not equivalent; between 0 and 1. */
+  /** The killed share of the non-equivalent mutants, from 0 to 1. */
   readonly score: number;
   readonly operators: readonly OperatorScore[];
   readonly survivors: readonly Survivor[];
-  /** The plan first, then the baselines. */
+  /** The score of the plan, followed by those of the baseline suites. */
   readonly suites: readonly SuiteScore[];
-  /** Transition definitions of the chart. */
+  /** The number of transitions in the chart. */
   readonly transitions: number;
 }
 
 export interface MutateOptions {
-  /** Default true: xstate/graph and random walks are measured too. */
+  /** Whether to measure xstate/graph and random walks too. Default true. */
   readonly baselines?: boolean;
-  /** Of the random walks. */
+  /** The seed of the random walks. */
   readonly seed?: number;
 }
 
@@ -77,7 +77,7 @@ export function mutate(model: AnyModel, plan: Plan, options: MutateOptions = {})
   }
   const killed = new Set(killedBy[0]);
   const isLeft = (mutant: Mutant): boolean => !killed.has(mutant);
-  // A proof that a test refutes is none.
+  // A mutant that a test has killed is not equivalent, even if it has a proof.
   const equivalent = mutants.filter((mutant) => mutant.equivalent !== "" && isLeft(mutant));
   const faults = mutants.length - equivalent.length;
   return {
@@ -123,14 +123,14 @@ interface Killer {
   readonly covers: ReadonlySet<string>;
 }
 
-/** Only tests that meet the fault can tell: up to there everything is as it was. */
+/** Whether any test kills a mutant. Only tests that reach the mutated element are run, because the others cannot differ. */
 function isKilled(model: AnyModel, mutant: Mutant, chart: Chart, tests: readonly Killer[]): boolean {
   const touching = tests.filter(({ covers }) => mutant.touches.some((touch) => touch === "*" || covers.has(touch)));
   const shortestFirst = touching.map(({ test }) => test).sort((a, b) => a.steps.length - b.steps.length);
   return firstDifference(model, chart, shortestFirst) !== null;
 }
 
-/** Whether no explored step that meets the fault, from any explored state, goes otherwise with the mutant. */
+/** Whether the mutant behaves like the original in every explored step that reaches the mutated element. */
 export function isLikeOriginal(plan: Plan, mutant: Mutant): boolean {
   const { graph, model } = plan;
   const chart = readChart(model.machine, mutant.edit);
@@ -148,12 +148,12 @@ export function isLikeOriginal(plan: Plan, mutant: Mutant): boolean {
     const edges = node.edges.filter(isMet);
     if (edges.length === 0) continue;
     const world = transplanted(node.world, chart.machine);
-    if (edges.some(({ input }) => isOtherwise(plan, stepper, node.world, world, input))) return false;
+    if (edges.some(({ input }) => behavesDifferently(plan, stepper, node.world, world, input))) return false;
   }
   return true;
 }
 
-function isOtherwise(plan: Plan, stepper: Stepper, rightWorld: World, world: World, input: Input): boolean {
+function behavesDifferently(plan: Plan, stepper: Stepper, rightWorld: World, world: World, input: Input): boolean {
   const right = plan.graph.take(rightWorld, input);
   if (right === undefined) return false;
   const step =
@@ -169,7 +169,7 @@ function isOtherwise(plan: Plan, stepper: Stepper, rightWorld: World, world: Wor
   return !isEqual(timers(step.world), timers(right.step.world));
 }
 
-/** A world of the right chart as one of the mutant's. */
+/** Converts a world of the original chart to the same state of the mutant's machine. */
 function transplanted(world: World, machine: ReturnType<typeof readChart>["machine"]): World {
   const { value, context, historyValue, children } = world.snapshot;
   const snapshot = machine.resolveState({ value, context, historyValue } as never);

@@ -1,4 +1,4 @@
-/** Which items are covered, which cannot be, and why the others are not. */
+/** Computes a plan's coverage: which items are covered, which are unreachable, and why the remaining ones are not covered. */
 import type { Graph } from "./explore.ts";
 import { criteria, type Criterion } from "../criteria.ts";
 import { criterionOf, namedItems } from "./items.ts";
@@ -9,35 +9,35 @@ export interface CoverageItem {
   readonly id: string;
   readonly criterion: Criterion;
   readonly covered: boolean;
-  /** The model says that it cannot be covered, or the chart has no way to it. */
+  /** Whether the model declares the item unreachable, or the chart's structure proves it. */
   readonly unreachable: boolean;
-  /** Why it is not covered; empty when it is. */
+  /** The reason why the item is not covered. It is empty for a covered item. */
   readonly reason: string;
 }
 
 export interface CriterionCoverage {
   readonly criterion: Criterion;
-  /** Items that can be covered. */
+  /** The number of items, excluding unreachable ones. */
   readonly total: number;
   readonly covered: number;
   readonly unreachable: number;
-  /** Between 0 and 1; 1 when there is nothing to cover. */
+  /** The covered share, from 0 to 1. It is 1 if there are no items. */
   readonly ratio: number;
 }
 
 export interface Coverage {
   readonly items: readonly CoverageItem[];
   readonly criteria: readonly CriterionCoverage[];
-  /** Whether everything within the model was explored, so that what was not found is not there. */
+  /** Whether the exploration visited every abstract state of the model without reaching a limit. */
   readonly complete: boolean;
-  /** Sentences about limits that were met. */
+  /** One message for each exploration limit that was reached. */
   readonly cuts: readonly string[];
   readonly notices: readonly string[];
-  /** Faults of the chart itself. */
+  /** Messages about defects in the chart. */
   readonly lint: readonly string[];
   /** Inputs that made the machine throw. */
   readonly failures: readonly { readonly configuration: string; readonly input: string; readonly message: string }[];
-  /** Entries of `unreachable` that are covered after all, or name nothing: the model is to be corrected. */
+  /** Errors in the model's `unreachable` option: entries that match a covered item, or no item. */
   readonly wrongClaims: readonly string[];
 }
 

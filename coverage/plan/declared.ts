@@ -1,8 +1,8 @@
-/** Which transitions of a chart are there for an event. */
+/** Finds the transitions that a chart declares for an event. */
 import { activePaths, type Chart, type TransitionInfo } from "../chart.ts";
 import type { World } from "../world.ts";
 
-/** Transitions declared for an event by what is active; none once the machine is done. */
+/** Returns the transitions that the active states declare for an event. A machine that is done has none. */
 export function declaredFor(chart: Chart, world: World, event: string): TransitionInfo[] {
   if (world.snapshot.status !== "active") return [];
   const active = new Set(["", ...activePaths(world.snapshot.value)]);

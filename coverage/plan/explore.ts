@@ -1,6 +1,6 @@
 /**
- * Exploration: breadth-first over abstract states, each with one real world that stands for it. An abstract state is the
- * state value, what the model keeps of the context, which timers wait and in which order, and which actors run.
+ * Explores a chart breadth-first over abstract states, and keeps one concrete `World` as the representative of each. An abstract state
+ * consists of the state value, the abstracted context, the order of the pending timers, and the running actors.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { usualCriteria, type Criterion } from "../criteria.ts";
@@ -17,7 +17,7 @@ export interface GraphNode {
   readonly key: string;
   readonly world: World;
   readonly configuration: string;
-  /** Undefined until it is expanded. */
+  /** The outgoing edges, or undefined until the node is expanded. */
   edges?: readonly GraphEdge[];
 }
 
@@ -36,18 +36,18 @@ export interface GraphStart {
   readonly items: readonly string[];
 }
 
-/** A step that threw: a payload that does not fit, or a fault of the machine. */
+/** A step that threw, because of an unsuitable payload or a defect in the machine. */
 export interface FailedStep {
   readonly configuration: string;
   readonly input: string;
   readonly message: string;
-  /** How often the same input threw the same way. */
+  /** How often this input threw this message. */
   times: number;
 }
 
 const defaults = { states: 20_000, perConfiguration: 400, steps: 400_000 };
 
-/** A machine that does not even start. */
+/** Thrown when a machine fails to start with every input. */
 export class MachineFailure extends Error {
   override readonly name = "MachineFailure";
 }
@@ -61,9 +61,9 @@ export class Graph {
   readonly starts: GraphStart[] = [];
   readonly nodes = new Map<string, GraphNode>();
   readonly failures = new Map<string, FailedStep>();
-  /** Sentences about limits that were met: what was found before is kept. */
+  /** One message for each limit that was reached. The nodes found before the limit are kept. */
   readonly cuts: string[] = [];
-  /** Parts of a context that have no value: they count by name only. */
+  /** Messages about context values, such as functions, that are compared by name only. */
   readonly notices = new Set<string>();
   readonly #limits: Required<Omit<Limits, "number">>;
   readonly #perConfiguration = new Map<string, number>();
@@ -98,7 +98,7 @@ export class Graph {
     }
   }
 
-  /** Expands everything within the limits. */
+  /** Expands all reachable nodes, up to the model's limits. */
   explore(): void {
     const queue = this.starts.map(({ node }) => node);
     const seen = new Set(queue);
@@ -127,10 +127,10 @@ export class Graph {
       }
     }
     if (full.size > 0) {
-      const shown = [...full].sort().slice(0, 5).join(", ");
+      const listed = [...full].sort().slice(0, 5).join(", ");
       this.cuts.push(
         `only ${perConfiguration} contexts were explored in ${full.size === 1 ? "this configuration" : "each of these configurations"}: ` +
-          `${shown}${full.size > 5 ? ` and ${full.size - 5} more` : ""} (limits.perConfiguration). Something in the context has no end; ` +
+          `${listed}${full.size > 5 ? ` and ${full.size - 5} more` : ""} (limits.perConfiguration). Something in the context has no end; ` +
           "say with `abstract` which differences matter",
       );
     }
@@ -179,12 +179,12 @@ export class Graph {
     ].join(" | ");
   }
 
-  /** What a step covers. */
+  /** Returns the ids of the coverage items that a step covers. */
   itemsOf(before: World | null, input: Input | null, step: Step): string[] {
     return itemsOf(this.chart, before, input, step, this.cover.includes("effects"));
   }
 
-  /** Carries an input out and keeps account of what threw. */
+  /** Applies an input to a world. If the step throws, the method records the failure and returns undefined. */
   take(world: World, input: Input): { readonly step: Step; readonly event: object | null } | undefined {
     try {
       const taken = this.inputs.take(this.stepper, world, input);
@@ -223,7 +223,7 @@ export class Graph {
   }
 }
 
-/** What the model keeps of a context. */
+/** Applies the model's `abstract` option to the context of a snapshot. */
 export function abstractOf({ abstract, limits }: AnyModel, snapshot: AnyMachineSnapshot): unknown {
   const context = snapshot.context as unknown;
   if (abstract === undefined) return context;

@@ -1,30 +1,30 @@
-/** What can be done to a chart next: send an event with one of its payload cases, let time pass, end an invoked actor. */
+/** The inputs that a test can apply to a chart: send an event with a payload case, advance the clock, or complete an invoked actor. */
 import { activePaths, type Chart, type Decisions, type TransitionInfo } from "../chart.ts";
 import { matches } from "./declared.ts";
 import type { AnyModel, Outcome } from "../model.ts";
 import { liveChildren, nextDueMs, outcomeEvent, type AnyEvent, type Step, type Stepper, type World } from "../world.ts";
 
-/** Names of inputs are the same in every process: `commit:newer`, `advance`, `fetchUser=done`. */
+/** One input of a test. Its label is stable across runs: `commit:newer`, `advance`, `fetchUser=done`. */
 export type Input = { readonly label: string; readonly guards?: Decisions } & (
   | { readonly kind: "send"; readonly type: string; readonly payloadCase: string }
-  /** `ms`: so long, where no timer waits; else up to the next timer. */
+  /** Advances the clock by `ms`, or to the next timer if `ms` is absent. */
   | { readonly kind: "advance"; readonly ms?: number }
   | { readonly kind: "settle"; readonly child: string; readonly outcome: Outcome }
 );
 
-/** The one case of an event that needs no payload. */
+/** The case name of an event that has no payload. */
 const plainCase = "";
-/** The case that an event's own name stands for. */
-export const usualCase = "default";
+/** The name of the default payload case. Its label is the event type without a suffix. */
+export const defaultCase = "default";
 
 type Payloads = Readonly<Record<string, Readonly<Record<string, unknown>> | undefined>>;
 
-/** Everything that can be sent, ordered by event name, cases as listed. */
+/** Enumerates and applies the inputs of a model. Events are ordered by type, and their cases in the model's order. */
 export class Inputs {
   readonly #model: AnyModel;
   readonly #chart: Chart;
   readonly #canDo: ((input: Input) => boolean) | undefined;
-  /** Guards that ask something outside, and where. */
+  /** The model's stubbed guards, each with the transitions that use it. */
   readonly #outside: readonly { readonly name: string; readonly rows: readonly TransitionInfo[] }[];
   readonly sends: readonly Extract<Input, { kind: "send" }>[];
   readonly #handled: ReadonlyMap<string, { readonly done: boolean; readonly error: boolean }>;
@@ -34,7 +34,7 @@ export class Inputs {
     this.#canDo = canDo;
     this.#outside = (model.outsideGuards ?? []).map((name) => ({
       name,
-      rows: chart.transitions.filter((transition) => asks(transition, name)),
+      rows: chart.transitions.filter((transition) => usesGuard(transition, name)),
     }));
     this.#chart = chart;
     const cases = (model.events ?? {}) as Payloads;
@@ -44,15 +44,15 @@ export class Inputs {
     this.sends = [...(types as Set<string>)].sort().flatMap((type) =>
       (cases[type] === undefined ? [plainCase] : Object.keys(cases[type])).map((payloadCase) => ({
         kind: "send" as const,
-        label: payloadCase === plainCase || payloadCase === usualCase ? type : `${type}:${payloadCase}`,
+        label: payloadCase === plainCase || payloadCase === defaultCase ? type : `${type}:${payloadCase}`,
         type,
         payloadCase,
       })),
     );
-    this.#handled = endsHandled(chart);
+    this.#handled = handledOutcomes(chart);
   }
 
-  /** In the order that breaks ties. */
+  /** Lists the inputs that are possible in a world. The planner breaks ties in this order. */
   at(world: World): Input[] {
     const all = this.#plainAt(world);
     const inputs = this.#canDo === undefined ? all : all.filter(this.#canDo);
@@ -69,12 +69,16 @@ export class Inputs {
         .map(({ name }) => name);
       return [
         input,
-        ...answersOf(names).map((guards) => ({ ...input, label: `${input.label}${answerText(guards)}`, guards })),
+        ...stubCombinations(names).map((guards) => ({
+          ...input,
+          label: `${input.label}${formatStubs(guards)}`,
+          guards,
+        })),
       ];
     });
   }
 
-  /** The events that an input brings. */
+  /** Returns the types of the events that an input delivers to the machine. */
   typesOf(world: World, input: Input): string[] {
     if (input.kind === "send") return [input.type];
     if (input.kind === "settle") return [outcomeEvent(input.child, input.outcome).type];
@@ -97,12 +101,12 @@ export class Inputs {
     return inputs;
   }
 
-  /** An ended actor may be called by its name too. */
+  /** Finds an input by its label. The label of an actor outcome may use the actor's display name in place of its id. */
   named(world: World, label: string): Input | undefined {
     const inputs = this.at(world);
     const called = (input: Input): boolean =>
       input.kind === "settle" && `${this.#nameOf(input.child)}${input.label.slice(input.child.length)}` === label;
-    // A written test says how long it lets pass, whether or not a timer waits.
+    // A generated test always states a duration, so `wait N` also has to match an advance to the next timer.
     const timed = label.replace(/^wait \d+/, "advance");
     return (
       inputs.find((input) => input.label === label) ?? inputs.find((input) => input.label === timed || called(input))
@@ -113,7 +117,7 @@ export class Inputs {
     return this.#chart.actors.get(id) ?? id;
   }
 
-  /** The event that a case means here; undefined where the case makes no sense. @throws what the payload function throws */
+  /** Builds the event of a payload case. Returns undefined if the case's function returns undefined, and passes on its exceptions. */
   eventOf(world: World, input: Extract<Input, { kind: "send" }>): AnyEvent | undefined {
     if (input.payloadCase === plainCase) return { type: input.type };
     const payload = ((this.#model.events ?? {}) as Payloads)[input.type]?.[input.payloadCase];
@@ -126,14 +130,14 @@ export class Inputs {
     return { ...{ type: input.type }, ...(made as object | undefined), type: input.type };
   }
 
-  /** The event of a planned step as it is here: what a payload takes from the context may be called otherwise in each run. */
+  /** Rebuilds the event of a planned step if its payload is a function, because context values such as ids can differ between runs. */
   eventAgain(world: World, label: string, event: AnyEvent): AnyEvent {
     const input = this.sends.find((one) => one.label === label.replace(/ (if|unless) .*$/s, ""));
     const payload = ((this.#model.events ?? {}) as Payloads)[event.type]?.[input?.payloadCase ?? plainCase];
     return input === undefined || typeof payload !== "function" ? event : (this.eventOf(world, input) ?? event);
   }
 
-  /** Carries an input out; undefined where its case makes no sense. */
+  /** Applies an input to a world. Returns undefined if its payload case does not apply there. */
   take(
     stepper: Stepper,
     world: World,
@@ -162,8 +166,8 @@ export class Inputs {
   }
 }
 
-/** What guards can say of which the first that holds decides. */
-export function answersOf(names: readonly string[]): Decisions[] {
+/** Lists the results to try for stubbed guards in priority order: each guard as the first true one, and then all false. */
+export function stubCombinations(names: readonly string[]): Decisions[] {
   if (names.length === 0) return [];
   const none = Object.fromEntries(names.map((name) => [name, false]));
   return [
@@ -175,32 +179,32 @@ export function answersOf(names: readonly string[]): Decisions[] {
   ];
 }
 
-/** ` unless isFull if isOpen`. */
-export function answerText(guards: Decisions): string {
+/** Formats stubbed guard results as a label suffix, such as ` unless isFull if isOpen`. */
+export function formatStubs(guards: Decisions): string {
   return Object.entries(guards)
     .map(([name, value]) => ` ${value ? "if" : "unless"} ${name}`)
     .join("");
 }
 
-export function readAnswers(text: string): Decisions | undefined {
+export function parseStubs(text: string): Decisions | undefined {
   const parts = ` ${text.trim()}`.split(/ (if|unless) /).slice(1);
   const guards = parts.flatMap((part, at) => (at % 2 === 0 ? [[parts[at + 1] ?? "", part === "if"] as const] : []));
   return guards.length === 0 ? undefined : Object.fromEntries(guards);
 }
 
-/** Whether a transition's guard is, or has in it, the one of that name. */
-export function asks({ id, guardText, conditions }: TransitionInfo, name: string): boolean {
+/** Whether a transition's guard is the named guard or has it as an operand. `name` may also be the transition's id. */
+export function usesGuard({ id, guardText, conditions }: TransitionInfo, name: string): boolean {
   return id === name || guardText === name || conditions.some((one) => one.endsWith(`.${name}`));
 }
 
-/** A concrete event for a descriptor: wildcards stand for an event that nobody else names. */
+/** Returns an event type that matches a descriptor, or null for XState's internal events. A wildcard becomes the type `anything`. */
 function sendable(descriptor: string): string | null {
   if (descriptor === "" || descriptor.startsWith("xstate.")) return null;
   if (descriptor === "*") return "anything";
   return descriptor.endsWith(".*") ? `${descriptor.slice(0, -1)}anything` : descriptor;
 }
 
-function endsHandled(chart: Chart): Map<string, { done: boolean; error: boolean }> {
+function handledOutcomes(chart: Chart): Map<string, { done: boolean; error: boolean }> {
   const ends = new Map<string, { done: boolean; error: boolean }>();
   for (const { event } of chart.transitions) {
     const match = /^xstate\.(done|error)\.actor\.(.*)$/.exec(event);

@@ -1,4 +1,4 @@
-/** What can be covered, and what one step covers. Names of items are stable: reports, thresholds and models use them. */
+/** Coverage items, and the items that one step covers. Item ids must stay stable, because reports and users' models contain them. */
 import type { Criterion } from "../criteria.ts";
 import { leafPaths, type Chart, type TransitionInfo } from "../chart.ts";
 import { declaredFor, matches } from "./declared.ts";
@@ -13,7 +13,7 @@ export const item = {
     condition === "" ? `guard ${id} = ${value}` : `guard ${id} [${condition}] = ${value}`,
   payloadCase: (label: string) => `case ${label}`,
   cell: (state: string, label: string, arrival: string) => `case ${state} x ${label} > ${arrival}`,
-  effects: (taken: readonly string[], deed: string) => `effects ${taken.join(" ")} does ${deed}`,
+  effects: (taken: readonly string[], summary: string) => `effects ${taken.join(" ")} does ${summary}`,
   forbidden: (state: string, event: string) => `forbidden ${state} ! ${event}`,
   pair: (first: string, second: string) => `pair ${first} > ${second}`,
 };
@@ -32,7 +32,7 @@ export function criterionOf(id: string): Criterion {
   return criterionOfPrefix[id.slice(0, id.indexOf(" "))] ?? "states";
 }
 
-/** Innermost active states, as one name. */
+/** Returns the paths of the active leaf states, joined by ` + `. */
 export function configurationOf(world: World): string {
   return leafPaths(world.snapshot.value).join(" + ");
 }
@@ -45,7 +45,7 @@ export function isIn({ snapshot }: World, path: string): boolean {
     .some((leaf) => leaf === path || leaf.startsWith(`${path}.`));
 }
 
-/** What a step covers, given where it began. Pairs are the planner's: they need the step before. */
+/** Returns the items that a step from `before` covers. The planner adds the `pairs` items, because they need the previous step. */
 export function itemsOf(
   chart: Chart,
   before: World | null,
@@ -68,13 +68,13 @@ export function itemsOf(
   if (input.kind === "send") covered.add(item.payloadCase(input.label));
   for (const cell of cellsOf(chart, leaves, input.label, declared, leafPaths(step.world.snapshot.value)))
     covered.add(cell);
-  if (withEffects && step.taken.length > 0) covered.add(item.effects(step.taken, deedOf(before, step)));
+  if (withEffects && step.taken.length > 0) covered.add(item.effects(step.taken, summarizeStep(before, step)));
   return [...covered];
 }
 
 /**
- * In a flat state there is one cell. In parallel ones each region has its own where the event is declared inside it, or moves it;
- * what they have from the states around them is one cell of all.
+ * Returns the `cases` items of a step. Without parallel states there is one item. Otherwise each region that declares the event or
+ * changes state has its own item; if no region does, their common ancestor has one.
  */
 function cellsOf(
   chart: Chart,
@@ -107,17 +107,17 @@ function commonPath(paths: readonly string[]): string {
     .join(".");
 }
 
-/** What a step did, by name: its effects, and which parts of the context it changed. */
-function deedOf(before: World, step: Step): string {
+/** Summarizes a step as the types of its effects and the names of the context fields that it changed. */
+function summarizeStep(before: World, step: Step): string {
   const old = before.snapshot.context as Readonly<Record<string, unknown>>;
   const now = step.world.snapshot.context as Readonly<Record<string, unknown>>;
   const changed = old === now ? [] : Object.keys(now).filter((name) => !isEqual(old[name], now[name]));
-  // Three actors that stop are no other deed than two.
+  // Repeated effect types count once: stopping three actors is the same item as stopping two.
   const kinds = new Set(step.effects.map(({ type }) => type));
   return `[${[...kinds].join(", ")}] {${changed.sort().join(", ")}}`;
 }
 
-/** Every item that the chart and its inputs name, but for forbidden events and pairs, which exploration finds. */
+/** Lists the items that are known without exploration: states, transitions, guard results and payload cases. */
 export function namedItems(
   chart: Chart,
   sends: readonly { readonly label: string; readonly type: string }[],

@@ -1,4 +1,4 @@
-/** Faults of a chart that a reader does not see, and that no test can show, since nothing ever happens there. */
+/** Finds defects in a chart that tests cannot reveal, such as a transition that is never taken or has no effect. */
 import type { AnyStateNode } from "xstate";
 import type { Graph } from "./explore.ts";
 import { item } from "./items.ts";

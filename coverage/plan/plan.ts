@@ -1,9 +1,8 @@
 /**
- * Planning: tests that cover every item that can be reached, few and short.
+ * Plans few and short tests that cover every reachable item.
  *
- * From where it stands a test goes the shortest way to the nearest step that covers something new, and begins anew when it
- * is long enough. Each step is carried out for real while planning, with payloads made from the real snapshot: a way that was
- * found over abstract states may lead elsewhere, and is then planned again from there.
+ * A test repeatedly takes the shortest path to a step that covers a new item, until it reaches its length limit. The planner executes
+ * each step on the concrete snapshot. If the result differs from the abstract graph, it plans again from the actual state.
  */
 import { leafPaths, type Decisions } from "../chart.ts";
 import { coverageOf, type Coverage } from "./cover.ts";
@@ -16,38 +15,38 @@ import { RepeatableRandom } from "../random.ts";
 import { isEqual, shortHash } from "../values.ts";
 import type { AnyEvent, Effect, Step, World } from "../world.ts";
 
-/** What must be seen after a step. */
+/** The expected observations after a step. */
 export interface Expectation {
-  /** Innermost active states, one a region. */
+  /** The paths of the active leaf states, one per region. */
   readonly states: readonly string[];
   readonly status: string;
   readonly effects: readonly Effect[];
-  /** What of the observed context is different from before; `undefined` where a key is gone. */
+  /** The fields of the observed context that the step changed. A removed field has the value `undefined`. */
   readonly changes: Readonly<Record<string, unknown>>;
 }
 
 interface StepBase {
-  /** Stable name of the input: `commit:newer`, `advance`, `fetchUser=done`. */
+  /** The stable label of the input: `commit:newer`, `advance`, `fetchUser=done`. */
   readonly label: string;
-  /** What guards must say that ask something outside. */
+  /** The results of stubbed guards during this step. */
   readonly guards?: Decisions;
   readonly expect: Expectation;
-  /** Transitions taken: for reports; a system under test is not asked for them. */
+  /** The ids of the transitions taken. They appear in reports and are not asserted. */
   readonly taken: readonly string[];
 }
 
 export type PlanStep =
-  /** `ignored`: nothing is declared for the event here, so nothing may happen. */
+  /** Sends an event. If `ignored` is true, no active state declares the event, and nothing may change. */
   | (StepBase & { readonly kind: "send"; readonly event: AnyEvent; readonly ignored: boolean })
-  /** Nothing happens before `ms` have passed. */
+  /** Advances the clock by `ms`. Nothing may change before the whole duration has passed. */
   | (StepBase & { readonly kind: "advance"; readonly ms: number })
   | (StepBase & { readonly kind: "settle"; readonly child: string; readonly outcome: Outcome });
 
 export interface PlanTest {
-  /** Made from what the test does: stays when others come and go. */
+  /** A hash of the test's inputs. It does not change when other tests are added or removed. */
   readonly id: string;
   readonly name: string;
-  /** Which of the model's inputs it starts with; empty when there is one only. */
+  /** The name of the entry in the model's `inputs` that the test starts with. It is empty if the model has a single input. */
   readonly start: string;
   readonly input: unknown;
   readonly first: Expectation;
@@ -62,33 +61,33 @@ export interface Plan {
   readonly tests: readonly PlanTest[];
   readonly steps: number;
   readonly coverage: Coverage;
-  /** The explored graph: reports and mutation look into it. */
+  /** The explored graph, which reports and mutation testing read. */
   readonly graph: Graph;
 }
 
-/** A test of an earlier plan: its inputs only, what they do is found out again. */
+/** The inputs of a test from an earlier plan. The planner recomputes the expectations. */
 export interface KeptTest {
   readonly start: string;
   readonly labels: readonly string[];
 }
 
 export interface PlanOptions {
-  /** Default: the model's, else all but effects and pairs. */
+  /** The criteria to cover. Default: the model's `cover`, else all except `effects` and `pairs`. */
   readonly cover?: readonly Criterion[];
-  /** A test begins anew after so many steps, events that are ignored not counted. Default 24. */
+  /** The maximum number of steps in a test, not counting ignored events. Default 24. */
   readonly maxSteps?: number;
-  /** Another seed breaks ties another way. Default 0: by name. */
+  /** The seed for breaking ties between equally good paths. The default, 0, breaks them by name. */
   readonly seed?: number;
-  /** Tests to keep as far as they still can be done, so that a small edit changes few tests. */
+  /** Earlier tests to reuse as far as their steps are still possible, so that a small edit of the chart changes few tests. */
   readonly keep?: readonly KeptTest[];
-  /** Whether what is tested can be made to do something: `{ kind: "send", type: "PUSH" }`. What it cannot do is planned around. */
+  /** Whether the system under test supports an input, such as `{ kind: "send", type: "PUSH" }`. The plan avoids unsupported inputs. */
   readonly canDo?: (input: Input) => boolean;
-  /** Ways that are known to lead somewhere (`findModel`): used for what is not found otherwise. */
+  /** Input sequences from `findModel`. The planner uses them for items that its own exploration does not reach. */
   readonly routes?: readonly KeptTest[];
 }
 
 const defaultMaxSteps = 24;
-/** How often a way may lead elsewhere before its goal is given up. */
+/** The planner gives up on an item after this many paths to it have diverged from the abstract graph. */
 const maxDiversions = 5;
 
 /** @throws MachineFailure when the machine does not start. */
@@ -99,20 +98,20 @@ export function planTests(model: AnyModel, options: PlanOptions = {}): Plan {
   return new Planner(graph, { ...options, cover }).plan();
 }
 
-/** Tests of an earlier plan done again, as far as they still can be: what the chart does now. It looks for no others, so it is fast. */
+/** Replays earlier tests on the current chart and recomputes their expectations. It does not explore, so it is fast. */
 export function repeatTests(model: AnyModel, keep: readonly KeptTest[]): readonly PlanTest[] {
   return new Planner(new Graph(model), { keep }).repeat();
 }
 
-/** A test while it is made. */
+/** The state of a test that is being planned. */
 interface TestInProgress {
   readonly start: GraphStart;
   world: World;
   readonly steps: PlanStep[];
   readonly covers: Set<string>;
-  /** Transitions of the last step that took any: what pairs begin with. */
+  /** The transitions of the most recent step that took any. They are the first halves of the next `pairs` items. */
   last: readonly string[];
-  /** Steps that were more than an ignored event. */
+  /** The number of steps, excluding ignored events. */
   moves: number;
 }
 
@@ -128,7 +127,7 @@ class Planner {
   readonly #todo = new Set<string>();
   readonly #open = new Map<GraphEdge, string[]>();
   readonly #openEdgesOf = new Map<GraphNode, readonly GraphEdge[]>();
-  readonly #waysOutOf = new Map<GraphNode, readonly GraphEdge[]>();
+  readonly #successorEdgesOf = new Map<GraphNode, readonly GraphEdge[]>();
   readonly #diversions = new Map<string, number>();
   readonly #givenUp = new Set<string>();
   #wasDiverted = false;
@@ -201,7 +200,7 @@ class Planner {
     }
   }
 
-  /** @returns whether the input could be taken. */
+  /** Appends a step to a test. Returns false if the input does not apply or the step throws. */
   #take(walk: TestInProgress, input: Input): boolean {
     const { world } = walk;
     const taken = this.#graph.take(world, input);
@@ -228,7 +227,7 @@ class Planner {
       const walk = this.#begin(start);
       for (const label of labels) {
         const input = this.#graph.inputs.named(walk.world, label);
-        // An event that was ignored and is gone, or the other way round, leaves the rest of the test as it was.
+        // A step that is no longer possible is skipped, and the rest of the test is kept.
         if (input === undefined || !this.#take(walk, input)) continue;
       }
       if (walk.steps.length > 0) walks.push(walk);
@@ -236,7 +235,7 @@ class Planner {
     return walks;
   }
 
-  /** Without the steps that are not needed for what is wanted. */
+  /** Removes the steps of a test that are not needed to cover the items `wanted`. */
   #shortened(walk: TestInProgress, wanted: readonly string[]): TestInProgress {
     let shortest = walk;
     for (let at = walk.steps.length - 1; at >= 0; at -= 1) {
@@ -251,7 +250,7 @@ class Planner {
     const walks: TestInProgress[] = [];
     const { starts } = this.#graph;
     for (const start of starts) {
-      // What the start alone covers needs a test too, if only one.
+      // Items that the initial step covers need a test too, even if that test has no further steps.
       if (start.items.some((id) => this.#todo.has(id))) walks.push(this.#walk(start));
     }
     while (this.#todo.size > 0) {
@@ -263,7 +262,7 @@ class Planner {
       const before = this.#todo.size;
       const walk = this.#walk(nearest.start);
       if (walk.steps.length > 0) walks.push(walk);
-      // Nothing covered and nothing given up: more of the same would not help.
+      // The walk covered nothing and did not diverge, so another walk would give the same result.
       if (this.#todo.size === before && !this.#wasDiverted) break;
       this.#wasDiverted = false;
     }
@@ -309,7 +308,7 @@ class Planner {
 
   // ----------------------------------------------------------------------------------------------------------- routes
 
-  /** The shortest way to a step that covers something new; of several as short, the one that covers most. */
+  /** Finds the shortest path to a step that covers a new item. Among equally short paths, it picks the one that covers the most items. */
   #route(from: GraphNode, last: readonly string[]): GraphEdge[] | null {
     interface Place {
       readonly node: GraphNode;
@@ -327,12 +326,12 @@ class Planner {
       let best: { readonly place: Place; readonly edge: GraphEdge; readonly gain: number } | null = null;
       for (const place of layer) {
         for (const edge of this.#ordered(this.#openEdges(place.node))) {
-          // An ignored event is tried at once where the test stands: it leads nowhere else.
+          // An ignored event gets a bonus, so that the test sends it before it leaves the state.
           const gain =
             this.#gain(edge, place.last) + (edge.toKey === place.node.key && edge.taken.length === 0 ? 0.5 : 0);
           if (gain >= 1 && (best === null || gain > best.gain)) best = { place, edge, gain };
         }
-        for (const edge of this.#ordered(this.#waysOut(place.node))) {
+        for (const edge of this.#ordered(this.#successorEdges(place.node))) {
           const node = this.#graph.nodes.get(edge.toKey);
           if (node?.edges === undefined) continue;
           const after = edge.taken.length > 0 ? edge.taken : place.last;
@@ -356,7 +355,7 @@ class Planner {
     return this.#random === null ? edges : this.#random.shuffled(edges);
   }
 
-  /** Edges that may still cover something. Covered items never come back, so the list only shrinks. */
+  /** Returns a node's edges that still cover a new item. The list is cached, because it can only shrink. */
   #openEdges(node: GraphNode): readonly GraphEdge[] {
     const before = this.#openEdgesOf.get(node) ?? this.#graph.edgesOf(node);
     if (this.#hasPairs) return before;
@@ -365,15 +364,15 @@ class Planner {
     return open;
   }
 
-  /** The first edge to each other node: what routes are made of. With pairs, all of them. */
-  #waysOut(node: GraphNode): readonly GraphEdge[] {
-    const known = this.#waysOutOf.get(node);
+  /** Returns the edges that paths may use: the first edge to each other node, or all edges if `pairs` is covered. */
+  #successorEdges(node: GraphNode): readonly GraphEdge[] {
+    const known = this.#successorEdgesOf.get(node);
     if (known !== undefined) return known;
     const to = new Set([node.key]);
     const edges = this.#graph.edgesOf(node);
-    const ways = this.#hasPairs ? edges : edges.filter(({ toKey }) => !to.has(toKey) && to.add(toKey));
-    this.#waysOutOf.set(node, ways);
-    return ways;
+    const places = this.#hasPairs ? edges : edges.filter(({ toKey }) => !to.has(toKey) && to.add(toKey));
+    this.#successorEdgesOf.set(node, places);
+    return places;
   }
 
   #gain(edge: GraphEdge, last: readonly string[]): number {
@@ -382,7 +381,7 @@ class Planner {
     return gain;
   }
 
-  /** What the edge would still cover. Covered items never come back, so the list only shrinks. */
+  /** Returns the uncovered items of an edge. The list is cached, because it can only shrink. */
   #openItems(edge: GraphEdge): readonly string[] {
     let open = this.#open.get(edge) ?? (edge.items as string[]);
     if (open.some((id) => !this.#todo.has(id))) open = open.filter((id) => this.#todo.has(id));
@@ -410,7 +409,7 @@ function pairsOf(first: readonly string[], second: readonly string[]): string[] 
   return first.flatMap((one) => second.map((other) => item.pair(one, other)));
 }
 
-/** Everything that some explored step covers. */
+/** Collects the items that any explored step covers. */
 function reachableItems(graph: Graph, withPairs: boolean): Set<string> {
   const reachable = new Set(graph.starts.flatMap(({ items }) => items));
   const arrivals = new Map<string, Map<string, readonly string[]>>();
@@ -437,7 +436,7 @@ function reachableItems(graph: Graph, withPairs: boolean): Set<string> {
   return reachable;
 }
 
-/** Leaves out tests whose items others cover all, the last ones first. Doing it twice changes nothing more. */
+/** Drops each test whose items are all covered by other tests, beginning with the last. The operation is idempotent. */
 function withoutRedundant(tests: readonly PlanTest[], wanted: ReadonlySet<Criterion>): PlanTest[] {
   const counts = new Map<string, number>();
   const relevant = (test: PlanTest): string[] => test.covers.filter((id) => wanted.has(criterionOf(id)));
@@ -493,19 +492,19 @@ export function planStep(
   return { ...base, kind: "send", event: event ?? { type: input.type }, ignored };
 }
 
-const longestName = 90;
+const maxNameLength = 90;
 
-/** The way a test takes: `setup > probe.asking > election`. */
+/** Names a test by the states that it visits, such as `setup > probe.asking > election`. */
 function nameOf(start: string, seen: readonly Expectation[]): string {
-  const ways: string[] = [];
+  const places: string[] = [];
   for (const { states } of seen) {
     const place = states.join("+");
-    if (ways.at(-1) !== place) ways.push(place);
+    if (places.at(-1) !== place) places.push(place);
   }
   const prefix = start === "" ? "" : `${start}: `;
-  let text = prefix + ways.join(" > ");
-  for (let left = ways.length - 1; text.length > longestName && left > 1; left -= 1) {
-    text = `${prefix}${ways.slice(0, Math.ceil(left / 2)).join(" > ")} > … > ${ways.slice(-Math.floor(left / 2)).join(" > ")}`;
+  let text = prefix + places.join(" > ");
+  for (let left = places.length - 1; text.length > maxNameLength && left > 1; left -= 1) {
+    text = `${prefix}${places.slice(0, Math.ceil(left / 2)).join(" > ")} > … > ${places.slice(-Math.floor(left / 2)).join(" > ")}`;
   }
   return text;
 }

@@ -1,11 +1,11 @@
-/** Why an item is not covered, as a sentence that says what to change. */
+/** Explains why an item is not covered, and what the user can change to cover it. */
 import type { StateInfo, TransitionInfo } from "../chart.ts";
 import type { Graph } from "./explore.ts";
 import { criterionOf, item } from "./items.ts";
 
 export interface Reason {
   readonly reason: string;
-  /** The chart itself has no way to it, whatever is sent. */
+  /** Whether the chart's structure proves that no input reaches the item. */
   readonly unreachable: boolean;
 }
 
@@ -56,7 +56,7 @@ function explainState(
   graph: Graph,
   state: StateInfo,
   reachable: ReadonlySet<string>,
-  asked: ReadonlySet<string> = new Set(),
+  visited: ReadonlySet<string> = new Set(),
 ): Reason {
   const { transitions, states } = graph.chart;
   const inside = new Set(
@@ -76,9 +76,9 @@ function explainState(
   if (into.length === 0) return { reason: "no transition of the chart leads to it", unreachable: true };
   const first =
     into.find(({ source }) => source === "" || reachable.has(item.state(source))) ?? (into[0] as TransitionInfo);
-  // States that lead to each other, and nothing leads to either.
-  if (asked.has(state.path)) return open("only states that are not reached lead to it");
-  const why = explainTransition(graph, first, reachable, new Set([...asked, state.path]));
+  // The recursion has found a cycle of unreached states.
+  if (visited.has(state.path)) return open("only states that are not reached lead to it");
+  const why = explainTransition(graph, first, reachable, new Set([...visited, state.path]));
   const more = into.length > 1 ? ` (one of ${into.length} ways in)` : "";
   return open(`its way in, ${first.id}${more}, is never taken: ${why.reason}`);
 }
@@ -87,12 +87,12 @@ function explainTransition(
   graph: Graph,
   transition: TransitionInfo,
   reachable: ReadonlySet<string>,
-  asked: ReadonlySet<string> = new Set(),
+  visited: ReadonlySet<string> = new Set(),
 ): Reason {
   const { id, source, event, guarded } = transition;
   if (source !== "" && !reachable.has(item.state(source))) {
     const state = graph.chart.states.find(({ path }) => path === source);
-    const isUnreachable = state !== undefined && explainState(graph, state, reachable, asked).unreachable;
+    const isUnreachable = state !== undefined && explainState(graph, state, reachable, visited).unreachable;
     return { reason: `its state "${source}" is not reached`, unreachable: isUnreachable };
   }
   const isTried = guarded && (reachable.has(item.guard(id, "", true)) || reachable.has(item.guard(id, "", false)));
@@ -117,7 +117,7 @@ function explainTransition(
   );
 }
 
-/** Why an event did not come, if it did not. */
+/** Returns the reason why an event was never delivered, or undefined if none is known. */
 function explainEvent(graph: Graph, event: string): string | undefined {
   const failures = [...graph.failures.values()];
   if (event.startsWith("xstate.after.")) {

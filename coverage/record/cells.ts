@@ -1,18 +1,18 @@
-/** The table of configurations and events: what a chart declares, what its empty cells mean, and what was seen. */
+/** The state/event matrix of a chart: which cells have a transition, what the other cells mean, and how often each was observed. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { nodesBelow, pathOf } from "../chart.ts";
 
-/** One way of being in a machine: an innermost state, or one in each region. */
+/** A state configuration: one leaf state, or one leaf state for each parallel region. */
 export interface Configuration {
-  /** Innermost states joined by ` + `: what traces say. */
+  /** The leaf paths joined by ` + `, as they appear in traces. */
   readonly id: string;
-  /** For people and for tables of empty cells: regions' own keys left out, `leading.ready.idle`. */
+  /** The display name, which omits the keys of regions: `leading.ready.idle`. Tables of empty cells use it too. */
   readonly name: string;
-  /** Every active state, the root first. */
+  /** All active state nodes, beginning with the root. */
   readonly active: readonly AnyStateNode[];
   readonly isFinal: boolean;
-  /** Left within the step that enters it: no event ever finds it. */
-  readonly isPassing: boolean;
+  /** Whether an eventless transition always leaves the configuration before it can receive an event. */
+  readonly isTransient: boolean;
 }
 
 export function configurationsOf(machine: AnyStateMachine): Configuration[] {
@@ -21,12 +21,12 @@ export function configurationsOf(machine: AnyStateMachine): Configuration[] {
     name: name.slice(1).join("."),
     active,
     isFinal: active.some((node) => node.type === "final" && node.parent === machine.root),
-    isPassing: active.some(isPassing),
+    isTransient: active.some(isTransient),
   }));
 }
 
-/** It has an eventless way out that nothing guards: eventless transitions come before any event, raised ones too. */
-export function isPassing(node: AnyStateNode): boolean {
+/** Whether a state has an unguarded eventless transition out of it. XState takes such a transition before any event, even a raised one. */
+export function isTransient(node: AnyStateNode): boolean {
   return (node.always ?? []).some(
     ({ guard, target }) => guard === undefined && target !== undefined && !target.includes(node),
   );
@@ -47,7 +47,7 @@ function below(node: AnyStateNode): PartialConfiguration[] {
         all.flatMap((left) =>
           below(region).map((right) => ({
             leaves: [...left.leaves, ...right.leaves],
-            // The region's own key says nothing that its state does not.
+            // The name omits the region's key, because the key of the leaf state is enough.
             name: [...left.name, ...right.name.slice(1)],
             active: [...left.active, ...right.active],
           })),
@@ -60,11 +60,11 @@ function below(node: AnyStateNode): PartialConfiguration[] {
   );
 }
 
-/** What an empty cell means, by the machine's own table. */
+/** A machine's own declaration of what an event means in configurations that have no transition for it. */
 export interface EmptyCell {
   readonly kind: "ignored" | "refused" | "forwarded";
   readonly name: string;
-  /** Names of configurations. */
+  /** The display names of the configurations to which the declaration applies. */
   readonly where: readonly string[];
 }
 
@@ -72,26 +72,27 @@ export interface Cell {
   readonly configuration: string;
   readonly event: string;
   /**
-   * - `handled`: the chart has a transition that does something.
-   * - `ignored`: it has only transitions that do nothing, or the table says so.
-   * - `refused`, `forwarded`: the table says so.
-   * - `impossible`: no event finds it: a state that is left within its step, a timer of another state.
-   * - `unnamed`: neither the chart nor a table says anything.
+   * The classification of the cell:
+   * - `handled`: the chart has a transition with a target or an action.
+   * - `ignored`: the chart's transitions have neither, or an `EmptyCell` declares the event as ignored.
+   * - `refused`, `forwarded`: an `EmptyCell` declares this.
+   * - `impossible`: the event cannot arrive, because the state is transient or the event belongs to another state's timer or actor.
+   * - `unnamed`: neither the chart nor an `EmptyCell` mentions the cell.
    */
   readonly kind: "handled" | EmptyCell["kind"] | "impossible" | "unnamed";
-  /** How the table calls it; empty for handled ones. */
+  /** The name from the cell's `EmptyCell` declaration, or an empty string if it has none. */
   readonly name: string;
-  /** How often the event came there: for a handled cell, how often it took a transition. */
+  /** How often the event arrived in the configuration. A handled cell counts only the arrivals that took a transition. */
   readonly seen: number;
-  /** How often it came and found no transition, or none whose guard held. Recordings do not tell. */
+  /** How often the event arrived and no transition was enabled. Recordings do not contain this count. */
   readonly left: number;
 }
 
-/** By `<configuration id>|<event>`. */
+/** Observed event counts, keyed by `<configuration id>|<event>`. */
 export interface SeenCells {
   /** How often the event took a transition. */
   readonly taken: ReadonlyMap<string, number>;
-  /** How often it found none. */
+  /** How often the event enabled no transition. */
   readonly left: ReadonlyMap<string, number>;
 }
 
@@ -101,7 +102,7 @@ export interface CellTable {
   readonly cells: readonly Cell[];
 }
 
-/** @param empty the machine's table of empty cells, by event; without it they are unnamed */
+/** @param empty the machine's `EmptyCell` declarations by event type. Undeclared cells without a transition are `unnamed`. */
 export function cellTable(
   machine: AnyStateMachine,
   { taken, left }: SeenCells,
@@ -128,7 +129,7 @@ export function cellTable(
 }
 
 function kindOf(
-  { active, isFinal, isPassing: passes, name }: Configuration,
+  { active, isFinal, isTransient: passes, name }: Configuration,
   event: string,
   empty: readonly EmptyCell[],
 ): Pick<Cell, "kind" | "name"> {
@@ -138,7 +139,7 @@ function kindOf(
     const does = declared.some(({ target, actions }) => target !== undefined || actions.length > 0);
     return { kind: does ? "handled" : "ignored", name: "" };
   }
-  // Timers, and the ends of what a state invokes, end with the state.
+  // Timers and invoked actors stop when their state is exited, so their events cannot arrive in other states.
   if (event.startsWith("xstate.")) return { kind: "impossible", name: "" };
   const listed = empty.find(({ where }) => where.includes(name));
   return { kind: listed?.kind ?? "unnamed", name: listed?.name ?? "" };
@@ -147,7 +148,7 @@ function kindOf(
 const cellKinds = ["handled", "ignored", "refused", "forwarded", "unnamed"] as const;
 const marks = { handled: ".", ignored: "-", refused: "!", forwarded: ">", unnamed: "?", impossible: " " } as const;
 
-/** A row an event, a column a configuration: a mark for what the cell is, and `+` where it was seen. */
+/** Formats the matrix with one row per event and one column per configuration. A `+` marks an observed cell. */
 export function cellText(table: CellTable): string {
   const { configurations, events, cells } = table;
   const wide = Math.max(...events.map((event) => shortEvent(event).length));
@@ -168,7 +169,7 @@ export function cellText(table: CellTable): string {
   );
 }
 
-/** Of each kind that there is: how many cells, and how many of them were seen. */
+/** Counts the total and the observed cells of each kind. Kinds without cells are omitted. */
 export function cellSums({ cells }: CellTable): { kind: Cell["kind"]; seen: number; total: number }[] {
   return cellKinds
     .map((kind) => {
@@ -178,7 +179,7 @@ export function cellSums({ cells }: CellTable): { kind: Cell["kind"]; seen: numb
     .filter(({ total }) => total > 0);
 }
 
-/** Cells of a kind that were never seen: by event, the configurations, in short. */
+/** Lists the unobserved cells of one kind, as abbreviated configuration names per event. */
 export function unseenCells({ cells, configurations }: CellTable, kind: Cell["kind"]): Map<string, string[]> {
   const unseen = new Map<string, string[]>();
   for (const cell of cells.filter((one) => one.kind === kind && one.seen === 0))
@@ -186,7 +187,7 @@ export function unseenCells({ cells, configurations }: CellTable, kind: Cell["ki
   return new Map([...unseen].map(([event, where]) => [event, shortList(where, configurations)]));
 }
 
-/** Most of what is below one state as `leading.*`, or `leading.* but ...`. */
+/** Abbreviates a list that has most configurations of a top-level state to `leading.*` or `leading.* but ...`. */
 function shortList(where: readonly string[], all: readonly string[]): string[] {
   const topOf = (name: string): string => name.split(".")[0] ?? "";
   return [...new Set(where.map(topOf))].flatMap((top) => {
@@ -201,7 +202,7 @@ function shortList(where: readonly string[], all: readonly string[]): string[] {
   });
 }
 
-/** `xstate.after.tick.peer.leading.commit.idle` as `after tick (idle)`. */
+/** Abbreviates the event type of a timer: `xstate.after.tick.peer.leading.commit.idle` becomes `after tick (idle)`. */
 export function shortEvent(event: string): string {
   const after = /^xstate\.after\.([^.]+)\./.exec(event);
   return after === null ? event : `after ${after[1]} (${event.slice(event.lastIndexOf(".") + 1)})`;

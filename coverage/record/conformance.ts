@@ -1,9 +1,9 @@
 /**
- * Whether a recording is one of its charts: each recorded step must be one that the chart takes from where it was.
+ * Checks that each step of a recorded trace is a step that the chart can take.
  *
- * A record names the event, not its whole payload, so guards cannot be evaluated again. What is checked: that a step begins
- * where the one before ended; that the chart has the transitions, declared by active states for that very event; that no
- * transition without a guard would have come before them; and that taking them leads where the record says.
+ * A record has the event type but not the whole payload, so guards cannot be evaluated again. The check covers four things: a step
+ * begins in the state where the previous step ended; active states declare its transitions for its event; no unguarded transition has
+ * priority over them; and they lead to the recorded state.
  */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import type { TraceRecord } from "#machines/protocol/trace";
@@ -15,16 +15,16 @@ export interface Nonconformance {
 }
 
 export interface ConformanceReport {
-  /** Steps that were checked. */
+  /** The number of step records that were checked. */
   readonly steps: number;
-  /** Records that were not: snapshots, ends, machines that are not known. */
+  /** The number of unchecked records: snapshots, actor stops, and records of unknown machines. */
   readonly others: number;
-  /** Places where records are missing: what follows is checked from there on. */
+  /** The number of gaps in the record sequence. Checking resumes with the first record after a gap. */
   readonly gaps: number;
   readonly faults: readonly Nonconformance[];
 }
 
-/** A chart without actions and delays, in which exactly the recorded transitions are let through. */
+/** A copy of a chart without actions, delays and actors. Its guards pass only for the recorded transitions. */
 class BareChart {
   readonly #machine: AnyStateMachine;
   readonly #names = new Map<AnyTransitionDefinition, string>();
@@ -54,11 +54,11 @@ class BareChart {
     return this.#paths.has(path);
   }
 
-  /** Innermost states after the transitions, or what is wrong. */
+  /** Returns the leaf states after the transitions `taken`, or an error message if the chart would not select those transitions. */
   next(before: readonly string[], event: string, taken: readonly string[]): readonly string[] | string {
     this.#allowed = new Set(taken);
     const types = new Set(taken.map((id) => id.split("|")[1] as string));
-    // A step of eventless transitions is caused by some event, but declared for none.
+    // A record of eventless transitions names the event that caused them, but the chart declares them for no event.
     const type = types.size === 1 && types.has("") ? eventless : event;
     const snapshot = this.#machine.resolveState({ value: valueOf(before), context: {} } as never);
     const selected = this.#machine.getTransitionData(snapshot, { type } as never) as AnyTransitionDefinition[];
@@ -83,7 +83,6 @@ class BareChart {
       const id = this.#names.get(definition) ?? "";
       const bare = definition as { actions: unknown; guard: unknown };
       bare.actions = [];
-      // The initial transition's actions are XState's own copies.
       if (bare.guard !== undefined) bare.guard = () => this.#allowed.has(id);
     }
     if (node.type === "compound") (node.initial as { actions: unknown }).actions = [];
@@ -107,7 +106,7 @@ function inertScope(machine: AnyStateMachine): object {
   };
 }
 
-/** A state value from its innermost paths. */
+/** Builds an XState state value from the paths of its leaf states. */
 export function valueOf(paths: readonly string[]): unknown {
   if (paths.length === 1 && !paths[0]?.includes(".")) return paths[0];
   const groups = new Map<string, string[]>();
@@ -119,7 +118,7 @@ export function valueOf(paths: readonly string[]): unknown {
   return Object.fromEntries([...groups].map(([key, inner]) => [key, inner.length === 0 ? {} : valueOf(inner)]));
 }
 
-/** Checks records in the order of each node's stream. */
+/** Checks a trace against the charts. The records of each node must be in their original order. */
 export function checkConformance(
   records: Iterable<TraceRecord>,
   machines: Readonly<Record<string, AnyStateMachine>>,
@@ -148,14 +147,14 @@ export function checkConformance(
       continue;
     }
     steps += 1;
-    const what = faultOf(record, chart, places.get(key));
+    const what = validateStep(record, chart, places.get(key));
     if (what !== null) faults.push({ record, what });
     places.set(key, record.after);
   }
   return { steps, others, gaps, faults };
 }
 
-function faultOf(record: TraceRecord, chart: BareChart, place: readonly string[] | undefined): string | null {
+function validateStep(record: TraceRecord, chart: BareChart, place: readonly string[] | undefined): string | null {
   const { before, after, event, transitions } = record;
   const same = (a: readonly string[], b: readonly string[]): boolean => a.join(" ") === b.join(" ");
   if (place !== undefined && !same(place, before))

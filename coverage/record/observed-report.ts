@@ -1,4 +1,4 @@
-/** What ran, for people: how much of each machine was seen, and by name what never was. */
+/** Formats recorded coverage as text or HTML: the observed share of each machine, and the names of the unobserved items. */
 import { cellSums, cellText, shortEvent, unseenCells, type Cell, type CellTable } from "./cells.ts";
 import type { MachineCoverage } from "./recorder.ts";
 import { escape, percent, style } from "../emit/report.ts";
@@ -48,7 +48,7 @@ const tableStyle =
   "table.cells th.c{writing-mode:vertical-rl;text-align:left;font-weight:400}table.cells th.e{text-align:left}" +
   ".seen{background:#cfe3f7}.handled{background:#f3d9c9}.unnamed{background:#f7c6c6}.impossible{background:#eee}";
 
-/** One page, nothing loaded. `lines`: said below. */
+/** Formats recorded coverage as a self-contained HTML page. `lines` are appended as paragraphs. */
 export function seenHtml(found: readonly MachineCoverage[], lines: readonly string[] = []): string {
   return [
     `<!doctype html><html lang="en"><meta charset="utf-8"><title>What was seen</title><style>${style}${tableStyle}</style>`,

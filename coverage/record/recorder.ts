@@ -1,19 +1,19 @@
 /**
- * Coverage of what ran: actors in this process, a cluster's live stream, a recording. Counts add up over runs and files.
- * A trace holds what was done; an event that found no transition leaves none there. An inspected actor tells of it.
+ * Records the coverage of real executions: actors in this process, a cluster's live stream, or a recording. Counts can be merged.
+ * Traces omit events that enabled no transition, so only inspected actors contribute counts of such events.
  */
 import type { AnyActorRef, AnyStateMachine, InspectionEvent, AnyMachineSnapshot } from "xstate";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { leafPaths, nameTransition, readChart, type Chart } from "../chart.ts";
 import { cellTable, type CellTable, type EmptyCell } from "./cells.ts";
 
-/** Counts of one machine: plain data, to be kept in a file and added to others. */
+/** The counts of one machine, as JSON data that can be saved and merged. */
 export interface Counts {
   readonly states: Readonly<Record<string, number>>;
   readonly transitions: Readonly<Record<string, number>>;
-  /** Events that took a transition, by `<configuration>|<event>`. */
+  /** Counts of events that took a transition, keyed by `<configuration>|<event>`. */
   readonly cells: Readonly<Record<string, number>>;
-  /** The same of events that found none. Recordings and files of earlier versions have no such counts. */
+  /** Counts of events that enabled no transition, with the same keys. Recordings and files of earlier versions lack them. */
   readonly empty?: Readonly<Record<string, number>>;
 }
 
@@ -25,7 +25,7 @@ export interface MachineCoverage {
   readonly transitions: { readonly seen: number; readonly total: number };
   readonly unseenStates: readonly string[];
   readonly unseenTransitions: readonly string[];
-  /** Ids in the recording that the chart does not have: it is of another version. */
+  /** Recorded ids that the chart does not have. They indicate a recording of another version of the chart. */
   readonly foreign: readonly string[];
   readonly counts: Counts;
   readonly table: CellTable;
@@ -34,7 +34,7 @@ export interface MachineCoverage {
 const parts = ["states", "transitions", "cells", "empty"] as const;
 type MachineTally = Readonly<Record<(typeof parts)[number], Map<string, number>>>;
 
-/** An inspected actor: where it was before the step that is told next. */
+/** An inspected actor, with its leaf states before the next inspection event. */
 interface Inspected {
   readonly machine: string;
   before: readonly string[];
@@ -44,12 +44,12 @@ export class CoverageRecorder {
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
   readonly #tallies = new Map<string, MachineTally>();
 
-  /** @param machines by the name that traces call them */
+  /** @param machines the machines to report on, keyed by their names in traces */
   constructor(machines: Readonly<Record<string, AnyStateMachine>>) {
     this.#machines = machines;
   }
 
-  /** One trace record; those of machines that are not known are left out. @returns whether it was counted */
+  /** Counts one trace record. Returns false, and ignores the record, if its machine is unknown. */
   add(record: TraceRecord): boolean {
     if (!Object.hasOwn(this.#machines, record.machine)) return false;
     if (record.kind === "stopped") return true;
@@ -63,7 +63,7 @@ export class CoverageRecorder {
     return true;
   }
 
-  /** For `createActor(machine, { inspect })`: counts what the root actor does. */
+  /** Returns an observer for `createActor(machine, { inspect })` that counts the steps of the root actor. */
   inspector(machine: string): (event: InspectionEvent) => void {
     let root: AnyActorRef | null = null;
     const inspected: Inspected = { machine, before: [] };
@@ -73,7 +73,7 @@ export class CoverageRecorder {
     };
   }
 
-  /** For `actor.system.inspect`: counts what every machine of the system does, each by its machine's id. */
+  /** Returns an observer for `actor.system.inspect` that counts the steps of every machine in the system, by machine id. */
   systemInspector(): (event: InspectionEvent) => void {
     const actors = new WeakMap<object, Inspected>();
     return (event) => {
@@ -100,7 +100,7 @@ export class CoverageRecorder {
     }
   }
 
-  /** Machines of which anything was counted, known or not. */
+  /** The names of all machines that have counts, including machines that were not passed to the constructor. */
   get names(): string[] {
     return [...this.#tallies.keys()].sort();
   }
@@ -111,7 +111,7 @@ export class CoverageRecorder {
     );
   }
 
-  /** Of the machines that are known. `empty`: their tables of empty cells. */
+  /** Computes the coverage of each known machine that has counts. `empty` has the machines' `EmptyCell` declarations. */
   coverage(empty: Readonly<Record<string, Readonly<Record<string, readonly EmptyCell[]>>>> = {}): MachineCoverage[] {
     return [...this.#tallies].flatMap(([name, tally]) => {
       const machine = Object.hasOwn(this.#machines, name) ? this.#machines[name] : undefined;
@@ -137,7 +137,7 @@ export class CoverageRecorder {
       if (inspected.before.length === 0) this.#count(machine, "", after, after, []);
       inspected.before = after;
     } else if (event.type === "@xstate.event" && event.event.type !== "xstate.init") {
-      // A machine that is done takes no more steps: what is sent to it is told, and nothing happens.
+      // A machine that is done takes no microstep, so an event that it receives is counted here as unhandled.
       const snapshot = (event.actorRef as AnyActorRef).getSnapshot() as AnyMachineSnapshot;
       if (snapshot.status === "done") this.#countEmpty(machine, event.event.type, leavesOf(snapshot));
     }
@@ -155,9 +155,9 @@ export class CoverageRecorder {
     taken: readonly string[],
   ): void {
     const tally = this.#tally(machine);
-    for (const path of new Set(after.flatMap(around))) add(tally.states, path, 1);
+    for (const path of new Set(after.flatMap(withAncestors))) add(tally.states, path, 1);
     for (const id of taken) add(tally.transitions, id, 1);
-    // Transitions of one step are all for its event, or all eventless.
+    // The transitions of one microstep are either all eventless or all for its event.
     if (event !== "" && taken.some((id) => id.split("|")[1] !== ""))
       add(tally.cells, `${before.join(" + ")}|${event}`, 1);
   }
@@ -180,7 +180,7 @@ function leavesOf(snapshot: unknown): readonly string[] {
   return leafPaths((snapshot as AnyMachineSnapshot).value);
 }
 
-function around(leaf: string): string[] {
+function withAncestors(leaf: string): string[] {
   const keys = leaf.split(".");
   return keys.map((_, at) => keys.slice(0, at + 1).join("."));
 }

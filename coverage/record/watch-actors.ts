@@ -1,4 +1,4 @@
-/** Coverage of every actor of a process, whoever makes it: for a test run, or a program that runs in one. */
+/** Records the coverage of every actor in a process, without changes to the code that creates the actors. */
 import { Actor } from "xstate";
 import type { CoverageRecorder } from "./recorder.ts";
 
@@ -8,9 +8,9 @@ interface Startable {
 }
 
 /**
- * From now on what each machine of this process does is counted, by its id. XState has no inspection but that of one system, so
- * `Actor.start` is replaced by one that inspects the actor's system first. An eventless transition that is taken while an
- * actor is made, before it is started, is not seen. @returns puts XState's own back; systems that are inspected stay so
+ * Counts the steps of every machine that is started in this process, by machine id. XState can inspect only one system at a time, so
+ * this function patches `Actor.start` to inspect the actor's system. Eventless transitions before the start are not counted.
+ * @returns a function that restores `Actor.start`. Systems that are already inspected stay inspected.
  */
 export function watchActors(recorder: CoverageRecorder): () => void {
   const prototype = Actor.prototype as unknown as Startable;

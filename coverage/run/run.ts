@@ -1,6 +1,6 @@
 /**
- * Running a plan: against the chart itself (a regression lock, no more), or against a system that is meant to behave as the
- * chart says, behind an adapter (evidence).
+ * Runs a plan. Against the chart itself, the run only detects changes to the chart. Against a real system behind a `Sut` adapter, it
+ * checks that the system behaves as the chart specifies.
  */
 import { AssertionError } from "node:assert";
 import { readChart, type Chart } from "../chart.ts";
@@ -13,13 +13,13 @@ import { shortened, type StepFailure } from "./shorten.ts";
 import { isLong, loosened, matches } from "../values.ts";
 import { messageOf, Stepper, type AnyEvent, type Effect, type Step, type World } from "../world.ts";
 
-/** Everything the chart says must be seen after a step. */
+/** The complete observation that the chart predicts after a step. */
 export interface Wanted {
   readonly states: readonly string[];
   readonly status: string;
-  /** Of this step only. */
+  /** The effects of this step only. */
   readonly effects: readonly Effect[];
-  /** The observed context, all of it. */
+  /** The whole observed context, including unchanged fields. */
   readonly context: Readonly<Record<string, unknown>>;
 }
 
@@ -27,19 +27,22 @@ export interface Wanted {
 export interface Sut {
   start(input: unknown, test: PlanTest): unknown;
   send(event: AnyEvent, step: PlanStep): unknown;
-  /** Lets the system's time pass. Without it, plans with timers cannot be run. */
+  /** Advances the system's clock. Plans with timers require this method. */
   advance?(ms: number, step: PlanStep): unknown;
-  /** An actor that the chart invoked ends: `actor` is its id, or its source where it has no id. Without it, plans with invoked actors cannot be run. */
+  /**
+   * Completes an invoked actor. `actor` is its `src`, else its id, else the invoking state. Plans with invoked actors require this
+   * method.
+   */
   settle?(actor: string, outcome: Outcome, step: PlanStep): unknown;
-  /** By state: checks that throw unless the system is there. Each active state's is called, and that of those around it. */
+  /** Assertions by state path, which throw unless the system is in that state. They run for each active state and its ancestors. */
   readonly states?: Readonly<Record<string, (wanted: Wanted) => unknown>>;
-  /** What can be seen, under any names; `effects`-like parts cover what happened since the last call. */
+  /** Returns the system's observable values under any keys. Values such as `effects` cover the time since the previous call. */
   observe?(): unknown;
-  /** How long the system may take until it shows what it should. Default 0. */
+  /** How long to retry the assertions after each step. Default 0. */
   readonly timeoutMs?: number;
-  /** What `observe` must give. Default: of `Wanted`, the parts that `observe` gave. */
+  /** Returns the expected result of `observe`. By default, each key of the result is compared with the same key of `Wanted`. */
   expected?(wanted: Wanted, step: PlanStep | null): unknown;
-  /** Whether this system can be made to do a step. A test with one that it cannot do fails: plan without it (`PlanOptions.canDo`). */
+  /** Whether the system supports a step. A test with an unsupported step fails; use `PlanOptions.canDo` to plan without such steps. */
   canDo?(step: PlanStep): boolean;
   stop?(): unknown;
 }
@@ -49,7 +52,7 @@ export interface TestResult {
   readonly name: string;
   readonly failure: StepFailure | null;
   readonly steps: number;
-  /** Steps that were not done, since one before them failed. */
+  /** The number of steps that were skipped because an earlier step failed. */
   readonly left: number;
 }
 
@@ -58,11 +61,11 @@ export interface RunResult {
   readonly failed: number;
   readonly steps: number;
   readonly left: number;
-  /** Items whose test steps were run and passed. */
+  /** Whether every test passed. */
   readonly passed: boolean;
 }
 
-/** Runs every test of a plan, one after the other, each from a fresh start. */
+/** Runs all tests of a plan in sequence, and restarts the system for each. */
 export async function runPlan(plan: Plan, sut: Sut = chartSut(plan.model)): Promise<RunResult> {
   const tests: TestResult[] = [];
   for (const test of plan.tests) tests.push(await runShortened(plan, test, sut));
@@ -76,13 +79,13 @@ export async function runPlan(plan: Plan, sut: Sut = chartSut(plan.model)): Prom
   };
 }
 
-/** Runs one test of a plan, for a test runner that is to show each by its name. @throws Error that says which steps led to it */
+/** Runs one test of a plan, so that a test runner can list each test by name. @throws Error that lists the steps to the failure */
 export async function runPath(plan: Plan, test: PlanTest, sut: Sut): Promise<void> {
   const { failure } = await runShortened(plan, test, sut);
   if (failure === null) return;
   const { expected, actual, path } = failure;
   const message = `${path.length === 0 ? "after the start" : path.join(", ")}: ${failure.message}`;
-  // What the application's own checks have thrown says more than a comparison with it.
+  // An error from the adapter's own assertions is more informative than a diff, so it becomes the cause.
   if (actual instanceof Error) throw new Error(message, { cause: actual });
   throw new AssertionError({ message, expected, actual, operator: "deepStrictEqual" });
 }
@@ -102,7 +105,7 @@ async function runShortened(plan: Plan, test: PlanTest, sut: Sut): Promise<TestR
   return { ...result, failure: { ...shortest, label: called(shortest.label), path: shortest.path.map(called) } };
 }
 
-/** Names of actors by their ids, which XState makes up where there are none. */
+/** Display names of actors by id. XState generates an id for an actor that has none. */
 type ActorNames = ReadonlyMap<string, string>;
 
 async function runTest(test: PlanTest, sut: Sut, actors: ActorNames): Promise<TestResult> {
@@ -167,7 +170,7 @@ async function runStep(
   return compare(sut, wantedAfter(before, step.expect), at, step, "");
 }
 
-/** Looks until the system shows what it should, or its time is over. */
+/** Retries the assertions until they pass or `Sut.timeoutMs` has elapsed. */
 function compare(
   sut: Sut,
   wanted: Wanted,
@@ -175,10 +178,10 @@ function compare(
   step: PlanStep | null,
   when: string,
 ): Promise<StepFailure | null> {
-  return poll(sut.timeoutMs ?? 0, () => look(sut, wanted, at, step, when));
+  return poll(sut.timeoutMs ?? 0, () => checkOnce(sut, wanted, at, step, when));
 }
 
-async function look(
+async function checkOnce(
   sut: Sut,
   wanted: Wanted,
   at: number,
@@ -214,7 +217,7 @@ async function look(
   return null;
 }
 
-/** Of a message: browsers add what they have tried. */
+/** Returns the first line of an error's message. Browser drivers append a call log after it. */
 function firstLine(thrown: unknown): string {
   return messageOf(thrown).split("\n", 1)[0] ?? "";
 }
@@ -227,7 +230,7 @@ function wantedAfter(before: Wanted | null, expect: Expectation): Wanted {
 
 // ------------------------------------------------------------------------------------------------------ chart as a SUT
 
-/** The chart itself, or a changed copy of it, as the system under test. */
+/** Returns an adapter whose system under test is the chart itself, or a mutant of it. */
 export function chartSut(
   model: AnyModel,
   chart: Chart = readChart(model.machine),
@@ -261,8 +264,8 @@ function defined(context: Readonly<Record<string, unknown>>): Record<string, unk
 }
 
 /**
- * The first step of the tests that a changed chart does differently, or null. The same comparison as `runPlan` on
- * `chartSut`, without its waiting: mutants are many.
+ * Returns the first test step at which a changed chart deviates, or null. The comparison equals that of `runPlan` with `chartSut`, but
+ * is synchronous, because it runs for every mutant.
  */
 export function firstDifference(
   model: AnyModel,
@@ -283,8 +286,8 @@ export function firstDifference(
 }
 
 /**
- * Does all tests again on the chart. What is different then is different in every run: it is not compared from then on, and
- * told. A test ends where the chart goes another way. `machine`: the same of a file that was loaded anew.
+ * Removes nondeterminism from a plan by running its tests a second time. A value that differs becomes `anything`, and a test is cut
+ * before a step that reaches other states; `notices` lists both. Pass a reloaded `machine` to detect values computed at load time.
  */
 export function steadyPlan(
   plan: Plan,
@@ -340,7 +343,7 @@ function repeatStep(stepper: Stepper, world: World, planned: PlanStep): Step {
   if (planned.kind === "settle") return stepper.settle(world, planned.child, planned.outcome);
   if (planned.ms <= 1) return stepper.wait(world, planned.ms);
   const early = stepper.wait(world, planned.ms - 1);
-  // Whatever happened before its time shows as an effect or a change that is not expected then.
+  // A transition before the full duration has passed is a failure.
   if (early.error !== null || early.taken.length > 0) return { ...early, error: early.error ?? "before its time" };
   return stepper.wait(early.world, 1);
 }

@@ -1,24 +1,24 @@
-/** Fewer steps that lead to the same failure: people read them, and do them by hand. */
+/** Shrinks a failing test to fewer steps, so that the failure is easier to read and to reproduce by hand. */
 import { configurationOf } from "../plan/items.ts";
 import { timeLimit } from "./waiting.ts";
 import { repeatTests, type Plan, type PlanTest } from "../plan/plan.ts";
 
 export interface StepFailure {
-  /** -1: after the start. */
+  /** The index of the failing step, or -1 if the initial state is wrong. */
   readonly at: number;
   readonly label: string;
   readonly message: string;
   readonly expected: unknown;
   readonly actual: unknown;
-  /** The fewest steps that are known to lead to it, from a fresh start. */
+  /** The shortest known sequence of steps that reproduces the failure from a fresh start. */
   readonly path: readonly string[];
 }
 
-/** So many ways are tried, for so long: a real system takes its time, and test runners end a test that takes too long. */
+/** Shrinking is limited in tries and in time, because a real system is slow and test runners have timeouts. */
 const maxTries = 12;
 const maxMs = 10_000;
 
-/** @param run does a test anew, from a fresh start */
+/** @param run runs a test from a fresh start */
 export async function shortened(
   plan: Plan,
   test: PlanTest,
@@ -30,7 +30,7 @@ export async function shortened(
   let tries = 0;
   const isLate = timeLimit(maxMs);
   const isOver = (): boolean => tries >= maxTries || isLate();
-  /** Whether the last of these steps fails too. What they must lead to is asked of the chart. */
+  /** Whether a shorter sequence also fails at its last step. Its expectations are recomputed from the chart. */
   const fails = async (fewer: readonly string[]): Promise<boolean> => {
     const [shorter] = repeatTests(plan.model, [{ start: test.start, labels: fewer }]);
     tries += 1;
@@ -43,7 +43,7 @@ export async function shortened(
 
   const last = labels.at(-1) ?? "";
   let isFound = false;
-  for (const way of shortWays(plan, test, failure.at))
+  for (const way of shortPaths(plan, test, failure.at))
     isFound ||= way.length < failure.at && (await fails([...way, last]));
   for (let length = labels.length - 1; length > 0 && !isFound && !isOver(); length = Math.floor(length / 2)) {
     for (let at = 0; at + length < labels.length && !isOver();)
@@ -52,8 +52,8 @@ export async function shortened(
   return { ...failure, message: shortest.message, path: labels };
 }
 
-/** The shortest ways that the plan knows to where a step of a test begins: to the same state, and to one with the same context too. */
-function shortWays({ graph }: Plan, { start: name, steps }: PlanTest, at: number): (readonly string[])[] {
+/** Returns the shortest explored paths to the state before step `at`: one to the same configuration, and one to the same abstract state. */
+function shortPaths({ graph }: Plan, { start: name, steps }: PlanTest, at: number): (readonly string[])[] {
   const start = graph.starts.find((other) => other.name === name);
   if (start === undefined) return [];
   let { world } = start.step;
@@ -65,14 +65,14 @@ function shortWays({ graph }: Plan, { start: name, steps }: PlanTest, at: number
   }
   const goal = { key: graph.keyOf(world), configuration: configurationOf(world) };
   const found: (readonly string[])[] = [];
-  const ways = new Map<string, readonly string[]>([[start.node.key, []]]);
-  // Those that are added meanwhile are looked at too.
-  for (const [key, way] of ways) {
+  const paths = new Map<string, readonly string[]>([[start.node.key, []]]);
+  // A Map iterator also visits the entries that are added during the loop, which makes this a breadth-first search.
+  for (const [key, way] of paths) {
     const node = graph.nodes.get(key);
     const isThere = key === goal.key;
     if (isThere || (found.length === 0 && node?.configuration === goal.configuration)) found.push(way);
     if (isThere) break;
-    for (const { input, toKey } of node?.edges ?? []) if (!ways.has(toKey)) ways.set(toKey, [...way, input.label]);
+    for (const { input, toKey } of node?.edges ?? []) if (!paths.has(toKey)) paths.set(toKey, [...way, input.label]);
   }
   return found;
 }

@@ -1,22 +1,22 @@
-/** What written tests call: a chart without its host. Time passes when a test says so, and actors end as the model says. */
+/** The runtime of generated tests. It runs a chart on virtual time, and completes invoked actors with the model's outcomes. */
 import { AssertionError } from "node:assert";
 import { leafPaths, readChart } from "../chart.ts";
 import { startsOf } from "../plan/explore.ts";
-import { Inputs, readAnswers, type Input } from "../plan/inputs.ts";
+import { Inputs, parseStubs, type Input } from "../plan/inputs.ts";
 import type { AnyModel } from "../model.ts";
 import { expectationOf, observed } from "../plan/plan.ts";
 import { matches } from "../values.ts";
 import { messageOf, Stepper, type Effect, type Step, type World } from "../world.ts";
 
-/** What a test sees after a step. */
+/** The assertions of `TestChart.is`, in addition to the states. */
 export interface Seen {
-  /** What the chart has asked for since the last look, in order. */
+  /** The effects since the previous assertion, in order. */
   readonly does?: readonly unknown[];
-  /** What of the context has changed since the last look; `undefined` where a field is gone. */
+  /** The context fields that changed since the previous assertion. A removed field has the value `undefined`. */
   readonly now?: Readonly<Record<string, unknown>>;
-  /** The whole context. */
+  /** The whole observed context. */
   readonly context?: Readonly<Record<string, unknown>>;
-  /** Default `active`. */
+  /** The status of the snapshot. Default `active`. */
   readonly status?: string;
 }
 
@@ -36,7 +36,7 @@ function engineOf(model: AnyModel): Engine {
   return engine;
 }
 
-/** Starts the chart of a model. `start` names one of its `inputs`. */
+/** Starts the chart of a model. `start` selects an entry of the model's `inputs`. */
 export function startChart(model: AnyModel, start = ""): TestChart {
   return new TestChart(model, start);
 }
@@ -45,7 +45,7 @@ export class TestChart {
   readonly #model: AnyModel;
   readonly #engine: Engine;
   #world: World;
-  /** As it was at the last look. */
+  /** The world at the previous assertion. */
   #lastChecked: World;
   #effects: readonly Effect[];
   #isStarting = true;
@@ -60,9 +60,7 @@ export class TestChart {
     this.#effects = step.effects;
   }
 
-  /**
-   * Goes a way that another test has looked at: events as in `send`, ends of actors as `save=done`, and times as `500 ms`.
-   */
+  /** Replays steps that another test asserts: events as in `send`, actor outcomes as `save=done`, and durations as `500 ms`. */
   after(...steps: readonly string[]): this {
     for (const step of steps) {
       const [, ms, guard] = /^(\d+) ms ?(.*)$/s.exec(step) ?? [];
@@ -83,16 +81,16 @@ export class TestChart {
     );
   }
 
-  /** Sends events that the chart does not handle here: nothing may happen. */
+  /** Sends events that no active state handles, and asserts that nothing changes. */
   ignore(...events: readonly string[]): void {
     for (const event of events) {
       const before = this.#world;
       this.send(event);
-      this.#isAsBefore(before, `${event} is ignored`);
+      this.#assertUnchanged(before, `${event} is ignored`);
     }
   }
 
-  /** An actor ends, or shows a snapshot, as `outcomes` of the model says. */
+  /** Delivers a named outcome from the model's `outcomes` for a running actor. */
   settle(actor: string, outcome: string): void {
     const label = `${actor}=${outcome}`;
     const input = this.#engine.inputs.named(this.#world, label);
@@ -101,34 +99,34 @@ export class TestChart {
     this.#take(input, label);
   }
 
-  /** Lets time pass. Nothing may happen before all of it has. `guard`: what one says then that asks something outside. */
+  /** Advances the clock, and asserts that nothing changes before the last millisecond. `guard` stubs guards, as in `if isOnline`. */
   advance(ms: number, guard = ""): void {
     const { stepper } = this.#engine;
     if (ms > 1) {
       const before = this.#world;
       this.#note(stepper.wait(before, ms - 1), `${ms - 1} ms`);
-      this.#isAsBefore(before, `nothing happens for ${ms - 1} ms`);
+      this.#assertUnchanged(before, `nothing happens for ${ms - 1} ms`);
     }
     const last = (): Step => stepper.wait(this.#world, Math.min(ms, 1));
-    this.#note(stepper.decided(readAnswers(guard), last), `${ms} ms`);
+    this.#note(stepper.decided(parseStubs(guard), last), `${ms} ms`);
   }
 
-  /** Where the chart is now: states by their paths, or by the ends of them. What is not named must be as it was. */
+  /** Asserts the active states, given as paths or path suffixes. Context fields that `now` does not list must be unchanged. */
   is(states: string | readonly string[], { does = [], now = {}, context, status = "active" }: Seen = {}): void {
     const { snapshot } = this.#world;
     const wanted = [states].flat();
     const isThere = (path: string, at: number): boolean => `.${path}`.endsWith(`.${wanted[at] ?? path}`);
     const active = statesOf(this.#world);
-    if (active.length !== wanted.length || !active.every(isThere)) same(active, wanted, "the states");
-    same(snapshot.status, status, "the status");
+    if (active.length !== wanted.length || !active.every(isThere)) assertMatches(active, wanted, "the states");
+    assertMatches(snapshot.status, status, "the status");
     const described = this.#effects.map((effect) => describeEffect(effect, this.#engine.stepper.chart.actors));
-    same(described, does, "what the chart asks for");
+    assertMatches(described, does, "what the chart asks for");
     const { changes } = expectationOf(this.#model, this.#lastChecked, {
       world: this.#world,
       effects: [],
     } as never as Step);
-    same(changes, now, "what has changed in the context");
-    if (context !== undefined) same(observed(this.#model, this.#world), context, "the context");
+    assertMatches(changes, now, "what has changed in the context");
+    if (context !== undefined) assertMatches(observed(this.#model, this.#world), context, "the context");
     this.#effects = [];
     this.#lastChecked = this.#world;
   }
@@ -142,15 +140,15 @@ export class TestChart {
   #note(step: Step, label: string): void {
     if (step.error !== null) throw new Error(`${label} threw: ${messageOf(step.error)}`);
     this.#world = step.world;
-    // What is asked for at the start is told to those who look at the start.
+    // The effects of the initial step are asserted only by a test that calls `is` before its first step.
     this.#effects = [...(this.#isStarting ? [] : this.#effects), ...step.effects];
     this.#isStarting = false;
   }
 
-  #isAsBefore(before: World, what: string): void {
-    same(statesOf(this.#world), statesOf(before), what);
-    same(this.#effects, [], what);
-    same(observed(this.#model, this.#world), observed(this.#model, before), what);
+  #assertUnchanged(before: World, what: string): void {
+    assertMatches(statesOf(this.#world), statesOf(before), what);
+    assertMatches(this.#effects, [], what);
+    assertMatches(observed(this.#model, this.#world), observed(this.#model, before), what);
   }
 }
 
@@ -158,12 +156,12 @@ function statesOf({ snapshot }: World): string[] {
   return leafPaths(snapshot.value);
 }
 
-function same(actual: unknown, expected: unknown, what: string): void {
+function assertMatches(actual: unknown, expected: unknown, what: string): void {
   if (matches(actual, expected)) return;
   throw new AssertionError({ message: `${what}: not as expected`, actual, expected, operator: "deepStrictEqual" });
 }
 
-/** An effect as tests write it: its name, or its name with parameters. */
+/** Converts an effect to its form in `does`: a name, or a pair of name and parameters. */
 export function describeEffect({ type, params }: Effect, actors: ReadonlyMap<string, string>): unknown {
   const { id = "", src = "", input } = (params ?? {}) as { id?: string; src?: string; input?: unknown };
   if (type === "spawn") {

@@ -29,7 +29,7 @@ it.each([
   ["candidate", candidateConfigurations],
   ["lock", lockConfigurations],
 ])("the table of %s knows every configuration that an event can find, and no other", (name, configurations) => {
-  const found = configurationsOf(catalogue[name] as AnyStateMachine).filter(({ isPassing }) => !isPassing);
+  const found = configurationsOf(catalogue[name] as AnyStateMachine).filter(({ isTransient }) => !isTransient);
   expect(found.map((one) => one.name)).toEqual([...configurations]);
 });
 
@@ -63,7 +63,7 @@ describe.each(Object.entries(catalogue))("%s", (name, machine) => {
       for (const [event, cells] of Object.entries(tables)) {
         const onChart = declared(event, configuration).length > 0 ? 1 : 0;
         const inTable = cells.filter(({ where }) => where.includes(configuration.name)).length;
-        const isOptional = configuration.isPassing && !(name in completeTables);
+        const isOptional = configuration.isTransient && !(name in completeTables);
         const isRight = isOptional ? onChart + inTable <= 1 : onChart + inTable === 1;
         if (!isRight)
           faults.push(`${event} in ${configuration.name}: ${onChart} on the chart, ${inTable} in the table`);
