@@ -40,7 +40,7 @@ async function main(keys: number): Promise<void> {
   const flush = (): void => {
     const { token, writes } = tree.takeSegmentWrites();
     pages.writeSegments(writes);
-    tree.settle(token);
+    tree.markDurable(token);
   };
   const put = (seq: number) => (n: number) => {
     tree.insert(entry(n, seq));

@@ -155,7 +155,7 @@ export class SimulatedStorage implements Storage {
       const forest = this.#forest;
       const applied = forest.apply(batch);
       const trees = applied.map(({ ensemble, tree, writes }) => ({ ensemble, writes, sum: tree.sum }));
-      this.#pending.push({ batch, trees, settle: () => forest.settle(applied), resolve, reject });
+      this.#pending.push({ batch, trees, settle: () => forest.markDurable(applied), resolve, reject });
       if (this.#pending.length === 1) this.#sync();
     });
   }
@@ -261,7 +261,7 @@ export class SimulatedStorage implements Storage {
   }
 }
 
-/** The real store syncs its two save files one after the other, and then the objects. */
+/** The real store syncs its two metadata files one after the other, and then the objects. */
 function fsyncsOf({ records, manager, objects, removed }: WriteBatch): number {
   return (records.size > 0 || manager !== undefined ? 2 : 0) + (objects.length + removed.length > 0 ? 1 : 0);
 }

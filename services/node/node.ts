@@ -42,8 +42,7 @@ import { ringOfEnsembles } from "../features/ring/static-ring.ts";
 import { Router } from "./router.ts";
 import { isRemembered, SentFrames } from "../runtime/sent-frames.ts";
 import { Supervisor } from "../runtime/supervision.ts";
-import { publishTrace } from "../runtime/trace-publisher.ts";
-import { Tracer } from "../runtime/tracer.ts";
+import { publishTrace, Tracer } from "../runtime/tracer.ts";
 import type { NodeDeps, RunningNode, PeerToRun } from "./types.ts";
 import { answerWhenCopied } from "./new-members.ts";
 import { modifierTable } from "./user-modifiers.ts";
@@ -380,7 +379,7 @@ class Node implements RunningNode {
     this.#outbox = new Outbox({
       ...{ bus, clock, storage, metrics: this.#metrics },
       mayUseValueLog: () => this.#manager?.state?.features.includes("value-log") === true,
-      onSent: (node, frame, frames, messages) => this.#sent.note(node, frame, frames, messages.filter(isRemembered)),
+      onSent: (node, frame, frames, messages) => this.#sent.add(node, frame, frames, messages.filter(isRemembered)),
       onFailure: (error) => {
         this.#noteStoreFailure(error);
         this.#supervisor.failed("storage", error);

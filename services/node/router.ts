@@ -344,7 +344,7 @@ export class Router {
 
   /** What was read, or why it is not sent. */
   #deliverable(user: string, answer: Result): Result {
-    return this.#ports.quota.mayAnswer(user, answer.value) ? answer : unavailable(tooMuch(user));
+    return this.#ports.quota.mayRespond(user, answer.value) ? answer : unavailable(tooMuch(user));
   }
 
   #nodeTime(): number {
@@ -379,7 +379,7 @@ export class Router {
     const isAllowed = request.op === "watch" ? access.allows(asker.user, request) : undefined;
     // A change that is too much now is left out: the watcher notices, and reads what it has missed.
     const sendChange = (change: Omit<Change, "ensemble">): void => {
-      if (isAllowed?.() === true && this.#ports.quota.mayAnswer(asker.user, change.value))
+      if (isAllowed?.() === true && this.#ports.quota.mayRespond(asker.user, change.value))
         this.#ports.outbox()?.replyEarly(asker.address, { ensemble: request.ensemble, ...change });
     };
     const isAboutClaims = request.op === "renew" || request.op === "lock";

@@ -1,4 +1,4 @@
-/** Running a chart: XState behind our own names (docs/decisions), with the node's clock and its tracer. */
+/** Creates the XState actors of a node, with the node's clock. */
 import {
   createActor,
   type AnyActorLogic,
@@ -9,7 +9,7 @@ import {
 } from "xstate";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 
-/** XState's clock over ours. */
+/** Adapts the `Clock` port to XState's clock interface. */
 export function chartClock(clock: Clock) {
   return {
     setTimeout: (callback: () => void, delayMs: number): TimerHandle => clock.setTimer(callback, delayMs),
@@ -21,45 +21,46 @@ export interface RunOptions<Logic extends AnyActorLogic> {
   readonly id: string;
   readonly clock: Clock;
   readonly input?: InputFrom<Logic>;
-  /** After each step: the new snapshot. */
+  /** Called after each step of the actor. */
   stepped?(): void;
-  /** The machine reached a final state. */
+  /** Called when the machine reaches a final state. */
   ended?(): void;
-  /** A guard or an action threw: the actor is dead. */
+  /** Called when a guard or an action throws. The actor is stopped. */
   crashed(error: unknown): void;
 }
 
 type Effects = Readonly<Record<string, (args: { readonly self: AnyActorRef }, params: unknown) => void>>;
 type Delays = Readonly<Record<string, (args: { readonly self: AnyActorRef; readonly context: unknown }) => number>>;
 
-/** A machine, and what its effects do for one actor. */
+/** A shared machine, plus the action and delay implementations of one actor. */
 export interface Hosted<Logic extends AnyStateMachine> {
   readonly logic: Logic;
   readonly effects: Effects;
   readonly delays: Delays;
 }
 
-/** By machine and names of its effects: the machine whose effects look up whom they are carried out for. */
+/** Caches the provided machines, by original machine and by the names of the provided actions and delays. */
 const shared = new WeakMap<AnyStateMachine, Map<string, AnyStateMachine>>();
 const hostOf = new WeakMap<AnyActorRef, { readonly effects: Effects; readonly delays: Delays }>();
 
 /**
- * `machine.provide` for one actor. XState prepares every provided machine anew, transition by transition, which costs as
- * much as some hundred steps: so all actors of a machine share one, and each effect finds its host by the actor.
+ * Works like `machine.provide` for one actor, but is cheaper. XState rebuilds every transition of a provided machine,
+ * which costs as much as several hundred steps. So all actors share one provided machine, whose actions look up their
+ * implementation by actor.
  */
 export function hosted<Logic extends AnyStateMachine>(
   machine: Logic,
   implementations: {
     readonly actions: NonNullable<Parameters<Logic["provide"]>[0]["actions"]>;
-    /** Milliseconds, at the moment when the delay begins, instead of what the machine says. */
+    /** Overrides the machine's delays. Each function is called when its delay starts, and returns milliseconds. */
     readonly delays?: NonNullable<Parameters<Logic["provide"]>[0]["delays"]>;
   },
 ): Hosted<Logic> {
   const effects = implementations.actions as unknown as Effects;
   const delays = (implementations.delays ?? {}) as unknown as Delays;
   const names = Object.keys(effects);
-  const delayed = Object.keys(delays);
-  const key = [...names, "|", ...delayed].join(" ");
+  const delayNames = Object.keys(delays);
+  const key = [...names, "|", ...delayNames].join(" ");
   const known = shared.get(machine) ?? new Map<string, AnyStateMachine>();
   let logic = known.get(key);
   if (logic === undefined) {
@@ -69,19 +70,19 @@ export function hosted<Logic extends AnyStateMachine>(
         (args: { readonly self: AnyActorRef }, params: unknown) => hostOf.get(args.self)?.effects[name]?.(args, params),
       ]),
     );
-    const pauses = Object.fromEntries(
-      delayed.map((name) => [
+    const delayLookups = Object.fromEntries(
+      delayNames.map((name) => [
         name,
         (args: Parameters<Delays[string]>[0]) => hostOf.get(args.self)?.delays[name]?.(args) ?? 0,
       ]),
     );
-    logic = machine.provide({ actions, delays: pauses } as Parameters<Logic["provide"]>[0]);
+    logic = machine.provide({ actions, delays: delayLookups } as Parameters<Logic["provide"]>[0]);
     shared.set(machine, known.set(key, logic));
   }
   return { logic: logic as Logic, effects, delays };
 }
 
-/** Makes an actor; the caller starts it, after it has been shown to the tracer. */
+/** Creates an actor without starting it, so that the caller can register it with the tracer first. */
 export function makeChart<Logic extends AnyStateMachine>(
   machine: Logic | Hosted<Logic>,
   options: RunOptions<Logic>,

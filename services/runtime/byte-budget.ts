@@ -1,11 +1,12 @@
 /**
- * Limits the bytes that the leaders of one node replicate at a time. Heartbeats share the connection and the write batches with these bytes, so
- * the limit bounds their delay. Writes beyond it wait in order, and their clients send no more (services/rpc/byte-window.ts).
+ * Limits the bytes that the leaders of one node replicate at a time. Heartbeats share the connection and the write
+ * batches with these bytes, so the limit bounds the delay of heartbeats. Writes beyond the limit wait in order, which
+ * applies backpressure to their clients (services/rpc/byte-window.ts).
  */
 import type { Clock } from "#machines/protocol/ports";
 
 const maxReplicatingBytes = 4 * 1024 * 1024;
-/** An object counts this much more than its value, for the work that it costs. */
+/** Each object is charged this many bytes on top of its value, to account for its processing cost. */
 export const objectOverheadBytes = 4096;
 
 interface BudgetWaiter {
@@ -24,7 +25,7 @@ export class ByteBudget {
     this.#clock = clock;
   }
 
-  /** Whether a write has to `wait`. Otherwise it may begin, whatever its size. */
+  /** Whether a write must call `wait` first. If false, a write of any size may start. */
   get isExhausted(): boolean {
     return this.#usedBytes >= maxReplicatingBytes || this.#waiting.size > 0;
   }
@@ -40,12 +41,12 @@ export class ByteBudget {
     this.#clock.defer(() => this.#admit());
   }
 
-  /** `run` is called in a later turn, outside the call of any peer. It must not throw. */
+  /** Queues a waiter. `run` is called in a later turn, never inside a call of a peer, and must not throw. */
   wait(owner: object, run: BudgetWaiter["run"]): void {
     this.#waiting.add({ owner, run });
   }
 
-  /** Ends the waiters of one owner at once. */
+  /** Removes all waiters of `owner`, and calls them synchronously with `false`. */
   cancel(owner: object): void {
     const own = [...this.#waiting].filter((waiter) => waiter.owner === owner);
     for (const waiter of own) this.#waiting.delete(waiter);

@@ -3,10 +3,16 @@ import type { WriteBatch } from "#machines/protocol/ports";
 
 /** The estimate covers this many of the latest writes. */
 const windowSize = 8;
-/** A batch with so many objects or bytes is part of a burst. Steady load of a few hundred callers stays below both. */
+/**
+ * A batch with at least this many objects or bytes counts as a burst. The steady load of a few hundred callers stays
+ * below both limits.
+ */
 const burstObjects = 400;
 const burstBytes = 2 * 1024 * 1024;
-/** During a burst, turns and writes are long on the leader too. They are taken to need this long before any has been measured. */
+/**
+ * The assumed duration of a write during a burst. A burst slows turns and writes, on the leader too, before any slow
+ * write has been measured.
+ */
 const burstWriteMs = 600;
 const burstLastsMs = 3000;
 
@@ -16,12 +22,15 @@ export class DiskLatency {
   #secondLongestMs = 0;
   #burstUntilMs = -Infinity;
 
-  /** The second longest of the latest writes, so that a single stall or a pause of the process does not count. It is more during a burst. */
+  /**
+   * Returns the second longest of the recent write durations, so that a single stall or process pause is ignored.
+   * During a burst the estimate is at least `burstWriteMs`.
+   */
   estimateMs(nowMs: number): number {
     return Math.max(this.#secondLongestMs, nowMs < this.#burstUntilMs ? burstWriteMs : 0);
   }
 
-  /** The write of a batch begins. */
+  /** Called when the write of a batch starts. Detects bursts. */
   began({ objects }: WriteBatch, nowMs: number): void {
     let bytes = 0;
     for (const { object } of objects) bytes += object.value?.length ?? 0;

@@ -1,8 +1,8 @@
 import type { Random } from "#machines/protocol/ports";
 
-const letters = "0123456789abcdefghijklmnopqrstuvwxyz";
+const alphabet = "0123456789abcdefghijklmnopqrstuvwxyz";
 
-/** So many random digits and letters. */
+/** Returns a random id of `length` digits and lowercase letters. */
 export function drawId(random: Random, length: number): string {
-  return Array.from({ length }, () => letters[random.below(letters.length)]).join("");
+  return Array.from({ length }, () => alphabet[random.below(alphabet.length)]).join("");
 }

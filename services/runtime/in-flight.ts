@@ -1,13 +1,16 @@
 /**
- * A map for entries that come and go with each request.
+ * A map for short-lived entries, such as one for each request.
  *
- * Once a Map is old, V8 puts each new table of it into the old generation. The discarded tables then keep their entries alive until a full
- * collection. So this one moves its entries into a new Map from time to time.
+ * Once a Map is in V8's old generation, each rehashed table is allocated there too. The discarded tables then keep
+ * their entries alive until a full garbage collection. To avoid that, this class periodically copies its entries into a
+ * new Map.
  */
 export class InFlight<K, V> {
   #entries = new Map<K, V>();
   #deletes = 0;
-  /** While a loop runs, the Map stays: the loop must see what is added and deleted. */
+  /**
+   * The number of running iterations. The Map is not replaced during one, because the iterator must see later changes.
+   */
   #loops = 0;
 
   get size(): number {

@@ -10,7 +10,7 @@ export function readInstant(clock: Clock): Instant {
   return { now: clock.now(), wall: clock.wall() };
 }
 
-/** Milliseconds since `since`: the larger of what both clocks say. */
+/** Returns the milliseconds since `since` by the monotonic clock or the wall clock, whichever has advanced more. */
 export function elapsedMs(clock: Clock, since: Instant): number {
   return elapsedBetween(since, readInstant(clock));
 }

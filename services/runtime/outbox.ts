@@ -1,14 +1,16 @@
 /**
- * The outbox: everything that a turn of a node wants done outside.
+ * The outbox collects the disk writes and the outgoing messages of a node's turn, and implements group commit.
  *
- * Charts and data plane only append. At the end of the turn the writes of all peers go to the disk as one durable batch;
- * only then do the answers that rely on them leave, coalesced into one batch a destination (PROTOCOL R7). While a batch is
- * being written the next turns collect, so batching comes by itself: the slower the disk, the larger the group.
+ * Charts and the data plane only append to it. At the end of the turn, the writes of all peers go to disk as one
+ * durable batch. Only then are the messages that depend on those writes sent, in one batch for each destination
+ * (PROTOCOL R7). While a batch is being written, later turns collect the next one, so a slower disk gets larger
+ * batches.
  *
- * Two lanes: `send` and `reply` wait for every write collected so far, their own turn's and any in progress. `sendEarly` and
- * `replyEarly` do not: they are for what promises nothing about this node's disk. That is a leader's replication of an object
- * (whose ballot is never used again if the leader forgets it: PROTOCOL R5), so that followers write while the leader does; and
- * what clients are answered, since that is held by a quorum's disks, read from what is (R1), or says that nothing was done.
+ * `send` and `reply` wait for every write collected so far, including a batch that is being written. `sendEarly` and
+ * `replyEarly` do not wait, and are only for messages that promise nothing about this node's disk:
+ * - A leader's replication of an object, so that followers write in parallel with the leader. A leader that loses the
+ *   object in a crash never reuses its ballot (PROTOCOL R5).
+ * - Responses to clients. A response reports data that a quorum has on disk (R1), or reports that nothing was done.
  */
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { nodeOf } from "#machines/protocol/identifiers";
@@ -19,18 +21,21 @@ import type { Bus, Channel, Clock, Storage, WriteBatch } from "#machines/protoco
 import { DiskLatency } from "./disk-latency.ts";
 import { type OnSent, publishAll, push } from "./publish.ts";
 
-/** So much leaves before the end of its turn. Its receivers then work while this node does, and need no large buffers. */
+/**
+ * Early messages are published before the end of the turn once they reach this size. Their receivers then work in
+ * parallel with this node, and need no large buffers.
+ */
 const maxEarlyBytes = 40_000;
 const messageOverhead = 40;
 
 /** The last write of each key: an object, or null for its removal. */
 type ObjectWrites = Map<EnsembleName, Map<string, StoredObject | null>>;
 
-/** What one turn has collected. */
+/** The writes, messages and callbacks collected for one batch. */
 interface OutboxTurn {
   readonly records: Map<string, PeerRecord>;
   readonly objects: ObjectWrites;
-  /** Segments of trees that are emptied, before any key is written. */
+  /** Tree segments to clear. They are cleared before any key of the batch is written. */
   readonly dropped: Map<EnsembleName, Set<number>>;
   manager: Uint8Array | undefined;
   readonly peers: Map<NodeName, PeerMessage[]>;
@@ -66,7 +71,7 @@ function hasWrites(turn: OutboxTurn): boolean {
   return turn.records.size > 0 || turn.objects.size > 0 || turn.dropped.size > 0 || turn.manager !== undefined;
 }
 
-/** Only the last write of a key counts: those before it were never shown to anybody. */
+/** Builds the write batch of a turn. It has only the last write of each key: earlier ones were never acknowledged. */
 function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
   const objects: { readonly ensemble: EnsembleName; readonly object: StoredObject }[] = [];
   const removed: { readonly ensemble: EnsembleName; readonly key: string }[] = [];
@@ -90,7 +95,7 @@ function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
   };
 }
 
-/** Measures writes to disk. */
+/** Receives the duration of each disk write. */
 interface WriteTimes {
   stored(durationMs: number): void;
 }
@@ -101,11 +106,17 @@ export interface OutboxOptions {
   readonly storage: Storage;
   readonly metrics?: WriteTimes;
   readonly mayUseValueLog?: () => boolean;
-  /** A write failed: nothing of this outbox leaves any more. */
+  /** Called when a disk write fails. The outbox is closed by then, and sends nothing more. */
   readonly onFailure: (error: unknown) => void;
-  /** The bus refused one message (too large for a frame): it is dropped, as a lossy bus may, and the rest goes on. */
+  /**
+   * Called when the bus refuses a message, for example one that is too large. That message is dropped, as on a lossy
+   * network, and the others are sent.
+   */
   readonly onRefused: (channel: Channel, message: Message, error: unknown) => void;
-  /** A frame with requests to peers left; lets an `undelivered` report find them. */
+  /**
+   * Called after messages to peers were published, so that an `undelivered` report for a frame can be mapped to its
+   * messages.
+   */
   readonly onSent: (node: NodeName, frame: number, frames: number, messages: readonly PeerMessage[]) => void;
 }
 
@@ -119,7 +130,7 @@ export class Outbox {
   #scheduled = false;
   #flushing = false;
   #closed = false;
-  #number = 0;
+  #batchId = 0;
   #written = 0;
   #idle: (() => void)[] = [];
 
@@ -128,19 +139,19 @@ export class Outbox {
   }
 
   /**
-   * A key's write in the open turn, which `storage.read` does not know yet: an object, null when removed, undefined when
-   * there is none.
+   * Returns the pending write of a key in the open turn, which `storage.read` does not see yet: the object, null for a
+   * removal, or undefined if the key has no pending write.
    */
   pending(ensemble: EnsembleName, key: string): StoredObject | null | undefined {
     return this.#turn.objects.get(ensemble)?.get(key);
   }
 
-  /** Whether the open turn empties any segment. */
+  /** Whether the open turn clears any tree segment of the ensemble. */
   drops(ensemble: EnsembleName): boolean {
     return this.#turn.dropped.has(ensemble);
   }
 
-  /** Whether the open turn empties that segment: then `storage.read` still shows what it held. */
+  /** Whether the open turn clears this segment. If so, `storage.read` still returns the segment's old content. */
   isDropped(ensemble: EnsembleName, segment: number): boolean {
     return this.#turn.dropped.get(ensemble)?.has(segment) === true;
   }
@@ -163,7 +174,7 @@ export class Outbox {
     this.#write(ensemble, key, null);
   }
 
-  /** Empties a damaged segment of the tree; what is written to it in the same turn stays. */
+  /** Clears a damaged tree segment. Objects that the same turn writes to the segment are kept. */
   dropSegment(ensemble: EnsembleName, segment: number): void {
     const segments = this.#turn.dropped.get(ensemble);
     if (segments === undefined) this.#turn.dropped.set(ensemble, new Set([segment]));
@@ -171,13 +182,13 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** Leaves after everything collected so far is durable. */
+  /** Sends the message after all writes collected so far are durable. */
   send(message: PeerMessage): void {
     push(this.#turn.peers, nodeOf(message.to), message);
     this.#schedule();
   }
 
-  /** Leaves by the end of the turn, whatever the disk does. */
+  /** Sends the message by the end of the turn, without waiting for the disk. */
   sendEarly(message: PeerMessage): void {
     push(this.#early, nodeOf(message.to), message);
     this.#addEarly(message.type === "put" ? message.object.value : null);
@@ -188,7 +199,10 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** Leaves by the end of the turn, whatever the disk does: what a quorum holds needs no write of this node's. */
+  /**
+   * Replies by the end of the turn, without waiting for the disk: data that a quorum holds needs no further local
+   * write.
+   */
   replyEarly(client: string, message: Message): void {
     push(this.#earlyReplies, client, message);
     this.#addEarly(message.type === "response" || message.type === "change" ? message.value : null);
@@ -205,12 +219,12 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** Of what is collected now: all of one number becomes durable together. */
+  /** The id of the batch that is being collected. All writes collected under one id become durable together. */
   get batchId(): number {
-    return this.#number;
+    return this.#batchId;
   }
 
-  /** How many batches held objects or records of peers. */
+  /** The number of batches so far that contained objects or peer records. */
   get written(): number {
     return this.#written;
   }
@@ -220,25 +234,25 @@ export class Outbox {
     return this.#latency.estimateMs(this.#options.clock.now());
   }
 
-  /** Runs when everything collected so far is durable. */
+  /** Calls `callback` when all writes collected so far are durable. */
   whenDurable(callback: () => void): void {
     this.#turn.durable.push(callback);
     this.#schedule();
   }
 
-  /** Resolves when nothing waits any more; at once after a failure. */
+  /** Resolves when no write or message is pending. Resolves at once if the outbox is closed or has failed. */
   async drained(): Promise<void> {
     if (this.#closed || (!this.#scheduled && !this.#flushing)) return;
     await new Promise<void>((resolve) => this.#idle.push(resolve));
   }
 
-  /** Nothing leaves any more, and nothing is written. */
+  /** Discards all pending writes and messages. Nothing is written or sent afterwards. */
   close(): void {
     this.#closed = true;
     this.#turn = emptyTurn();
     this.#early.clear();
     this.#earlyReplies.clear();
-    this.#settleIdle();
+    this.#notifyIdle();
   }
 
   #write(ensemble: EnsembleName, key: string, object: StoredObject | null): void {
@@ -257,11 +271,12 @@ export class Outbox {
   #endTurn(): void {
     this.#scheduled = false;
     if (this.#closed) return;
-    const isWaitedFor = this.#early.size > 0 && hasWrites(this.#turn);
+    const shouldSendFirst = this.#early.size > 0 && hasWrites(this.#turn);
     this.#publishEarly();
     if (this.#flushing) return;
-    if (!isWaitedFor) return this.#flush();
-    // A bus writes to its socket once this code has run. Others write meanwhile what this node is about to encode.
+    if (!shouldSendFirst) return this.#flush();
+    // The bus writes to its socket only after the current call stack. Delay the flush by a microtask, so that the
+    // followers receive the early messages and write while this node encodes its own batch.
     this.#flushing = true;
     void Promise.resolve().then(() => {
       this.#flushing = false;
@@ -285,15 +300,15 @@ export class Outbox {
 
   #flush(): void {
     const turn = this.#turn;
-    this.#number += 1;
+    this.#batchId += 1;
     if (isEmpty(turn)) {
-      if (!this.#scheduled) this.#settleIdle();
+      if (!this.#scheduled) this.#notifyIdle();
       return;
     }
     this.#turn = emptyTurn();
     if (!hasWrites(turn)) {
       this.#release(turn);
-      if (!this.#scheduled) this.#settleIdle();
+      if (!this.#scheduled) this.#notifyIdle();
       return;
     }
     this.#flushing = true;
@@ -303,9 +318,9 @@ export class Outbox {
         this.#flushing = false;
         if (this.#closed) return;
         this.#release(turn);
-        // What was collected meanwhile leaves at the end of its turn, or now when that has passed.
+        // Flush what was collected during the write. If the end of a turn is already scheduled, leave the flush to it.
         if (this.#scheduled) return;
-        if (isEmpty(this.#turn)) this.#settleIdle();
+        if (isEmpty(this.#turn)) this.#notifyIdle();
         else this.#flush();
       },
       (error: unknown) => {
@@ -317,7 +332,7 @@ export class Outbox {
     );
   }
 
-  /** A store that throws at the call has failed like one that rejects. */
+  /** Writes a turn to storage. The method is async so that a synchronous throw of the store becomes a rejection. */
   async #commit(turn: OutboxTurn): Promise<void> {
     const { storage, clock, metrics } = this.#options;
     const sinceMs = clock.now();
@@ -352,7 +367,7 @@ export class Outbox {
     publishAll(this.#options.bus, channel, messages, this.#options.onRefused, onSent);
   }
 
-  #settleIdle(): void {
+  #notifyIdle(): void {
     const waiting = this.#idle;
     this.#idle = [];
     for (const resolve of waiting) resolve();

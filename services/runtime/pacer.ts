@@ -1,13 +1,16 @@
-/** Spreads many tasks over time, so that other work runs between them. A token bucket: after a quiet time, tasks run faster. */
+/**
+ * The rate limit of a `Pacer`, which spreads tasks over time so that other work runs between them. The pacer is a token
+ * bucket, so it allows a burst after an idle period.
+ */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 
 export interface Pace {
-  /** Tasks in a millisecond, in the long run. */
+  /** The long-run rate, in tasks per millisecond. */
   readonly perMs: number;
-  /** Most tasks between two pauses. */
-  readonly atOnce: number;
-  /** Most tasks that a quiet time saves up. */
-  readonly saved: number;
+  /** The maximum number of tasks between two pauses. */
+  readonly maxBurst: number;
+  /** The capacity of the bucket: the maximum number of tokens that an idle period accumulates. */
+  readonly maxTokens: number;
 }
 
 const pauseMs = 2;
@@ -28,7 +31,7 @@ export class Pacer<T> {
     this.#run = run;
   }
 
-  /** Tasks run in their order. One that waits already keeps its place, and runs once. */
+  /** Queues a task. Tasks run in FIFO order. A task that is already queued keeps its place and runs once. */
   add(task: T): void {
     this.#waiting.add(task);
     if (this.#timer === null) this.#work();
@@ -38,7 +41,7 @@ export class Pacer<T> {
     if (this.#waiting.delete(task) && this.#waiting.size === 0) this.clear();
   }
 
-  /** Drops all waiting tasks, and leaves no timer. */
+  /** Drops all queued tasks and cancels the timer. */
   clear(): void {
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
     this.#timer = null;
@@ -46,11 +49,11 @@ export class Pacer<T> {
   }
 
   #work(): void {
-    const { perMs, atOnce, saved } = this.#pace;
+    const { perMs, maxBurst, maxTokens } = this.#pace;
     const now = this.#clock.now();
     if (this.#timer !== null || now - this.#filledAtMs >= pauseMs) {
-      this.#tokens = Math.min(saved, this.#tokens + perMs * (now - this.#filledAtMs));
-      this.#leftUntilPause = atOnce;
+      this.#tokens = Math.min(maxTokens, this.#tokens + perMs * (now - this.#filledAtMs));
+      this.#leftUntilPause = maxBurst;
       this.#filledAtMs = now;
     }
     for (const task of this.#waiting) {

@@ -1,26 +1,25 @@
-/** Counts what each user has of something, so that one who takes all that it may leaves the others theirs. */
+/** Limits how many units of a resource each user holds, so that one user cannot starve the others. */
 import { sharedName } from "./quota.ts";
 
 export class PerUserLimit {
-  /** Of one user. */
-  readonly #most: number;
-  readonly #taken = new Map<string, number>();
+  readonly #max: number;
+  readonly #counts = new Map<string, number>();
 
-  constructor(most: number) {
-    this.#most = most;
+  constructor(max: number) {
+    this.#max = max;
   }
 
-  /** @returns false when this user has too much. */
-  take(user: string): boolean {
-    const name = sharedName(this.#taken, user);
-    const taken = this.#taken.get(name) ?? 0;
-    if (taken >= this.#most) return false;
-    this.#taken.set(name, taken + 1);
+  /** Acquires one unit. @returns false if the user is already at the limit. */
+  acquire(user: string): boolean {
+    const name = sharedName(this.#counts, user);
+    const count = this.#counts.get(name) ?? 0;
+    if (count >= this.#max) return false;
+    this.#counts.set(name, count + 1);
     return true;
   }
 
-  give(user: string): void {
-    const name = sharedName(this.#taken, user);
-    this.#taken.set(name, (this.#taken.get(name) ?? 1) - 1);
+  release(user: string): void {
+    const name = sharedName(this.#counts, user);
+    this.#counts.set(name, (this.#counts.get(name) ?? 1) - 1);
   }
 }

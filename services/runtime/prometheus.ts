@@ -1,4 +1,4 @@
-/** The text format of Prometheus. */
+/** Formats gauges, counters and histograms in the Prometheus text format. */
 
 /** Upper bounds of the buckets, in seconds. */
 const bounds = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];

@@ -1,10 +1,13 @@
-/** The outboxes of ensembles and of the ring both collect messages by destination, and publish each list at once. */
+/** Called after a list of messages was published as `frames` consecutive frames, starting at number `frame`. */
 import type { Message } from "#machines/protocol/messages";
 import type { Bus, Channel } from "#machines/protocol/ports";
 
 export type OnSent<M> = (frame: number, frames: number, messages: readonly M[]) => void;
 
-/** If the bus refuses the list, each message is published alone. So only the refused message is lost. */
+/**
+ * Publishes the messages for one destination as one batch. Used by the outboxes of the ensembles and of the ring. If
+ * the bus refuses the batch, each message is published alone, so that only the offending message is lost.
+ */
 export function publishAll<M extends Message>(
   bus: Bus,
   channel: Channel,

@@ -1,49 +1,61 @@
 /**
- * How much of a node one user may take up at a time. Whoever asks for more is refused at once, and others go on. Everybody is the user
- * `any` unless the NATS server tells users apart.
+ * Per-user limits on the resources of a node. A request beyond a limit is rejected at once, and other users are not
+ * affected. All clients are the user `any`, unless the NATS server authenticates separate users.
  */
 import type { Clock } from "#machines/protocol/ports";
 
-/** Smaller values are not counted: they cost less than their requests. */
+/** Values up to this size are not counted, because they cost less than the request itself. */
 const smallBytes = 4096;
-/** Bytes of values that wait or are written, in one ensemble. */
+/** The maximum bytes of one user's values that are queued or being written in one ensemble. */
 const maxOpenBytes = 64 * 1024 * 1024;
 const intervalMs = 100;
-/** Bytes of values that are answered in an interval. */
-const maxAnswerBytes = 64 * 1024 * 1024;
-/** Bytes of large answers, of all users, that may wait in the node's connection. Heartbeats wait behind them. */
+/** The maximum bytes of values in the responses to one user in an interval. */
+const maxResponseBytes = 64 * 1024 * 1024;
+/**
+ * The maximum bytes of large responses, for all users, that may be buffered in the node's connection. Heartbeats queue
+ * behind them.
+ */
 const maxUnflushedBytes = 12 * 1024 * 1024;
-/** A node counts as busy for this time after clients have moved `busyBytes` within it, or one user has taken `busyWorkMs` of an interval. */
+/**
+ * A node counts as busy for `busyMs` after clients have transferred `busyBytes` within that time, or after one user has
+ * taken `busyWorkMs` of an interval.
+ */
 const busyMs = 2000;
 const busyBytes = 1024 * 1024;
 const busyWorkMs = 40;
 const requestOverheadBytes = 256;
-/** Questions who leads that are answered in an interval. */
-const maxLocated = 1000;
-/** Of the node's time in an interval, while others ask for something too. */
+/** The maximum number of leader lookups that are answered for one user in an interval. */
+const maxLookups = 1000;
+/** The maximum processing time for one user in an interval. The limit applies only while other users are active. */
 const maxWorkMs = 50;
-/** Who was heard within this time counts as one who asks. */
-const othersMs = 1000;
-/** Users that are counted apart: where the NATS server lets everybody take any name, strangers choose them. */
+/** A user counts as active for this time after the start of its last interval. */
+const activeUserMs = 1000;
+/**
+ * The maximum number of users that are tracked separately. A NATS server may let clients choose any user name, so the
+ * count must be bounded.
+ */
 const maxUsers = 256;
 
 interface Interval {
   sinceMs: number;
-  answerBytes: number;
-  located: number;
+  responseBytes: number;
+  lookups: number;
   workMs: number;
 }
 
 export class Quota {
   readonly #clock: Clock;
   readonly #intervals = new Map<string, Interval>();
-  /** By the peer that has the requests: what it forgets when it fails is forgotten here, too. */
+  /**
+   * In-flight bytes by peer and user. The map is weak, so the counts of a failed peer disappear together with its
+   * requests.
+   */
   readonly #open = new WeakMap<object, Map<string, number>>();
   readonly #flush: () => Promise<void>;
-  /** Bytes of large answers that the NATS server has not confirmed yet. */
+  /** Bytes of large responses that the NATS server has not confirmed yet. */
   #unflushedBytes = 0;
   #isFlushing = false;
-  /** Bytes of requests and of large answers since `#loadSinceMs`. */
+  /** Bytes of requests and of large responses since `#loadSinceMs`. */
   #loadBytes = 0;
   #loadSinceMs = -Infinity;
   #busyUntilMs = -Infinity;
@@ -54,11 +66,15 @@ export class Quota {
     this.#flush = flush;
   }
 
-  /** @returns what is to be called when the request has ended, if anything; null when this user has too much under way there. */
+  /**
+   * Admits a request.
+   * @returns null if the user is over its quota. Otherwise a function to call when the request ends, or undefined if
+   * nothing needs to be released.
+   */
   begin(peer: object, user: string, value: Uint8Array | null): (() => void) | null | undefined {
     const bytes = value?.length ?? 0;
     this.#loadBytes += requestOverheadBytes + bytes;
-    if (!this.#hasTime(user)) return null;
+    if (!this.#hasWorkBudget(user)) return null;
     if (bytes <= smallBytes) return undefined;
     let users = this.#open.get(peer);
     if (users === undefined) {
@@ -72,7 +88,7 @@ export class Quota {
     return () => void users.set(name, (users.get(name) ?? 0) - bytes);
   }
 
-  /** The node was busy with messages of this user for so long. */
+  /** Records that the node spent `ms` processing messages of this user. */
   worked(user: string, ms: number): void {
     const interval = this.#interval(user);
     interval.workMs += ms;
@@ -83,33 +99,33 @@ export class Quota {
     this.#loadBytes = 0;
   }
 
-  /** Whether clients have lately sent or read so much that replies of other nodes may wait behind their requests. */
+  /** Whether recent client traffic is so high that replies from other nodes may be queued behind client requests. */
   get isBusy(): boolean {
     return this.#clock.now() < this.#busyUntilMs;
   }
 
-  #hasTime(user: string): boolean {
+  #hasWorkBudget(user: string): boolean {
     if (this.#intervals.size < 2 || this.#interval(user).workMs <= maxWorkMs) return true;
     const now = this.#clock.now();
     const own = sharedName(this.#intervals, user);
-    return ![...this.#intervals].some(([name, { sinceMs }]) => name !== own && now - sinceMs < othersMs);
+    return ![...this.#intervals].some(([name, { sinceMs }]) => name !== own && now - sinceMs < activeUserMs);
   }
 
-  /** Whether that may be answered now. */
-  mayAnswer(user: string, value: Uint8Array | null): boolean {
+  /** Whether a response with this value may be sent now. If so, its size is charged to the user. */
+  mayRespond(user: string, value: Uint8Array | null): boolean {
     const bytes = value?.length ?? 0;
     if (bytes <= smallBytes) return true;
     if (this.#unflushedBytes >= maxUnflushedBytes) return false;
     const interval = this.#interval(user);
-    if (interval.answerBytes > 0 && interval.answerBytes + bytes > maxAnswerBytes) return false;
-    interval.answerBytes += bytes;
+    if (interval.responseBytes > 0 && interval.responseBytes + bytes > maxResponseBytes) return false;
+    interval.responseBytes += bytes;
     this.#unflushedBytes += bytes;
     this.#loadBytes += bytes;
-    this.#confirmAnswers();
+    this.#flushResponses();
     return true;
   }
 
-  #confirmAnswers(): void {
+  #flushResponses(): void {
     if (this.#isFlushing || this.#unflushedBytes < maxUnflushedBytes / 8) return;
     this.#isFlushing = true;
     this.#clock.defer(() => {
@@ -117,17 +133,17 @@ export class Quota {
       const confirmed = (): void => {
         this.#unflushedBytes -= bytes;
         this.#isFlushing = false;
-        this.#confirmAnswers();
+        this.#flushResponses();
       };
       this.#flush().then(confirmed, confirmed);
     });
   }
 
-  /** Whether one more question who leads is answered now. */
+  /** Counts a leader lookup, and returns whether it may be answered. */
   mayLocate(user: string): boolean {
     const interval = this.#interval(user);
-    interval.located += 1;
-    return interval.located <= maxLocated;
+    interval.lookups += 1;
+    return interval.lookups <= maxLookups;
   }
 
   #interval(user: string): Interval {
@@ -135,13 +151,13 @@ export class Quota {
     const name = sharedName(this.#intervals, user);
     const known = this.#intervals.get(name);
     if (known !== undefined && now - known.sinceMs < intervalMs) return known;
-    const fresh = { sinceMs: now, answerBytes: 0, located: 0, workMs: 0 };
+    const fresh = { sinceMs: now, responseBytes: 0, lookups: 0, workMs: 0 };
     this.#intervals.set(name, fresh);
     return fresh;
   }
 }
 
-/** All users beyond a number share one count. */
+/** Returns the key under which a user is counted. Users beyond `maxUsers` share the key "". */
 export function sharedName(known: ReadonlyMap<string, unknown>, user: string): string {
   return known.size < maxUsers || known.has(user) ? user : "";
 }

@@ -1,4 +1,7 @@
-/** The last frames sent to each node: when the bus says that one was delivered to nobody, its requests are found here. */
+/**
+ * Remembers the last frames sent to each node. When the bus reports a frame as undelivered, its requests are looked up
+ * here.
+ */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { PeerMessage } from "#machines/protocol/messages";
 
@@ -8,10 +11,13 @@ interface FrameRecord<M> {
   readonly messages: readonly M[];
 }
 
-/** A bus reports within a round trip; what is older has ended by its own timeout. */
-const remembered = 32;
+/** Batches kept for each node. The bus reports within one round trip, and older requests end by their own timeout. */
+const maxBatches = 32;
 
-/** Puts and their acknowledgements are not. A put is sent again anyway, and thousands of old ones would keep the garbage collector busy. */
+/**
+ * Whether a message is kept for undelivered reports. Puts and their acknowledgements are not: a put is retried anyway,
+ * and retaining thousands of them would load the garbage collector.
+ */
 export function isRemembered(message: PeerMessage): boolean {
   return message.type !== "put" && !(message.type === "reply" && message.body.kind === "stored");
 }
@@ -19,17 +25,20 @@ export function isRemembered(message: PeerMessage): boolean {
 export class SentFrames<M = PeerMessage> {
   readonly #rings = new Map<NodeName, { readonly sent: (FrameRecord<M> | undefined)[]; next: number }>();
 
-  note(node: NodeName, frame: number, frames: number, messages: readonly M[]): void {
+  add(node: NodeName, frame: number, frames: number, messages: readonly M[]): void {
     let ring = this.#rings.get(node);
     if (ring === undefined) {
-      ring = { sent: Array.from({ length: remembered }), next: 0 };
+      ring = { sent: Array.from({ length: maxBatches }), next: 0 };
       this.#rings.set(node, ring);
     }
     ring.sent[ring.next] = { frame, frames, messages };
-    ring.next = (ring.next + 1) % remembered;
+    ring.next = (ring.next + 1) % maxBatches;
   }
 
-  /** The messages of a frame, once: of all its batch, as frames of one batch meet the same subscribers. */
+  /**
+   * Removes and returns the messages of the whole batch that contains `frame`. All frames of a batch have the same
+   * subscribers, so one undelivered frame means that the batch was undelivered.
+   */
   take(node: NodeName, frame: number): readonly M[] {
     const ring = this.#rings.get(node);
     if (ring === undefined) return [];

@@ -1,4 +1,4 @@
-/** Runs a supervisor chart over real children. Source: riak_ensemble "Process hierarchy". */
+/** Runs the supervisor chart, and starts and stops its children. Source: riak_ensemble "Process hierarchy". */
 import type { Actor } from "xstate";
 import { supervisorMachine } from "#machines/supervisor/machine";
 import type { Clock, Log } from "#machines/protocol/ports";
@@ -8,28 +8,28 @@ import type { Tracer } from "./tracer.ts";
 
 export interface Child {
   readonly name: string;
-  /** Resolves when it runs. A rejection is a failure like any later one. */
+  /** Resolves when the child is running. A rejection is handled like a failure of the running child. */
   start(): Promise<void>;
-  /** Never rejects. */
+  /** Stops the child. Must not reject. */
   stop(): Promise<void>;
 }
 
 export interface SupervisorOptions {
-  /** As in traces: `supervisor:n1`. */
+  /** The actor id in traces, such as `supervisor:n1`. */
   readonly id: string;
   readonly children: readonly Child[];
   readonly clock: Clock;
   readonly log: Log;
   readonly tracer: Tracer;
   settings(): Settings;
-  /** After each step, with the chart's state. */
+  /** Called after each step of the chart, with its state. */
   changed?(state: string, reason: string): void;
 }
 
 export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #actor: Actor<typeof supervisorMachine>;
-  /** What is being done to each child: a start and a stop of one child never overlap. */
+  /** The last queued start or stop of each child. The operations on one child are chained, so they never overlap. */
   readonly #busy = new Map<string, Promise<void>>();
   #unfollow: () => void = () => {};
   #ended: (() => void)[] = [];
@@ -55,7 +55,7 @@ export class Supervisor {
     });
   }
 
-  /** `starting`, `running`, `restarting`, `backOff`, `stopping` or `stopped`. */
+  /** The chart's top-level state: `starting`, `running`, `restarting`, `backOff`, `stopping` or `stopped`. */
   get state(): string {
     const { value } = this.#actor.getSnapshot();
     return typeof value === "string" ? value : (Object.keys(value)[0] ?? "");
@@ -76,14 +76,14 @@ export class Supervisor {
     this.#actor.send({ type: "childFailed", child, reason });
   }
 
-  /** Stops the children, last first. */
+  /** Stops the children in reverse order. */
   async stop(): Promise<void> {
     if (this.#actor.getSnapshot().status === "active") {
       const ended = new Promise<void>((resolve) => this.#ended.push(resolve));
       this.#actor.send({ type: "stop" });
       await ended;
     }
-    // A child whose start was under way is stopped as soon as that has ended.
+    // Wait for any child that was still starting: `#startChild` stops it when its start completes.
     await Promise.all(this.#busy.values());
   }
 
@@ -92,7 +92,7 @@ export class Supervisor {
   }
 
   #startChild(name: string): void {
-    this.#after(name, async (child) => {
+    this.#enqueue(name, async (child) => {
       if (!this.#isStarting(name)) return;
       try {
         await child.start();
@@ -100,14 +100,15 @@ export class Supervisor {
         this.failed(name, error);
         return;
       }
-      // Meanwhile the chart may have gone on: stopped, or restarting from an earlier child. Nobody else would stop this one.
+      // During the start, the chart may have stopped, or restarted from an earlier child. It will not stop this child
+      // then, so stop it here.
       if (this.#isStarting(name)) this.#actor.send({ type: "childStarted", child: name });
       else await child.stop();
     });
   }
 
   #stopChild(name: string): void {
-    this.#after(name, async (child) => {
+    this.#enqueue(name, async (child) => {
       try {
         await child.stop();
       } finally {
@@ -121,8 +122,8 @@ export class Supervisor {
     return status === "active" && this.state === "starting" && context.children[context.running] === name;
   }
 
-  /** Begins after the present turn, and after whatever is being done to that child. */
-  #after(name: string, run: (child: Child) => Promise<void>): void {
+  /** Queues an operation on a child. It runs after the current turn, and after the child's earlier operations. */
+  #enqueue(name: string, run: (child: Child) => Promise<void>): void {
     const child = this.#child(name);
     if (child === undefined) return;
     const before = this.#busy.get(name) ?? Promise.resolve();

@@ -1,9 +1,9 @@
 /**
- * The tracer turns what charts do into the one trace record. It listens to XState's inspection only while somebody watches:
- * an inspector that has asked lately, or a sink that was handed in (the simulator, a recorder).
+ * The tracer turns the steps of charts into trace records. It subscribes to XState's inspection events only while there
+ * is a consumer: an inspector with an unexpired trace request, or a `sink` (the simulator or a recorder).
  */
 import type { AnyActorRef, AnyTransitionDefinition, InspectionEvent } from "xstate";
-import type { Batch, Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Batch, Bus, Clock, Log, TimerHandle } from "#machines/protocol/ports";
 import type { ClientRequest, ClientResponse, PeerMessage, TraceBatch, TraceRequest } from "#machines/protocol/messages";
 import { userKeyOf } from "#machines/protocol/stored-key";
 import type { Json, TraceRecord } from "#machines/protocol/trace";
@@ -17,16 +17,19 @@ export interface TracerOptions {
   publish(batch: TraceBatch): void;
 }
 
-/** What of an actor a reader wants to see beside its state. `snapshot` is that of the microstep, which the actor may not show yet. */
+/**
+ * Selects the context fields of an actor for a trace record. `snapshot` belongs to the microstep, so it may be newer
+ * than `actor.getSnapshot()`.
+ */
 export type Describe = (snapshot: unknown) => { readonly [key: string]: Json };
 
-/** A message that a step hands to its host: to whom, under which request id, of which kind. */
+/** A message that a step sends: its recipient, request id and kind. */
 type TracedMessage = readonly [to: string, req: number, kind: string];
 
 interface TracedActor {
   readonly actor: AnyActorRef;
-  /** It lives as long as one call: there may be thousands a second. */
-  readonly isPassing: boolean;
+  /** The actor lives for one call only. There may be thousands of such actors a second. */
+  readonly isShortLived: boolean;
   readonly machine: string;
   readonly describe: Describe;
   before: readonly string[];
@@ -41,20 +44,24 @@ interface StatusSource {
   wasTraced: boolean;
 }
 
-/** Records kept for one publication; what comes above is counted as a gap, never left out in silence. */
+/**
+ * The maximum number of records buffered between two publications. Further records are dropped and counted in `gap`.
+ */
 const maxBuffered = 4096;
 const publishEveryMs = 20;
-/** An empty batch now and then tells inspectors that the node lives. */
+/** An empty batch is published at this interval, so that inspectors know that the node is alive. */
 const heartbeatMs = 1000;
-const longestWatchMs = 60_000;
+const maxWatchMs = 60_000;
 /**
- * K/V messages told of in each second of the wall clock. A single put is always told in full; under load it is the first
- * ones of every second, about the same ones on every node, and the number of the others.
+ * The maximum number of data plane messages traced in each wall-clock second. A lone put is traced in full. Under load,
+ * every node traces the first messages of each second, so mostly the same ones, and counts the rest.
  */
-const maxMessagesASecond = 60;
-/** Actors of a single call that inspectors are shown from each second of the wall clock; the others are counted. */
-const maxPassingASecond = 20;
-/** What the data plane handles: it has no chart, so its messages are records of their own. */
+const maxMessagesPerSecond = 60;
+/**
+ * The maximum number of short-lived actors shown to inspectors in each wall-clock second. The rest are only counted.
+ */
+const maxShortLivedPerSecond = 20;
+/** The message types of the data plane. It has no chart, so each of its messages becomes a separate record. */
 const dataPlane: ReadonlySet<string> = new Set(["put", "checkEpoch", "fetch"]);
 const dataPlaneReplies: ReadonlySet<string> = new Set(["stored", "objects"]);
 
@@ -68,29 +75,32 @@ export class Tracer {
   #until = 0;
   #timer: TimerHandle | null = null;
   #publishedAt = 0;
-  /** A request's name in two parts: it is put together for a record only. */
+  /** The sender and id of the request that is being handled. They are joined only when a record needs the string. */
   #causeFrom = "";
   #causeId = -1;
   #second = 0;
   #tracedThisSecond = 0;
-  #passingThisSecond = 0;
+  #shortLivedThisSecond = 0;
   #skipped = 0;
 
   constructor(options: TracerOptions) {
     this.#options = options;
   }
 
-  /** Follows a chart from now on. Call before it starts. @returns stops following it. */
+  /** Traces an actor. Call this before the actor starts. @returns a function that stops tracing it. */
   follow(id: string, machine: string, actor: AnyActorRef, describe: Describe): () => void {
-    return this.#follow(id, { actor, machine, describe, isPassing: false, ...untouched() });
+    return this.#follow(id, { actor, machine, describe, isShortLived: false, ...initialTraceState() });
   }
 
-  /** As `follow`, of a chart that lives as long as one call: under load inspectors are shown some of them. */
-  followPassing(id: string, machine: string, actor: AnyActorRef, describe: Describe): () => void {
-    return this.#follow(id, { actor, machine, describe, isPassing: true, ...untouched() });
+  /** Like `follow`, for an actor that lives for one call. Under load, inspectors get only a sample of these actors. */
+  followShortLived(id: string, machine: string, actor: AnyActorRef, describe: Describe): () => void {
+    return this.#follow(id, { actor, machine, describe, isShortLived: true, ...initialTraceState() });
   }
 
-  /** What has no chart on this node: `read` is called each time that an inspector asks, and never otherwise. @returns ends it. */
+  /**
+   * Registers a status source that has no chart. `read` is called only when an inspector requests the trace.
+   * @returns a function that removes the source.
+   */
   report(id: string, machine: string, read: StatusSource["read"]): () => void {
     const report = { machine, read, wasTraced: false };
     this.#reports.set(id, report);
@@ -111,23 +121,23 @@ export class Tracer {
     };
   }
 
-  #admits({ isPassing }: TracedActor): boolean {
-    if (!isPassing || this.#options.sink !== undefined) return true;
-    this.#turnSecond();
-    if (this.#passingThisSecond >= maxPassingASecond) {
+  #admits({ isShortLived }: TracedActor): boolean {
+    if (!isShortLived || this.#options.sink !== undefined) return true;
+    this.#advanceSecond();
+    if (this.#shortLivedThisSecond >= maxShortLivedPerSecond) {
       this.#skipped += 1;
       return false;
     }
-    this.#passingThisSecond += 1;
+    this.#shortLivedThisSecond += 1;
     return true;
   }
 
-  /** The request that causes the steps until the next call: set by whoever hands messages to charts. */
+  /** Sets the cause that later records carry. Code that dispatches messages to charts calls this first. */
   causedBy(cause: string): void {
     this.#setCause(cause, -1);
   }
 
-  /** A peer's message arrived: it causes the steps until the next call. */
+  /** Makes a peer's message the cause of later records. Traces the message if it belongs to the data plane. */
   received(message: PeerMessage): void {
     const { from, to, ensemble, type } = message;
     if ("req" in message) this.#setCause(from, message.req);
@@ -141,7 +151,7 @@ export class Tracer {
     if ("req" in message) this.#traceMessage(type, { from, to, req: message.req, ensemble, ...key, ...kind });
   }
 
-  /** A client's request arrived: it causes the steps until the next call. */
+  /** Traces a client's request, and makes it the cause of later records. */
   requested(client: string, { id, ensemble, op, key }: ClientRequest): void {
     this.#setCause(client, id);
     if (this.#mayTraceMessage())
@@ -167,10 +177,10 @@ export class Tracer {
     this.#setCause("", -1);
   }
 
-  /** An inspector asks for the stream. Each asking begins with where every chart is. */
+  /** Handles an inspector's trace request: extends the tracing period, and records a snapshot of every chart. */
   watch(batch: Batch, message: TraceRequest): void {
     const { clock } = this.#options;
-    this.#until = Math.max(this.#until, clock.now() + Math.min(message.ms, longestWatchMs));
+    this.#until = Math.max(this.#until, clock.now() + Math.min(message.ms, maxWatchMs));
     for (const [id, watched] of this.#watched) {
       if (watched.subscription === null) {
         if (!this.#admits(watched)) continue;
@@ -181,9 +191,9 @@ export class Tracer {
     }
     for (const [actor, report] of this.#reports) {
       const context = report.read();
-      // An empty one takes the last one back.
+      // An empty context clears the status that was reported last.
       if (context !== undefined || report.wasTraced)
-        this.#withoutChart({ actor, machine: report.machine, kind: "snapshot", context: context ?? {} });
+        this.#recordWithoutChart({ actor, machine: report.machine, kind: "snapshot", context: context ?? {} });
       report.wasTraced = context !== undefined;
     }
     this.#arm(publishEveryMs);
@@ -200,16 +210,18 @@ export class Tracer {
     return this.#options.sink !== undefined || this.#isWatched();
   }
 
-  /** The timer runs from the first watch until the last one has ended, so this costs nothing when nobody watches. */
+  /**
+   * Whether an inspector is watching. The timer exists only while one is, so an unwatched node does not read the clock.
+   */
   #isWatched(): boolean {
     return this.#timer !== null && this.#options.clock.now() < this.#until;
   }
 
-  /** For a message that no chart handles: whether a record is to be made of it. Under load nearly none is. */
+  /** Whether to trace a message that no chart handles. Messages beyond the limit per second are only counted. */
   #mayTraceMessage(): boolean {
     if (this.#timer === null) return false;
-    this.#turnSecond();
-    if (this.#tracedThisSecond < maxMessagesASecond) return this.#isWatched();
+    this.#advanceSecond();
+    if (this.#tracedThisSecond < maxMessagesPerSecond) return this.#isWatched();
     this.#skipped += 1;
     return false;
   }
@@ -219,7 +231,7 @@ export class Tracer {
     const untold = this.#skipped;
     this.#skipped = 0;
     const actor = `messages:${this.#options.node}`;
-    this.#withoutChart({
+    this.#recordWithoutChart({
       actor,
       machine: "messages",
       kind: "step",
@@ -229,13 +241,13 @@ export class Tracer {
     });
   }
 
-  /** A record for inspectors only. */
-  #withoutChart(parts: Pick<TraceRecord, "actor" | "machine" | "kind"> & Partial<TraceRecord>): void {
+  /** Buffers a record that belongs to no chart. Only inspectors receive it, not the sink. */
+  #recordWithoutChart(parts: Pick<TraceRecord, "actor" | "machine" | "kind"> & Partial<TraceRecord>): void {
     const { node, boot, clock } = this.#options;
     this.#n += 1;
     const { actor, machine, kind, event = "", data = {}, cause = "", context = {} } = parts;
-    // No spreads: V8 takes many times as long for them.
-    this.#buffered({
+    // The fields are listed one by one, because an object spread is many times slower in V8.
+    this.#enqueue({
       node,
       boot,
       n: this.#n,
@@ -254,12 +266,12 @@ export class Tracer {
     });
   }
 
-  #turnSecond(): void {
+  #advanceSecond(): void {
     const second = Math.floor(this.#options.clock.wall() / 1000);
     if (second === this.#second) return;
     this.#second = second;
     this.#tracedThisSecond = 0;
-    this.#passingThisSecond = 0;
+    this.#shortLivedThisSecond = 0;
   }
 
   #setCause(from: string, id: number): void {
@@ -267,7 +279,7 @@ export class Tracer {
     this.#causeId = id;
   }
 
-  /** `client:id`, or "" when nobody asked. */
+  /** The current cause as `sender:id`, or "" if no request is being handled. */
   get #cause(): string {
     return this.#causeId < 0 ? this.#causeFrom : `${this.#causeFrom}:${this.#causeId}`;
   }
@@ -276,23 +288,23 @@ export class Tracer {
     watched.effects = [];
     watched.sent = [];
     watched.before = statesOf(watched.actor.getSnapshot());
-    watched.subscription = watched.actor.system.inspect((event) => this.#inspected(id, watched, event));
+    watched.subscription = watched.actor.system.inspect((event) => this.#onInspectionEvent(id, watched, event));
   }
 
-  #inspected(id: string, watched: TracedActor, event: InspectionEvent): void {
+  #onInspectionEvent(id: string, watched: TracedActor, event: InspectionEvent): void {
     if (event.actorRef !== watched.actor) return;
     if (event.type === "@xstate.action") {
       const { type, params } = event.action;
       if (type.startsWith("xstate.")) return;
       watched.effects.push(type);
-      noteSent(watched.sent, type, params);
+      recordSent(watched.sent, type, params);
     } else if (event.type === "@xstate.microstep") {
       const taken = event._transitions.filter(
         (transition: AnyTransitionDefinition) => transition.eventType !== null || transition.source !== undefined,
       );
       if (taken.length === 0 && watched.effects.length === 0) return;
       const { effects, sent } = watched;
-      const data = summary(event.event);
+      const data = summarizeEvent(event.event);
       watched.effects = [];
       watched.sent = [];
       this.#record(
@@ -340,16 +352,19 @@ export class Tracer {
     };
     watched.before = after;
     sink?.(record);
-    if (clock.now() < this.#until) this.#buffered(record);
+    if (clock.now() < this.#until) this.#enqueue(record);
   }
 
-  #buffered(record: TraceRecord): void {
+  #enqueue(record: TraceRecord): void {
     if (this.#buffer.length >= maxBuffered) this.#gap += 1;
     else this.#buffer.push(record);
     if (this.#buffer.length === 1 && this.#timer !== null) this.#arm(publishEveryMs);
   }
 
-  /** One timer: soon when there is something to tell, else for the next sign of life. It does not wake an idle node. */
+  /**
+   * Restarts the single publication timer. The delay is short if records are buffered, and otherwise lasts until the
+   * next heartbeat. The timer does not run on an unwatched node.
+   */
   #arm(delayMs: number): void {
     const { clock } = this.#options;
     if (this.#timer !== null) clock.clearTimer(this.#timer);
@@ -380,12 +395,12 @@ export class Tracer {
   }
 }
 
-/** A chart that nothing was seen of yet. */
-function untouched(): Pick<TracedActor, "before" | "effects" | "sent" | "subscription"> {
+/** The initial tracing state of an actor. */
+function initialTraceState(): Pick<TracedActor, "before" | "effects" | "sent" | "subscription"> {
   return { before: [], effects: [], sent: [], subscription: null };
 }
 
-/** State values as dotted paths, one a parallel region. */
+/** Returns the active states as dotted paths, one for each parallel region. */
 export function statesOf(snapshot: unknown): string[] {
   const value = (snapshot as { readonly value?: unknown } | undefined)?.value;
   return value === undefined ? [] : pathsOf(value);
@@ -402,8 +417,11 @@ function pathsOf(value: unknown): string[] {
   return paths;
 }
 
-/** Scalars of the event, and the ballot and leader of a fact: enough to tell a story, never a user's value. */
-function summary(event: object): { readonly [key: string]: Json } {
+/**
+ * Summarizes an event for a record: its scalar fields, and the ballot and leader of a fact. Never includes a user's
+ * value.
+ */
+function summarizeEvent(event: object): { readonly [key: string]: Json } {
   const data: Record<string, Json> = {};
   for (const [name, value] of Object.entries(event)) {
     if (name === "type") continue;
@@ -427,8 +445,11 @@ function contextOf(watched: TracedActor, snapshot: unknown): { readonly [key: st
     : watched.describe(snapshot);
 }
 
-/** Actions that send carry whom they ask or answer, whatever the machine calls them. */
-function noteSent(sent: TracedMessage[], action: string, params: unknown): void {
+/**
+ * Records the messages that an action sends. A sending action is recognized by its `to` and `req` parameters, not by
+ * its name.
+ */
+function recordSent(sent: TracedMessage[], action: string, params: unknown): void {
   if (typeof params !== "object" || params === null || !("to" in params) || !("req" in params)) return;
   const { to, req } = params;
   if (typeof req !== "number") return;
@@ -438,7 +459,10 @@ function noteSent(sent: TracedMessage[], action: string, params: unknown): void 
     if (typeof one === "string") sent.push([one, req, kind]);
 }
 
-/** Of the microstep's own context, which the actor's snapshot does not show yet. */
+/**
+ * Selects the traced fields of a peer's context. The caller passes the microstep's context, which may be newer than the
+ * actor's snapshot.
+ */
 function peerContext(context: {
   readonly promised: { readonly epoch: number; readonly candidate: string };
   readonly fact: {
@@ -458,4 +482,22 @@ function peerContext(context: {
     trusted: context.trusted,
     views: context.fact.views,
   };
+}
+
+/**
+ * Publishes a batch of trace records. A batch that the bus refuses is split in halves. A single record that is too
+ * large is dropped and counted in `gap`.
+ */
+export function publishTrace(bus: Bus, log: Log, batch: TraceBatch): void {
+  const { node, records, gap } = batch;
+  try {
+    bus.publish({ kind: "trace", node }, [batch]);
+  } catch (error) {
+    if (records.length === 0) return log.write("error", "the trace stream failed", { error: String(error) });
+    if (records.length === 1) return publishTrace(bus, log, { ...batch, records: [], gap: gap + 1 });
+    const half = records.length >> 1;
+    publishTrace(bus, log, { ...batch, records: records.slice(0, half) });
+    publishTrace(bus, log, { ...batch, records: records.slice(half), gap: 0 });
+  }
+  return undefined;
 }

@@ -1,18 +1,20 @@
 /**
- * What a store leaves when it is closed: that its inner tree pages are those of the last turn, and what each tree was. The next
- * open takes it away, durably, before it writes anything else; then it needs no scan of the segments.
+ * The clean marker is written when a store closes. It states that the stored inner tree pages match the last turn, and
+ * holds the top hash and sum of each tree. An open that finds it can skip the scan of all segments, and durably deletes
+ * it before any other write.
  *
- * It counts only for the turn that it names: LevelDB may bring an old one back when it loses what came after.
+ * The marker is valid only for the turn that it records, because an old marker can reappear when LevelDB loses later
+ * writes.
  *
- * Record: CRC-32, format, turn (double), chain, number of trees (32 bits), then each: length of the ensemble's name, name, top
- * hash, sum.
+ * Layout: CRC-32, format, turn (double), chain, number of trees (32 bits), then for each tree: length of the ensemble's
+ * name, name, top hash, sum.
  */
 import { crc32 } from "node:zlib";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes } from "#machines/protocol/object";
 import type { TreeState } from "./tree/tree.ts";
 import { type Db, isCorruption } from "./level-db.ts";
-import type { Turn } from "./commit-chain.ts";
+import type { ChainPosition } from "./commit-chain.ts";
 
 export const markerKey: Buffer = Buffer.from("c");
 const format = 1;
@@ -20,7 +22,7 @@ const treesAt = 21;
 
 export type TreeStates = ReadonlyMap<EnsembleName, TreeState>;
 
-export function encodeMarker({ turn, chain }: Turn, trees: TreeStates): Buffer {
+export function encodeMarker({ turn, chain }: ChainPosition, trees: TreeStates): Buffer {
   const header = Buffer.alloc(treesAt);
   header[4] = format;
   header.writeDoubleBE(turn, 5);
@@ -36,8 +38,8 @@ export function encodeMarker({ turn, chain }: Turn, trees: TreeStates): Buffer {
   return record;
 }
 
-/** The trees of a marker that verifies and names the last turn. */
-function decodeMarker(record: Buffer, last: Turn): TreeStates | undefined {
+/** Returns the tree states, or undefined unless the marker verifies and belongs to the last turn. */
+function decodeMarker(record: Buffer, last: ChainPosition): TreeStates | undefined {
   if (record.length < treesAt || record.readUInt32BE(0) !== crc32(record.subarray(4)) || record[4] !== format)
     return undefined;
   if (record.readDoubleBE(5) !== last.turn || record.readUInt32BE(13) !== last.chain) return undefined;
@@ -53,10 +55,10 @@ function decodeMarker(record: Buffer, last: Turn): TreeStates | undefined {
   return at === record.length ? trees : undefined;
 }
 
-/** `present` says whether there is anything to take away; `trees` is undefined when the store was not closed cleanly. */
+/** `present` is true if there is a marker to delete. `trees` is undefined if the store was not closed cleanly. */
 export async function readMarker(
   db: Db,
-  last: Turn,
+  last: ChainPosition,
 ): Promise<{ readonly present: boolean; readonly trees: TreeStates | undefined }> {
   try {
     const record = await db.get(markerKey);

@@ -1,25 +1,27 @@
 /**
- * Each turn leaves a numbered, chained record in the same batch as its objects. LevelDB drops what it cannot read of its
- * log without a word; a turn dropped from the middle is then a missing number, one dropped from the end lies below the
- * high-water mark, and a store that is not the one the mark was written for has another chain.
+ * The commit chain detects writes that LevelDB has lost. Each storage commit that changes objects has a number, its
+ * turn, and writes a chained record in the same LevelDB batch. LevelDB silently drops unreadable parts of its log. A
+ * turn lost from the middle then leaves a gap, a turn lost from the end leaves the chain below the high-water mark, and
+ * a different store has another chain value than the mark.
  *
- * The records stand in a ring of `ringTurns` slots. The log that LevelDB reads back at a start holds at most two write
- * buffers (8 MiB), and a turn takes more than 128 bytes of them, so the ring is longer than the log.
+ * The records are stored in a ring of `ringTurns` slots. The log that LevelDB replays at a start holds at most two
+ * write buffers (8 MiB), and a turn takes more than 128 bytes, so the ring covers the whole log.
  *
- * A turn carries the running sums of the trees that it changes (services/storage/tree/hashes `Sum`), and every `fullEvery`th, like one
- * that starts a chain, those of all trees. So the last turns say what each tree was, and a tree built from what is left in the
- * store can be held against it: LevelDB may also lose what was written long ago.
+ * A record also carries the running sums (`Sum` in tree/hashes.ts) of the trees that its turn changed. The first record
+ * of a chain and every `fullEvery`th record carry the sums of all trees. A tree that is rebuilt from the store is
+ * compared with these sums, because LevelDB can also lose data that was written long ago.
  *
- * A record: CRC-32 (covers its key too), flags (1: the chain starts here, 2: all trees), turn (double), seal, chain, number of
- * sums (16 bits), then each: length of the ensemble's name, name, sum. The seal is a checksum over the records of the turn, the
- * chain one over the chain before, turn, seal and sums.
+ * Layout: CRC-32 (also covers the record's key), flags (1: starts a chain, 2: has all trees), turn (double), seal,
+ * chain, number of sums (16 bits), then for each sum: length of the ensemble's name, name, sum. The seal is a checksum
+ * over the turn's segment records and removed keys. The chain value is a checksum over the previous chain value, turn,
+ * seal and sums.
  */
 import { crc32 } from "node:zlib";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes } from "#machines/protocol/object";
 import { type Db, isCorruption } from "./level-db.ts";
 
-const turnKind = 0x74; // t
+const chainKind = 0x74; // t
 const ringTurns = 65_536;
 const coveredAt = 4;
 const chainAt = 17;
@@ -29,45 +31,46 @@ const startFlag = 1;
 const fullFlag = 2;
 const fullEvery = 4096;
 
-export interface Turn {
+export interface ChainPosition {
   readonly turn: number;
   readonly chain: number;
 }
 
-export interface TurnReport extends Turn {
-  /** What is wrong with the history, for people; undefined when it is whole. */
+export interface ChainReport extends ChainPosition {
+  /** A human-readable description of what is wrong with the chain. Undefined if the chain is intact. */
   readonly problem: string | undefined;
-  /** The sum of every tree that is not empty, as of the last turn; of use only when there is no problem. */
+  /** The sum of every non-empty tree as of the last turn. Valid only if there is no `problem`. */
   readonly sums: Sums;
-  /** Keys of records that do not verify. They must go with the problem, or it would be found again at each start. */
+  /** Keys of corrupt chain records. The caller must delete them, or every start would report the problem again. */
   readonly unreferenced: readonly Buffer[];
 }
 
 export type Sums = ReadonlyMap<EnsembleName, Uint8Array>;
 
 function slotKey(slot: number): Buffer {
-  return Buffer.from([turnKind, slot >> 8, slot & 255]);
+  return Buffer.from([chainKind, slot >> 8, slot & 255]);
 }
 
-export function isTurnKey(key: Buffer): boolean {
-  return key[0] === turnKind;
+export function isChainKey(key: Buffer): boolean {
+  return key[0] === chainKind;
 }
 
-/** Whether the turn with that number carries the sums of all trees. */
+/** Whether the record of this turn carries the sums of all trees. */
 export function isFull(turn: number): boolean {
   return turn % fullEvery === 0;
 }
 
 /**
- * The record that follows `before`, and where it leaves the chain. `start` begins a new chain. `sums` are of the changed trees,
- * or of all for a start and when `isFull`.
+ * Encodes the record that follows `before`, and returns the new chain position as `after`.
+ * @param start begins a new chain.
+ * @param sums those of the changed trees, or of all trees if `start` or `isFull` is true.
  */
-export function encodeTurn(
-  before: Turn,
+export function encodeChainRecord(
+  before: ChainPosition,
   seal: number,
   start: boolean,
   sums: Sums,
-): { key: Buffer; record: Buffer; after: Turn } {
+): { key: Buffer; record: Buffer; after: ChainPosition } {
   const turn = before.turn + 1;
   const tail = encodeSums(sums);
   const record = Buffer.allocUnsafe(sumsAt + tail.length);
@@ -95,7 +98,7 @@ function encodeSums(sums: Sums): Buffer {
   return Buffer.concat(parts);
 }
 
-/** The record passed its checksum. */
+/** The caller has verified the record's checksum. */
 function decodeSums(record: Buffer): Map<EnsembleName, Uint8Array> {
   const sums = new Map<EnsembleName, Uint8Array>();
   let at = minRecordBytes;
@@ -108,7 +111,7 @@ function decodeSums(record: Buffer): Map<EnsembleName, Uint8Array> {
 }
 
 interface Ring {
-  /** By slot: the turn, or -1. */
+  /** The turn stored in each slot, or -1 for an empty slot. */
   readonly turns: Float64Array;
   readonly records: Map<number, Buffer>;
   readonly unreferenced: Buffer[];
@@ -123,8 +126,8 @@ async function readRing(db: Db): Promise<Ring> {
     problem: undefined,
   };
   const iterator = db.iterator({
-    gte: Buffer.from([turnKind]),
-    lt: Buffer.from([turnKind + 1]),
+    gte: Buffer.from([chainKind]),
+    lt: Buffer.from([chainKind + 1]),
     highWaterMarkBytes: 262_144,
   });
   try {
@@ -154,10 +157,10 @@ async function readRing(db: Db): Promise<Ring> {
 }
 
 /**
- * Follows the chain back from the last turn. `mark` is the high-water mark.
- * A store without any turn reports turn -1.
+ * Verifies the chain backwards from the last turn, and compares it with the high-water mark. An empty store reports
+ * turn -1.
  */
-export async function checkTurns(db: Db, mark: Turn | undefined): Promise<TurnReport> {
+export async function checkChain(db: Db, mark: ChainPosition | undefined): Promise<ChainReport> {
   const ring = await readRing(db);
   let last = -1;
   for (const turn of ring.turns) if (turn > last) last = turn;
@@ -179,7 +182,7 @@ export async function checkTurns(db: Db, mark: Turn | undefined): Promise<TurnRe
   return { turn: last, chain, problem, sums: collectSums(at, last), unreferenced: ring.unreferenced };
 }
 
-/** Back to the last turn that carries all of them: the newest one counts. */
+/** Collects the newest sum of each tree, walking back to the last record that carries all sums. */
 function collectSums(at: (turn: number) => Buffer | undefined, last: number): Sums {
   const sums = new Map<EnsembleName, Uint8Array>();
   for (let turn = last, record = at(last); record !== undefined; record = at(--turn)) {
@@ -208,12 +211,12 @@ function findGap(at: (turn: number) => Buffer | undefined, last: number): string
 function compareMark(
   at: (turn: number) => Buffer | undefined,
   last: number,
-  mark: Turn | undefined,
+  mark: ChainPosition | undefined,
 ): string | undefined {
   if (mark === undefined) return undefined;
   if (last < mark.turn) return `the object store ends at turn ${last}, but turn ${mark.turn} was written`;
   const record = at(mark.turn);
-  // Without a record the mark is older than the ring.
+  // If the ring has no record for the mark's turn, the mark is too old to compare.
   if (record !== undefined && record.readUInt32BE(chainAt) !== mark.chain) {
     return `turn ${mark.turn} is not the one that was written: the object store is another's, or a copy`;
   }

@@ -1,23 +1,24 @@
 /**
- * The content hash: what a put carries, a leaf remembers and a read recomputes (HAZARDS P10). SHA-256 over key, version
- * and value, cut to `hashBytes`. Never over the ballot: a re-stamp keeps it.
+ * The content hash of an object. A put carries it, the tree entry stores it, and a read recomputes it (HAZARDS P10). It
+ * is SHA-256 over key, version and value, truncated to `hashBytes`. The ballot is excluded, so rewriting an object in a
+ * new epoch keeps its hash.
  *
- * Layout hashed: kind (0 tombstone, 1 value), length of the key, length of the version (32 bits each, big endian), key,
- * version, value. The lengths come first, so no two triples give the same bytes; the kind tells an empty value from none, and
- * is to be seen in the hash itself.
+ * Hashed layout: kind (0 tombstone, 1 value), length of the key, length of the version (32 bits each, big endian), key,
+ * version, value. The lengths come first, so no two objects have the same bytes. The kind distinguishes an empty value
+ * from a tombstone, and is also stored in one bit of the hash.
  */
 import { createHash, hash } from "node:crypto";
 import { hashBytes } from "#machines/protocol/object";
 import { viewOf, writeText } from "./bytes.ts";
 
 const headerBytes = 9;
-/** In a hash's first byte: set for a value, not for a tombstone. */
+/** This bit of the hash's first byte is set for a value and clear for a tombstone. */
 const kindBit = 1;
-/** Up to this many bytes are gathered in one buffer and hashed by one call, which is what most objects take. */
+/** Inputs up to this size, which includes most objects, are copied into one buffer and hashed in one call. */
 const scratchBytes = 32_768;
 const scratch = Buffer.allocUnsafe(scratchBytes);
 
-/** The whole digest, a character a byte, without the kind. */
+/** Returns the full digest as a binary string (one character per byte), before `kindBit` is applied. */
 function digestOf(key: string, version: string, value: Uint8Array | null): string {
   // UTF-8 takes at most three bytes for a UTF-16 code unit.
   const bound = headerBytes + 3 * (key.length + version.length);
@@ -34,7 +35,7 @@ function digestOf(key: string, version: string, value: Uint8Array | null): strin
     buffer.set(value, end);
     end += value.length;
   }
-  // As a string of one character a byte: the one-shot call costs a third of what it costs with a buffer (Node 20).
+  // With a binary string as its result, the one-shot `hash` costs a third of what it costs with a Buffer (Node 20).
   return hash("sha256", viewOf(buffer, 0, end), "binary");
 }
 
@@ -46,7 +47,7 @@ export function contentHash(key: string, version: string, value: Uint8Array | nu
   return cut;
 }
 
-/** Whether `hashed` is the content hash of these. */
+/** Whether `hashed` is the content hash of this key, version and value. */
 export function hasContentHash(key: string, version: string, value: Uint8Array | null, hashed: Uint8Array): boolean {
   if (hashed.length !== hashBytes || isTombstoneHash(hashed) !== (value === null)) return false;
   const digest = digestOf(key, version, value);
@@ -55,7 +56,7 @@ export function hasContentHash(key: string, version: string, value: Uint8Array |
   return true;
 }
 
-/** Whether a leaf names a tombstone: its object need not be read for that. */
+/** Whether the hash belongs to a tombstone. This lets a caller recognize one without reading the object. */
 export function isTombstoneHash(hashed: Uint8Array): boolean {
   return ((hashed[0] as number) & kindBit) === 0;
 }

@@ -1,42 +1,43 @@
 /**
- * The little of a file system that the store needs, as a port: node-files.ts implements it over node:fs, the simulator
- * over its faulty disk, tests over a recording. Paths are joined with `/`.
+ * The file system port of the store. node-files.ts implements it with node:fs, the simulator with a faulty disk, and
+ * tests with a recorder. Paths are joined with `/`.
  */
 
 export interface OpenFile {
-  /** Writes all of `bytes` at `position`; the file grows when that lies beyond its end. Not durable by itself. */
+  /** Writes all of `bytes` at `position`, extending the file if needed. The data is not durable until `datasync`. */
   write(bytes: Uint8Array, position: number): Promise<void>;
   /**
-   * Writes a few bytes inside the file before it returns, without waiting for the disk: they outlive this process, but
-   * perhaps not the machine.
+   * Synchronously overwrites a few bytes inside the file, without syncing. They survive a crash of the process, but not
+   * necessarily a power loss.
    */
-  note(bytes: Uint8Array, position: number): void;
-  /** Resolves when everything written before has reached the disk. */
+  writeSync(bytes: Uint8Array, position: number): void;
+  /** Resolves when all earlier writes are durable. */
   datasync(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Memory to read into; it grows with what is read. */
+/** A reusable buffer for `Files.read`, which replaces `bytes` with a larger array when needed. */
 export interface ReadBuffer {
   bytes: Uint8Array;
 }
 
 export interface Files {
-  /** Makes a directory and its parents, durably. */
+  /** Durably creates a directory and its parents. */
   makeDirectory(path: string): Promise<void>;
-  /** Names in a directory; none when there is no such directory. */
+  /** Returns the names in a directory, or an empty list if it does not exist. */
   list(path: string): Promise<string[]>;
   /**
-   * A whole file, or undefined when there is no such file.
-   * @param buffer where its bytes may lie, until the next file is read into it: for many large ones, one after the other.
+   * Reads a whole file. Returns undefined if it does not exist.
+   * @param buffer avoids an allocation for each of many large files. The result is then valid only until the next read
+   * into it.
    */
   read(path: string, buffer?: ReadBuffer): Promise<Uint8Array | undefined>;
-  /** Opens for reading and writing; made empty when missing. */
+  /** Opens a file for reading and writing, and creates it if it does not exist. */
   open(path: string): Promise<OpenFile>;
-  /** Replaces `to`. Durable after `syncDirectory`. */
+  /** Renames a file or directory, replacing `to`. The change is durable after `syncDirectory`. */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file or a whole directory; nothing happens when it is missing. */
+  /** Removes a file or a whole directory. Does nothing if the path does not exist. */
   remove(path: string): Promise<void>;
-  /** Makes names in a directory (new, renamed, removed) durable. */
+  /** Makes the created, renamed and removed entries of a directory durable. */
   syncDirectory(path: string): Promise<void>;
 }

@@ -1,10 +1,11 @@
 /**
- * The high-water mark: how far the stores beside it had come. LevelDB drops a damaged or shortened end of its log without a
- * word; a mark above what the store shows says that it did.
+ * The high-water mark records the last turn of LevelDB and the last generation of the metadata file. LevelDB silently
+ * drops a damaged or truncated end of its log. A mark that is ahead of the store reveals that loss.
  *
- * Written after each commit and before it resolves, but never synced: a few microseconds into the page cache, so a killed
- * process leaves no acknowledged commit above its mark. A power cut may lose marks: too low a mark notices less and never cries wrongly.
- * Two slots are written in turn, so that a torn write leaves the mark before it.
+ * The mark is written after each commit and before the commit resolves, but is not synced. The write takes a few
+ * microseconds and reaches the page cache, so a killed process leaves no acknowledged commit above its mark. A power
+ * loss may leave an older mark, which detects less but never raises a false alarm. Two slots are written alternately,
+ * so a torn write leaves the previous mark intact.
  */
 import { crc32 } from "node:zlib";
 import { QuorateError } from "#machines/protocol/errors";
@@ -12,10 +13,10 @@ import type { Files, OpenFile } from "./files.ts";
 import { orUndo, runAll } from "./run-all.ts";
 
 export interface Mark {
-  /** Last turn in the object store, and its place in the chain of turns. */
+  /** The last turn in the object store. `chain` is that turn's value in the commit chain. */
   readonly turn: number;
   readonly chain: number;
-  /** Generation of the save file. */
+  /** The generation of the metadata file. */
   readonly generation: number;
 }
 
@@ -39,7 +40,7 @@ function decodeMark(bytes: Buffer): Mark | undefined {
   return { turn: bytes.readDoubleBE(8), generation: bytes.readDoubleBE(16), chain: bytes.readUInt32BE(24) };
 }
 
-/** Both slots, undefined where one does not verify; undefined when the file is missing. */
+/** Returns both slots, with undefined for a slot that does not verify. Returns undefined if the file is missing. */
 export async function readMarks(
   files: Files,
   path: string,
@@ -50,7 +51,7 @@ export async function readMarks(
   return [decodeMark(bytes), decodeMark(bytes.subarray(slotBytes))];
 }
 
-/** The higher mark that verifies; undefined when the file is missing or says nothing. */
+/** Returns the higher valid mark, or undefined if the file is missing or neither slot verifies. */
 export async function readMark(files: Files, path: string): Promise<Mark | undefined> {
   return higherOf(await readMarks(files, path));
 }
@@ -62,7 +63,7 @@ export function higherOf(marks: readonly [Mark | undefined, Mark | undefined] | 
   return order >= 0 ? first : second;
 }
 
-/** @throws QuorateError CORRUPT when the save file of `dir` is older than the mark. */
+/** @throws QuorateError CORRUPT if the metadata file of `dir` is older than the mark. */
 export function checkGeneration(dir: string, generation: number, mark: Mark | undefined): void {
   if (mark === undefined || generation >= mark.generation) return;
   throw new QuorateError(
@@ -83,12 +84,15 @@ export class HighWater {
     this.#onFailure = onFailure;
   }
 
-  /** Begins with both slots at `mark`. `onFailure` hears of a mark that could not be written; commits go on without. */
+  /**
+   * Opens the file and durably writes `mark` to both slots.
+   * @param onFailure called if a later mark cannot be written. Commits continue without the mark.
+   */
   static async open(files: Files, path: string, mark: Mark, onFailure: (error: unknown) => void): Promise<HighWater> {
     const file = await files.open(path);
     const bytes = encodeMark(mark);
     const write = async (): Promise<void> => {
-      // One slot after the other: a stop in between leaves the mark before, or this one.
+      // Sync one slot at a time, so that a crash leaves either the previous mark or this one.
       for (const slot of [0, 1]) {
         await file.write(bytes, slot * slotBytes);
         await file.datasync();
@@ -98,10 +102,10 @@ export class HighWater {
     return new HighWater(file, onFailure);
   }
 
-  /** Written when it returns, so a killed process leaves no commit above its mark. */
-  note(mark: Mark): void {
+  /** Writes the mark synchronously, so that a killed process leaves no acknowledged commit above its mark. */
+  write(mark: Mark): void {
     try {
-      this.#file.note(encodeMark(mark), this.#slot * slotBytes);
+      this.#file.writeSync(encodeMark(mark), this.#slot * slotBytes);
     } catch (error) {
       this.#onFailure(error);
     }

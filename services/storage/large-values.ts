@@ -1,24 +1,28 @@
-/** Puts large values into the value log, and checks them at a start. Frees the space of old values. */
+/** Stores large values in the value log, verifies them at a start, and compacts the log. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { WriteBatch } from "#machines/protocol/ports";
-import { type LevelBatch, records } from "./tree/level-pages.ts";
+import { records } from "./level-scan.ts";
+import type { LevelBatch } from "./tree/level-pages.ts";
 import type { Db } from "./level-db.ts";
-import { encodeObject, movedTo, objectKeyOf, objectKind, placeIn, decodeVerified } from "./object-codec.ts";
+import { encodeObject, setValuePlace, objectKeyOf, objectKind, placeIn, decodeVerified } from "./object-codec.ts";
 import type { ValueLog, ValuePlace } from "./value-log.ts";
 
-/** At 4 KiB the value log was a tenth slower than LevelDB alone. */
+/** Smaller values stay in LevelDB. At 4 KiB, the value log measured 10 % slower than LevelDB alone. */
 const minValueBytes = 8192;
-/** For less, a second fsync costs more than it saves. */
+/** If a batch has fewer bytes of large values, the second fsync costs more than the value log saves. */
 const minBatchBytes = 32 * 1024;
-/** A compaction moves so many bytes between two commits. */
+/** A compaction moves about this many bytes between two commits. */
 const movedBytes = 2 ** 20;
-/** A compaction reads all records. It waits for so many bytes of garbage for each, so that it stays a small share of the work. */
-const garbageForRecord = 2048;
-/** A guess: few small values replace a large one. */
+/**
+ * A compaction reads all object records. It starts only when there is this much garbage per record, which keeps its
+ * cost a small share of the total work.
+ */
+const minGarbagePerRecord = 2048;
+/** The estimated garbage per write of a small value. It is low, because a small value rarely replaces a large one. */
 const garbageOfSmallValue = 128;
 
-/** A store that has this key has used its value log. */
+/** This LevelDB key exists if the store has ever used its value log. */
 const usedKey = Buffer.from("v");
 const allObjects = { gte: Buffer.from([objectKind]), lt: Buffer.from([objectKind + 1]) };
 
@@ -29,7 +33,7 @@ function isLarge(value: Uint8Array | null): value is Uint8Array {
   return value !== null && value.length >= minValueBytes;
 }
 
-/** Whether the large values of this batch are worth a write to the value log. */
+/** Whether a batch has enough bytes in large values to justify a write to the value log. */
 export function hasLargeValues(objects: Objects): boolean {
   return objects.reduce((sum, { object: { value } }) => sum + (isLarge(value) ? value.length : 0), 0) >= minBatchBytes;
 }
@@ -37,18 +41,18 @@ export function hasLargeValues(objects: Objects): boolean {
 export interface LargeValuePorts {
   readonly db: Db;
   readonly log: ValueLog;
-  /** Runs it between two commits. If it fails, the store has failed. */
-  inTurn<T>(write: () => Promise<T>): Promise<T>;
+  /** Runs `write` between two commits. If it fails, the whole store fails. */
+  serialize<T>(write: () => Promise<T>): Promise<T>;
   compactionFailed(error: unknown): void;
 }
 
 export class LargeValues {
   readonly #ports: LargeValuePorts;
-  /** Ensembles in which the last start has found a damaged value. */
+  /** The ensembles in which `check` found a damaged value. */
   readonly damaged = new Set<EnsembleName>();
-  /** As of the last pass over all records. */
+  /** Totals from the last scan of all object records. */
   #counted = { records: 0, values: 0, bytes: 0 };
-  /** An estimate, since that pass. */
+  /** The estimated bytes of garbage in the value log. */
   #garbageBytes = 0;
   #compaction: Promise<void> | null = null;
   #isStopped = false;
@@ -57,7 +61,7 @@ export class LargeValues {
     this.#ports = ports;
   }
 
-  /** Reads every value, as a start reads every table of LevelDB. */
+  /** Verifies every value in the log. A start calls this, just as it verifies every LevelDB table. */
   async check(): Promise<void> {
     const { db, log } = this.#ports;
     const files = await log.sealed();
@@ -69,13 +73,13 @@ export class LargeValues {
           this.damaged.add(key.toString("utf8", 2, keyAt));
       }
     } catch (error) {
-      // If LevelDB cannot read on, reads of single keys report it.
+      // Ignore a scan that LevelDB cannot finish. Reads of the affected keys report the damage.
       if (!(error instanceof QuorateError)) throw error;
     }
     this.#garbageBytes = files.length * log.fileBytes - this.#counted.bytes;
   }
 
-  /** Makes the large values durable. Then it adds the records of all objects to `writes`. */
+  /** Durably appends the large values to the log, then adds the records of all objects to `writes`. */
   async write(objects: Objects, writes: LevelBatch): Promise<void> {
     const places = (await this.#ports.log.append(objects.map(({ object }) => object.value).filter(isLarge))).values();
     for (const { ensemble, object } of objects) {
@@ -87,15 +91,15 @@ export class LargeValues {
     writes.put(usedKey, usedKey);
   }
 
-  /** After each commit. Begins a compaction if there may be enough garbage. */
+  /** Called after each commit. Starts a compaction if the estimated garbage is large enough. */
   committed({ objects, removed }: WriteBatch): void {
     const { records: all, values, bytes } = this.#counted;
     if (values > 0) {
       const deleted = removed.length + objects.filter(({ object }) => object.value === null).length;
       this.#garbageBytes += (deleted * bytes) / all + objects.length * garbageOfSmallValue;
     }
-    const enough = Math.max(4 * this.#ports.log.fileBytes, bytes / 2, all * garbageForRecord);
-    if (this.#garbageBytes < enough || this.#compaction !== null || this.#isStopped) return;
+    const thresholdBytes = Math.max(4 * this.#ports.log.fileBytes, bytes / 2, all * minGarbagePerRecord);
+    if (this.#garbageBytes < thresholdBytes || this.#compaction !== null || this.#isStopped) return;
     this.#garbageBytes = 0;
     this.#compaction = this.#compact()
       .catch((error: unknown) => (this.#isStopped ? undefined : this.#ports.compactionFailed(error)))
@@ -111,22 +115,24 @@ export class LargeValues {
     return this.#ports.log.close();
   }
 
-  /** Removes each file that is less than half full, after it has moved the values that are left there. */
+  /** Moves the live values out of each file that is less than half full, then deletes the file. */
   async #compact(): Promise<void> {
-    const { log, inTurn } = this.#ports;
-    // Between two commits, LevelDB has every record that names one of these files.
-    const sealed = await inTurn(() => log.sealed());
+    const { log, serialize } = this.#ports;
+    // List the files between two commits, when LevelDB has every record that refers to them.
+    const sealed = await serialize(() => log.sealed());
     const used = new Map<number, number>();
     for await (const [, , { file, length }] of this.#references()) used.set(file, (used.get(file) ?? 0) + length);
     const sparse = new Set(sealed.filter((file) => (used.get(file) ?? 0) < log.fileBytes / 2));
-    if ([...sparse].some((file) => used.has(file))) await this.#empty(sparse);
+    if ([...sparse].some((file) => used.has(file))) await this.#evacuate(sparse);
     for (const file of sparse) await log.remove(file);
   }
 
-  /** A file with a value that cannot be read now is taken out of `files`. */
-  async #empty(files: Set<number>): Promise<void> {
+  /**
+   * Moves all live values out of `files`. A file with an unreadable value is removed from the set, so that it is kept.
+   */
+  async #evacuate(files: Set<number>): Promise<void> {
     const waiting: Reference[] = [];
-    const move = () => this.#ports.inTurn(() => this.#move(waiting.splice(0), files));
+    const move = () => this.#ports.serialize(() => this.#move(waiting.splice(0), files));
     for await (const reference of this.#references()) {
       if (!files.has(reference[2].file)) continue;
       waiting.push(reference);
@@ -138,7 +144,7 @@ export class LargeValues {
   async #move(references: readonly Reference[], files: Set<number>): Promise<void> {
     const { db, log } = this.#ports;
     const moving = references.flatMap(([key, record, place]) => {
-      // The key may have been written since the pass began.
+      // Skip a key that was overwritten after the scan started.
       if (db.getSync(key)?.equals(record) !== true) return [];
       const value = db.readValue?.(place);
       if (value === undefined) files.delete(place.file);
@@ -148,11 +154,11 @@ export class LargeValues {
     const places = await log.append(moving.map(({ value }) => value));
     const writes = db.batch();
     for (const [at, { key, record }] of moving.entries())
-      writes.put(key, movedTo(key, record, places[at] as ValuePlace));
+      writes.put(key, setValuePlace(key, record, places[at] as ValuePlace));
     await writes.write({ sync: true });
   }
 
-  /** All records that name a place in the value log. */
+  /** Yields all object records that refer to the value log, and updates `#counted`. */
   async *#references(): AsyncGenerator<Reference> {
     const counted = { records: 0, values: 0, bytes: 0 };
     for await (const [key, record] of records(this.#ports.db, allObjects)) {

@@ -1,4 +1,7 @@
-/** Opening LevelDB so that it never starts empty in silence. */
+/**
+ * Loads and opens LevelDB. A damaged or missing store is salvaged and reported, never silently replaced by an empty
+ * one.
+ */
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
 import type { Level } from "level";
@@ -7,18 +10,20 @@ import type { Files } from "./files.ts";
 import { type Damage, findDamage, salvage } from "./leveldb/salvage.ts";
 import { orUndo } from "./run-all.ts";
 import { type ReadValue, valueReader } from "./value-log.ts";
-import { loadLevel } from "./load-level.ts";
 
 export type Db = Level<Buffer, Buffer> & {
-  /** Reads the value log that its records name. */
+  /** Reads a value from the value log that this store's records refer to. */
   readValue?: ReadValue;
 };
 
 export interface OpenedDb {
   readonly db: Db;
-  /** Set when a known store was damaged and a new one was made of what could be saved: what was wrong with it. */
+  /** Set if an existing store was damaged and has been replaced by a salvaged one. Describes the damage. */
   readonly lost: string | undefined;
-  /** Blocks within its files were damaged. Its turns and trees may prove which records are missing. */
+  /**
+   * The damage was confined to blocks within files, so the commit chain and the trees may show which records are
+   * missing.
+   */
   readonly isBlockDamage: boolean;
 }
 
@@ -28,13 +33,16 @@ interface LevelError {
   readonly cause?: LevelError;
 }
 
-/** @param original the store that this one is a copy of. @throws what LevelDB says: see `explain`. */
+/**
+ * @param original if `path` is a copy, the path of the original store, whose value log is used.
+ * @throws LevelDB's error, which `classifyOpenError` interprets.
+ */
 export async function openLevel(path: string, createIfMissing: boolean, original = path): Promise<Db> {
   const db: Db = new (await loadLevel())<Buffer, Buffer>(path, {
     keyEncoding: "buffer",
     valueEncoding: "buffer",
     createIfMissing,
-    // Values are opaque bytes; and so its tables can be checked without knowing how to decompress.
+    // Values are opaque bytes, and uncompressed tables can be verified without a decompressor.
     compression: false,
   });
   db.readValue = valueReader(dirname(original));
@@ -42,9 +50,16 @@ export async function openLevel(path: string, createIfMissing: boolean, original
   return db;
 }
 
-/** The text LevelDB gives, and whether it means that files are damaged or gone (and not, say, unreadable for us). */
-export function explain(error: unknown): { readonly locked: boolean; readonly gone: boolean; readonly text: string } {
-  // A native module that cannot be loaded also says "No such file or directory", and that is no damage.
+/**
+ * Interprets an error of opening LevelDB. `gone` means that files are damaged or missing, as opposed to, for example, a
+ * permission error.
+ */
+export function classifyOpenError(error: unknown): {
+  readonly locked: boolean;
+  readonly gone: boolean;
+  readonly text: string;
+} {
+  // A native module that fails to load also reports "No such file or directory", which is not damage.
   if (error instanceof QuorateError) return { locked: false, gone: false, text: error.message };
   const cause = (error as LevelError).cause ?? (error as LevelError);
   const text = cause.message ?? String(error);
@@ -58,10 +73,11 @@ export function explain(error: unknown): { readonly locked: boolean; readonly go
 }
 
 /**
- * Opens the store at `path`. A known store that is missing or damaged is set aside (`<path>.damaged`, replacing an older
- * one) and a new one made of what verifies; the caller must then check it. Table files are checked before LevelDB sees
- * them: damage there would hide keys, or end the process. The caller holds the lock of the data directory.
- * @throws QuorateError LOCKED, or CONFIG when the system refuses.
+ * Opens the store at `path`. If a `known` store is missing or damaged, it is moved to `<path>.damaged` (replacing an
+ * older one), and a new store is built from the records that verify. The caller must then check that store. Table files
+ * are verified before LevelDB reads them, because a damaged table can hide keys or crash the process. The caller holds
+ * the lock of the data directory.
+ * @throws QuorateError LOCKED, or CONFIG on an operating system error.
  */
 export async function openDb(
   files: Files,
@@ -73,15 +89,15 @@ export async function openDb(
   if (known) await finishReplacing(files, path);
   const damage = known ? await findDamage(files, path, isCommit) : undefined;
   if (damage !== undefined) {
-    // What another process is writing looks like damage.
+    // A file that another process is still writing looks damaged, so check the lock first.
     await refuseIfLocked(path, owner);
     return replace(files, path, owner, { ...damage, what: `the object store is damaged (${damage.what})` });
   }
-  const noted = await notedDamage(files, path);
+  const marked = await readDamageMarker(files, path);
   try {
-    return { db: await openLevel(path, !known), lost: noted?.what, isBlockDamage: noted?.isBlockDamage === true };
+    return { db: await openLevel(path, !known), lost: marked?.what, isBlockDamage: marked?.isBlockDamage === true };
   } catch (error) {
-    const { locked, gone, text } = explain(error);
+    const { locked, gone, text } = classifyOpenError(error);
     if (locked) throw await lockedError(path, error, owner);
     if (!gone) throw new QuorateError("CONFIG", `${path} cannot be opened: ${text}`, { cause: error });
     return replace(files, path, owner, {
@@ -91,50 +107,53 @@ export async function openDb(
   }
 }
 
-/** An empty file of this name lies in a salvaged store. So a crash does not hide the damage. */
-const noteName = (isBlockDamage: boolean): string => (isBlockDamage ? "SALVAGED" : "INCOMPLETE");
+/** The name of an empty marker file in a salvaged store. The marker keeps a crash from hiding the damage. */
+const markerName = (isBlockDamage: boolean): string => (isBlockDamage ? "SALVAGED" : "INCOMPLETE");
 
-/** Makes each open of the closed store at `path` report damage, until `forgetDamage`. */
-export async function noteDamage(files: Files, path: string, isBlockDamage: boolean): Promise<void> {
-  await (await files.open(`${path}/${noteName(isBlockDamage)}`)).close();
+/** Marks the closed store at `path`, so that each open reports damage until `clearDamageMarker` is called. */
+export async function writeDamageMarker(files: Files, path: string, isBlockDamage: boolean): Promise<void> {
+  await (await files.open(`${path}/${markerName(isBlockDamage)}`)).close();
   await files.syncDirectory(path);
 }
 
-export async function notedDamage(files: Files, path: string): Promise<Damage | undefined> {
+export async function readDamageMarker(files: Files, path: string): Promise<Damage | undefined> {
   const names = await files.list(path);
-  const isBlockDamage = [true, false].find((kind) => names.includes(noteName(kind)));
+  const isBlockDamage = [true, false].find((kind) => names.includes(markerName(kind)));
   if (isBlockDamage === undefined) return undefined;
   return { what: "an earlier start has found the object store damaged", isBlockDamage };
 }
 
-/** The caller has durably dealt with `lost`. Until then, each open reports it. */
-export async function forgetDamage(files: Files, path: string): Promise<void> {
-  for (const isBlockDamage of [true, false]) await files.remove(`${path}/${noteName(isBlockDamage)}`);
+/** Removes the damage marker. Call this after the consequences of `OpenedDb.lost` are durable. */
+export async function clearDamageMarker(files: Files, path: string): Promise<void> {
+  for (const isBlockDamage of [true, false]) await files.remove(`${path}/${markerName(isBlockDamage)}`);
   await files.syncDirectory(path);
 }
 
-const savedName = (path: string): string => `${path}.saved`;
+const salvagedPath = (path: string): string => `${path}.saved`;
 
-/** A start that was stopped while it put a saved store in place of a damaged one leaves it under another name. */
+/**
+ * Returns the path of the object store. If a crash interrupted a replacement, that is the salvaged store's temporary
+ * path.
+ */
 export async function findObjects(files: Files, dir: string): Promise<string> {
   const path = `${dir}/objects`;
-  const isThere = async (at: string): Promise<boolean> => (await files.list(at)).length > 0;
-  return !(await isThere(path)) && (await isThere(savedName(path))) ? savedName(path) : path;
+  const exists = async (at: string): Promise<boolean> => (await files.list(at)).length > 0;
+  return !(await exists(path)) && (await exists(salvagedPath(path))) ? salvagedPath(path) : path;
 }
 
-/** A store of what can be saved takes the place of the damaged one. */
+/** Replaces the damaged store with a new one that holds its salvaged records. */
 async function replace(
   files: Files,
   path: string,
   owner: () => Promise<string>,
   { what: lost, isBlockDamage }: Damage,
 ): Promise<OpenedDb> {
-  const [saved, aside] = [savedName(path), `${path}.damaged`];
-  await refuseIfLocked(saved, owner);
-  await files.remove(saved);
-  const db = await saveInto(files, path, saved);
+  const [salvaged, aside] = [salvagedPath(path), `${path}.damaged`];
+  await refuseIfLocked(salvaged, owner);
+  await files.remove(salvaged);
+  const db = await salvageInto(files, path, salvaged);
   await db.close();
-  await noteDamage(files, saved, isBlockDamage);
+  await writeDamageMarker(files, salvaged, isBlockDamage);
   if ((await files.list(path)).length > 0) {
     await files.remove(aside);
     await files.rename(path, aside);
@@ -144,13 +163,13 @@ async function replace(
   return { db: await openLevel(path, false), lost, isBlockDamage };
 }
 
-/** Makes a store at `saved`, where none is, of what verifies in the one at `path`. */
-export async function saveInto(files: Files, path: string, saved: string): Promise<Db> {
-  const db = await openLevel(saved, true, path);
-  const save = async (): Promise<void> => {
+/** Creates a new store at `salvaged` from the valid records of the store at `path`. */
+export async function salvageInto(files: Files, path: string, salvaged: string): Promise<Db> {
+  const db = await openLevel(salvaged, true, path);
+  const copyRecords = async (): Promise<void> => {
     let batch = db.batch();
     await salvage(files, path, {
-      // If a deletion is wrong, the trees show that its record is missing.
+      // A deletion has no checksum of its own. If it is wrong, the trees reveal the missing record.
       accepts: (key, value) => value === null || hasOwnChecksum(key, value),
       put: (key, value) => void batch.put(key, value),
       del: (key) => void batch.del(key),
@@ -161,32 +180,41 @@ export async function saveInto(files: Files, path: string, saved: string): Promi
     });
     await batch.close();
   };
-  await orUndo(save, () => db.close());
+  await orUndo(copyRecords, () => db.close());
   return db;
 }
 
-/** Objects, pages and turns have a CRC-32 over their key and their content. It begins at their first or second byte. */
+/**
+ * Verifies a record's own checksum. Object, tree and chain records have a CRC-32 over key and content, at offset 0 or
+ * 1.
+ */
 function hasOwnChecksum(key: Buffer, record: Buffer): boolean {
   const isAt = (at: number): boolean => record.readUInt32BE(at) === crc32(record.subarray(at + 4), crc32(key));
   return record.length > 5 && (isAt(0) || isAt(1));
 }
 
-/** Once the damaged store is set aside the saved one is whole: a stop in between is made up for here. */
+/**
+ * Finishes a replacement, including one that a crash interrupted. If the damaged store was moved away, the salvaged
+ * store is complete.
+ */
 async function finishReplacing(files: Files, path: string): Promise<void> {
-  const saved = savedName(path);
-  if ((await files.list(path)).length > 0 || (await files.list(saved)).length === 0) return;
-  await files.rename(saved, path);
+  const salvaged = salvagedPath(path);
+  if ((await files.list(path)).length > 0 || (await files.list(salvaged)).length === 0) return;
+  await files.rename(salvaged, path);
   await files.syncDirectory(dirname(path));
 }
 
-/** Takes the lock for a moment, and reads nothing: LevelDB refuses a store that exists before it looks into it. */
+/**
+ * Throws LOCKED if another process has the store open. With `errorIfExists`, LevelDB takes the lock and then fails
+ * without reading the store.
+ */
 async function refuseIfLocked(path: string, owner: () => Promise<string>): Promise<void> {
   const db = new (await loadLevel())<Buffer, Buffer>(path, { createIfMissing: false, errorIfExists: true });
   try {
     await db.open();
     await db.close();
   } catch (error) {
-    if (explain(error).locked) throw await lockedError(path, error, owner);
+    if (classifyOpenError(error).locked) throw await lockedError(path, error, owner);
   }
 }
 
@@ -199,8 +227,30 @@ async function lockedError(path: string, cause: unknown, owner: () => Promise<st
   );
 }
 
-/** Whether an error of a read says that stored bytes are damaged. */
+/** Whether a LevelDB read error means that stored bytes are damaged. */
 export function isCorruption(error: unknown): boolean {
   const { code, message } = error as LevelError;
   return code === "LEVEL_CORRUPTION" || /corruption/i.test(message ?? "");
+}
+
+/** Caches the dynamic import of LevelDB, whose native module cannot be bundled. */
+let loading: Promise<typeof Level> | undefined;
+
+/** @throws QuorateError CONFIG when the package or its native module is missing. */
+export function loadLevel(): Promise<typeof Level> {
+  loading ??= import("level").then((level) => level.Level, loadInstalled);
+  return loading;
+}
+
+/**
+ * The fallback for a bundle. A copy of `level` that esbuild has inlined cannot find its native module, but such a
+ * bundle has a global `require` (api/wiring/bundled-require.ts).
+ */
+function loadInstalled(cause: unknown): typeof Level {
+  try {
+    return (globalThis.require("level") as { readonly Level: typeof Level }).Level;
+  } catch {
+    const advice = "install it for this system, and keep it external if you bundle the program";
+    throw new QuorateError("CONFIG", `the package level cannot be loaded (${String(cause)}): ${advice}`, { cause });
+  }
 }

@@ -1,21 +1,27 @@
 /**
- * The store of a production node: promises and facts in the save file, objects and the segments of their trees in LevelDB.
+ * The on-disk store of a node. Promises and facts are in the metadata file, and objects and their tree segments are in
+ * LevelDB.
  *
- * One commit, in order: trees and overlay show it to reads at once; the records go through the save file; large values go
- * into the value log; then one synced LevelDB
- * batch takes objects, segments (for a put exactly these two) and the turn's record with the trees' sums; then the commit resolves and the high-water mark is noted. A stop between the two
- * leaves newer promises and facts without that turn's objects, which nobody was told of. That is harmless but for trust:
- * a trust raised by those objects counts only when they arrived (`trustedFromTurn`).
+ * A commit takes these steps:
+ * 1. The trees and the overlay make it visible to reads at once.
+ * 2. Peer records are written to the metadata file.
+ * 3. Large values are appended to the value log.
+ * 4. One synced LevelDB batch writes the objects, their segments, and the turn's commit chain record.
+ * 5. The high-water mark is written, and the commit resolves.
  *
- * A directory:
- *   facts.a, facts.b   the save file; that they exist makes a directory known
- *   objects/           LevelDB: o objects, s segments, n inner tree pages, t turns, c clean marker
- *   objects.damaged/   a LevelDB that could not be opened, set aside
- *   values/            the value log: large values
- *   scratch            blocks for lists; it is unlinked as soon as it is open
- *   format-2/          what the directory held before its migration (format-2/migrate.ts)
- *   high-water         how far both had come
- *   owner.lock, owner  the directory's lock (lock/directory-lock.ts), and the process that holds it
+ * A crash between steps 2 and 4 leaves newer promises and facts without the turn's objects. These objects were never
+ * acknowledged, so this affects only trust: a peer that they made trusted counts as trusted only if they were stored
+ * (`trustedFromTurn`).
+ *
+ * The data directory:
+ *   facts.a, facts.b   the metadata file; a directory that has them is "known"
+ *   objects/           LevelDB; key prefixes: o objects, s segments, n inner pages, t commit chain, c clean marker
+ *   objects.damaged/   a damaged LevelDB that was moved aside
+ *   values/            the value log, for large values
+ *   scratch            blocks for lists; unlinked as soon as it is open
+ *   format-2/          the directory's content before its migration (format-2/migrate.ts)
+ *   high-water         the last turn and metadata generation that were written
+ *   owner.lock, owner  the directory's lock (lock/directory-lock.ts), and the id of the process that holds it
  */
 import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
@@ -42,7 +48,7 @@ import type { Files } from "./files.ts";
 import { migrate } from "./format-2/migrate.ts";
 import { checkGeneration, HighWater, type Mark, readMark } from "./high-water.ts";
 import { hasLargeValues, LargeValues } from "./large-values.ts";
-import { type Db, forgetDamage, isCorruption, openDb, type OpenedDb } from "./level-db.ts";
+import { type Db, clearDamageMarker, isCorruption, openDb, type OpenedDb } from "./level-db.ts";
 import { scanObjects } from "./level-scan.ts";
 import {
   checkEnsemble,
@@ -59,10 +65,17 @@ import { Overlay } from "./overlay.ts";
 import { PeerRecords } from "./peer-records.ts";
 import { ObjectCache } from "./object-cache.ts";
 import { orUndo, runAll } from "./run-all.ts";
-import { MetadataFile, saveFileNames } from "./metadata-file.ts";
+import { MetadataFile, metadataFileNames } from "./metadata-file.ts";
 import { ScratchFile } from "./scratch-file.ts";
 import type { StorageOptions } from "./storage-options.ts";
-import { checkTurns, encodeTurn, isFull, isTurnKey, type Turn, type TurnReport } from "./commit-chain.ts";
+import {
+  checkChain,
+  encodeChainRecord,
+  isFull,
+  isChainKey,
+  type ChainPosition,
+  type ChainReport,
+} from "./commit-chain.ts";
 import { ValueLog } from "./value-log.ts";
 
 type Batch = ReturnType<typeof startBatch>;
@@ -74,51 +87,56 @@ function startBatch(db: Db) {
 interface Opened {
   readonly db: Db;
   readonly forest: LevelForest;
-  readonly saveFile: MetadataFile;
+  readonly metadataFile: MetadataFile;
   readonly highWater: HighWater;
   readonly large: LargeValues;
-  /** Objects may be missing that the trees name. */
+  /** The store was salvaged, so objects that have a tree entry may be missing. */
   readonly isSalvaged: boolean;
 }
 
-/** What an open found. */
-interface Found {
-  readonly turns: TurnReport;
+/** The results of the checks that `open` runs. */
+interface OpenFindings {
+  readonly chainReport: ChainReport;
   readonly trees: OpenedTrees;
   readonly mark: Mark | undefined;
-  /** What is wrong with the whole object store. */
+  /** A problem that affects the whole object store, if any. */
   readonly problem: string | undefined;
 }
 
 export interface LevelStorageOptions extends StorageOptions {
   readonly files: Files;
-  /** Written beside the lock, so that LOCKED can name it. */
+  /** Written next to the lock file, so that a LOCKED error can name the owner. */
   readonly processId: number;
-  /** The lock that the store shares with the rest of its node; one of its own unless given. */
+  /** The directory lock shared with the rest of the node. By default the store creates its own. */
   readonly lock?: DirectoryLock | undefined;
-  /** For a migration: how long a lease that a peer has granted may last. That of the default settings unless given. */
+  /**
+   * For a migration: the maximum duration of a lease that a peer may have granted. Defaults to that of the default
+   * settings.
+   */
   readonly restartWaitMs?: number | undefined;
-  /** Size of a file of the value log; 16 MiB unless given. */
+  /** The size of a value log file. Defaults to 16 MiB. */
   readonly valueFileBytes?: number;
 }
 
 export class LevelStorage implements Storage {
   readonly #options: LevelStorageOptions;
   readonly #overlay = new Overlay();
-  #recent = new ObjectCache();
+  #cache = new ObjectCache();
   readonly #peers: PeerRecords;
   readonly #scratch: ScratchFile;
   readonly #lock: DirectoryLock;
   #release: Release | undefined;
   #opened: Opened | undefined;
-  #turn: Turn = { turn: -1, chain: 0 };
-  /** The commit before; each waits for it. */
+  #turn: ChainPosition = { turn: -1, chain: 0 };
+  /** The last queued write. Each write waits for its predecessor. */
   #tail: Promise<unknown> = Promise.resolve();
   #failure: { readonly error: unknown } | undefined;
-  #ahead: Promise<void> = Promise.resolve();
-  /** Leftovers of damage that nothing names; the next commit deletes them. */
+  #preloading: Promise<void> = Promise.resolve();
+  /** LevelDB keys that damage has left without a reference. The next commit deletes them. */
   #unreferencedKeys: Buffer[] = [];
-  /** Keys of objects in damaged segments, by ensemble: they go when the segment is dropped. */
+  /**
+   * The keys of objects in damaged segments, by ensemble and segment. They are deleted when their segment is dropped.
+   */
   readonly #orphans = new Map<EnsembleName, ReadonlyMap<number, readonly Buffer[]>>();
 
   constructor(options: LevelStorageOptions) {
@@ -128,7 +146,7 @@ export class LevelStorage implements Storage {
     this.#peers = new PeerRecords(options.cluster, options.node);
   }
 
-  /** @throws QuorateError LOCKED, CORRUPT, or CONFIG when the system refuses. */
+  /** @throws QuorateError LOCKED, CORRUPT, or CONFIG on an operating system error. */
   async open(): Promise<OpenReport> {
     invariant(this.#opened === undefined, "a store is opened once");
     const release = await this.#lock.hold();
@@ -138,9 +156,10 @@ export class LevelStorage implements Storage {
   }
 
   async #open(): Promise<OpenReport> {
-    // Opened again after a failed write: what did not become durable must not be read, or acknowledged, ever (PROTOCOL R7).
+    // The store may be reopened after a failed write. Data that did not become durable must never be read or
+    // acknowledged (PROTOCOL R7).
     this.#overlay.clear();
-    this.#recent = new ObjectCache();
+    this.#cache = new ObjectCache();
     this.#failure = undefined;
     this.#unreferencedKeys = [];
     this.#orphans.clear();
@@ -148,14 +167,14 @@ export class LevelStorage implements Storage {
     await files.makeDirectory(dir);
     const migrated = await this.#migrate();
     const names = await files.list(dir);
-    const known = saveFileNames.some((name) => names.includes(name));
-    const opened = await openDb(files, `${dir}/objects`, known, () => readOwner(dir), isTurnKey);
+    const known = metadataFileNames.some((name) => names.includes(name));
+    const opened = await openDb(files, `${dir}/objects`, known, () => readOwner(dir), isChainKey);
     const open = async (): Promise<OpenReport> => {
       await files.syncDirectory(dir);
       return this.#openLocked(opened, known);
     };
     const report = await orUndo(open, () => opened.db.close());
-    this.#ahead = this.#loadAhead().catch(() => undefined);
+    this.#preloading = this.#preloadPages().catch(() => undefined);
     return { ...report, distrusted: new Map([...migrated, ...report.distrusted]) };
   }
 
@@ -177,21 +196,21 @@ export class LevelStorage implements Storage {
   }
 
   read(ensemble: EnsembleName, key: string): ReadResult {
-    const tree = this.#needOpen().forest.tree(ensemble);
+    const tree = this.#requireOpen().forest.tree(ensemble);
     const segment = segmentOf(key);
-    const known = this.#overlay.get(ensemble, key) ?? this.#recent.get(ensemble, segment, key);
-    if (known !== undefined && tree.names(segment, known)) return { kind: "found", object: known };
-    const named = tree.get(key);
-    if (named.kind === "absent") return named;
-    if (named.kind === "damaged") return damagedTree(named);
-    const stored = this.#stored(ensemble, named.entry);
-    if (stored.kind === "found") this.#recent.keep(ensemble, segment, stored.object);
+    const known = this.#overlay.get(ensemble, key) ?? this.#cache.get(ensemble, segment, key);
+    if (known !== undefined && tree.contains(segment, known)) return { kind: "found", object: known };
+    const lookup = tree.get(key);
+    if (lookup.kind === "absent") return lookup;
+    if (lookup.kind === "damaged") return damagedTree(lookup);
+    const stored = this.#readStored(ensemble, lookup.entry);
+    if (stored.kind === "found") this.#cache.set(ensemble, segment, stored.object);
     return stored;
   }
 
-  /** What the disk holds of a key, for one that is named by the tree. */
-  #stored(ensemble: EnsembleName, entry: LeafEntry): ReadResult {
-    const { db } = this.#needOpen();
+  /** Reads the object of a tree entry from disk, and verifies it against the entry. */
+  #readStored(ensemble: EnsembleName, entry: LeafEntry): ReadResult {
+    const { db } = this.#requireOpen();
     const objectKey = objectKeyOf(ensemble, entry.key);
     try {
       return verifyObject(entry, objectKey, db.getSync(objectKey), db.readValue);
@@ -202,45 +221,45 @@ export class LevelStorage implements Storage {
   }
 
   leaf(ensemble: EnsembleName, key: string): LeafResult {
-    const named = this.#needOpen().forest.tree(ensemble).get(key);
-    return named.kind === "damaged" ? damagedTree(named) : named;
+    const lookup = this.#requireOpen().forest.tree(ensemble).get(key);
+    return lookup.kind === "damaged" ? damagedTree(lookup) : lookup;
   }
 
   scan(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void> {
-    return scanObjects(this.#needOpen().db, ensemble, keys, visit);
+    return scanObjects(this.#requireOpen().db, ensemble, keys, visit);
   }
 
   spill(bytes: Uint8Array): SpillHandle | null {
-    return this.#opened === undefined ? null : this.#scratch.keep(bytes);
+    return this.#opened === undefined ? null : this.#scratch.spill(bytes);
   }
 
   hasDamage(ensemble: EnsembleName): boolean {
-    const { large, isSalvaged } = this.#needOpen();
+    const { large, isSalvaged } = this.#requireOpen();
     return isSalvaged || large.damaged.has(ensemble);
   }
 
   topHash(ensemble: EnsembleName): Uint8Array {
-    return this.#needOpen().forest.tree(ensemble).topHash();
+    return this.#requireOpen().forest.tree(ensemble).topHash();
   }
 
   pages(ensemble: EnsembleName, level: number, indices: readonly number[]): TreeRead<InnerPage> {
-    return this.#needOpen().forest.tree(ensemble).readPages(level, indices);
+    return this.#requireOpen().forest.tree(ensemble).readPages(level, indices);
   }
 
   segments(ensemble: EnsembleName, indices: readonly number[]): TreeRead<SegmentPage> {
-    return this.#needOpen().forest.tree(ensemble).readSegments(indices);
+    return this.#requireOpen().forest.tree(ensemble).readSegments(indices);
   }
 
   async verifyUpper(ensemble: EnsembleName): Promise<readonly TreeDamage[]> {
-    return this.#needOpen().forest.tree(ensemble).verifyUpper();
+    return this.#requireOpen().forest.tree(ensemble).verifyUpper();
   }
 
   async verify(ensemble: EnsembleName): Promise<DamageReport> {
-    const { db, forest } = this.#needOpen();
-    // As the disk has it: what is remembered would hide its damage, and is not asked after that.
+    const { db, forest } = this.#requireOpen();
+    // Evict each key from the cache before reading it, because a cached object would hide damage on disk.
     const read = (key: string): ReadResult => {
       if (this.#overlay.get(ensemble, key) !== undefined) return this.read(ensemble, key);
-      this.#recent.forget(ensemble, segmentOf(key));
+      this.#cache.delete(ensemble, segmentOf(key));
       return this.read(ensemble, key);
     };
     const { report, unreferenced, orphans } = await checkEnsemble(db, forest, ensemble, read);
@@ -250,23 +269,24 @@ export class LevelStorage implements Storage {
   }
 
   async commit(batch: WriteBatch): Promise<void> {
-    const opened = this.#needOpen();
-    // Everything up to the first wait happens at the call: order of commits is order of calls, and reads see it from here on.
+    const opened = this.#requireOpen();
+    // Everything before the first `await` runs synchronously. So commits are ordered by call, and reads see the batch
+    // at once.
     const isLarge = batch.mayUseValueLog === true && hasLargeValues(batch.objects);
     const { writes, applied } = this.#encode(opened, batch, isLarge);
-    const mustWriteSaveFile = this.#peers.take(batch, writes === undefined ? 0 : this.#turn.turn);
+    const mustSaveMetadata = this.#peers.applyBatch(batch, writes === undefined ? 0 : this.#turn.turn);
     const turn = this.#turn;
-    const blob = mustWriteSaveFile ? this.#peers.encode() : undefined;
-    const entered = this.#overlay.enter(batch);
-    await this.#inTurn(async () => {
-      if (blob !== undefined) await opened.saveFile.save(blob);
+    const blob = mustSaveMetadata ? this.#peers.encode() : undefined;
+    const entered = this.#overlay.add(batch);
+    await this.#serialize(async () => {
+      if (blob !== undefined) await opened.metadataFile.save(blob);
       if (writes !== undefined && isLarge) await opened.large.write(batch.objects, writes);
       if (writes !== undefined) await writes.write({ sync: true });
-      opened.highWater.note({ turn: turn.turn, chain: turn.chain, generation: opened.saveFile.generation });
+      opened.highWater.write({ turn: turn.turn, chain: turn.chain, generation: opened.metadataFile.generation });
     });
     opened.large.committed(batch);
-    this.#overlay.settle(entered);
-    opened.forest.settle(applied);
+    this.#overlay.markDurable(entered);
+    opened.forest.markDurable(applied);
   }
 
   async close(): Promise<void> {
@@ -277,10 +297,10 @@ export class LevelStorage implements Storage {
     this.#scratch.close();
     await runAll([
       () => opened.large.stopCompaction(),
-      () => Promise.all([this.#tail, this.#ahead]),
+      () => Promise.all([this.#tail, this.#preloading]),
       () => opened.large.close(),
-      () => this.#leaveClean(opened),
-      () => opened.saveFile.close(),
+      () => this.#writeCleanMarker(opened),
+      () => opened.metadataFile.close(),
       () => opened.highWater.close(),
       () => opened.db.close(),
       async () => release?.(),
@@ -289,8 +309,11 @@ export class LevelStorage implements Storage {
 
   // ---------------------------------------------------------------------------------------------------------- writing
 
-  /** Nothing that waits is left; without the marker the next open scans all segments. */
-  async #leaveClean({ db, forest }: Opened): Promise<void> {
+  /**
+   * Writes the inner pages and the clean marker, after all commits have finished. Without the marker, the next open
+   * scans all segments.
+   */
+  async #writeCleanMarker({ db, forest }: Opened): Promise<void> {
     if (this.#failure !== undefined) return;
     try {
       await closeTrees(db, forest, this.#turn);
@@ -299,7 +322,11 @@ export class LevelStorage implements Storage {
     }
   }
 
-  /** The turn's LevelDB batch; undefined when no object changes. Advances trees and turn. @param isLarge the objects are added later. */
+  /**
+   * Builds the LevelDB batch of a commit, and advances the trees and the commit chain. `writes` is undefined if no
+   * object changes.
+   * @param isLarge skips the objects, which `LargeValues.write` adds later.
+   */
   #encode(
     { db, forest }: Opened,
     batch: WriteBatch,
@@ -322,7 +349,7 @@ export class LevelStorage implements Storage {
       const objectKey = objectKeyOf(ensemble, object.key);
       const record = encodeObject(objectKey, object);
       writes.put(objectKey, record);
-      this.#keepIfRead(ensemble, object, record);
+      this.#cacheIfRead(ensemble, object, record);
     }
     const applied = forest.apply(batch);
     for (const { ensemble, writes: segments } of applied)
@@ -330,21 +357,23 @@ export class LevelStorage implements Storage {
     const sums = isFull(this.#turn.turn + 1)
       ? forest.sums()
       : new Map(applied.map(({ ensemble, tree }) => [ensemble, tree.sum]));
-    const { key, record, after } = encodeTurn(this.#turn, seal, false, sums);
+    const { key, record, after } = encodeChainRecord(this.#turn, seal, false, sums);
     writes.put(key, record);
     this.#turn = after;
     return { writes, applied };
   }
 
-  /** Caches a written object only if its segment was read lately. */
-  #keepIfRead(ensemble: EnsembleName, object: StoredObject, record: Buffer): void {
-    if (this.#recent.isEmpty) return;
+  /**
+   * Caches a written object only if the cache already has an entry for its segment, which means it was read recently.
+   */
+  #cacheIfRead(ensemble: EnsembleName, object: StoredObject, record: Buffer): void {
+    if (this.#cache.isEmpty) return;
     const segment = segmentOf(object.key);
-    if (this.#recent.has(ensemble, segment)) this.#recent.keep(ensemble, segment, inRecord(object, record));
+    if (this.#cache.has(ensemble, segment)) this.#cache.set(ensemble, segment, inRecord(object, record));
   }
 
-  /** Runs writes one after the other. After a failure the disk's content is unknown, so all later writes fail too. */
-  #inTurn<T>(write: () => Promise<T>): Promise<T> {
+  /** Serializes writes. After a failure the disk's content is unknown, so all later writes fail too. */
+  #serialize<T>(write: () => Promise<T>): Promise<T> {
     const done = this.#tail.then(() => {
       if (this.#failure !== undefined) throw this.#failure.error;
       return write();
@@ -353,7 +382,7 @@ export class LevelStorage implements Storage {
     return done;
   }
 
-  #needOpen(): Opened {
+  #requireOpen(): Opened {
     if (this.#opened === undefined) throw new QuorateError("CLOSED", "the store is not open");
     return this.#opened;
   }
@@ -363,46 +392,46 @@ export class LevelStorage implements Storage {
   async #openLocked({ db, lost, isBlockDamage }: OpenedDb, known: boolean): Promise<OpenReport> {
     const { dir, files, onEvent } = this.#options;
     const mark = await readMark(files, `${dir}/high-water`);
-    const turns = await checkTurns(db, mark);
-    const marker = await readMarker(db, turns);
-    // If all turns up to the mark were saved, their sums say whether the trees are complete.
-    const isSalvaged = isBlockDamage && mark !== undefined && turns.problem === undefined;
-    const problem = known && !isSalvaged ? (lost ?? turns.problem) : undefined;
+    const chainReport = await checkChain(db, mark);
+    const marker = await readMarker(db, chainReport);
+    // If the commit chain is intact up to the high-water mark, its sums show whether the trees are complete.
+    const isSalvaged = isBlockDamage && mark !== undefined && chainReport.problem === undefined;
+    const problem = known && !isSalvaged ? (lost ?? chainReport.problem) : undefined;
     if (isSalvaged) onEvent?.({ type: "salvaged", what: `${lost}; its other records were saved` });
     const trees = await openTrees(
       db,
       problem === undefined && !isSalvaged ? marker.trees : undefined,
-      problem === undefined && known ? turns.sums : undefined,
+      problem === undefined && known ? chainReport.sums : undefined,
     );
     this.#unreferencedKeys.push(...trees.unreferenced);
-    const saveFile = new MetadataFile(files, dir);
+    const metadataFile = new MetadataFile(files, dir);
     const load = async (): Promise<OpenReport> => {
-      const { blob, generation, damaged } = await saveFile.load();
+      const { blob, generation, damaged } = await metadataFile.load();
       for (const what of damaged) onEvent?.({ type: "copyDamaged", what });
       for (const [name, what] of trees.restored) onEvent?.({ type: "segmentRestored", what: `${name}: ${what}` });
-      if (blob === undefined) this.#refuseLostFacts(turns, mark, lost);
+      if (blob === undefined) this.#refuseLostFacts(chainReport, mark, lost);
       else this.#peers.decode(blob);
       checkGeneration(dir, generation, mark);
-      // Before anything else is written there: from now on a stop is not a clean one, until the next close.
+      // Delete the clean marker before any other write, so that a crash from here on is not mistaken for a clean stop.
       if (marker.present) await db.batch().del(markerKey).write({ sync: true });
-      const distrusted = await this.#settleTrust(db, saveFile, { turns, trees, mark, problem });
+      const distrusted = await this.#revokeTrust(db, metadataFile, { chainReport, trees, mark, problem });
       await saveRestored(db, trees);
-      if (lost !== undefined) await forgetDamage(files, `${dir}/objects`);
+      if (lost !== undefined) await clearDamageMarker(files, `${dir}/objects`);
       const large = await this.#openLargeValues(db);
       const highWater = await HighWater.open(
         files,
         `${dir}/high-water`,
-        { ...this.#turn, generation: saveFile.generation },
+        { ...this.#turn, generation: metadataFile.generation },
         (error) => onEvent?.({ type: "markFailed", what: String(error) }),
       );
       await orUndo(
         () => files.syncDirectory(dir),
         () => highWater.close(),
       );
-      this.#opened = { db, forest: trees.forest, saveFile, highWater, large, isSalvaged };
+      this.#opened = { db, forest: trees.forest, metadataFile, highWater, large, isSalvaged };
       return { fresh: !known, distrusted };
     };
-    return orUndo(load, () => saveFile.close());
+    return orUndo(load, () => metadataFile.close());
   }
 
   async #openLargeValues(db: Db): Promise<LargeValues> {
@@ -410,7 +439,7 @@ export class LevelStorage implements Storage {
     const large = new LargeValues({
       db,
       log: new ValueLog(files, dir, valueFileBytes),
-      inTurn: (write) => this.#inTurn(write),
+      serialize: (write) => this.#serialize(write),
       compactionFailed: (error) => onEvent?.({ type: "compactionFailed", what: String(error) }),
     });
     await large.check();
@@ -419,55 +448,58 @@ export class LevelStorage implements Storage {
   }
 
   /**
-   * The trees' pages, which each peer verifies before it compares itself with others: while it waits for an election, the processor
-   * has nothing to do. What fails here fails there as well, and is reported there.
+   * Preloads the inner tree pages while the peers wait for an election and the CPU is idle. Each peer verifies these
+   * pages before an exchange. Errors are ignored here, because that verification reports them.
    */
-  async #loadAhead(): Promise<void> {
-    const opened = this.#needOpen();
-    const isOver = () => this.#opened !== opened;
+  async #preloadPages(): Promise<void> {
+    const opened = this.#requireOpen();
+    const isCancelled = () => this.#opened !== opened;
     for (const ensemble of opened.forest.ensembles) {
-      if (isOver()) return;
+      if (isCancelled()) return;
       await opened.forest
         .tree(ensemble)
-        .loadUpper(isOver)
+        .loadUpper(isCancelled)
         .catch(() => undefined);
     }
   }
 
-  /** No save file: a new directory, or one whose making was stopped. Anything else has lost its promises. */
-  #refuseLostFacts(turns: TurnReport, mark: Mark | undefined, lost: string | undefined): void {
-    if (turns.turn <= 0 && mark === undefined && lost === undefined) return;
+  /**
+   * Called when there is no metadata file. That is valid only for a new directory or an interrupted first start. Any
+   * other directory has lost its promises, and this throws CORRUPT.
+   */
+  #refuseLostFacts(chainReport: ChainReport, mark: Mark | undefined, lost: string | undefined): void {
+    if (chainReport.turn <= 0 && mark === undefined && lost === undefined) return;
     throw new QuorateError(
       "CORRUPT",
-      `${this.#options.dir} holds objects but none of the promises made with them (${saveFileNames.join(" and ")} are missing): ` +
+      `${this.#options.dir} holds objects but none of the promises made with them (${metadataFileNames.join(" and ")} are missing): ` +
         "restore both files, or remove this node from the cluster and let it join again with an empty directory",
     );
   }
 
   /**
-   * Takes away trust that the object store does not bear out, durably and before anything else is written: once new turns
-   * are, the loss could no longer be seen.
+   * Revokes the trust of peers whose objects may be incomplete. The change must be durable before any new turn is
+   * written, because new turns would hide the loss.
    */
-  async #settleTrust(db: Db, saveFile: MetadataFile, found: Found): Promise<Map<string, string>> {
-    const { turns, trees, mark } = found;
-    this.#turn = { turn: turns.turn, chain: turns.chain };
-    const fresh = saveFile.generation === 0;
+  async #revokeTrust(db: Db, metadataFile: MetadataFile, found: OpenFindings): Promise<Map<string, string>> {
+    const { chainReport, trees, mark } = found;
+    this.#turn = { turn: chainReport.turn, chain: chainReport.chain };
+    const fresh = metadataFile.generation === 0;
     const problem = found.problem ?? trees.problem;
-    const distrusted = this.#peers.distrust((ensemble) => problem ?? trees.problems.get(ensemble), turns.turn);
+    const distrusted = this.#peers.distrust((ensemble) => problem ?? trees.problems.get(ensemble), chainReport.turn);
     for (const [label, what] of distrusted) this.#options.onEvent?.({ type: "distrusted", what: `${label}: ${what}` });
-    if (fresh || problem !== undefined || trees.isOff) {
-      if (!fresh) await saveFile.save(this.#peers.encode());
-      // A new chain, above every number that was ever written, with the sums of the trees as they are now.
-      const before = { turn: Math.max(turns.turn, mark?.turn ?? -1, this.#peers.highestTurn()), chain: 0 };
-      const start = encodeTurn(before, 0, true, trees.forest.sums());
+    if (fresh || problem !== undefined || trees.hasSumMismatch) {
+      if (!fresh) await metadataFile.save(this.#peers.encode());
+      // Start a new chain, above every turn that was ever written, with the current sums of the trees.
+      const before = { turn: Math.max(chainReport.turn, mark?.turn ?? -1, this.#peers.highestTurn()), chain: 0 };
+      const start = encodeChainRecord(before, 0, true, trees.forest.sums());
       const batch = startBatch(db);
-      for (const record of turns.unreferenced) batch.del(record);
+      for (const record of chainReport.unreferenced) batch.del(record);
       batch.put(start.key, start.record);
       await batch.write({ sync: true });
       this.#turn = start.after;
-      // Last of all: with the save file the directory is known.
-      if (fresh) await saveFile.save(this.#peers.encode());
-    } else if (distrusted.size > 0) await saveFile.save(this.#peers.encode());
+      // Write the metadata file last, because its existence marks the directory as known.
+      if (fresh) await metadataFile.save(this.#peers.encode());
+    } else if (distrusted.size > 0) await metadataFile.save(this.#peers.encode());
     return distrusted;
   }
 }

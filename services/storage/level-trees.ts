@@ -1,4 +1,4 @@
-/** The trees of a store in LevelDB: opened, closed, and held against the objects. */
+/** Opens and closes the trees of a LevelDB store, and checks them against the stored objects. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/object";
@@ -6,7 +6,8 @@ import type { DamageReport, ReadResult } from "#machines/protocol/ports";
 import { treeHeight } from "#machines/protocol/tree";
 import type { TreeBuilder } from "./tree/builder.ts";
 import { Forest } from "./tree/forest.ts";
-import { LevelPages, records, SegmentMemories } from "./tree/level-pages.ts";
+import { records } from "./level-scan.ts";
+import { LevelPages, SharedSegmentCache } from "./tree/level-pages.ts";
 import { decodeRecord, segmentKind, segmentPlace } from "./tree/records.ts";
 import { segmentOf } from "./tree/shape.ts";
 import { Tree } from "./tree/tree.ts";
@@ -14,60 +15,68 @@ import { encodeMarker, markerKey, type TreeStates } from "./clean-marker.ts";
 import { sameHash } from "./content-hash.ts";
 import type { Db } from "./level-db.ts";
 import { objectKeyOf, objectRange, placeName, decodeVerified, userKeyBytes } from "./object-codec.ts";
-import type { Sums, Turn } from "./commit-chain.ts";
+import type { Sums, ChainPosition } from "./commit-chain.ts";
 
 export type LevelForest = Forest<LevelPages>;
 
 const nodesPerBatch = 4096;
-/** Objects or segments between two pauses of a check. */
+/** A check yields to the event loop after this many pages and segments. */
 const stepsPerPause = 256;
 const zeroSum = new Uint8Array(16);
 
 export interface OpenedTrees {
   readonly forest: LevelForest;
-  /** What is wrong with all trees, or with some. */
+  /** A problem that affects all trees. `problems` has those of single trees. */
   readonly problem: string | undefined;
   readonly problems: ReadonlyMap<EnsembleName, string>;
-  /** Damaged segments that were made again from their objects, as the sums prove. */
+  /** The ensembles whose damaged segments were rebuilt from their objects, and proved complete by the sum. */
   readonly restored: ReadonlyMap<EnsembleName, string>;
-  /** Whether the sums in the turn log are no longer those of the trees. */
-  readonly isOff: boolean;
-  /** Keys of records that no tree can have. */
+  /** Whether the sum of any tree differs from its sum in the commit chain. */
+  readonly hasSumMismatch: boolean;
+  /** Malformed segment keys, which belong to no tree. */
   readonly unreferenced: readonly Buffer[];
 }
 
 /**
- * After a clean stop the trees go on from `trees`, and pages are read as they are needed. Otherwise all segments are read once, the
- * inner pages rebuilt in memory, and the sums held against those of the last turns, unless these are undefined.
+ * Opens all trees. After a clean stop they resume from `trees`, and pages are read on demand. Otherwise all segments
+ * are scanned, the inner pages are rebuilt in memory, and each tree's sum is compared with `expected`, if that is
+ * given.
  */
 export async function openTrees(
   db: Db,
   trees: TreeStates | undefined,
   expected: Sums | undefined,
 ): Promise<OpenedTrees> {
-  const memories = new SegmentMemories();
-  const forest: LevelForest = new Forest((ensemble) => new LevelPages(db, ensemble, memories));
+  const segmentCache = new SharedSegmentCache();
+  const forest: LevelForest = new Forest((ensemble) => new LevelPages(db, ensemble, segmentCache));
   if (trees !== undefined) {
     for (const [ensemble, state] of trees)
-      forest.plant(ensemble, new Tree(new LevelPages(db, ensemble, memories), state));
-    return { forest, problem: undefined, problems: new Map(), restored: new Map(), isOff: false, unreferenced: [] };
+      forest.install(ensemble, new Tree(new LevelPages(db, ensemble, segmentCache), state));
+    return {
+      forest,
+      problem: undefined,
+      problems: new Map(),
+      restored: new Map(),
+      hasSumMismatch: false,
+      unreferenced: [],
+    };
   }
-  const { builders, unreferenced, problem } = await scanSegments(db, memories);
+  const { builders, unreferenced, problem } = await scanSegments(db, segmentCache);
   const problems = new Map<EnsembleName, string>();
   const restored = new Map<EnsembleName, string>();
   for (const [ensemble, { tree, builder }] of builders) {
     const damages = tree.endRehash(builder);
     const [damage] = damages;
-    forest.plant(ensemble, tree);
+    forest.install(ensemble, tree);
     if (damage === undefined) continue;
     const lost = new Set(damages.map(({ index }) => index));
     const { salvaged } = await checkObjects(db, tree, ensemble, lost);
     for (const segment of lost) restoreSegment(tree, segment, salvaged.get(segment) ?? []);
-    // The objects of a damaged segment can say what it held. The sum proves it.
+    // The damaged segments were rebuilt from their objects. They are complete if the tree has the expected sum.
     const isWhole = sameHash(tree.sum, expected?.get(ensemble) ?? zeroSum);
     (isWhole ? restored : problems).set(ensemble, `${placeName(damage.level, damage.index)}: ${damage.what}`);
   }
-  let isOff = false;
+  let hasSumMismatch = false;
   for (const ensemble of new Set([...builders.keys(), ...(expected?.keys() ?? [])])) {
     if (expected === undefined || sameHash(forest.tree(ensemble).sum, expected.get(ensemble) ?? zeroSum)) continue;
     if (await restoreMissing(db, forest.tree(ensemble), ensemble, expected.get(ensemble) ?? zeroSum)) {
@@ -75,33 +84,35 @@ export async function openTrees(
       problems.delete(ensemble);
       continue;
     }
-    isOff = true;
+    hasSumMismatch = true;
     if (!problems.has(ensemble))
       problems.set(
         ensemble,
         "segments of the tree are missing from the object store, or are older than what was written",
       );
   }
-  return { forest, problem, problems, restored, isOff, unreferenced };
+  return { forest, problem, problems, restored, hasSumMismatch, unreferenced };
 }
 
-/** Writes the segments that an open has made again. An idle ensemble has no next commit that would take them. */
+/** Writes the segments that `openTrees` rebuilt. An idle ensemble has no later commit that would write them. */
 export async function saveRestored(db: Db, { forest, restored }: OpenedTrees): Promise<void> {
   for (const ensemble of restored.keys()) {
     const { token, writes } = forest.tree(ensemble).takeSegmentWrites();
     const batch = db.batch();
     for (const write of writes) forest.pages(ensemble).addSegment(batch, write);
     await batch.write({ sync: true });
-    forest.tree(ensemble).settle(token);
+    forest.tree(ensemble).markDurable(token);
   }
 }
 
-/** Makes each segment again that does not name one of its objects, if the tree then has the expected sum. */
+/**
+ * Rebuilds each segment that lacks the entry of one of its objects, but only if that gives the tree the expected sum.
+ */
 async function restoreMissing(db: Db, tree: Tree, ensemble: EnsembleName, expected: Uint8Array): Promise<boolean> {
   const wrong = new Set<number>();
   for await (const [key, objectKey, record] of objectRecords(db, ensemble)) {
-    const sound = decodeVerified(key, objectKey, record, db.readValue);
-    if (sound.ok && !tree.names(segmentOf(key), sound.value)) wrong.add(segmentOf(key));
+    const decoded = decodeVerified(key, objectKey, record, db.readValue);
+    if (decoded.ok && !tree.contains(segmentOf(key), decoded.value)) wrong.add(segmentOf(key));
   }
   const { salvaged } = await checkObjects(db, tree, ensemble, wrong);
   if (!sameHash(tree.sumWith(salvaged), expected)) return false;
@@ -109,7 +120,7 @@ async function restoreMissing(db: Db, tree: Tree, ensemble: EnsembleName, expect
   return true;
 }
 
-async function scanSegments(db: Db, memories: SegmentMemories) {
+async function scanSegments(db: Db, segmentCache: SharedSegmentCache) {
   const builders = new Map<EnsembleName, { readonly tree: Tree; readonly builder: TreeBuilder }>();
   const unreferenced: Buffer[] = [];
   let problem: string | undefined;
@@ -125,7 +136,7 @@ async function scanSegments(db: Db, memories: SegmentMemories) {
       }
       let found = builders.get(place.ensemble);
       if (found === undefined) {
-        const tree = new Tree(new LevelPages(db, place.ensemble, memories));
+        const tree = new Tree(new LevelPages(db, place.ensemble, segmentCache));
         builders.set(place.ensemble, (found = { tree, builder: tree.beginRehash() }));
       }
       found.builder.add(place.index, decodeRecord(key, record));
@@ -138,10 +149,10 @@ async function scanSegments(db: Db, memories: SegmentMemories) {
 }
 
 /**
- * Writes what the next open needs in order to read pages only as it needs them; the marker last, synced, and for all but large
- * trees in the same batch: whole or not there.
+ * Writes the inner pages and the clean marker, so that the next open can read pages on demand. The marker is written
+ * last, with a sync. Except for large trees, pages and marker form one atomic batch.
  */
-export async function closeTrees(db: Db, forest: LevelForest, turn: Turn): Promise<void> {
+export async function closeTrees(db: Db, forest: LevelForest, turn: ChainPosition): Promise<void> {
   const states = new Map<EnsembleName, { topHash: Uint8Array; sum: Uint8Array }>();
   let batch = db.batch();
   for (const ensemble of forest.ensembles) {
@@ -159,21 +170,24 @@ export async function closeTrees(db: Db, forest: LevelForest, turn: Turn): Promi
   await batch.put(markerKey, encodeMarker(turn, states)).write({ sync: true });
 }
 
-export interface Checked {
+export interface EnsembleCheck {
   readonly report: DamageReport;
-  /** Objects that nothing names: of no key, or of one that the tree says is absent. */
+  /** The keys of object records that are malformed or that have no tree entry. */
   readonly unreferenced: readonly Buffer[];
-  /** Objects in damaged segments, by segment: they go when it is dropped. */
+  /** The keys of objects in damaged segments, by segment. They are deleted when their segment is dropped. */
   readonly orphans: ReadonlyMap<number, readonly Buffer[]>;
 }
 
-/** `Storage.verify`. `read` verifies one key, as of now: so what is written meanwhile is no damage. */
+/**
+ * Implements `Storage.verify`. `read` verifies one key against the current tree, so concurrent writes are not reported
+ * as damage.
+ */
 export async function checkEnsemble(
   db: Db,
   forest: LevelForest,
   ensemble: EnsembleName,
   read: (key: string) => ReadResult,
-): Promise<Checked> {
+): Promise<EnsembleCheck> {
   const [tree, pages] = [forest.tree(ensemble), forest.pages(ensemble)];
   const { sum } = tree;
   if ((await tree.verifyUpper()).length > 0) await tree.rehash();
@@ -192,7 +206,9 @@ export async function checkEnsemble(
   return { report: { keys, segments, isWhole }, unreferenced, orphans };
 }
 
-/** Gives a damaged segment the entries of these objects; the next write to the tree makes it durable. */
+/**
+ * Replaces a damaged segment's entries with those of `objects`. The next write to the tree makes the change durable.
+ */
 export function restoreSegment(tree: Tree, segment: number, objects: readonly StoredObject[]): void {
   tree.drop(segment);
   for (const object of objects) tree.insert(object);
@@ -205,7 +221,7 @@ function damagedKeys(tree: Tree, segment: number, read: (key: string) => ReadRes
   return entries.map(({ key }) => key).filter((key) => read(key).kind === "damaged");
 }
 
-/** From the objects' side: those that the tree does not name, and those whose segment cannot say. */
+/** Scans the object records. Finds those without a tree entry, and those in the `damaged` segments. */
 async function checkObjects(db: Db, tree: Tree, ensemble: EnsembleName, damaged: ReadonlySet<number>) {
   const unreferenced: Buffer[] = [];
   const orphans = new Map<number, Buffer[]>();
@@ -215,8 +231,8 @@ async function checkObjects(db: Db, tree: Tree, ensemble: EnsembleName, damaged:
     const segment = segmentOf(key);
     if (isKey && damaged.has(segment)) {
       push(orphans, segment, objectKey);
-      const sound = decodeVerified(key, objectKey, record, db.readValue);
-      if (sound.ok) push(salvaged, segment, sound.value);
+      const decoded = decodeVerified(key, objectKey, record, db.readValue);
+      if (decoded.ok) push(salvaged, segment, decoded.value);
     } else if (!isKey || tree.get(key).kind === "absent") unreferenced.push(objectKey);
   }
   return { unreferenced, orphans, salvaged };
@@ -227,7 +243,7 @@ async function* objectRecords(db: Db, ensemble: EnsembleName) {
     for await (const [objectKey, record] of records(db, objectRange(ensemble)))
       yield [userKeyBytes(ensemble, objectKey).toString(), objectKey, record] as const;
   } catch (error) {
-    // What cannot be read through is missing where the tree names it.
+    // Ignore a scan that LevelDB cannot finish. The check of the tree's entries reports the unread objects as missing.
     if (!(error instanceof QuorateError)) throw error;
   }
 }

@@ -1,6 +1,7 @@
 /**
- * A store in memory with the semantics of the one on disk: records, objects and tree pages are kept encoded and checked, a commit
- * is durable only when it resolves, and a `MemoryDisk` outlives its store, so that restarts and crashes can be played.
+ * An in-memory store with the semantics of the on-disk store. Records, objects and tree pages are encoded and verified,
+ * and a commit is durable only when it resolves. A `MemoryDisk` outlives its store, so that restarts and crashes can be
+ * simulated.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
@@ -38,27 +39,27 @@ import { Overlay } from "./overlay.ts";
 import { PeerRecords } from "./peer-records.ts";
 import type { StorageOptions } from "./storage-options.ts";
 
-/** What an ensemble has on the disk. Any record may be changed or taken away by a test that plays damage. */
+/** The stored data of one ensemble. Tests change or delete records here to simulate damage. */
 export interface EnsembleData {
-  /** By key. */
+  /** The encoded object records, by key. */
   readonly objects: Map<string, Buffer>;
   readonly pages: MemoryPages;
-  /** Of the tree, as of the last commit. */
+  /** The tree's sum as of the last commit. */
   sum: Uint8Array;
 }
 
-/** What is left when a store closes or crashes. */
+/** The durable state of a `MemoryStorage`, which survives a close or a crash. */
 export class MemoryDisk {
   readonly ensembleData = new Map<EnsembleName, EnsembleData>();
   saved: Uint8Array | undefined;
-  /** What the trees were when the store was closed; undefined while it is open, and after it was cut off. */
+  /** The tree states saved by a clean close. Undefined while the store is open, and after a crash. */
   clean: Map<EnsembleName, TreeState> | undefined;
-  /** Why nobody's objects can be trusted at the next open; a test sets it to play a lost tail. */
+  /** If set, the next open distrusts all peers for this reason. Tests use it to simulate a lost log tail. */
   problem: string | undefined;
-  /** The store that uses it. Commits of any other never land. */
+  /** The store that has this disk open. Commits of any other store are rejected. */
   user: object | undefined;
 
-  /** What a kill does: the store that used this disk is cut off, what it had not finished is lost. */
+  /** Simulates a kill: detaches the store from this disk, so that its unfinished commits are lost. */
   cutOff(): void {
     this.user = undefined;
   }
@@ -75,7 +76,9 @@ export class MemoryDisk {
 
 export interface MemoryStorageOptions extends Omit<StorageOptions, "dir"> {
   readonly disk: MemoryDisk;
-  /** Runs a callback later: a commit resolves in one. `Clock.defer` will do, or a simulated disk's delay. */
+  /**
+   * Schedules the callback in which a commit becomes durable, for example `Clock.defer` or a simulated disk's delay.
+   */
   readonly defer: (callback: () => void) => void;
 }
 
@@ -84,7 +87,7 @@ interface PendingCommit {
   readonly reject: (reason: unknown) => void;
 }
 
-/** The entries of a map that a scan visits. */
+/** Returns the map's entries within the scan's range, in scan order. */
 export function inScanOrder<T>(byKey: ReadonlyMap<string, T>, { start, end, reverse }: KeyScan): [string, T][] {
   const inside = [...byKey].filter(([key]) => isBetween(key, start, end));
   return inside.sort(([a], [b]) => (reverse ? compareKeys(b, a) : compareKeys(a, b)));
@@ -95,28 +98,28 @@ export class MemoryStorage implements Storage {
   readonly #overlay = new Overlay();
   readonly #peers: PeerRecords;
   #forest: Forest<MemoryPages>;
-  /** In order of their calls. */
+  /** The commits that are not durable yet, in call order. */
   readonly #commits: PendingCommit[] = [];
   #whenIdle: (() => void)[] = [];
 
   constructor(options: MemoryStorageOptions) {
     this.#options = options;
     this.#peers = new PeerRecords(options.cluster, options.node);
-    this.#forest = this.#plant();
+    this.#forest = this.#createForest();
   }
 
   open(): Promise<OpenReport> {
     return new Promise((resolve) => resolve(this.#open()));
   }
 
-  #plant(): Forest<MemoryPages> {
+  #createForest(): Forest<MemoryPages> {
     return new Forest((ensemble) => this.#options.disk.dataOf(ensemble).pages);
   }
 
   #open(): OpenReport {
     const { disk, onEvent } = this.#options;
     if (disk.user !== undefined) throw new QuorateError("LOCKED", "another store uses this memory: close it first");
-    // What did not become durable before a failure must not be read now (PROTOCOL R7).
+    // Data that did not become durable before a failure must not be read after reopening (PROTOCOL R7).
     this.#overlay.clear();
     const fresh = disk.saved === undefined;
     if (disk.saved !== undefined) this.#peers.decode(disk.saved);
@@ -132,20 +135,22 @@ export class MemoryStorage implements Storage {
     return { fresh, distrusted };
   }
 
-  /** As the store on disk does it: level-trees.ts. */
+  /**
+   * Opens the trees in the same way as the on-disk store (level-trees.ts). Returns the problem of each damaged tree.
+   */
   #openTrees(): Map<EnsembleName, string> {
     const { disk } = this.#options;
     const problems = new Map<EnsembleName, string>();
-    this.#forest = this.#plant();
+    this.#forest = this.#createForest();
     for (const [ensemble, data] of disk.ensembleData) {
       const state = disk.clean?.get(ensemble);
       const tree = new Tree(data.pages, state);
-      this.#forest.plant(ensemble, tree);
+      this.#forest.install(ensemble, tree);
       if (state !== undefined) continue;
       const builder = tree.beginRehash();
       for (const { index, read } of data.pages.segmentsNow()) builder.add(index, read);
       const damages = tree.endRehash(builder);
-      for (const { index } of damages) restoreSegment(tree, index, this.#soundObjects(ensemble, index));
+      for (const { index } of damages) restoreSegment(tree, index, this.#validObjects(ensemble, index));
       const [damage] = damages;
       if (!sameHash(tree.sum, data.sum))
         problems.set(
@@ -169,20 +174,20 @@ export class MemoryStorage implements Storage {
   }
 
   read(ensemble: EnsembleName, key: string): ReadResult {
-    this.#needOpen();
+    this.#requireOpen();
     const tree = this.#forest.tree(ensemble);
     const pending = this.#overlay.get(ensemble, key) ?? null;
-    if (pending !== null && tree.names(segmentOf(key), pending)) return { kind: "found", object: pending };
-    const named = tree.get(key);
-    if (named.kind === "absent") return named;
-    if (named.kind === "damaged") return damagedTree(named);
+    if (pending !== null && tree.contains(segmentOf(key), pending)) return { kind: "found", object: pending };
+    const lookup = tree.get(key);
+    if (lookup.kind === "absent") return lookup;
+    if (lookup.kind === "damaged") return damagedTree(lookup);
     const record = this.#options.disk.dataOf(ensemble).objects.get(key);
-    return verifyObject(named.entry, objectKeyOf(ensemble, key), record);
+    return verifyObject(lookup.entry, objectKeyOf(ensemble, key), record);
   }
 
   leaf(ensemble: EnsembleName, key: string): LeafResult {
-    const named = this.#tree(ensemble).get(key);
-    return named.kind === "damaged" ? damagedTree(named) : named;
+    const lookup = this.#tree(ensemble).get(key);
+    return lookup.kind === "damaged" ? damagedTree(lookup) : lookup;
   }
 
   async scan(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void> {
@@ -215,12 +220,12 @@ export class MemoryStorage implements Storage {
     const tree = this.#tree(ensemble);
     const { sum } = tree;
     if ((await tree.verifyUpper()).length > 0) await tree.rehash();
-    this.#needOpen();
+    this.#requireOpen();
     const keys: string[] = [];
     const segments: DamageReport["segments"][number][] = [];
     for (const { level, index, what } of tree.walk(true)) {
       if (level < treeHeight) continue;
-      if (what !== undefined) segments.push({ segment: index, objects: this.#soundObjects(ensemble, index) });
+      if (what !== undefined) segments.push({ segment: index, objects: this.#validObjects(ensemble, index) });
       else {
         const read = tree.readSegments([index]);
         const entries = read.kind === "pages" ? (read.pages[0]?.entries ?? []) : [];
@@ -233,31 +238,31 @@ export class MemoryStorage implements Storage {
 
   commit(batch: WriteBatch): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#needOpen();
-      // Encoded at the call, as on disk: what a caller does to a value afterwards changes nothing.
+      this.#requireOpen();
+      // Encode synchronously, as the on-disk store does, so that the caller's later changes to a value have no effect.
       const objects = batch.objects.map(({ ensemble, object }) => {
         const record = encodeObject(objectKeyOf(ensemble, object.key), object);
         return { ensemble, key: object.key, record };
       });
-      const saved = this.#peers.take(batch, 0) ? this.#peers.encode() : undefined;
-      const entered = this.#overlay.enter(batch);
+      const saved = this.#peers.applyBatch(batch, 0) ? this.#peers.encode() : undefined;
+      const entered = this.#overlay.add(batch);
       const forest = this.#forest;
       const applied = forest.apply(batch);
       const sums = applied.map(({ ensemble, tree }) => ({ ensemble, sum: tree.sum }));
       const { disk } = this.#options;
       const apply = (): void => {
         if (saved !== undefined) disk.saved = saved;
-        for (const { ensemble, segment } of batch.dropped ?? []) this.#forgetObjects(ensemble, segment);
+        for (const { ensemble, segment } of batch.dropped ?? []) this.#deleteObjects(ensemble, segment);
         for (const { ensemble, key } of batch.removed) disk.dataOf(ensemble).objects.delete(key);
         for (const { ensemble, key, record } of objects) disk.dataOf(ensemble).objects.set(key, record);
         this.#writeTrees(applied);
         for (const { ensemble, sum } of sums) disk.dataOf(ensemble).sum = sum;
-        this.#overlay.settle(entered);
-        forest.settle(applied);
+        this.#overlay.markDurable(entered);
+        forest.markDurable(applied);
         resolve();
       };
       this.#commits.push({ apply, reject });
-      this.#options.defer(() => this.#land());
+      this.#options.defer(() => this.#completeOldest());
     });
   }
 
@@ -277,8 +282,8 @@ export class MemoryStorage implements Storage {
     }
   }
 
-  /** The oldest commit becomes durable, whichever deferred call comes first. */
-  #land(): void {
+  /** Makes the oldest commit durable. This keeps the order even if the deferred callbacks run out of order. */
+  #completeOldest(): void {
     const commit = this.#commits.shift();
     if (this.#options.disk.user === this) commit?.apply();
     else commit?.reject(new QuorateError("CLOSED", "the store was cut off from its disk"));
@@ -289,12 +294,12 @@ export class MemoryStorage implements Storage {
     for (const { ensemble, writes } of applied) this.#options.disk.dataOf(ensemble).pages.writeSegments(writes);
   }
 
-  #forgetObjects(ensemble: EnsembleName, segment: number): void {
+  #deleteObjects(ensemble: EnsembleName, segment: number): void {
     const { objects } = this.#options.disk.dataOf(ensemble);
     for (const key of objects.keys()) if (segmentOf(key) === segment) objects.delete(key);
   }
 
-  #soundObjects(ensemble: EnsembleName, segment: number): StoredObject[] {
+  #validObjects(ensemble: EnsembleName, segment: number): StoredObject[] {
     const found = [...this.#options.disk.dataOf(ensemble).objects]
       .filter(([key]) => segmentOf(key) === segment)
       .map(([key, record]) => decodeVerified(key, objectKeyOf(ensemble, key), record));
@@ -302,11 +307,11 @@ export class MemoryStorage implements Storage {
   }
 
   #tree(ensemble: EnsembleName): Tree {
-    this.#needOpen();
+    this.#requireOpen();
     return this.#forest.tree(ensemble);
   }
 
-  #needOpen(): void {
+  #requireOpen(): void {
     if (this.#options.disk.user !== this) throw new QuorateError("CLOSED", "the store is not open");
   }
 }

@@ -1,24 +1,24 @@
 /**
- * Where the few and precious things live: one blob in two files of two checksummed copies each (riak_ensemble "Storage"),
- * with a generation that counts its saves.
+ * The metadata file holds a node's small but critical state, such as its promises. One blob is stored in two files with
+ * two checksummed copies each (riak_ensemble "Storage"). A generation number counts the saves.
  *
- * A save writes both copies of the new generation into the first file, in place, and syncs it; then the second file, and
- * syncs that; only then it resolves. In place, because a sync of an allocated file is the cheapest there is. Why no
- * promise is lost, and none rolled back:
+ * A save overwrites both copies in the first file and syncs it, then does the same with the second file, and only then
+ * resolves. It writes in place, because syncing an allocated file is cheapest. No promise is lost or rolled back, for
+ * these reasons:
  *
- * - At any moment at most one file has unsynced writes; the other one holds a whole generation, both copies. So a crash
- *   or torn write, wherever it falls, leaves a file intact. A file is made under another name and renamed when
- *   whole, so that the very first save cannot be torn either.
- * - A save that resolved is on both files. So *either* file shows a generation at least that new, and a flipped byte, which
- *   spoils one copy of four, never matters. A whole file may be lost on top.
- * - What is loaded may be newer than what was acknowledged (stopped between the files). It is then first written to the
- *   other file too, before `load` resolves: nobody answers from what one more crash could take back.
- * - Mending replaces a file by renaming a whole one into its place, so it never writes over the only good copy.
- * - Nothing verifies though there are files: CORRUPT, never an empty start (HAZARDS P18). Both files rolled back together
- *   (restored from an old copy) verify; the high-water mark notices that (high-water.ts).
+ * - At most one file has unsynced writes at any time, and the other holds both copies of a complete generation. So a
+ *   crash or torn write always leaves one file intact. A new file is written under a temporary name and then renamed,
+ *   so the first save cannot be torn either.
+ * - A resolved save is in both files. So a flipped byte, which spoils one of four copies, is harmless, even if a whole
+ *   file is lost as well.
+ * - After a crash between the two files, the loaded generation may be newer than the acknowledged one. `load` writes it
+ *   to the other file before it resolves, so that the node never acts on state that another crash could undo.
+ * - A repair renames a complete file into place, so it never overwrites the only good copy.
+ * - If files exist but no copy verifies, the result is CORRUPT, never an empty start (HAZARDS P18). If both files are
+ *   restored from an old copy they verify, but the high-water mark detects that (high-water.ts).
  *
- * A copy: magic, generation (double), length (32 bits), SHA-256 over those three and the blob, cut to 16 bytes; blob. Copies stand at
- * the start and at the middle of a file.
+ * Layout of a copy: magic, generation (double), length (32 bits), SHA-256 over these three and the blob (truncated to
+ * 16 bytes), blob. The copies are at the start and at the middle of a file.
  */
 import { hash } from "node:crypto";
 import { QuorateError } from "#machines/protocol/errors";
@@ -28,9 +28,9 @@ import { runAll } from "./run-all.ts";
 export interface Loaded {
   /** Undefined when neither file exists. */
   readonly blob: Uint8Array | undefined;
-  /** How often the blob was saved; 0 when neither file exists. */
+  /** The number of saves so far, or 0 if neither file exists. */
   readonly generation: number;
-  /** What did not verify, for people; all of it repaired. */
+  /** Descriptions of the copies that did not verify. All of them have been repaired. */
   readonly damaged: readonly string[];
 }
 
@@ -39,7 +39,7 @@ export interface Copy {
   readonly blob: Uint8Array;
 }
 
-interface Side {
+interface FileState {
   readonly path: string;
   readonly missing: boolean;
   readonly copies: readonly (Copy | undefined)[];
@@ -63,7 +63,7 @@ function slotBytesFor(blobBytes: number, atLeast: number): number {
   return slotBytes;
 }
 
-/** A whole file: twice the same copy, each at the start of its half. */
+/** Encodes a whole file: two identical copies, each at the start of its half. */
 function encodeFile(generation: number, blob: Uint8Array, slotBytes: number): Buffer {
   const bytes = Buffer.alloc(2 * slotBytes);
   const end = headerBytes + blob.length;
@@ -76,7 +76,7 @@ function encodeFile(generation: number, blob: Uint8Array, slotBytes: number): Bu
   return bytes;
 }
 
-/** The copy at `start`, when it verifies. */
+/** Returns the copy at offset `start`, or undefined if it does not verify. */
 function decodeCopy(bytes: Buffer, start: number): Copy | undefined {
   if (start + headerBytes > bytes.length || bytes.readUInt32BE(start) !== magic) return undefined;
   const end = start + headerBytes + bytes.readUInt32BE(start + 12);
@@ -85,7 +85,7 @@ function decodeCopy(bytes: Buffer, start: number): Copy | undefined {
   return { generation: bytes.readDoubleBE(start + 4), blob: new Uint8Array(bytes.subarray(start + headerBytes, end)) };
 }
 
-async function readSide(files: Files, path: string): Promise<Side> {
+async function readFileState(files: Files, path: string): Promise<FileState> {
   const found = await files.read(path);
   if (found === undefined) return { path, missing: true, copies: [undefined, undefined], slotBytes: 0 };
   const bytes = Buffer.from(found.buffer, found.byteOffset, found.byteLength);
@@ -93,41 +93,41 @@ async function readSide(files: Files, path: string): Promise<Side> {
   return { path, missing: false, copies: [decodeCopy(bytes, 0), decodeCopy(bytes, half)], slotBytes: half };
 }
 
-/** What both files say, of which nothing is repaired. */
-export interface SaveFileReport {
+/** The state of both files, as found and without any repair. */
+export interface MetadataFileReport {
   /** The newest copy that verifies; undefined when none does. */
   readonly newest: Copy | undefined;
   /** Neither file exists. */
   readonly isMissing: boolean;
-  /** What does not verify, for people. */
+  /** Descriptions of the copies that do not verify. */
   readonly damaged: readonly string[];
-  /** Paths of files that verify and hold an older generation: a save was stopped between the two. */
+  /** The paths of valid files that hold an older generation, because a save was interrupted between the two files. */
   readonly behind: readonly string[];
 }
 
-/** Reads as `MetadataFile.load` does, and changes nothing. */
-export async function inspectMetadataFile(files: Files, directory: string): Promise<SaveFileReport> {
-  const sides = await Promise.all(saveFileNames.map((name) => readSide(files, `${directory}/${name}`)));
-  const isMissing = sides.every((side) => side.missing);
-  const newest = newestCopy(sides);
-  // Without a whole copy each file is damaged: any generation but the first would name a missing one as well.
-  const damaged = isMissing ? [] : describeDamage(sides, newest?.generation ?? 0);
-  const behind = sides.filter(({ copies }) => copies.some((copy) => copy && copy.generation !== newest?.generation));
+/** Reads both files like `MetadataFile.load`, but does not repair them. */
+export async function inspectMetadataFile(files: Files, directory: string): Promise<MetadataFileReport> {
+  const states = await Promise.all(metadataFileNames.map((name) => readFileState(files, `${directory}/${name}`)));
+  const isMissing = states.every((state) => state.missing);
+  const newest = newestCopy(states);
+  // If no copy verifies, pass generation 0, so that a missing file is reported as damage too.
+  const damaged = isMissing ? [] : describeDamage(states, newest?.generation ?? 0);
+  const behind = states.filter(({ copies }) => copies.some((copy) => copy && copy.generation !== newest?.generation));
   return { newest, isMissing, damaged, behind: behind.map(({ path }) => path) };
 }
 
-interface Waiting {
+interface PendingSave {
   blob: Uint8Array;
   readonly resolve: (() => void)[];
   readonly reject: ((reason: unknown) => void)[];
 }
 
-/** Names of the two files below a directory. */
-export const saveFileNames = ["facts.a", "facts.b"] as const;
+/** The names of the two files in the data directory. */
+export const metadataFileNames = ["facts.a", "facts.b"] as const;
 
-/** The error for a directory whose save file exists, and has no copy that verifies. */
-export function noSoundCopy(directory: string): QuorateError {
-  const paths = saveFileNames.map((name) => `${directory}/${name}`);
+/** The error for a directory whose metadata file exists but has no valid copy. */
+export function noValidCopyError(directory: string): QuorateError {
+  const paths = metadataFileNames.map((name) => `${directory}/${name}`);
   return new QuorateError(
     "CORRUPT",
     `none of the four copies of this node's promises in ${paths.join(" and ")} passes its check. Starting without ` +
@@ -140,19 +140,19 @@ export class MetadataFile {
   readonly #files: Files;
   readonly #directory: string;
   readonly #paths: readonly string[];
-  /** Both files, once they exist. */
+  /** The handles of both files. Empty until the files exist. */
   #open: OpenFile[] = [];
   #slotBytes = minSlotBytes;
   #generation = 0;
   #durable = 0;
-  #next: Waiting | undefined;
+  #next: PendingSave | undefined;
   #saving: Promise<void> | undefined;
   #failure: Error | undefined;
 
   constructor(files: Files, directory: string) {
     this.#files = files;
     this.#directory = directory;
-    this.#paths = saveFileNames.map((name) => `${directory}/${name}`);
+    this.#paths = metadataFileNames.map((name) => `${directory}/${name}`);
   }
 
   /** The newest generation known to be durable. */
@@ -165,23 +165,23 @@ export class MetadataFile {
    * @throws QuorateError CORRUPT when there are files but no copy verifies.
    */
   async load(): Promise<Loaded> {
-    const sides = await Promise.all(this.#paths.map((path) => readSide(this.#files, path)));
-    if (sides.every((side) => side.missing)) return { blob: undefined, generation: 0, damaged: [] };
-    const newest = newestCopy(sides);
-    if (newest === undefined) throw noSoundCopy(this.#directory);
-    const damaged = describeDamage(sides, newest.generation);
+    const states = await Promise.all(this.#paths.map((path) => readFileState(this.#files, path)));
+    if (states.every((state) => state.missing)) return { blob: undefined, generation: 0, damaged: [] };
+    const newest = newestCopy(states);
+    if (newest === undefined) throw noValidCopyError(this.#directory);
+    const damaged = describeDamage(states, newest.generation);
     this.#generation = newest.generation;
     this.#slotBytes = slotBytesFor(newest.blob.length, minSlotBytes);
-    await this.#repair(sides, newest);
+    await this.#repair(states, newest);
     this.#durable = newest.generation;
     await this.#openBoth();
     return { blob: newest.blob, generation: newest.generation, damaged };
   }
 
   /**
-   * Resolves when `blob` (or one saved after it) is durable. Saves that are asked for while one is under way share the next.
-   * @throws what the disk says; every later save is then refused with the same, because after a failed sync nobody
-   * knows what the disk holds.
+   * Resolves when `blob`, or a later one, is durable. Saves requested during a write are coalesced into the next write.
+   * @throws the disk's error. Every later save is rejected with the same error, because the disk's content is unknown
+   * after a failed sync.
    */
   save(blob: Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -197,7 +197,7 @@ export class MetadataFile {
     });
   }
 
-  /** Waits for saves under way. */
+  /** Waits for pending saves, then closes the files. */
   async close(): Promise<void> {
     await this.#saving;
     const open = this.#open.splice(0);
@@ -205,22 +205,22 @@ export class MetadataFile {
   }
 
   async #saveAll(): Promise<void> {
-    for (let now = this.#next; now !== undefined; now = this.#next) {
+    for (let pending = this.#next; pending !== undefined; pending = this.#next) {
       this.#next = undefined;
       try {
-        await this.#write(now.blob);
+        await this.#write(pending.blob);
         this.#durable = this.#generation;
-        for (const resolve of now.resolve) resolve();
+        for (const resolve of pending.resolve) resolve();
       } catch (error) {
-        this.#fail(now, error);
+        this.#fail(pending, error);
       }
     }
     this.#saving = undefined;
   }
 
-  #fail(now: Waiting, error: unknown): void {
+  #fail(pending: PendingSave, error: unknown): void {
     this.#failure = error instanceof Error ? error : new Error(String(error));
-    for (const reject of [...now.reject, ...(this.#next?.reject ?? [])]) reject(error);
+    for (const reject of [...pending.reject, ...(this.#next?.reject ?? [])]) reject(error);
     this.#next = undefined;
   }
 
@@ -229,11 +229,11 @@ export class MetadataFile {
     this.#slotBytes = slotBytesFor(blob.length, this.#slotBytes);
     const bytes = encodeFile(this.#generation, blob, this.#slotBytes);
     if (this.#open.length === 0) {
-      for (const path of this.#paths) await this.#make(path, bytes);
+      for (const path of this.#paths) await this.#replaceFile(path, bytes);
       await this.#openBoth();
       return;
     }
-    // One after the other: the one not being written holds the generation before, whole.
+    // Write and sync one file at a time, so that the other file always holds a complete generation.
     for (const file of this.#open) {
       await file.write(bytes, 0);
       await file.datasync();
@@ -244,8 +244,8 @@ export class MetadataFile {
     for (const path of this.#paths) this.#open.push(await this.#files.open(path));
   }
 
-  /** Makes a file that is whole from its first moment on. */
-  async #make(path: string, bytes: Uint8Array): Promise<void> {
+  /** Creates or replaces a file atomically, by renaming a synced temporary file. */
+  async #replaceFile(path: string, bytes: Uint8Array): Promise<void> {
     const draft = `${path}.new`;
     await this.#files.remove(draft);
     await this.#writeFile(draft, bytes);
@@ -263,34 +263,34 @@ export class MetadataFile {
     }
   }
 
-  async #repair(sides: readonly Side[], newest: Copy): Promise<void> {
-    const isWhole = (side: Side) => side.copies.every((copy) => copy?.generation === newest.generation);
+  async #repair(states: readonly FileState[], newest: Copy): Promise<void> {
+    const isWhole = (state: FileState) => state.copies.every((copy) => copy?.generation === newest.generation);
     const bytes = encodeFile(newest.generation, newest.blob, this.#slotBytes);
-    for (const side of sides) {
-      if (isWhole(side) && side.slotBytes === this.#slotBytes) continue;
-      // Not in place: it may hold the only good copy, and be of any length.
-      await this.#make(side.path, bytes);
+    for (const state of states) {
+      if (isWhole(state) && state.slotBytes === this.#slotBytes) continue;
+      // Do not overwrite in place: the file may hold the only good copy, and may have the wrong length.
+      await this.#replaceFile(state.path, bytes);
     }
   }
 }
 
-function newestCopy(sides: readonly Side[]): Copy | undefined {
+function newestCopy(states: readonly FileState[]): Copy | undefined {
   let newest: Copy | undefined;
-  for (const copy of sides.flatMap((side) => side.copies)) {
+  for (const copy of states.flatMap((state) => state.copies)) {
     if (copy !== undefined && (newest === undefined || copy.generation > newest.generation)) newest = copy;
   }
   return newest;
 }
 
-function describeDamage(sides: readonly Side[], newest: number): string[] {
+function describeDamage(states: readonly FileState[], newest: number): string[] {
   const damaged: string[] = [];
-  for (const side of sides) {
-    // The first save was stopped between its two files.
-    if (side.missing && newest === 1) continue;
-    if (side.missing) damaged.push(`${side.path} is missing`);
+  for (const state of states) {
+    // In generation 1 a missing file is not damage: the first save was interrupted between its two files.
+    if (state.missing && newest === 1) continue;
+    if (state.missing) damaged.push(`${state.path} is missing`);
     else
-      side.copies.forEach((copy, at) => {
-        if (copy === undefined) damaged.push(`copy ${at + 1} in ${side.path} does not verify`);
+      state.copies.forEach((copy, at) => {
+        if (copy === undefined) damaged.push(`copy ${at + 1} in ${state.path} does not verify`);
       });
   }
   return damaged;

@@ -1,4 +1,7 @@
-/** The files port over node:fs. Callbacks, because a callback `fdatasync` is cheaper than that of fs/promises. */
+/**
+ * Implements the `Files` port with node:fs. It uses the callback API, whose `fdatasync` is cheaper than that of
+ * fs/promises.
+ */
 import { close, fdatasync, fstat, fsync, open, read, write, writeSync } from "node:fs";
 import { chmod, mkdir, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -6,8 +9,8 @@ import type { Files, OpenFile, ReadBuffer } from "./files.ts";
 
 type Callback = (error: Error | null) => void;
 
-/** Waits for one callback of node:fs. */
-function called(start: (done: Callback) => void): Promise<void> {
+/** Wraps a node:fs call that takes a callback in a promise. */
+function promisify(start: (done: Callback) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     start((error) => (error === null || error === undefined ? resolve() : reject(error)));
   });
@@ -19,7 +22,7 @@ function openDescriptor(path: string, flags: string): Promise<number> {
   });
 }
 
-/** `fallback` instead of an error that says there is no such file or directory. */
+/** Returns `fallback` if the promise rejects with ENOENT. */
 async function unlessMissing<T>(found: Promise<T>, fallback: T): Promise<T> {
   try {
     return await found;
@@ -37,14 +40,14 @@ class NodeFile implements OpenFile {
   }
 
   write(bytes: Uint8Array, position: number): Promise<void> {
-    return called((done) => this.#writeFrom(bytes, 0, position, done));
+    return promisify((done) => this.#writeFrom(bytes, 0, position, done));
   }
 
-  note(bytes: Uint8Array, position: number): void {
+  writeSync(bytes: Uint8Array, position: number): void {
     writeSync(this.#descriptor, bytes, 0, bytes.length, position);
   }
 
-  /** The system may take fewer bytes than it was given. */
+  /** Writes the bytes from `start` on, and continues after a short write. */
   #writeFrom(bytes: Uint8Array, start: number, position: number, done: Callback): void {
     write(this.#descriptor, bytes, start, bytes.length - start, position, (error, written) => {
       if (error !== null) done(error);
@@ -55,42 +58,43 @@ class NodeFile implements OpenFile {
   }
 
   datasync(): Promise<void> {
-    return called((done) => fdatasync(this.#descriptor, done));
+    return promisify((done) => fdatasync(this.#descriptor, done));
   }
 
   close(): Promise<void> {
-    return called((done) => close(this.#descriptor, done));
+    return promisify((done) => close(this.#descriptor, done));
   }
 }
 
 async function syncDirectory(path: string): Promise<void> {
-  // Windows has no way to sync a directory; its file systems journal names.
+  // Windows cannot sync a directory. Its file systems journal directory entries.
   if (process.platform === "win32") return;
   const descriptor = await openDescriptor(path, "r");
   try {
-    await called((done) => fsync(descriptor, done));
+    await promisify((done) => fsync(descriptor, done));
   } finally {
-    await called((done) => close(descriptor, done));
+    await promisify((done) => close(descriptor, done));
   }
 }
 
 /**
- * Makes a directory and its parents. @returns the topmost one that was made.
- * Not by the option `recursive` of `mkdir`: where a file system takes no directories, like `/proc`, that tries for ever.
+ * Creates a directory and its parents. Does not use `mkdir` with `recursive`, which loops forever on a file system such
+ * as `/proc`.
+ * @returns the topmost directory that was created.
  */
 async function makeDirectories(path: string): Promise<string | undefined> {
-  const above = dirname(path);
-  const isMade = await makeOne(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT" || above === path) throw error;
+  const parent = dirname(path);
+  const isCreated = await makeOneDirectory(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOENT" || parent === path) throw error;
     return undefined;
   });
-  if (isMade !== undefined) return isMade ? path : undefined;
-  const first = await makeDirectories(above);
-  return (await makeOne(path)) ? (first ?? path) : first;
+  if (isCreated !== undefined) return isCreated ? path : undefined;
+  const first = await makeDirectories(parent);
+  return (await makeOneDirectory(path)) ? (first ?? path) : first;
 }
 
-/** @returns false if it is there already. */
-async function makeOne(path: string): Promise<boolean> {
+/** @returns false if the directory already exists. */
+async function makeOneDirectory(path: string): Promise<boolean> {
   try {
     await mkdir(path, { mode: 0o700 });
     return true;
@@ -110,7 +114,7 @@ async function readInto(buffer: ReadBuffer, path: string): Promise<Uint8Array> {
       more = await readSome(descriptor, buffer.bytes, length, size);
     return buffer.bytes.subarray(0, length);
   } finally {
-    await called((done) => close(descriptor, done));
+    await promisify((done) => close(descriptor, done));
   }
 }
 
@@ -120,7 +124,10 @@ function sizeOf(descriptor: number): Promise<number> {
   });
 }
 
-/** From `start` on, which is the place in the file too. @returns how many bytes; none at its end. */
+/**
+ * Reads from file offset `start` to the same offset of `into`. @returns the number of bytes read, or 0 at the end of
+ * the file.
+ */
 function readSome(descriptor: number, into: Uint8Array, start: number, end: number): Promise<number> {
   return new Promise((resolve, reject) => {
     read(descriptor, into, start, end - start, start, (error, count) =>
@@ -132,14 +139,14 @@ function readSome(descriptor: number, into: Uint8Array, start: number, end: numb
 export const nodeFiles: Files = {
   async makeDirectory(path) {
     const first = await makeDirectories(path);
-    // One that was there may be open to others. If it belongs to somebody else, its owner decides.
+    // An existing directory may be accessible to other users. If another user owns it, chmod fails and its mode stays.
     await chmod(path, 0o700).catch(() => undefined);
     if (first === undefined) return;
-    // Every directory that was made is a new name in its parent.
-    for (let made = path; ; made = dirname(made)) {
-      await syncDirectory(made);
-      await syncDirectory(dirname(made));
-      if (made === first || dirname(made) === made) return;
+    // Sync each created directory and its parent, which has a new entry.
+    for (let created = path; ; created = dirname(created)) {
+      await syncDirectory(created);
+      await syncDirectory(dirname(created));
+      if (created === first || dirname(created) === created) return;
     }
   },
 

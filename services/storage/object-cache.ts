@@ -1,48 +1,51 @@
-/** Objects that were read lately, as they were written since: see services/storage/tree/lru-cache. Read only where the tree still names the very object. */
+/**
+ * Caches recently read objects, and is updated by later writes to them. An entry can be stale, so the caller must
+ * compare it with the tree's entry.
+ */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/object";
 import { segmentCount } from "#machines/protocol/tree";
 import { LruCache } from "./tree/lru-cache.ts";
 
-/** Bytes in one generation. */
-const rememberedBytes = 16 * 2 ** 20;
-/** An object counts as so many bytes at least: many small ones keep the garbage collector busy. */
+/** The size of one generation of the LRU cache. */
+const cacheBytes = 16 * 2 ** 20;
+/** The minimum weight of an object. It limits the number of small objects, which would load the garbage collector. */
 const minWeight = 2048;
 
 export class ObjectCache {
-  /** By ensemble and segment, as one number: of keys that share a segment the last one is remembered. */
-  readonly #objects = new LruCache<number, StoredObject>(rememberedBytes);
-  readonly #firsts = new Map<EnsembleName, number>();
+  /** Keyed by one number for ensemble and segment. If several keys share a segment, only the last one is cached. */
+  readonly #objects = new LruCache<number, StoredObject>(cacheBytes);
+  readonly #keyBases = new Map<EnsembleName, number>();
 
-  /** @param segment the key's. */
+  /** @param segment the segment of `key`. */
   get(ensemble: EnsembleName, segment: number, key: string): StoredObject | undefined {
-    const object = this.#objects.get(this.#first(ensemble) + segment);
+    const object = this.#objects.get(this.#keyBase(ensemble) + segment);
     return object?.key === key ? object : undefined;
   }
 
-  /** What it holds must be its own: it is kept for long. */
-  keep(ensemble: EnsembleName, segment: number, object: StoredObject): void {
+  /** Caches an object. Its bytes must not be views of a larger buffer, which the cache would keep alive. */
+  set(ensemble: EnsembleName, segment: number, object: StoredObject): void {
     const weight = Math.max(minWeight, object.key.length + (object.value?.length ?? 0));
-    this.#objects.set(this.#first(ensemble) + segment, object, weight);
+    this.#objects.set(this.#keyBase(ensemble) + segment, object, weight);
   }
 
-  /** Whether anything is remembered of that segment. */
+  /** Whether an object of this segment is cached. */
   has(ensemble: EnsembleName, segment: number): boolean {
-    return this.#objects.get(this.#first(ensemble) + segment) !== undefined;
+    return this.#objects.get(this.#keyBase(ensemble) + segment) !== undefined;
   }
 
-  /** Nothing was kept yet. */
+  /** True until the cache is first used. */
   get isEmpty(): boolean {
-    return this.#firsts.size === 0;
+    return this.#keyBases.size === 0;
   }
 
-  forget(ensemble: EnsembleName, segment: number): void {
-    this.#objects.delete(this.#first(ensemble) + segment);
+  delete(ensemble: EnsembleName, segment: number): void {
+    this.#objects.delete(this.#keyBase(ensemble) + segment);
   }
 
-  #first(ensemble: EnsembleName): number {
-    let first = this.#firsts.get(ensemble);
-    if (first === undefined) this.#firsts.set(ensemble, (first = this.#firsts.size * segmentCount));
-    return first;
+  #keyBase(ensemble: EnsembleName): number {
+    let base = this.#keyBases.get(ensemble);
+    if (base === undefined) this.#keyBases.set(ensemble, (base = this.#keyBases.size * segmentCount));
+    return base;
   }
 }

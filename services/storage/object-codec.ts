@@ -1,11 +1,13 @@
 /**
- * How an object lies in the store: a record with a checksum that covers its key too, so that a record found in another's
- * place does not verify. What the record should be, the tree says. Nothing here throws for damaged bytes.
+ * The encoding of objects in the store. A record's checksum also covers its key, so a misplaced record does not verify.
+ * The tree entry determines which object is expected. No function here throws on damaged bytes.
  *
- * Keys: kind (one letter), length of the ensemble's name, name, key in UTF-8. The length makes ensembles whose names are
- * prefixes of each other disjoint; the bytes order as UTF-8.
- * Record: format, CRC-32, 0 tombstone or 1 value, epoch, seq (doubles), content hash, length of version (16 bits),
- * version, value. Kind 2 has a place in the value log instead of the value: file, offset, length (32 bits each).
+ * Key: kind (one letter), length of the ensemble's name, name, key in UTF-8. The length separates ensembles whose names
+ * are prefixes of each other. Keys sort by their UTF-8 bytes.
+ *
+ * Record: format, CRC-32, kind (0 tombstone, 1 value), epoch, seq (doubles), content hash, length of the version (16
+ * bits), version, value. Kind 2 has a location in the value log instead of the value: file, offset, length (32 bits
+ * each).
  */
 import { type Ballot, sameBallot, zeroBallot } from "#machines/protocol/ballot";
 import { invariant } from "#machines/protocol/errors";
@@ -17,7 +19,7 @@ import { crcOfBytes, crcOfText, writeText } from "./bytes.ts";
 import { hasContentHash, sameHash } from "./content-hash.ts";
 import type { ReadValue, ValuePlace } from "./value-log.ts";
 
-/** What bytes say, or what is wrong with them. */
+/** A decoded value, or a description of why decoding failed. */
 export type Decoded<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly what: string };
 
 export const objectKind = 0x6f; // o
@@ -36,7 +38,7 @@ const placeBytes = 12;
 
 const prefixes = new Map<EnsembleName, Buffer>();
 
-/** Everything that comes before a key of `ensemble`. */
+/** The common prefix of all object keys of `ensemble`. */
 function objectPrefix(ensemble: EnsembleName): Buffer {
   let prefix = prefixes.get(ensemble);
   if (prefix === undefined) {
@@ -48,7 +50,7 @@ function objectPrefix(ensemble: EnsembleName): Buffer {
   return prefix;
 }
 
-/** The key of an object's record. */
+/** Returns the LevelDB key of an object's record. */
 export function objectKeyOf(ensemble: EnsembleName, key: string): Buffer {
   const prefix = objectPrefix(ensemble);
   const bytes = Buffer.allocUnsafe(prefix.length + Buffer.byteLength(key));
@@ -57,16 +59,16 @@ export function objectKeyOf(ensemble: EnsembleName, key: string): Buffer {
   return bytes;
 }
 
-/** All keys of objects in an ensemble: from `gte` up to, not including, `lt`. */
+/** The range of an ensemble's object keys: `gte` is inclusive, and `lt` is exclusive. */
 export function objectRange(ensemble: EnsembleName): { gte: Buffer; lt: Buffer } {
   const gte = objectPrefix(ensemble);
   const lt = Buffer.from(gte);
-  // UTF-8 has no byte 0xff, so the last one can always be raised.
+  // UTF-8 has no byte 0xff, so the last byte can always be incremented.
   lt[lt.length - 1] = (lt.at(-1) ?? 0) + 1;
   return { gte, lt };
 }
 
-/** The user's key in a record's key, as bytes. */
+/** Extracts the bytes of the user's key from a record's key. */
 export function userKeyBytes(ensemble: EnsembleName, recordKeyBytes: Buffer): Buffer {
   return recordKeyBytes.subarray(objectPrefix(ensemble).length);
 }
@@ -87,7 +89,7 @@ function readBallot(record: Buffer, at: number): Ballot {
   return { epoch: record.readDoubleBE(at), seq: record.readDoubleBE(at + 8) };
 }
 
-/** @param place of the value, if it is in the value log. */
+/** @param place the value's location, if it is stored in the value log. */
 export function encodeObject(recordKeyBytes: Buffer, object: StoredObject, place?: ValuePlace): Buffer {
   invariant(object.hash.length === hashBytes, `a content hash has ${hashBytes} bytes`);
   const versionBytes = Buffer.byteLength(object.version);
@@ -101,14 +103,17 @@ export function encodeObject(recordKeyBytes: Buffer, object: StoredObject, place
   record.set(object.hash, objectHashAt);
   record.writeUInt16BE(versionBytes, versionLengthAt);
   writeText(record, object.version, versionAt);
-  if (place !== undefined) return movedTo(recordKeyBytes, record, place);
+  if (place !== undefined) return setValuePlace(recordKeyBytes, record, place);
   if (object.value !== null) record.set(object.value, versionAt + versionBytes);
   record.writeUInt32BE(checksum(recordKeyBytes, record), crcAt);
   return record;
 }
 
-/** Writes a place into a record that has room for one. */
-export function movedTo(recordKeyBytes: Buffer, record: Buffer, { file, offset, length }: ValuePlace): Buffer {
+/**
+ * Writes a value log location into the last `placeBytes` of a record, and updates the checksum. Changes the record in
+ * place.
+ */
+export function setValuePlace(recordKeyBytes: Buffer, record: Buffer, { file, offset, length }: ValuePlace): Buffer {
   record[coveredAt] = referenceKind;
   for (const [n, number] of [file, offset, length].entries())
     record.writeUInt32BE(number, record.length - placeBytes + 4 * n);
@@ -116,7 +121,7 @@ export function movedTo(recordKeyBytes: Buffer, record: Buffer, { file, offset, 
   return record;
 }
 
-/** The place of a record's value. Undefined if the value is not in the value log, or the record is damaged. */
+/** Returns the value log location in a record. Undefined if the value is stored inline, or the record is damaged. */
 export function placeIn(recordKeyBytes: Buffer | string, record: Buffer): ValuePlace | undefined {
   const at = record.length - placeBytes;
   if (record[coveredAt] !== referenceKind || at < versionAt) return undefined;
@@ -124,14 +129,17 @@ export function placeIn(recordKeyBytes: Buffer | string, record: Buffer): ValueP
   return { file: record.readUInt32BE(at), offset: record.readUInt32BE(at + 4), length: record.readUInt32BE(at + 8) };
 }
 
-/** The same object, with its bytes in its record: those that it came with may be a small part of something large. */
+/**
+ * Returns the object with its value and hash as views of `record`. The original views may keep a large network buffer
+ * alive.
+ */
 export function inRecord(object: StoredObject, record: Buffer): StoredObject {
   const { value } = object;
   const hash = record.subarray(objectHashAt, objectHashAt + hashBytes);
   return { ...object, value: value === null ? null : record.subarray(record.length - value.length), hash };
 }
 
-/** `key` is the user's key, which `recordKeyBytes` holds and the checksum covers. */
+/** Decodes a record and verifies its checksum. `key` is the user's key within `recordKeyBytes`. */
 export function decodeObject(
   recordKeyBytes: Buffer | string,
   key: string,
@@ -163,7 +171,7 @@ export function decodeObject(
 
 // ------------------------------------------------------------------------------------------------------------- reading
 
-/** The object in a record, when everything in it agrees with itself. */
+/** Decodes a record, and verifies both its checksum and its content hash. */
 export function decodeVerified(
   key: string,
   objectKey: Buffer | string,
@@ -177,17 +185,18 @@ export function decodeVerified(
   return { ok: false, what: "the object's content does not have its hash" };
 }
 
-/** What a scan learns from a record. It does not read the value log. */
+/** Decodes a record for a scan, without reading the value log. */
 export function scannedKey(key: string, objectKey: Buffer | string, record: Buffer): ScannedKey {
-  const sound = decodeVerified(key, objectKey, record);
-  if (sound.ok) return { key, ballot: sound.value.ballot, isDeleted: sound.value.value === null, object: sound.value };
+  const decoded = decodeVerified(key, objectKey, record);
+  if (decoded.ok)
+    return { key, ballot: decoded.value.ballot, isDeleted: decoded.value.value === null, object: decoded.value };
   const isLarge = placeIn(objectKey, record) !== undefined;
   return { key, ballot: isLarge ? readBallot(record, objectEpochAt) : zeroBallot, isDeleted: false };
 }
 
 const damaged = (what: string): ReadResult => ({ kind: "damaged", part: "object", what });
 
-/** What the record says of a key whose entry in the tree is `entry`: an object is returned only when everything about it agrees. */
+/** Decodes and verifies a record, and checks that its ballot and hash match the tree's `entry`. */
 export function verifyObject(
   entry: LeafEntry,
   objectKey: Buffer,
@@ -206,12 +215,12 @@ export function isNamedBy(object: StoredObject, entry: LeafEntry): boolean {
   return sameBallot(object.ballot, entry.ballot) && sameHash(object.hash, entry.hash);
 }
 
-/** A damaged path of the tree, as an answer to whoever reads a key on it. */
+/** Converts damage on a tree path to the result of reading a key below it. */
 export function damagedTree({ level, index, what }: TreeDamage): Extract<ReadResult, { kind: "damaged" }> {
   return { kind: "damaged", part: "tree", what: `${placeName(level, index)}: ${what}` };
 }
 
-/** For people. */
+/** Formats a position in the tree for error messages. */
 export function placeName(level: number, index: number): string {
   return level === treeHeight ? `segment ${index} of the tree` : `page ${index} on level ${level} of the tree`;
 }

@@ -1,31 +1,31 @@
-/** Writes that were committed but are not durable yet: reads look here first. */
+/** Holds the writes that were passed to `Storage.commit` but are not durable yet. Reads check the overlay first. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/object";
 import type { WriteBatch, WritesByKey } from "#machines/protocol/ports";
 
 export class Overlay {
-  /** Of each commit that is on its way; the newest last. */
+  /** The writes of each unfinished commit, oldest first. */
   #pending: WritesByKey[] = [];
 
-  /** @returns what `settle` takes out again. */
-  enter(batch: WriteBatch): WritesByKey {
+  /** Adds the writes of a batch. @returns the handle to pass to `markDurable`. */
+  add(batch: WriteBatch): WritesByKey {
     const writes = batch.byKey ?? byKeyOf(batch);
     this.#pending.push(writes);
     return writes;
   }
 
-  /** The commit is durable. */
-  settle(writes: WritesByKey): void {
+  /** Removes the writes of a commit that has become durable. */
+  markDurable(writes: WritesByKey): void {
     const at = this.#pending.indexOf(writes);
     if (at !== -1) this.#pending.splice(at, 1);
   }
 
-  /** Forgets writes that never became durable: the store is opened anew. */
+  /** Discards writes that never became durable. Called when the store is reopened. */
   clear(): void {
     this.#pending = [];
   }
 
-  /** Null when the key is removed, undefined when nothing is pending. */
+  /** Returns the key's pending object, null if its removal is pending, or undefined if it has no pending write. */
   get(ensemble: EnsembleName, key: string): StoredObject | null | undefined {
     for (let at = this.#pending.length - 1; at >= 0; at -= 1) {
       const found = this.#pending[at]?.get(ensemble)?.get(key);
@@ -35,7 +35,7 @@ export class Overlay {
   }
 }
 
-/** Removals first: an object written in the same batch stays. */
+/** Indexes a batch by key. Removals are applied first, so an object written in the same batch wins. */
 function byKeyOf({ removed, objects }: WriteBatch): WritesByKey {
   const byKey = new Map<EnsembleName, Map<string, StoredObject | null>>();
   const put = (ensemble: EnsembleName, key: string, object: StoredObject | null): void => {

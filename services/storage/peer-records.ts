@@ -1,17 +1,24 @@
-/** The peers' records of one node, with whose they are and what backs their trust. Both stores keep them this way. */
+/**
+ * The in-memory form of the metadata: the node's name, its peers' records, and the turn on which each peer's trust
+ * depends. Both stores use it.
+ */
 import { QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { WriteBatch } from "#machines/protocol/ports";
-import { checkFormat, decodeSaved, encodeSaved, type Saved, type SavedPeer } from "./record-codec.ts";
+import { checkFormat, decodeMetadata, encodeMetadata, type Metadata, type PeerMetadata } from "./record-codec.ts";
 
-/** @throws QuorateError CONFIG when the blob is another node's or has an unknown format, CORRUPT when it cannot be decoded. */
-export function savedOf(blob: Uint8Array, ownCluster: string, ownNode: NodeName): Saved {
+/**
+ * Decodes a metadata blob, and checks that it belongs to this node.
+ * @throws QuorateError CONFIG if the blob is another node's or has an unknown format, CORRUPT if it cannot be decoded.
+ */
+export function decodeOwnMetadata(blob: Uint8Array, ownCluster: string, ownNode: NodeName): Metadata {
   checkFormat(blob);
-  const saved = decodeSaved(blob);
-  if (!saved.ok) throw new QuorateError("CORRUPT", `the save file passes its checks but cannot be read: ${saved.what}`);
-  const { cluster, node } = saved.value;
-  if (cluster === ownCluster && node === ownNode) return saved.value;
+  const metadata = decodeMetadata(blob);
+  if (!metadata.ok)
+    throw new QuorateError("CORRUPT", `the save file passes its checks but cannot be read: ${metadata.what}`);
+  const { cluster, node } = metadata.value;
+  if (cluster === ownCluster && node === ownNode) return metadata.value;
   throw new QuorateError(
     "CONFIG",
     `the data directory belongs to node ${node} of cluster ${cluster}, not to node ${ownNode} of cluster ${ownCluster}: ` +
@@ -22,7 +29,7 @@ export function savedOf(blob: Uint8Array, ownCluster: string, ownNode: NodeName)
 export class PeerRecords {
   readonly #cluster: string;
   readonly #node: NodeName;
-  #peers = new Map<string, SavedPeer>();
+  #peers = new Map<string, PeerMetadata>();
   /** The manager's state; empty when there is none. */
   manager: Uint8Array = new Uint8Array(0);
 
@@ -35,14 +42,14 @@ export class PeerRecords {
     return this.#peers.get(label)?.record;
   }
 
-  /** What a batch makes of it. @returns whether the save file has to be written. */
-  take(batch: WriteBatch, turn: number): boolean {
+  /** Applies the peer records and manager state of a batch. @returns whether the metadata file must be written. */
+  applyBatch(batch: WriteBatch, turn: number): boolean {
     this.set(batch.records, turn);
     if (batch.manager !== undefined) this.manager = batch.manager;
     return batch.records.size > 0 || batch.manager !== undefined;
   }
 
-  /** `turn` is that of the objects committed together with `records`, 0 without any. */
+  /** @param turn the turn of the objects committed together with `records`, or 0 if there are none. */
   set(records: ReadonlyMap<string, PeerRecord>, turn: number): void {
     for (const [label, record] of records) {
       const before = this.#peers.get(label);
@@ -52,19 +59,22 @@ export class PeerRecords {
   }
 
   encode(): Buffer {
-    return encodeSaved({ cluster: this.#cluster, node: this.#node, peers: this.#peers, manager: this.manager });
+    return encodeMetadata({ cluster: this.#cluster, node: this.#node, peers: this.#peers, manager: this.manager });
   }
 
-  /** @throws QuorateError CONFIG when the blob is another's or another version's, CORRUPT when it says nothing. */
+  /**
+   * @throws QuorateError CONFIG if the blob is another node's or has an unknown format, CORRUPT if it cannot be
+   * decoded.
+   */
   decode(blob: Uint8Array): void {
-    const { peers, manager } = savedOf(blob, this.#cluster, this.#node);
+    const { peers, manager } = decodeOwnMetadata(blob, this.#cluster, this.#node);
     this.#peers = new Map(peers);
     this.manager = manager;
   }
 
   /**
-   * Takes away trust: that of peers whose ensemble has a problem, and that which objects of a turn after `lastTurn` would back.
-   * @returns each such peer with what was found.
+   * Revokes the trust of each peer whose ensemble has a problem, or whose trust depends on a turn after `lastTurn`.
+   * @returns these peers, by label, with the reason.
    */
   distrust(problemOf: (ensemble: EnsembleName) => string | undefined, lastTurn: number): Map<string, string> {
     const distrusted = new Map<string, string>();
@@ -77,7 +87,7 @@ export class PeerRecords {
     return distrusted;
   }
 
-  /** The last turn that any record knows of. */
+  /** The highest `trustedFromTurn` of any peer, or -1 if there is no peer. */
   highestTurn(): number {
     let highest = -1;
     for (const { trustedFromTurn } of this.#peers.values()) if (trustedFromTurn > highest) highest = trustedFromTurn;

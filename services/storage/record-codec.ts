@@ -1,10 +1,10 @@
 /**
- * The blob of the save file: whose store this is, and the record of each peer. Its format stands for the whole directory: a change of
- * any record there that an earlier version could not read raises it too.
+ * Encodes the blob of the metadata file: the cluster and node that own the store, and the record of each peer. The
+ * blob's format number applies to the whole directory: it must be raised whenever any stored record changes in a way
+ * that earlier versions cannot read.
  *
- * Layout: format (16 bits), cluster, node, count (32 bits), then a peer each: label, `trustedFromTurn`, record; then the
- * manager's state. Strings carry a 16-bit length, the manager's state one of 32 bits; numbers are doubles. Format 1 had no
- * manager's state.
+ * Layout: format (16 bits), cluster, node, count (32 bits), then for each peer: label, `trustedFromTurn`, record; then
+ * the manager's state. Strings have a 16-bit length, the manager's state has a 32-bit length, and numbers are doubles.
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { invariant, QuorateError } from "#machines/protocol/errors";
@@ -12,26 +12,26 @@ import type { Fact, PeerRecord, Promised, Views } from "#machines/protocol/fact"
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Decoded } from "./object-codec.ts";
 
-export interface SavedPeer {
+export interface PeerMetadata {
   readonly record: PeerRecord;
   /**
-   * The turn whose objects made this peer trusted. Records become durable before the objects of their turn, so a stop in
-   * between leaves a trust that nothing backs: it counts only when the object store has reached this turn.
+   * The turn whose objects made this peer trusted. Records become durable before the objects of their turn, and a crash
+   * can fall in between. So the trust is valid only if the object store has reached this turn.
    */
   readonly trustedFromTurn: number;
 }
 
-export interface Saved {
+export interface Metadata {
   readonly cluster: string;
   readonly node: NodeName;
-  readonly peers: ReadonlyMap<string, SavedPeer>;
-  /** Opaque here; empty when there is none. */
+  readonly peers: ReadonlyMap<string, PeerMetadata>;
+  /** The manager's state, opaque to the store. Empty if there is none. */
   readonly manager: Uint8Array;
 }
 
 /**
- * The formats that this version opens. `previous` is migrated (format-2/migrate.ts), and a directory has `swapping` during the last
- * steps of that. Format 1 had no trees, and no release has written it.
+ * The formats that this version opens. `previous` is migrated (format-2/migrate.ts), and `swapping` marks the last
+ * steps of that migration. No release has written format 1.
  */
 export const formats = { previous: 2, current: 3, swapping: 0x8203 } as const;
 
@@ -121,10 +121,10 @@ class Writer {
   }
 }
 
-/** Each save has all peers of the node, and few of them have changed. */
-const encodedPeers = new WeakMap<SavedPeer, { readonly label: string; readonly bytes: Uint8Array }>();
+/** Caches each peer's encoding, because a save writes all peers of the node and few of them have changed. */
+const encodedPeers = new WeakMap<PeerMetadata, { readonly label: string; readonly bytes: Uint8Array }>();
 
-function encodePeer(label: string, peer: SavedPeer): Uint8Array {
+function encodePeer(label: string, peer: PeerMetadata): Uint8Array {
   const known = encodedPeers.get(peer);
   if (known?.label === label) return known.bytes;
   const writer = new Writer();
@@ -136,20 +136,20 @@ function encodePeer(label: string, peer: SavedPeer): Uint8Array {
   return bytes;
 }
 
-export function encodeSaved(saved: Saved): Buffer {
+export function encodeMetadata(metadata: Metadata): Buffer {
   const writer = new Writer();
   writer.count(formats.current, 2);
-  writer.text(saved.cluster);
-  writer.text(saved.node);
-  writer.count(saved.peers.size, 4);
-  for (const [label, peer] of saved.peers) writer.raw(encodePeer(label, peer));
-  writer.bytes(saved.manager);
+  writer.text(metadata.cluster);
+  writer.text(metadata.node);
+  writer.count(metadata.peers.size, 4);
+  for (const [label, peer] of metadata.peers) writer.raw(encodePeer(label, peer));
+  writer.bytes(metadata.manager);
   return writer.take();
 }
 
 // ------------------------------------------------------------------------------------------------------------- reading
 
-/** Reads until something is wrong; from then on every read gives a zero, and `failed` says so. */
+/** Decodes fields in sequence. After the first error, `failed` is set and every read returns zero or an empty value. */
 class Reader {
   failed = false;
   #at = 0;
@@ -234,12 +234,13 @@ class Reader {
   previousRecord(): PeerRecord {
     const flag = this.count(1);
     if (flag > 2) this.failed = true;
-    // Flag 2 is an untrusted peer, followed by the first epoch whose objects count. An untrusted peer's objects never count.
+    // Flag 2 marks an untrusted peer, and is followed by the first epoch whose objects count. Skip that epoch: in
+    // format 3, no object of an untrusted peer counts.
     if (flag === 2) this.number();
     const promised: Promised = { epoch: this.number(), candidate: this.text() };
     const head = { ...this.ballot(), leader: this.text(), views: this.views() };
     const [viewVsn, pendVsn] = [this.ballot(), this.ballot()];
-    // The ballot of the last settled change of members is not needed.
+    // Skip the ballot of the last completed membership change, which format 3 does not need.
     this.ballot();
     const fact: Fact = { ...head, viewVsn, pendVsn, joined: [], pending: { vsn: this.ballot(), views: this.views() } };
     return { promised, fact, trusted: flag === 1, restartWaitMs: 0 };
@@ -262,14 +263,14 @@ export function checkFormat(bytes: Uint8Array): void {
 }
 
 /** Reads the current format and the previous one. Never throws. */
-export function decodeSaved(bytes: Uint8Array): Decoded<Saved> {
+export function decodeMetadata(bytes: Uint8Array): Decoded<Metadata> {
   const reader = new Reader(bytes);
   const found = reader.count(2);
   if (found !== formats.current && found !== formats.previous)
     return { ok: false, what: `format ${found} is not known to this version` };
   const cluster = reader.text();
   const node = reader.text();
-  const peers = new Map<string, SavedPeer>();
+  const peers = new Map<string, PeerMetadata>();
   for (const [label, peer] of reader.list(reader.count(4), () => {
     const label = reader.text();
     const trustedFromTurn = reader.number();

@@ -1,6 +1,9 @@
-/** Cleaning up: a step that fails must not keep the others from running. A lock that stays would keep a node out of its own store. */
+/**
+ * Cleanup helpers. A failing step must not prevent the others: a lock that is not released would keep a node out of its
+ * own store.
+ */
 
-/** Runs all steps, one after the other. @throws what the first one that failed has thrown, once all have run. */
+/** Runs all steps in order, even if some fail. @throws the first error, after all steps have run. */
 export async function runAll(steps: readonly (() => Promise<unknown>)[]): Promise<void> {
   const errors: unknown[] = [];
   for (const step of steps) {
@@ -13,7 +16,7 @@ export async function runAll(steps: readonly (() => Promise<unknown>)[]): Promis
   if (errors.length > 0) throw errors[0];
 }
 
-/** What `work` gives. If it fails, `undo` runs, and whatever that throws is left out. */
+/** Returns the result of `work`. If it fails, runs `undo`, ignores any error of `undo`, and rethrows. */
 export async function orUndo<T>(work: () => Promise<T>, undo: () => Promise<unknown>): Promise<T> {
   try {
     return await work();

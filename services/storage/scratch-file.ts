@@ -1,6 +1,6 @@
 /**
- * Keeps bytes outside the process's memory, for as long as there is room: `Storage.keep`. The file is a ring, so new bytes overwrite the oldest.
- * It has no name and is never synced. Nothing of it outlives the process.
+ * Implements `Storage.spill`: keeps bytes in a file instead of in memory. The file is a ring buffer, so new bytes
+ * overwrite the oldest. It is unlinked and never synced, so nothing in it outlives the process.
  */
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { crc32 } from "node:zlib";
@@ -13,7 +13,7 @@ export class ScratchFile {
   readonly #size: number;
   /** Null until the first write. */
   #descriptor: number | null = null;
-  /** Bytes that were ever written, with the gaps at the end of the ring. */
+  /** The logical write position: all bytes ever written, plus the gaps skipped at the end of the ring. */
   #written = 0;
 
   constructor(path: string, size = defaultBytes) {
@@ -21,8 +21,11 @@ export class ScratchFile {
     this.#size = size;
   }
 
-  /** Null if the disk refuses. Then the whole file is given up, because the store needs the space more. */
-  keep(bytes: Uint8Array): SpillHandle | null {
+  /**
+   * Writes the bytes, and returns a handle to read them. If the write fails, returns null and discards the whole file,
+   * because the store needs the disk space more.
+   */
+  spill(bytes: Uint8Array): SpillHandle | null {
     const { length } = bytes;
     if ((this.#written % this.#size) + length > this.#size) this.#written = this.#nextRound();
     const [position, checksum] = [this.#written, crc32(bytes)];
@@ -35,7 +38,7 @@ export class ScratchFile {
       if (writeSync(this.#descriptor, bytes, 0, length, position % this.#size) === length)
         return this.#read.bind(this, position, length, checksum);
     } catch {
-      // As for a short write.
+      // A failed write is handled below, like a short write.
     }
     this.close();
     return null;
@@ -48,7 +51,7 @@ export class ScratchFile {
     try {
       if (descriptor !== null) closeSync(descriptor);
     } catch {
-      // It holds nothing that is needed.
+      // The error can be ignored, because the file is only a cache.
     }
   }
 

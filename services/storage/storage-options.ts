@@ -1,14 +1,17 @@
 import type { NodeName } from "#machines/protocol/identifiers";
 
-/** What a store noticed, for logs. `what` is for people. */
+/** An event that a store reports for the log. `what` is a human-readable description. */
 export interface StorageEvent {
   /**
-   * `copyDamaged`: a copy of the save file did not verify and was repaired. `segmentRestored`: a damaged segment of
-   * a tree was made again from its objects. `distrusted`: a peer's objects may be incomplete.
-   * `markFailed`: the high-water mark could not be written; later loss may go unnoticed. `notClean`: what a clean stop leaves
-   * could not be written; the next open reads all segments. `valueDamaged`: a value of this ensemble is missing or damaged.
-   * `compactionFailed`: space in the value log could not be freed. `salvaged`: LevelDB had damaged blocks, and was made again.
-   * `migration`: the begin, the progress or the end of a migration from an earlier format.
+   * - `copyDamaged`: a copy of the metadata did not verify, and was repaired.
+   * - `segmentRestored`: a damaged tree segment was rebuilt from its objects.
+   * - `distrusted`: a peer's objects may be incomplete.
+   * - `markFailed`: the high-water mark could not be written, so a later loss may go undetected.
+   * - `notClean`: the clean marker could not be written, so the next open scans all segments.
+   * - `valueDamaged`: a value of an ensemble is missing or damaged.
+   * - `compactionFailed`: space in the value log could not be freed.
+   * - `salvaged`: LevelDB had damaged blocks, and was rebuilt from its valid records.
+   * - `migration`: the start, progress or end of a migration from an earlier format.
    */
   readonly type:
     | "copyDamaged"
@@ -24,7 +27,7 @@ export interface StorageEvent {
 }
 
 export interface StorageOptions {
-  /** Made when it does not exist. */
+  /** The data directory. It is created if it does not exist. */
   readonly dir: string;
   readonly cluster: string;
   readonly node: NodeName;

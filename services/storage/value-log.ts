@@ -1,6 +1,7 @@
 /**
- * Large values lie in files of their own, and LevelDB holds only their places. So LevelDB does not write them again at each merge.
- * The files hold nothing but values. The content hash of an object checks its value. See docs/decisions/0025-value-log.md.
+ * The value log stores large values in separate files, and LevelDB holds only their locations. So LevelDB's compactions
+ * do not rewrite them. The files contain only raw values, each verified by its object's content hash. See
+ * docs/decisions/0025-value-log.md.
  */
 import { closeSync, openSync, readSync } from "node:fs";
 import type { Files, OpenFile } from "./files.ts";
@@ -12,16 +13,16 @@ export interface ValuePlace {
   readonly length: number;
 }
 
-/** Undefined if the file is missing or too short, or the disk cannot read that place. */
+/** Reads a value. Returns undefined if the file is missing or too short, or on an I/O error. */
 export type ReadValue = (place: ValuePlace) => Buffer | undefined;
 
-const maxGatheredBytes = 4 * 2 ** 20;
+const maxWriteBufferBytes = 4 * 2 ** 20;
 
 function pathOf(dir: string, file: number): string {
   return `${dir}/values/${String(file).padStart(6, "0")}.vlog`;
 }
 
-/** @param dir a data directory. */
+/** @param dir the data directory that contains `values/`. */
 export function valueReader(dir: string): ReadValue {
   return ({ file, offset, length }) => {
     let descriptor: number | undefined;
@@ -38,15 +39,17 @@ export function valueReader(dir: string): ReadValue {
   };
 }
 
-/** One call at a time. After each start it begins a new file. */
+/** Appends values to the log. Calls must not overlap. Each start of the node begins a new file. */
 export class ValueLog {
   readonly #files: Files;
   readonly #dir: string;
   /** A file that has reached this size gets no more values. */
   readonly fileBytes: number;
   #current: { readonly file: number; readonly handle: OpenFile; size: number } | undefined;
-  /** Used again for each write: new buffers make V8 collect all garbage every few megabytes. */
-  #gathered = Buffer.alloc(0);
+  /**
+   * A write buffer that is reused, because allocating new ones triggers a full garbage collection every few megabytes.
+   */
+  #writeBuffer = Buffer.alloc(0);
 
   constructor(files: Files, dir: string, fileBytes = 16 * 2 ** 20) {
     this.#files = files;
@@ -54,14 +57,14 @@ export class ValueLog {
     this.fileBytes = fileBytes;
   }
 
-  /** Resolves with their places when all are durable. */
+  /** Appends the values, and resolves with their locations when all are durable. */
   async append(values: readonly Uint8Array[]): Promise<ValuePlace[]> {
     if ((this.#current?.size ?? 0) >= this.fileBytes) await this.close();
     this.#current ??= await this.#begin();
     const { file, handle, size } = this.#current;
     const total = values.reduce((sum, { length }) => sum + length, 0);
-    const bytes = total <= this.#gathered.length ? this.#gathered : Buffer.allocUnsafe(total);
-    if (total <= maxGatheredBytes) this.#gathered = bytes;
+    const bytes = total <= this.#writeBuffer.length ? this.#writeBuffer : Buffer.allocUnsafe(total);
+    if (total <= maxWriteBufferBytes) this.#writeBuffer = bytes;
     let at = 0;
     const places = values.map((value) => {
       bytes.set(value, at);
@@ -74,7 +77,7 @@ export class ValueLog {
     return places;
   }
 
-  /** The files that get no more values. */
+  /** Returns the numbers of all files except the one being appended to. */
   async sealed(): Promise<number[]> {
     const names = await this.#files.list(`${this.#dir}/values`);
     const files = names.filter((name) => /^\d{6,9}\.vlog$/.test(name)).map((name) => Number.parseInt(name, 10));

@@ -1,6 +1,6 @@
 /**
- * Records of the vnodes' LevelDB: key is the partition (two bytes, so that a vnode's keys lie together) and the key's own
- * bytes; the record begins with a checksum over both.
+ * The encoding of the vnodes' LevelDB records. The key is the partition (two bytes, so that a vnode's keys are
+ * adjacent) followed by the user's key. The record starts with a checksum over key and record.
  *
  *   crc32 4 | kind 1 | stamp ms 8 | stamp count 8 | length of writer 1 | writer | value
  */
@@ -44,7 +44,7 @@ export function decodeEntry(at: Buffer, bytes: Buffer | undefined): VnodeRead {
     count: bytes.readDoubleBE(13),
     writer: bytes.toString("latin1", headBytes, end),
   };
-  // A copy of its own: the record's memory is LevelDB's.
+  // Copy the value, because the record's memory belongs to LevelDB.
   const value = bytes.readUInt8(4) === kinds.tombstone ? null : Uint8Array.from(bytes.subarray(end));
   return { kind: "found", entry: { value, stamp } };
 }

@@ -1,13 +1,13 @@
 /**
- * Vnodes in a LevelDB of their own (`ring/` below the data directory): one synced batch a turn. A damaged store is set aside
- * and a new one made of what verifies: the vnodes then hold less, as replicas of a ring may; what fails its checksum is
- * reported as damaged and repaired by the next write.
+ * Stores the vnodes in a separate LevelDB (`ring/` in the data directory), with one synced batch per turn. A damaged
+ * store is moved aside and rebuilt from its valid records. The vnodes may then lack data, which the ring tolerates. A
+ * record that fails its checksum is reported as damaged, and repaired by the next write.
  */
 import { dirname } from "node:path";
 import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { VnodeRead, VnodeStore, VnodeWrite } from "#machines/protocol/vnode-store";
 import type { Files } from "./files.ts";
-import { type Db, forgetDamage, isCorruption, openDb } from "./level-db.ts";
+import { type Db, clearDamageMarker, isCorruption, openDb } from "./level-db.ts";
 import { DirectoryLock } from "./lock/directory-lock.ts";
 import type { Release } from "./lock/host-lock.ts";
 import { orUndo, runAll } from "./run-all.ts";
@@ -17,9 +17,9 @@ import { PendingWrites } from "./vnode-pending.ts";
 export interface LevelVnodeOptions {
   readonly dir: string;
   readonly files: Files;
-  /** The lock of the data directory, which is the parent of `dir`; one of its own unless given. */
+  /** The lock of the data directory, which is the parent of `dir`. By default the store creates its own. */
   readonly lock?: DirectoryLock | undefined;
-  /** Told, in words, when a store was given up. */
+  /** Called with a description when a damaged store was replaced. */
   readonly onLost: (what: string) => void;
 }
 
@@ -54,7 +54,7 @@ export class LevelVnodeStore implements VnodeStore {
     const { db, lost } = await openDb(files, dir, isKnown, async () => "");
     if (lost !== undefined)
       await orUndo(
-        () => forgetDamage(files, dir),
+        () => clearDamageMarker(files, dir),
         () => db.close(),
       );
     if (lost !== undefined)
@@ -63,7 +63,7 @@ export class LevelVnodeStore implements VnodeStore {
   }
 
   read(partition: number, key: string): VnodeRead {
-    const db = this.#needOpen();
+    const db = this.#requireOpen();
     const pending = this.#pending.read(partition, key);
     if (pending !== undefined) return pending;
     const at = vnodeKey(partition, key);
@@ -76,17 +76,17 @@ export class LevelVnodeStore implements VnodeStore {
   }
 
   async commit(writes: readonly VnodeWrite[]): Promise<void> {
-    const db = this.#needOpen();
-    this.#pending.enter(writes);
+    const db = this.#requireOpen();
+    this.#pending.add(writes);
     const done = this.#tail.then(() => this.#write(db, writes));
     this.#tail = done.catch(() => undefined);
     await done;
-    this.#pending.settle(writes);
+    this.#pending.markDurable(writes);
   }
 
   async tombstones(beforeMs: number, limit: number): Promise<{ readonly partition: number; readonly key: string }[]> {
     const found: { readonly partition: number; readonly key: string }[] = [];
-    for await (const [at, bytes] of this.#needOpen().iterator()) {
+    for await (const [at, bytes] of this.#requireOpen().iterator()) {
       const read = decodeEntry(at, bytes);
       if (read.kind !== "found" || read.entry.value !== null || read.entry.stamp.ms >= beforeMs) continue;
       found.push(parseVnodeKey(at));
@@ -114,13 +114,13 @@ export class LevelVnodeStore implements VnodeStore {
       }
       await batch.write({ sync: true });
     } catch (error) {
-      // Nobody knows what the disk holds now: nothing is built on it until it is opened again.
+      // The disk's content is unknown, so all writes fail until the store is reopened.
       this.#failure = { error };
       throw error;
     }
   }
 
-  #needOpen(): Db {
+  #requireOpen(): Db {
     if (this.#db === undefined) throw new QuorateError("CLOSED", "the vnodes' store is not open");
     return this.#db;
   }

@@ -1,14 +1,14 @@
-/** Vnodes in memory: for nodes without a disk, for tests and for the simulator, whose `VnodeDisk` outlives a crash. */
+/** Stores vnodes in memory, for diskless nodes, tests and the simulator. A `VnodeDisk` survives a simulated crash. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { VnodeEntry, VnodeRead, VnodeStore, VnodeWrite } from "#machines/protocol/vnode-store";
 import { PendingWrites } from "./vnode-pending.ts";
 
-/** What is durable, by `PendingWrites.name`. */
+/** The durable entries, keyed by `PendingWrites.name`. */
 export type VnodeDisk = Map<string, VnodeEntry>;
 
 export interface MemoryVnodeOptions {
   readonly disk?: VnodeDisk;
-  /** Runs `write` when the disk gets to it; never after a crash. */
+  /** Schedules `write` for when the simulated disk completes it. Must not run it after a crash. */
   readonly defer?: (write: () => void) => void;
 }
 
@@ -36,7 +36,7 @@ export class MemoryVnodeStore implements VnodeStore {
   }
 
   read(partition: number, key: string): VnodeRead {
-    this.#needOpen();
+    this.#requireOpen();
     const pending = this.#pending.read(partition, key);
     if (pending !== undefined) return pending;
     const entry = this.#disk.get(PendingWrites.name(partition, key));
@@ -44,16 +44,16 @@ export class MemoryVnodeStore implements VnodeStore {
   }
 
   async commit(writes: readonly VnodeWrite[]): Promise<void> {
-    this.#needOpen();
-    this.#pending.enter(writes);
+    this.#requireOpen();
+    this.#pending.add(writes);
     const done = this.#tail.then(() => new Promise<void>((resolve) => this.#defer(() => resolve(this.#write(writes)))));
     this.#tail = done;
     await done;
-    this.#pending.settle(writes);
+    this.#pending.markDurable(writes);
   }
 
   async tombstones(beforeMs: number, limit: number): Promise<{ readonly partition: number; readonly key: string }[]> {
-    this.#needOpen();
+    this.#requireOpen();
     const found: { readonly partition: number; readonly key: string }[] = [];
     for (const [name, { value, stamp }] of this.#disk) {
       if (value !== null || stamp.ms >= beforeMs) continue;
@@ -78,7 +78,7 @@ export class MemoryVnodeStore implements VnodeStore {
     }
   }
 
-  #needOpen(): void {
+  #requireOpen(): void {
     if (!this.#open) throw new QuorateError("CLOSED", "the vnodes' store is not open");
   }
 }

@@ -1,4 +1,4 @@
-/** Writes that are under way: reads see them before the disk does. */
+/** The vnode writes that are not durable yet. Reads check them before the disk. */
 import type { VnodeRead, VnodeWrite } from "#machines/protocol/vnode-store";
 
 export class PendingWrites {
@@ -8,12 +8,12 @@ export class PendingWrites {
     return `${partition} ${key}`;
   }
 
-  enter(writes: readonly VnodeWrite[]): void {
+  add(writes: readonly VnodeWrite[]): void {
     for (const write of writes) this.#last.set(PendingWrites.name(write.partition, write.key), write);
   }
 
-  /** What they say is durable now; later writes of the same keys stay. */
-  settle(writes: readonly VnodeWrite[]): void {
+  /** Removes writes that have become durable. Later writes to the same keys stay pending. */
+  markDurable(writes: readonly VnodeWrite[]): void {
     for (const write of writes) {
       const name = PendingWrites.name(write.partition, write.key);
       if (this.#last.get(name) === write) this.#last.delete(name);

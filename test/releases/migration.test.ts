@@ -89,7 +89,7 @@ function watched(onStep: (step: string) => void): Files {
       const file = await nodeFiles.open(path);
       return {
         write: async (bytes, at) => (before(`write ${path}`), file.write(bytes, at)),
-        note: (bytes, at) => file.note(bytes, at),
+        writeSync: (bytes, at) => file.writeSync(bytes, at),
         datasync: () => file.datasync(),
         close: () => file.close(),
       };

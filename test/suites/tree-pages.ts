@@ -141,7 +141,7 @@ export function treePagesSuite(name: string, makeHarness: () => Promise<TreePage
     async function flush(tree: Tree, ensemble = "demo"): Promise<void> {
       const { token, writes } = tree.takeSegmentWrites();
       await harness.write(ensemble, writes);
-      tree.settle(token);
+      tree.markDurable(token);
     }
 
     async function filled(ensemble = "demo"): Promise<Tree> {
@@ -315,7 +315,7 @@ export function treePagesSuite(name: string, makeHarness: () => Promise<TreePage
       tree.insert(entryOf("during"));
       tree.remove("key 1");
       await harness.write("demo", writes);
-      tree.settle(token);
+      tree.markDurable(token);
       expect(await rebuilding).toEqual([]);
       expect(["pending", "during", "key 1"].map((key) => tree.get(key).kind)).toEqual(["found", "found", "absent"]);
       await flush(tree);

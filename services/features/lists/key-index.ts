@@ -27,7 +27,7 @@ export interface KeyIndexPorts extends KeySource {
 
 /** Runs 100 steps a second. A step takes one to ten milliseconds. */
 export function backgroundWork(clock: Clock): Pacer<() => void> {
-  return new Pacer(clock, { perMs: 0.1, atOnce: 1, saved: 1 }, (step) => step());
+  return new Pacer(clock, { perMs: 0.1, maxBurst: 1, maxTokens: 1 }, (step) => step());
 }
 
 const keysInBackground = 64;

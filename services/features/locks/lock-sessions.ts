@@ -129,7 +129,7 @@ export class LockSessions {
     if (this.#ended.has(name)) return { granted: [] };
     let session = this.#sessions.get(name);
     if (session === undefined) {
-      if (!this.#shares.take(user)) return null;
+      if (!this.#shares.acquire(user)) return null;
       const claims = { places: new Map(), closed: new Set<string>(), granted: new Map() };
       session = { user, ttlMs, renewedMs: 0, ...claims, notify, writable };
       this.#sessions.set(name, session);
@@ -168,7 +168,7 @@ export class LockSessions {
 
   #forget(name: string, session: LockSession): void {
     this.#sessions.delete(name);
-    this.#shares.give(session.user);
+    this.#shares.release(session.user);
     this.#lost(session);
   }
 

@@ -298,7 +298,7 @@ export class Locks {
   }
 
   #join(key: string, command: LockCommand & { do: "acquire" }, { places, user }: LockSession): Waiter {
-    if (!this.#places.take(user))
+    if (!this.#places.acquire(user))
       throw new QuorateError("UNAVAILABLE", "too many wait for locks here; ask again later");
     const { session, id, ttlMs, permits, weight, value, ticket: earlier } = command;
     const queue = this.#queues.get(key) ?? [];
@@ -321,7 +321,7 @@ export class Locks {
     const at = queue?.indexOf(waiter) ?? -1;
     if (queue === undefined || at === -1) return;
     queue.splice(at, 1);
-    this.#places.give(waiter.user);
+    this.#places.release(waiter.user);
     if (queue.length === 0) this.#queues.delete(waiter.key);
   }
 

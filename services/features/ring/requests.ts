@@ -96,7 +96,7 @@ export class RequestSupervisor {
     });
     const open: RunningRingRequest = { actor, question, cause, ended, unfollow: () => {} };
     this.#open.set(req, open);
-    open.unfollow = tracer.followPassing(id, "request", actor, (snapshot) =>
+    open.unfollow = tracer.followShortLived(id, "request", actor, (snapshot) =>
       shown((snapshot as { readonly context: RequestContext }).context),
     );
     tracer.causedBy(cause);

@@ -71,7 +71,7 @@ export class RingOutbox {
       if (node === self) for (const message of messages) toSelf(message);
       else
         this.#publish({ kind: "peer", node }, messages, (frame, frames, sent) =>
-          this.#sent.note(node, frame, frames, sent),
+          this.#sent.add(node, frame, frames, sent),
         );
     }
     for (const [id, messages] of clients) this.#publish({ kind: "reply", id }, messages);

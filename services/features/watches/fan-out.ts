@@ -52,7 +52,7 @@ interface Unsent {
 }
 
 /** Frames in a millisecond. After a quiet time, a change reaches 2,000 watchers in about 130 ms. */
-const pace = { perMs: 1, atOnce: 32, saved: 2000 };
+const pace = { perMs: 1, maxBurst: 32, maxTokens: 2000 };
 /** A message and a frame are as much work as so many bytes of a value. */
 const messageBytes = 250;
 const frameBytes = 4096;

@@ -119,7 +119,7 @@ export class Watches {
 
   /** Null if the user has too many. */
   #add(id: string, user: string, send: Watcher["send"]): Watcher | null {
-    if (!this.#shares.take(user)) return null;
+    if (!this.#shares.acquire(user)) return null;
     const watcher = { id, user, send, count: this.#fanOut.nextCount(), lingerMs: 0, untilMs: 0 };
     this.#watchers.set(id, watcher);
     // A write in doubt would hold the frontier back.
@@ -221,7 +221,7 @@ export class Watches {
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return;
     this.#fanOut.unsubscribe(watcher);
-    this.#shares.give(watcher.user);
+    this.#shares.release(watcher.user);
     this.#watchers.delete(id);
   }
 

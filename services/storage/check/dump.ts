@@ -1,4 +1,4 @@
-/** Everything that a stopped node has on its disk, for a file. The directory is not changed. */
+/** One item in the dump of a stopped node's data directory. Dumping does not change the directory. */
 import { QuorateError } from "#machines/protocol/errors";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { expiryIn, valueIn } from "#machines/protocol/expiry";
@@ -9,12 +9,12 @@ import { findObjects } from "../level-db.ts";
 import { nodeFiles } from "../node-files.ts";
 import { checkTables } from "../leveldb/salvage.ts";
 import { objectRange, decodeVerified, userKeyBytes } from "../object-codec.ts";
-import type { Saved } from "../record-codec.ts";
+import type { Metadata } from "../record-codec.ts";
 import { checkPromises } from "./promises.ts";
 import { openReadCopy, openTempDirectory, type ReadCopy } from "./read-copy.ts";
 import { checkStore, isStore } from "./store-check.ts";
 
-export type Dumped =
+export type DumpItem =
   | { readonly ensemble: string; readonly members: readonly string[]; readonly epoch: number }
   | { readonly key: string; readonly value: Uint8Array; readonly ttlMs?: number }
   | { readonly counter: string; readonly count: number }
@@ -22,52 +22,56 @@ export type Dumped =
 
 export interface Directory {
   readonly cluster: string;
-  read(): AsyncGenerator<Dumped>;
+  read(): AsyncGenerator<DumpItem>;
   close(): Promise<void>;
 }
 
-/** @throws QuorateError INVALID_ARGUMENT when it is no data directory; LOCKED when a node uses it; CORRUPT when nothing says what it holds. */
+/**
+ * Opens a stopped node's data directory for a dump.
+ * @throws QuorateError INVALID_ARGUMENT if `dir` is not a data directory, LOCKED if a node uses it, CORRUPT if its
+ * metadata file is unreadable.
+ */
 export async function readDirectory(dir: string): Promise<Directory> {
   if (!(await isStore(dir))) throw new QuorateError("INVALID_ARGUMENT", `${dir} is not the data directory of a node`);
-  const workbench = await openTempDirectory(dir);
+  const temp = await openTempDirectory(dir);
   try {
     const objects = await findObjects(nodeFiles, dir);
-    const { saved, isPreviousFormat } = await checkPromises(nodeFiles, dir, () => undefined);
-    if (saved === undefined) throw noFacts(dir);
+    const { metadata, isPreviousFormat } = await checkPromises(nodeFiles, dir, () => undefined);
+    if (metadata === undefined) throw noMetadataError(dir);
     let isDamaged = false;
     for await (const { damages } of checkTables(nodeFiles, objects)) isDamaged ||= damages.length > 0;
-    const copy = await openReadCopy(nodeFiles, objects, workbench.dir, isDamaged);
+    const copy = await openReadCopy(nodeFiles, objects, temp.dir, isDamaged);
     return {
-      cluster: saved.cluster,
-      read: () => readAll(saved, copy.db, isPreviousFormat),
+      cluster: metadata.cluster,
+      read: () => readAll(metadata, copy.db, isPreviousFormat),
       close: async () => {
         await copy.db.close();
-        await workbench.close();
+        await temp.close();
       },
     };
   } catch (error) {
-    await workbench.close();
+    await temp.close();
     throw error;
   }
 }
 
-function noFacts(dir: string): QuorateError {
+function noMetadataError(dir: string): QuorateError {
   return new QuorateError(
     "CORRUPT",
     `${dir} has no readable file facts.a or facts.b: is it the data directory of a node?`,
   );
 }
 
-/** A damaged or missing file can take keys with it, and `read` does not see those. Call it while the directory is closed. */
+/** Whether the store has damage that can hide keys from `Directory.read`. Call this while the directory is not open. */
 export async function mayHaveLostKeys(dir: string): Promise<boolean> {
   const { findings } = await checkStore(dir);
   return findings.some(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
 }
 
-async function* readAll({ peers }: Saved, db: ReadCopy["db"], isPreviousFormat: boolean): AsyncGenerator<Dumped> {
+async function* readAll({ peers }: Metadata, db: ReadCopy["db"], isPreviousFormat: boolean): AsyncGenerator<DumpItem> {
   for (const [label, { record }] of peers) {
     const ensemble = label.slice(0, label.indexOf("/"));
-    // The cluster's own: a new cluster has another one.
+    // The root ensemble describes this cluster only. A new cluster creates its own.
     if (ensemble === rootEnsemble) continue;
     const { promised, fact } = record;
     yield {
@@ -79,13 +83,16 @@ async function* readAll({ peers }: Saved, db: ReadCopy["db"], isPreviousFormat: 
       const key = userKeyBytes(ensemble, recordKey).toString();
       const found = decodeVerified(key, recordKey, bytes, db.readValue);
       if (!found.ok) yield { damaged: `${ensemble}, key ${JSON.stringify(key)}: ${found.what}` };
-      else if (found.value.value !== null) yield* dataIn(isPreviousFormat ? storedKey(key) : key, found.value.value);
+      else if (found.value.value !== null)
+        yield* userDataIn(isPreviousFormat ? storedKey(key) : key, found.value.value);
     }
   }
 }
 
-/** Nobody holds a lock any more, and no session goes on. */
-function* dataIn(key: string, value: Uint8Array): Generator<Dumped> {
+/**
+ * Yields the user data of one object. Locks and session-bound entries are skipped, because their sessions have ended.
+ */
+function* userDataIn(key: string, value: Uint8Array): Generator<DumpItem> {
   const expiry = expiryIn(value);
   if (!isLockKey(key)) {
     if (expiry === null) yield { key: userKeyOf(key), value };

@@ -1,23 +1,23 @@
-/** What an offline check of a node's store found. */
+/** The result types of the offline check of a node's store. */
 
-/** What of a store a finding is about, in the order that they are checked. */
+/** The parts of a store that a finding can refer to, in the order in which they are checked. */
 export const parts = ["promises", "high-water", "manifest", "table", "log", "turns", "tree", "object"] as const;
 export type StorePart = (typeof parts)[number];
 
 export interface Finding {
   readonly part: StorePart;
-  /** `damage`: bytes are not those that were written. `note`: worth knowing, and nothing is wrong. */
+  /** `damage`: the bytes differ from those that were written. `report`: informational only. */
   readonly severity: "damage" | "note";
-  /** A file, a place in a tree or a key; for people. */
+  /** The location in human-readable form: a file, a position in a tree, or a key. */
   readonly where: string;
   readonly what: string;
 }
 
 export interface CheckedPeer {
-  /** Like `demo/n1`. */
+  /** The ensemble and node, such as `demo/n1`. */
   readonly label: string;
   readonly promised: number;
-  /** As the store has it; what was found may end it at the next start. */
+  /** The stored trust flag. The next start may clear it because of the findings. */
   readonly trusted: boolean;
 }
 
@@ -25,9 +25,9 @@ export interface StoreReport {
   readonly directory: string;
   readonly cluster: string | null;
   readonly node: string | null;
-  /** No finding is damage. */
+  /** True if no finding has the severity `damage`. */
   readonly sound: boolean;
-  /** It was closed, and not killed. */
+  /** True if the store was closed normally, false if its process was killed. */
   readonly closedCleanly: boolean;
   readonly peers: readonly CheckedPeer[];
   readonly counts: {
@@ -35,13 +35,13 @@ export interface StoreReport {
     readonly turn: number;
     readonly tables: number;
     readonly logs: number;
-    /** Of tables and logs. */
+    /** The total size of the table and log files. */
     readonly bytes: number;
     readonly ensembles: number;
     readonly pages: number;
     readonly segments: number;
     readonly objects: number;
-    /** Of those, deleted keys that are not reaped yet. */
+    /** How many of the objects are tombstones that are not reaped yet. */
     readonly tombstones: number;
   };
   readonly findings: readonly Finding[];

@@ -1,17 +1,17 @@
-/** The few and precious part of a store: both files of the save file, and the high-water mark. */
+/** The result of checking both metadata files and the high-water mark. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "../files.ts";
 import { higherOf, type Mark, readMarks } from "../high-water.ts";
-import { checkFormat, decodeSaved, formatOf, formats, type Saved } from "../record-codec.ts";
-import { inspectMetadataFile, saveFileNames } from "../metadata-file.ts";
+import { checkFormat, decodeMetadata, formatOf, formats, type Metadata } from "../record-codec.ts";
+import { inspectMetadataFile, metadataFileNames } from "../metadata-file.ts";
 import type { Finding } from "./findings.ts";
 
 export interface CheckedPromises {
-  /** Undefined when no copy can be read. */
-  readonly saved: Saved | undefined;
+  /** Undefined if no copy of the metadata can be read. */
+  readonly metadata: Metadata | undefined;
   readonly generation: number;
   readonly mark: Mark | undefined;
-  /** A node has begun here: a store that is missing is lost. */
+  /** A node has already started in this directory, so a missing object store means data loss. */
   readonly isKnown: boolean;
   /** The directory has format 2, and is not migrated yet. */
   readonly isPreviousFormat: boolean;
@@ -21,36 +21,38 @@ export interface CheckedPromises {
 export async function checkPromises(
   files: Files,
   dir: string,
-  note: (finding: Finding) => void,
+  report: (finding: Finding) => void,
 ): Promise<CheckedPromises> {
   const add = (
     part: "promises" | "high-water",
     where: string,
     what: string,
     severity: Finding["severity"] = "damage",
-  ) => note({ part, severity, where, what });
-  const report = await inspectMetadataFile(files, dir);
-  const mark = await checkMark(files, dir, !report.isMissing, add);
-  for (const what of report.damaged) add("promises", saveFileNames.join(", "), what);
-  for (const path of report.behind)
+  ) => report({ part, severity, where, what });
+  const inspected = await inspectMetadataFile(files, dir);
+  const mark = await checkMark(files, dir, !inspected.isMissing, add);
+  for (const what of inspected.damaged) add("promises", metadataFileNames.join(", "), what);
+  for (const path of inspected.behind)
     add("promises", path, "is one save behind: a stop came between the two files", "note");
-  const { newest } = report;
+  const { newest } = inspected;
   if (newest === undefined) {
-    if (!report.isMissing) add("promises", saveFileNames.join(", "), "no copy verifies: the node refuses to start");
-    return { saved: undefined, generation: 0, mark, isKnown: !report.isMissing, isPreviousFormat: false };
+    if (!inspected.isMissing)
+      add("promises", metadataFileNames.join(", "), "no copy verifies: the node refuses to start");
+    return { metadata: undefined, generation: 0, mark, isKnown: !inspected.isMissing, isPreviousFormat: false };
   }
   checkFormat(newest.blob);
   const format = formatOf(newest.blob);
   if (format === formats.swapping)
     throw new QuorateError("CONFIG", `the migration of ${dir} was interrupted: start the node, which completes it`);
-  const decoded = decodeSaved(newest.blob);
-  if (!decoded.ok) add("promises", saveFileNames.join(", "), `passes its checks but cannot be read: ${decoded.what}`);
+  const decoded = decodeMetadata(newest.blob);
+  if (!decoded.ok)
+    add("promises", metadataFileNames.join(", "), `passes its checks but cannot be read: ${decoded.what}`);
   if (mark !== undefined && newest.generation < mark.generation) {
     const what = `they are those of save ${newest.generation}, but save ${mark.generation} was made: put back from a copy`;
-    add("promises", saveFileNames.join(", "), `${what}; the node refuses to start`);
+    add("promises", metadataFileNames.join(", "), `${what}; the node refuses to start`);
   }
   return {
-    saved: decoded.ok ? decoded.value : undefined,
+    metadata: decoded.ok ? decoded.value : undefined,
     generation: newest.generation,
     mark,
     isKnown: true,

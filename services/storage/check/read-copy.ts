@@ -1,29 +1,30 @@
 /**
- * LevelDB over a store that must not change: opened as it is, it would write its log into tables, begin a new manifest and
- * remove files. So it is given a directory of its own, in which table files, which it never writes to, are links to the real ones, and
- * the rest, some megabytes, is copied. Only a damaged store needs room for all of it: what can be saved is copied then.
+ * A LevelDB opened on a copy of a store that must not change. Opening the original would compact its log into tables,
+ * start a new manifest and delete files. In the copy, the immutable table files are symbolic links to the originals,
+ * and only the other files (a few megabytes) are copied. A damaged store needs space for all its data, because its
+ * salvageable records are copied.
  *
- * Meanwhile the directory's lock is held: no node may begin to write what is being read.
+ * The caller holds the directory's lock meanwhile, so that no node writes to the files being read.
  */
 import { copyFile, mkdir, mkdtemp, realpath, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "../files.ts";
-import { type Db, explain, openLevel, saveInto } from "../level-db.ts";
+import { type Db, classifyOpenError, openLevel, salvageInto } from "../level-db.ts";
 import { lockForReading } from "../lock/directory-lock.ts";
 import { orUndo, runAll } from "../run-all.ts";
 
 export interface ReadCopy {
   readonly db: Db;
-  /** Why LevelDB could not open the store as it is, though its tables verify; `db` then holds what could be saved. */
+  /** Set if LevelDB refused to open the store although its tables verify. `db` then holds the salvaged records. */
   readonly refused: string | undefined;
 }
 
-/** A directory for one check, and the lock. */
+/** A temporary directory for one check, held together with the lock of the data directory. */
 export interface TempDirectory {
   readonly dir: string;
-  /** False when the store's lock cannot be taken, because the store is read-only for us. */
+  /** False if the file locks could not be taken, because the data directory is read-only for this process. */
   readonly isLocked: boolean;
   close(): Promise<void>;
 }
@@ -31,16 +32,20 @@ export interface TempDirectory {
 const tableName = /^\d{6,}\.(ldb|sst)$/;
 const copiedName = /^(CURRENT|MANIFEST-\d{6,}|\d{6,}\.log)$/;
 
-/** @throws QuorateError LOCKED when somebody uses the data directory `dataDir`. */
+/** @throws QuorateError LOCKED if another node or command uses `dataDir`. */
 export async function openTempDirectory(dataDir: string): Promise<TempDirectory> {
   const { isComplete, release } = await lockForReading(dataDir);
   const dir = await orUndo(() => mkdtemp(join(tmpdir(), "quorate-verify-")), release);
   return { dir, isLocked: isComplete, close: () => runAll([() => rm(dir, { recursive: true, force: true }), release]) };
 }
 
-/** `scratch` is an empty directory. `isDamaged`: LevelDB must not see the tables (leveldb/table-file.ts). */
+/**
+ * Opens a copy of the LevelDB at `path`.
+ * @param scratch an empty directory for the copy.
+ * @param isDamaged salvage the records instead, because damaged tables can crash LevelDB (leveldb/table-file.ts).
+ */
 export async function openReadCopy(files: Files, path: string, scratch: string, isDamaged: boolean): Promise<ReadCopy> {
-  if (isDamaged) return { db: await saveInto(files, path, join(scratch, "saved")), refused: undefined };
+  if (isDamaged) return { db: await salvageInto(files, path, join(scratch, "saved")), refused: undefined };
   const copy = join(scratch, "objects");
   await mkdir(copy);
   for (const name of await files.list(path)) {
@@ -52,8 +57,8 @@ export async function openReadCopy(files: Files, path: string, scratch: string, 
   try {
     return { db: await openLevel(copy, false, path), refused: undefined };
   } catch (error) {
-    const { gone, text } = explain(error);
+    const { gone, text } = classifyOpenError(error);
     if (!gone) throw new QuorateError("CONFIG", `a copy of ${path} cannot be opened: ${text}`, { cause: error });
-    return { db: await saveInto(files, path, join(scratch, "saved")), refused: text.replaceAll(copy, path) };
+    return { db: await salvageInto(files, path, join(scratch, "saved")), refused: text.replaceAll(copy, path) };
   }
 }

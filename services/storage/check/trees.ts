@@ -1,4 +1,4 @@
-/** Trees and objects of a store, held against each other and against what the turns say of them. */
+/** Checks the trees and objects of a store against each other, and against the tree sums in the commit chain. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { ReadResult } from "#machines/protocol/ports";
 import { segmentCount, treeHeight } from "#machines/protocol/tree";
@@ -7,7 +7,7 @@ import { readMarker } from "../clean-marker.ts";
 import { type Db, isCorruption } from "../level-db.ts";
 import { checkEnsemble, type LevelForest, openTrees } from "../level-trees.ts";
 import { damagedTree, verifyObject, objectKeyOf, placeName } from "../object-codec.ts";
-import type { TurnReport } from "../commit-chain.ts";
+import type { ChainReport } from "../commit-chain.ts";
 import type { Finding } from "./findings.ts";
 
 export interface CheckedTrees {
@@ -26,35 +26,35 @@ interface Counts {
   tombstones: number;
 }
 
-/** `turns` are undefined where the store's history is not whole: what they say of the trees then counts for nothing. */
+/** If the commit chain (`chainReport`) has a problem, its tree sums are unreliable and are ignored. */
 export async function checkTrees(
   db: Db,
-  last: TurnReport,
-  note: (finding: Finding) => void,
+  chainReport: ChainReport,
+  report: (finding: Finding) => void,
   progress: (share: number) => void,
 ): Promise<CheckedTrees> {
-  const damage = (where: string, what: string): void => note({ part: "tree", severity: "damage", where, what });
-  const marker = await readMarker(db, last);
-  // All segments are read, whether the next start would do it or not.
-  const scanned = await openTrees(db, undefined, last.problem === undefined ? last.sums : undefined);
+  const damage = (where: string, what: string): void => report({ part: "tree", severity: "damage", where, what });
+  const marker = await readMarker(db, chainReport);
+  // Read all segments, even if a clean marker would let the next start skip them.
+  const scanned = await openTrees(db, undefined, chainReport.problem === undefined ? chainReport.sums : undefined);
   if (scanned.problem !== undefined) damage("all segments", scanned.problem);
   for (const [ensemble, what] of [...scanned.problems, ...scanned.restored]) damage(ensemble, what);
   for (const key of scanned.unreferenced) damage(key.toString("latin1"), "no segment has such a key");
-  const isClean = marker.trees !== undefined && last.problem === undefined;
-  if (marker.present && marker.trees === undefined && last.problem === undefined)
+  const isClean = marker.trees !== undefined && chainReport.problem === undefined;
+  if (marker.present && marker.trees === undefined && chainReport.problem === undefined)
     damage("clean marker", "it does not verify: the next start reads all segments");
   const { forest } = isClean ? await openTrees(db, marker.trees, undefined) : scanned;
   const counts: Counts = { pages: 0, segments: 0, objects: 0, tombstones: 0 };
-  const names = [...new Set([...forest.ensembles, ...scanned.forest.ensembles, ...last.sums.keys()])];
+  const names = [...new Set([...forest.ensembles, ...scanned.forest.ensembles, ...chainReport.sums.keys()])];
   for (const [index, ensemble] of names.entries()) {
     await checkTree(forest, ensemble, counts, damage);
-    const toldOf = (share: number): void => progress((index + share) / names.length);
-    await checkObjectsOf(db, forest, ensemble, counts, note, toldOf);
+    const reportProgress = (share: number): void => progress((index + share) / names.length);
+    await checkObjectsOf(db, forest, ensemble, counts, report, reportProgress);
   }
   return { closedCleanly: isClean, ensembles: names.length, ...counts };
 }
 
-/** Inner pages as a clean stop left them, or as they were built, and the segments below. */
+/** Verifies the inner pages of a tree, whether stored by a clean stop or rebuilt, and all its segments. */
 async function checkTree(
   forest: LevelForest,
   ensemble: EnsembleName,
@@ -76,26 +76,31 @@ async function checkObjectsOf(
   forest: LevelForest,
   ensemble: EnsembleName,
   counts: Counts,
-  note: (finding: Finding) => void,
+  report: (finding: Finding) => void,
   progress: (share: number) => void,
 ): Promise<void> {
   const tree = forest.tree(ensemble);
   const read = (key: string): ReadResult => {
-    const named = tree.get(key);
-    if (named.kind === "absent") return named;
-    if (named.kind === "damaged") return damagedTree(named);
+    const lookup = tree.get(key);
+    if (lookup.kind === "absent") return lookup;
+    if (lookup.kind === "damaged") return damagedTree(lookup);
     counts.objects += 1;
-    // Keys come in the order of their segments.
+    // Keys are visited in segment order, so the segment index measures progress.
     if (counts.objects % 256 === 0) progress(segmentOf(key) / segmentCount);
-    const found = readObject(db, ensemble, key, named.entry);
+    const found = readObject(db, ensemble, key, lookup.entry);
     if (found.kind === "damaged")
-      note({ part: "object", severity: "damage", where: `${ensemble}: key ${JSON.stringify(key)}`, what: found.what });
+      report({
+        part: "object",
+        severity: "damage",
+        where: `${ensemble}: key ${JSON.stringify(key)}`,
+        what: found.what,
+      });
     else if (found.kind === "found" && found.object.value === null) counts.tombstones += 1;
     return found;
   };
   const { unreferenced } = await checkEnsemble(db, forest, ensemble, read);
   for (const record of unreferenced)
-    note({
+    report({
       part: "object",
       severity: "note",
       where: `${ensemble}: record ${JSON.stringify(record.toString("latin1"))}`,

@@ -1,25 +1,28 @@
-/** The trees and objects of a format 2 store, for `quorate verify`. Inner pages are left out: the migration does not use them. */
+/**
+ * Checks the trees and objects of a format 2 store, for `quorate verify`. Inner pages are skipped, because the
+ * migration does not use them.
+ */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Finding } from "../check/findings.ts";
 import type { CheckedTrees } from "../check/trees.ts";
 import { readMarker } from "../clean-marker.ts";
 import type { Db } from "../level-db.ts";
-import type { TurnReport } from "../commit-chain.ts";
+import type { ChainReport } from "../commit-chain.ts";
 import { readTree, surveyTrees } from "./trees.ts";
 
 export async function checkFormat2Trees(
   db: Db,
-  turns: TurnReport,
+  chainReport: ChainReport,
   note: (finding: Finding) => void,
   progress: (share: number) => void,
 ): Promise<CheckedTrees> {
-  const surveys = await surveyTrees(db, turns, []);
+  const surveys = await surveyTrees(db, chainReport, []);
   const total = [...surveys.values()].reduce((sum, { entries }) => sum + entries, 0);
   const counts = { pages: 0, segments: 0, objects: 0, tombstones: 0 };
   const keyIn = (ensemble: EnsembleName, key: string): string => `${ensemble}: key ${JSON.stringify(key)}`;
   for (const [ensemble, survey] of surveys) {
     counts.segments += survey.segments;
-    for await (const item of readTree(db, ensemble, survey, turns)) {
+    for await (const item of readTree(db, ensemble, survey, chainReport)) {
       if (item.kind === "damagedTree") {
         note({ part: "tree", severity: "damage", where: ensemble, what: item.what });
         continue;
@@ -30,6 +33,6 @@ export async function checkFormat2Trees(
       if (++counts.objects % 256 === 0) progress(Math.min(1, counts.objects / total));
     }
   }
-  const closedCleanly = turns.problem === undefined && (await readMarker(db, turns)).trees !== undefined;
+  const closedCleanly = chainReport.problem === undefined && (await readMarker(db, chainReport)).trees !== undefined;
   return { closedCleanly, ensembles: surveys.size, ...counts };
 }

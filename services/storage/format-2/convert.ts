@@ -1,4 +1,7 @@
-/** What the objects and the node's record of format 2 are in format 3. Every node must get the same bytes for the same object. */
+/**
+ * Converts the objects and the node record of format 2 to format 3. The conversion is deterministic: every node must
+ * produce the same bytes for the same object.
+ */
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -7,12 +10,13 @@ import { storedKey } from "#machines/protocol/stored-key";
 import { contentHash } from "../content-hash.ts";
 
 /**
- * A migrated cluster uses these features at once. It has no node of an earlier version to wait for, and it may hold keys that need
- * `nul-keys`. The list never changes, because it becomes part of the root ensemble's object: later features need `finalize`.
+ * The features that a migrated cluster enables at once. It has no node of an earlier version to wait for, and it may
+ * hold keys that need `nul-keys`. This list must never change, because it becomes part of the root ensemble's object.
+ * Later features need `finalize`.
  */
 const features = ["exact-copies", "expiry", "nul-keys", "parts", "value-log"];
 
-/** The object keeps its version and its ballot. */
+/** Converts one object. Its version and ballot stay the same. */
 export function convertObject(ensemble: EnsembleName, object: StoredObject): StoredObject {
   if (!changesContent(ensemble, object.key)) return object;
   const key = storedKey(object.key);
@@ -22,8 +26,9 @@ export function convertObject(ensemble: EnsembleName, object: StoredObject): Sto
 }
 
 /**
- * A record that fails its content hash, under the entry of a damaged object. So the object is still known damage, and its peer
- * fetches it. Undefined if the migration changes the content: the entry's hash would then name no object on any node.
+ * Returns a placeholder for a damaged object: a record that matches the tree entry but fails its content hash. The
+ * damage thus stays detectable, and the peer fetches the object. Returns undefined if the migration changes the
+ * object's content, because no node would then have an object with the entry's hash.
  */
 export function damagedObject(ensemble: EnsembleName, entry: LeafEntry): StoredObject | undefined {
   return changesContent(ensemble, entry.key) ? undefined : { ...entry, version: "", value: new Uint8Array(0) };
@@ -34,8 +39,9 @@ function changesContent(ensemble: EnsembleName, key: string): boolean {
 }
 
 /**
- * The record of identity/node-record.ts for the manager's record of format 2. Undefined if the node never asked to join a cluster.
- * @throws QuorateError CORRUPT
+ * Converts the manager record of format 2 to a node record (services/cluster/identity/node-record.ts). Returns
+ * undefined if no manager record is stored.
+ * @throws QuorateError CORRUPT if the record is not JSON.
  */
 export function convertManager(bytes: Uint8Array): Uint8Array | undefined {
   if (bytes.length === 0) return undefined;

@@ -1,11 +1,11 @@
-/** Copies what a format 2 store holds into an empty store of format 3, in batches of bounded size. */
+/** Copies the content of a format 2 store into an empty format 3 store, in batches of bounded size. */
 import type { PeerRecord } from "#machines/protocol/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Storage, WriteBatch } from "#machines/protocol/ports";
 import type { Db } from "../level-db.ts";
-import type { Saved } from "../record-codec.ts";
+import type { Metadata } from "../record-codec.ts";
 import type { StorageEvent } from "../storage-options.ts";
-import type { TurnReport } from "../commit-chain.ts";
+import type { ChainReport } from "../commit-chain.ts";
 import { convertManager, convertObject, damagedObject } from "./convert.ts";
 import { readTree, surveyTrees } from "./trees.ts";
 
@@ -15,34 +15,36 @@ const batchesPerReport = 25;
 
 export interface PreviousStore {
   readonly db: Db;
-  readonly saved: Saved;
-  readonly turns: TurnReport;
-  /** What is wrong with the whole object store. */
+  readonly metadata: Metadata;
+  readonly chainReport: ChainReport;
+  /** A problem that affects the whole object store, if any. */
   readonly problem: string | undefined;
 }
 
 export interface Copied {
-  /** Whether the new store names objects that it does not have. */
+  /** Whether the new store has tree entries whose objects are damaged. */
   readonly hasDamagedObjects: boolean;
-  /** Peers that have lost their trust, by label, with what was found. */
+  /** The peers that lost their trust, by label, with the reason. */
   readonly distrusted: ReadonlyMap<string, string>;
 }
 
 export const ensembleIn = (label: string): EnsembleName => label.slice(0, label.indexOf("/"));
 
-/** @param restartWaitMs stands for the lease that each peer may have granted, which format 2 does not record. */
+/**
+ * @param restartWaitMs the assumed duration of a lease that each peer may have granted. Format 2 does not record it.
+ */
 export async function copyStore(
   source: PreviousStore,
   target: Storage,
   restartWaitMs: number,
   report: (event: StorageEvent) => void,
 ): Promise<Copied> {
-  const { saved, turns } = source;
+  const { metadata, chainReport } = source;
   const { problems, ...copied } = await copyObjects(source, target, report);
   const records = new Map<string, PeerRecord>();
   const distrusted = new Map<string, string>();
-  for (const [label, { record, trustedFromTurn }] of saved.peers) {
-    const isAhead = record.trusted && trustedFromTurn > turns.turn;
+  for (const [label, { record, trustedFromTurn }] of metadata.peers) {
+    const isAhead = record.trusted && trustedFromTurn > chainReport.turn;
     const problem =
       source.problem ??
       problems.get(ensembleIn(label)) ??
@@ -53,17 +55,17 @@ export async function copyStore(
     }
     records.set(label, { ...record, trusted: record.trusted && problem === undefined, restartWaitMs });
   }
-  const manager = convertManager(saved.manager);
+  const manager = convertManager(metadata.manager);
   await target.commit({ records, objects: [], removed: [], ...(manager !== undefined && { manager }) });
   return { ...copied, distrusted };
 }
 
 async function copyObjects(
-  { db, saved, turns }: PreviousStore,
+  { db, metadata, chainReport }: PreviousStore,
   target: Storage,
   report: (event: StorageEvent) => void,
 ): Promise<Omit<Copied, "distrusted"> & { readonly problems: ReadonlyMap<EnsembleName, string> }> {
-  const surveys = await surveyTrees(db, turns, [...saved.peers.keys()].map(ensembleIn));
+  const surveys = await surveyTrees(db, chainReport, [...metadata.peers.keys()].map(ensembleIn));
   const total = [...surveys.values()].reduce((sum, { entries }) => sum + entries, 0);
   const problems = new Map<EnsembleName, string>();
   const damaged = new Set<EnsembleName>();
@@ -77,7 +79,7 @@ async function copyObjects(
       report({ type: "migration", what: `migrated ${objects} of ${Math.max(total, objects)} objects` });
   };
   for (const [ensemble, survey] of surveys) {
-    for await (const item of readTree(db, ensemble, survey, turns)) {
+    for await (const item of readTree(db, ensemble, survey, chainReport)) {
       if (item.kind === "damagedTree") {
         if (item.isRestored) report({ type: "segmentRestored", what: `${ensemble}: ${item.what}` });
         else problems.set(ensemble, item.what);

@@ -1,27 +1,27 @@
 /**
- * Reads the objects of a format 2 store through its trees, with every check of a start. Object records and turns are those of
- * format 3; only segments differ.
+ * Reads the objects of a format 2 store through its trees, with all checks of a normal start. Object records and the
+ * commit chain are the same as in format 3. Only the segments differ.
  *
- * A segment: index (32 bits), low-water ballot (two doubles, which format 3 has no use for), then the entries in the order of
- * their keys' bytes: length of the key (16 bits), key, epoch, seq (doubles), content hash.
+ * Segment layout: index (32 bits), low-water ballot (two doubles, unused in format 3), then the entries sorted by key
+ * bytes: length of the key (16 bits), key, epoch, seq (doubles), content hash.
  */
 import { compareBallots } from "#machines/protocol/ballot";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/object";
 import { treeHeight } from "#machines/protocol/tree";
 import { hashInto, Sum, zeroHash } from "../tree/hashes.ts";
-import { records } from "../tree/level-pages.ts";
+import { records } from "../level-scan.ts";
 import { decodeRecord, rangeOf, segmentKey, segmentKind, segmentPlace, treePrefix } from "../tree/records.ts";
 import { segmentOf } from "../tree/shape.ts";
 import { sameHash } from "../content-hash.ts";
 import type { Db } from "../level-db.ts";
 import { verifyObject, objectKeyOf, objectRange, placeName, decodeVerified, userKeyBytes } from "../object-codec.ts";
-import type { TurnReport } from "../commit-chain.ts";
+import type { ChainReport } from "../commit-chain.ts";
 
 const entriesAt = 20;
 /** The bytes of an entry that follow its key. */
 const entryTailBytes = 16 + hashBytes;
-/** Beyond so many objects without an entry, the proof of a rebuilt tree is given up, which bounds its memory. */
+/** Bounds memory use. If more objects than this lack a tree entry, the rebuilt tree cannot be proved complete. */
 const maxRebuiltEntries = 100_000;
 
 export interface TreeSurvey {
@@ -29,16 +29,18 @@ export interface TreeSurvey {
   readonly sum: Sum;
   segments: number;
   entries: number;
-  /** The first segment that does not verify, for people. */
+  /** A description of the first segment that does not verify. */
   damage: string | undefined;
 }
 
 export type TreeItem =
   /** An object that verifies. It replaces an earlier item of its key. */
   | { readonly kind: "object"; readonly object: StoredObject }
-  /** The tree names an object that is missing or does not verify. */
+  /** The tree has an entry for an object that is missing or does not verify. */
   | { readonly kind: "damagedObject"; readonly entry: LeafEntry; readonly what: string }
-  /** `isRestored`: the objects say what the damaged segments held, and the tree's sum proves it. */
+  /**
+   * `isRestored`: the damaged segments were rebuilt from their objects, and the tree's sum proves the result complete.
+   */
   | { readonly kind: "damagedTree"; readonly what: string; readonly isRestored: boolean };
 
 interface Segment {
@@ -46,14 +48,14 @@ interface Segment {
   readonly entries: readonly LeafEntry[];
 }
 
-/** Reads all segments once. The result also has each of `known`, and each ensemble that the turns name. */
+/** Scans all segments once. The result also has an entry for each ensemble in `known` or in the commit chain. */
 export async function surveyTrees(
   db: Db,
-  turns: TurnReport,
+  chainReport: ChainReport,
   known: Iterable<EnsembleName>,
 ): Promise<ReadonlyMap<EnsembleName, TreeSurvey>> {
   const empty = (): TreeSurvey => ({ sum: new Sum(), segments: 0, entries: 0, damage: undefined });
-  const surveys = new Map([...known, ...turns.sums.keys()].map((ensemble) => [ensemble, empty()]));
+  const surveys = new Map([...known, ...chainReport.sums.keys()].map((ensemble) => [ensemble, empty()]));
   const all = { gte: Buffer.from([segmentKind]), lt: Buffer.from([segmentKind + 1]) };
   for await (const [key, record] of records(db, all)) {
     const place = segmentPlace(key);
@@ -71,12 +73,12 @@ export async function surveyTrees(
   return surveys;
 }
 
-/** Everything that one ensemble holds. If its tree is not whole, objects that the tree does not name follow the others. */
+/** Yields all objects of an ensemble. If the tree is incomplete, the objects without a tree entry come last. */
 export async function* readTree(
   db: Db,
   ensemble: EnsembleName,
   survey: TreeSurvey,
-  turns: TurnReport,
+  chainReport: ChainReport,
 ): AsyncGenerator<TreeItem> {
   for await (const [key, record] of records(db, rangeOf(treePrefix(segmentKind, ensemble)))) {
     for (const entry of decodeSegment(key, record)?.entries ?? []) {
@@ -86,31 +88,31 @@ export async function* readTree(
       else if (found.kind === "damaged") yield { kind: "damagedObject", entry, what: found.what };
     }
   }
-  const expected = turns.problem === undefined ? (turns.sums.get(ensemble) ?? zeroHash) : undefined;
+  const expected = chainReport.problem === undefined ? (chainReport.sums.get(ensemble) ?? zeroHash) : undefined;
   const isExpected = (sum: Sum): boolean => expected !== undefined && sameHash(sum.toBytes(), expected);
   if (survey.damage === undefined && isExpected(survey.sum)) return;
 
-  const unnamed: LeafEntry[] = [];
-  for await (const object of unnamedObjects(db, ensemble)) {
+  const unlisted: LeafEntry[] = [];
+  for await (const object of unlistedObjects(db, ensemble)) {
     const { key, ballot, hash } = object;
-    if (unnamed.length < maxRebuiltEntries) unnamed.push({ key, ballot, hash: Uint8Array.from(hash) });
+    if (unlisted.length < maxRebuiltEntries) unlisted.push({ key, ballot, hash: Uint8Array.from(hash) });
     yield { kind: "object", object };
   }
-  // Without whole turns there is no sum to miss, and the caller reports the turns.
+  // A broken commit chain gives no sum to compare with. The caller reports the chain's problem.
   if (expected === undefined && survey.damage === undefined) return;
   const what =
     survey.damage ?? "segments of the tree are missing from the object store, or are older than what was written";
-  yield { kind: "damagedTree", what, isRestored: isExpected(sumWith(db, ensemble, survey.sum, unnamed)) };
+  yield { kind: "damagedTree", what, isRestored: isExpected(sumWith(db, ensemble, survey.sum, unlisted)) };
 }
 
-/** Objects that verify, and whose segment is lost, has no entry for them, or has an older one. */
-async function* unnamedObjects(db: Db, ensemble: EnsembleName): AsyncGenerator<StoredObject> {
+/** Yields valid objects whose segment is lost, has no entry for them, or has an older entry. */
+async function* unlistedObjects(db: Db, ensemble: EnsembleName): AsyncGenerator<StoredObject> {
   for await (const [objectKey, record] of records(db, objectRange(ensemble))) {
     const key = userKeyBytes(ensemble, objectKey).toString();
-    const sound = decodeVerified(key, objectKey, record);
-    if (!sound.ok) continue;
+    const decoded = decodeVerified(key, objectKey, record);
+    if (!decoded.ok) continue;
     const entry = segmentAt(db, ensemble, segmentOf(key))?.entries.find((one) => one.key === key);
-    if (entry === undefined || compareBallots(sound.value.ballot, entry.ballot) > 0) yield sound.value;
+    if (entry === undefined || compareBallots(decoded.value.ballot, entry.ballot) > 0) yield decoded.value;
   }
 }
 

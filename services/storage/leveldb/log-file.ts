@@ -1,8 +1,8 @@
 /**
- * LevelDB's log files, read without LevelDB. Source: LevelDB doc/log_format.md.
+ * Parses LevelDB's log files without LevelDB. Source: LevelDB doc/log_format.md.
  *
- * Blocks of 32 KiB; in them records of checksum, length, type and bytes. A batch of writes lies in one record, or in a first, middle ones
- * and a last.
+ * A log consists of 32 KiB blocks of records. A record has a checksum, length, type and content. A write batch is one
+ * full record, or is fragmented into a first record, any middle records, and a last record.
  */
 import { crc32c, unmask } from "./crc32c.ts";
 import type { LevelEntry } from "./table-file.ts";
@@ -15,7 +15,10 @@ const first = 2;
 const last = 4;
 const batchHeaderBytes = 12;
 
-/** Every write that can be read. Damaged batches at the end are left out: a power cut can tear a write that nobody has acknowledged. */
+/**
+ * Yields every readable write. Damaged batches at the end are skipped, because a power loss can tear an unacknowledged
+ * write.
+ */
 export function* readLog(file: Uint8Array): Generator<LevelEntry> {
   for (const batch of completedBatches(file)) if (batch !== null) yield* batchEntries(batch);
 }
@@ -26,14 +29,14 @@ export function hasDamagedBatch(file: Uint8Array): boolean {
 }
 
 /**
- * Writes in whole batches behind the last record that can be reached. They show that a damaged header is no torn end of the log.
- * They are only evidence: a value can look like a batch.
+ * Yields the writes of valid batches that follow the last reachable record. They show that a damaged header is not just
+ * a torn end of the log. They must not be applied, because a user's value can look like a batch.
  */
 export function* unreachableWrites(file: Uint8Array): Generator<LevelEntry> {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
   const reached = [...records(bytes)].findLast((one) => one?.isUnverified === false)?.content;
   const from = reached === undefined ? 0 : reached.byteOffset - bytes.byteOffset + reached.length;
-  // A later block begins with a header, so its records are reached.
+  // Search only two blocks. Each later block starts with a header, so its records are reachable.
   const limit = Math.min(bytes.length, from + 2 * blockBytes);
   for (let at = from; at + headerBytes <= limit; at += 1) {
     if (bytes[at + 6] !== full) continue;
@@ -50,11 +53,11 @@ function completedBatches(file: Uint8Array): (LogRecord | null)[] {
 
 interface LogRecord {
   readonly content: Buffer;
-  /** It fails its checksum. */
+  /** The record fails its checksum. */
   readonly isUnverified: boolean;
 }
 
-/** Records with all their parts; null where something is missing. */
+/** Yields records reassembled from their fragments, and null where data is missing. */
 export function* readRecords(file: Uint8Array): Generator<LogRecord | null> {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
   let parts: LogRecord[] | null = null;
@@ -79,9 +82,9 @@ export function* readRecords(file: Uint8Array): Generator<LogRecord | null> {
 }
 
 export interface LogReport {
-  /** Where in the file something does not verify, in bytes. */
+  /** The byte offsets of records that do not verify. */
   readonly damagedAt: readonly number[];
-  /** It ends in the middle of a record, as a stop in the middle of a write leaves it. */
+  /** The file ends in the middle of a record, as after a crash during a write. */
   readonly isCut: boolean;
 }
 
@@ -96,7 +99,10 @@ export function checkLog(file: Uint8Array): LogReport {
   return { damagedAt, isCut: isCut || isOpen };
 }
 
-/** Null where something is missing; `onDamage` hears where, and whether the file ends there. */
+/**
+ * Yields the physical records, and null where data is missing. `onDamage` receives the offset of each damaged record,
+ * and whether the file ends inside that record.
+ */
 function* records(
   bytes: Buffer,
   onDamage?: (at: number, isEnd: boolean) => void,
@@ -106,7 +112,7 @@ function* records(
     for (let at = block; at + headerBytes <= limit;) {
       const end = at + headerBytes + bytes.readUInt16LE(at + 4);
       const type = bytes[at + 6] as number;
-      // Preallocated, or the filling at the end of a block.
+      // A zero header marks preallocated space or the padding at the end of a block.
       if (type === 0 && end === at + headerBytes) break;
       if (end > limit || type > last) {
         onDamage?.(at, end > limit && limit === bytes.length);
@@ -121,7 +127,7 @@ function* records(
   }
 }
 
-/** Nothing of a batch that is malformed. */
+/** Decodes a write batch. Returns no entries if the batch is malformed. */
 function batchEntries({ content: batch, isUnverified }: LogRecord): LevelEntry[] {
   if (batch.length < batchHeaderBytes) return [];
   const entries: LevelEntry[] = [];

@@ -1,11 +1,11 @@
 /**
- * Which table files belong to a LevelDB store, by its manifest: a stop in the middle of a compaction leaves others behind, half
- * written, which it removes when it is opened next. Source: LevelDB doc/impl.md, db/version_edit.cc.
+ * Reads LevelDB's manifest to find the live table files. A crash during a compaction leaves other, half-written tables,
+ * which LevelDB deletes at its next open. Source: LevelDB doc/impl.md, db/version_edit.cc.
  */
 import { checkLog, readRecords } from "./log-file.ts";
 import { readVarint } from "./varint.ts";
 
-/** How the parts of an edit are laid out: whole numbers (n) and bytes with their length before them (b), by tag. */
+/** The fields of each tag of a version edit: `n` is a varint, and `b` is a length-prefixed byte string. */
 const layouts: Readonly<Record<number, string>> = {
   1: "b",
   2: "n",
@@ -19,7 +19,7 @@ const layouts: Readonly<Record<number, string>> = {
 const deletedFile = 6;
 const newFile = 7;
 
-/** Numbers of the tables in use; undefined when the manifest cannot be read to its end. */
+/** Returns the file numbers of the live tables, or undefined if the manifest cannot be read to its end. */
 export function liveTables(manifest: Uint8Array): Set<number> | undefined {
   if (checkLog(manifest).damagedAt.length > 0) return undefined;
   const live = new Set<number>();
@@ -43,7 +43,7 @@ function applyEdit(edit: Buffer, live: Set<number>): boolean {
       at = part === "b" ? number.end + number.value : number.end;
       if (at > edit.length) return false;
     }
-    // Level, then the file's number.
+    // For both tags, the first number is the level and the second is the file number.
     if (tag.value === newFile) live.add(numbers[1] ?? 0);
     if (tag.value === deletedFile) live.delete(numbers[1] ?? 0);
   }

@@ -1,4 +1,4 @@
-/** Looks through a LevelDB directory that nobody has open, and saves what can be saved of a damaged one. */
+/** Verifies the files of a closed LevelDB directory, and salvages the valid records of a damaged one. */
 import type { Files, ReadBuffer } from "../files.ts";
 import { checkLog, hasDamagedBatch, type LogReport, readLog, unreachableWrites } from "./log-file.ts";
 import { liveTables } from "./manifest-file.ts";
@@ -10,11 +10,11 @@ const logName = /^\d{6,}\.log$/;
 export interface CheckedFile {
   readonly name: string;
   readonly bytes: number;
-  /** What does not verify, for people. */
+  /** Human-readable descriptions of the parts that do not verify. */
   readonly damages: readonly string[];
 }
 
-/** The table files in `dir` that the store consists of, one after the other. None when its manifest cannot be read. */
+/** Verifies the live table files in `dir`, one at a time. Yields nothing if the manifest cannot be read. */
 export async function* checkTables(
   files: Files,
   dir: string,
@@ -30,7 +30,7 @@ export async function* checkTables(
   }
 }
 
-/** The log files in `dir`. */
+/** Verifies the log files in `dir`. */
 export async function* checkLogs(files: Files, dir: string): AsyncGenerator<CheckedFile & LogReport> {
   for (const name of await files.list(dir)) {
     const bytes = logName.test(name) ? await files.read(`${dir}/${name}`) : undefined;
@@ -41,10 +41,10 @@ export async function* checkLogs(files: Files, dir: string): AsyncGenerator<Chec
   }
 }
 
-/** What is wrong with the table files that the store in `dir` consists of, for people; undefined when they verify. */
-export async function damageOfTables(files: Files, dir: string): Promise<string | undefined> {
+/** Describes the damage in the live table files of `dir`. Returns undefined if they all verify. */
+export async function describeTableDamage(files: Files, dir: string): Promise<string | undefined> {
   const damages: string[] = [];
-  // LevelDB refuses a store whose manifest is damaged, or whose tables are missing, by itself.
+  // A damaged manifest or a missing table needs no check here, because LevelDB refuses to open such a store.
   for await (const table of checkTables(files, dir))
     for (const what of table.damages) damages.push(`${table.name}: ${what}`);
   if (damages.length === 0) return undefined;
@@ -53,19 +53,25 @@ export async function damageOfTables(files: Files, dir: string): Promise<string 
 }
 
 export interface Damage {
-  /** For people. */
+  /** A human-readable description. */
   readonly what: string;
-  /** It lies within blocks that can be found. Otherwise the newest writes may be gone without a trace. */
+  /**
+   * The damage is confined to blocks whose positions are known. If false, the newest writes may be lost without a
+   * trace.
+   */
   readonly isBlockDamage: boolean;
 }
 
-/** Of tables and logs. A torn end of a log is no damage. @param isCommit whether only a commit writes this key. */
+/**
+ * Checks the tables and logs of a store. A torn end of a log does not count as damage.
+ * @param isCommit whether a key is written only by a commit.
+ */
 export async function findDamage(
   files: Files,
   dir: string,
   isCommit: (key: Buffer) => boolean,
 ): Promise<Damage | undefined> {
-  let what = await damageOfTables(files, dir);
+  let what = await describeTableDamage(files, dir);
   if (what !== undefined)
     for await (const { isReadable } of checkTables(files, dir)) if (!isReadable) return { what, isBlockDamage: false };
   for (const name of await files.list(dir)) {
@@ -78,7 +84,7 @@ export async function findDamage(
   return what === undefined ? undefined : { what, isBlockDamage: true };
 }
 
-/** Numbers of the tables that the store in `dir` consists of; undefined when CURRENT or the manifest cannot be read. */
+/** Returns the file numbers of the live tables in `dir`, or undefined if CURRENT or the manifest cannot be read. */
 export async function readLiveTables(files: Files, dir: string): Promise<Set<number> | undefined> {
   const current = Buffer.from((await files.read(`${dir}/CURRENT`)) ?? []).toString();
   const name = /^(MANIFEST-\d{6,})\n$/.exec(current)?.[1];
@@ -86,22 +92,23 @@ export async function readLiveTables(files: Files, dir: string): Promise<Set<num
   return manifest === undefined ? undefined : liveTables(manifest);
 }
 
-/** Where what was saved goes. */
+/** Receives the salvaged records. */
 export interface SalvageTarget {
-  /** Whether a write from a damaged block is taken. */
+  /** Whether to accept a write that comes from a damaged block. */
   accepts(key: Buffer, value: Buffer | null): boolean;
   put(key: Buffer, value: Buffer): void;
   del(key: Buffer): void;
-  /** Called now and then: what was given so far may be written. */
+  /** Called periodically and at the end. Writes the records received so far. */
   flush(): Promise<void>;
 }
 
-/** Writes between two flushes. */
+/** The number of writes between two flushes. */
 const entriesPerFlush = 2000;
 
 /**
- * Of each key the newest write that verifies, from tables and logs alike. That need not be the newest there was: whoever asks
- * for this must check what comes of it. @returns how many keys there were.
+ * Copies the newest valid write of each key from the tables and logs to `target`. A newer write may have been lost, so
+ * the caller must check the result.
+ * @returns the number of distinct keys.
  */
 export async function salvage(files: Files, dir: string, target: SalvageTarget): Promise<number> {
   const newest = new Map<string, number>();

@@ -1,10 +1,11 @@
 /**
- * LevelDB's table files, read without LevelDB. It does not verify what it reads of them: a flipped bit in a filter or an index
- * hides keys, and one in a block that is being compacted ends the whole process by an assertion. Source: LevelDB
- * doc/table_format.md.
+ * Parses and verifies LevelDB's table files without LevelDB, which does not verify them when it reads. A flipped bit in
+ * a filter or an index hides keys, and one in a block under compaction aborts the process with an assertion. Source:
+ * LevelDB doc/table_format.md.
  *
- * A table: data blocks, a filter block, a block that names it, an index block, a footer of 48 bytes. Each block is followed by
- * its type and a checksum. Blocks here are never compressed (level-db.ts opens the store so).
+ * A table has data blocks, a filter block, a metaindex block that points to the filter, an index block, and a footer of
+ * 48 bytes. Each block is followed by its type and a checksum. Blocks are never compressed, because level-db.ts turns
+ * compression off.
  */
 import { crc32c, unmask } from "./crc32c.ts";
 import { readVarint } from "./varint.ts";
@@ -12,7 +13,7 @@ import { readVarint } from "./varint.ts";
 const footerBytes = 48;
 const trailerBytes = 5;
 const magic = [0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb];
-/** Sequence number and kind behind each key. */
+/** The size of the sequence number and kind that LevelDB appends to each key. */
 const internalBytes = 8;
 
 interface Handle {
@@ -25,22 +26,22 @@ interface Block {
   readonly isUnverified: boolean;
 }
 
-/** A write as LevelDB ordered it: of two for one key, the one with the higher `sequence` counts. */
+/** One write in LevelDB. Of two writes to a key, the one with the higher `sequence` wins. */
 export interface LevelEntry {
   readonly key: Buffer;
   readonly sequence: number;
   /** Null for a deletion. */
   readonly value: Buffer | null;
-  /** It lies in a block or a batch that fails its checksum. */
+  /** The write comes from a block or batch that fails its checksum. */
   readonly isUnverified: boolean;
 }
 
 export interface Table {
-  /** What does not verify, for people. */
+  /** Human-readable descriptions of the parts that do not verify. */
   readonly damages: readonly string[];
-  /** False if footer or index are damaged: then all of it is lost. */
+  /** False if the footer or the index is damaged, which makes the whole table unreadable. */
   readonly isReadable: boolean;
-  /** Everything that can be read, in order. */
+  /** Yields all readable entries, in key order. */
   entries(): Generator<LevelEntry>;
 }
 
@@ -49,14 +50,14 @@ export function readTable(file: Uint8Array): Table {
   const damages: string[] = [];
   const blocks: Block[] = [];
   const verify = (name: string, handle: Handle | undefined): handle is Handle => {
-    const what = handle === undefined ? "has no place in the file" : problemOf(bytes, handle);
+    const what = handle === undefined ? "has no place in the file" : validateBlock(bytes, handle);
     if (what !== undefined) damages.push(`${name} ${what}`);
     return what === undefined;
   };
   const footer = readFooter(bytes);
   if (footer === undefined) damages.push("its footer is damaged");
-  if (footer !== undefined && verify("the block of names", footer.names)) {
-    for (const { value } of blockEntries(bytes, footer.names) ?? []) verify("the filter", readHandle(value, 0));
+  if (footer !== undefined && verify("the block of names", footer.metaindex)) {
+    for (const { value } of blockEntries(bytes, footer.metaindex) ?? []) verify("the filter", readHandle(value, 0));
   }
   if (footer !== undefined && verify("the index", footer.index)) {
     const places: (Handle | undefined)[] = [];
@@ -76,7 +77,7 @@ function* entriesOf(bytes: Buffer, blocks: readonly Block[]): Generator<LevelEnt
     for (const { key, value } of blockEntries(bytes, handle) ?? []) {
       if (key.length < internalBytes) continue;
       const at = key.length - internalBytes;
-      // The kind lies in the lowest byte, the sequence above it.
+      // The lowest byte of the suffix is the kind, and the other seven are the sequence number.
       const isDeletion = key[at] === 0;
       const sequence = key.readUIntLE(at + 1, 6) + (key[at + 7] as number) * 2 ** 48;
       yield { key: key.subarray(0, at), sequence, value: isDeletion ? null : value, isUnverified };
@@ -84,13 +85,13 @@ function* entriesOf(bytes: Buffer, blocks: readonly Block[]): Generator<LevelEnt
   }
 }
 
-function readFooter(bytes: Buffer): { readonly names: Handle; readonly index: Handle } | undefined {
+function readFooter(bytes: Buffer): { readonly metaindex: Handle; readonly index: Handle } | undefined {
   const at = bytes.length - footerBytes;
   if (at < 0 || magic.some((byte, n) => bytes[bytes.length - magic.length + n] !== byte)) return undefined;
-  const names = readHandle(bytes, at);
-  if (names === undefined) return undefined;
-  const index = readHandle(bytes, names.end);
-  return index === undefined ? undefined : { names, index };
+  const metaindex = readHandle(bytes, at);
+  if (metaindex === undefined) return undefined;
+  const index = readHandle(bytes, metaindex.end);
+  return index === undefined ? undefined : { metaindex, index };
 }
 
 function readHandle(bytes: Buffer, start: number): (Handle & { readonly end: number }) | undefined {
@@ -99,14 +100,17 @@ function readHandle(bytes: Buffer, start: number): (Handle & { readonly end: num
   return at && size && { at: at.value, size: size.value, end: size.end };
 }
 
-function problemOf(bytes: Buffer, { at, size }: Handle): string | undefined {
+function validateBlock(bytes: Buffer, { at, size }: Handle): string | undefined {
   const end = at + size;
   if (end + trailerBytes > bytes.length - footerBytes) return "lies outside of the file";
   if (unmask(bytes.readUInt32LE(end + 1)) !== crc32c(bytes, at, end + 1)) return "fails its checksum";
   return bytes[end] === 0 ? undefined : "is compressed";
 }
 
-/** Where an entry lies: `shared` bytes of the key before, then its own from `keyAt`, its value from `valueAt` to `end`. */
+/**
+ * The position of a block entry. Its key is `shared` bytes of the previous key plus `[keyAt, valueAt)`, and its value
+ * is `[valueAt, end)`.
+ */
 interface Entry {
   readonly shared: number;
   readonly keyAt: number;
@@ -114,7 +118,9 @@ interface Entry {
   readonly end: number;
 }
 
-/** @returns false when the block is malformed: what `visit` has seen by then counts for nothing. */
+/**
+ * Visits each entry of a block. @returns false if the block is malformed, and the visited entries must be discarded.
+ */
 function eachEntry(bytes: Buffer, { at, size }: Handle, visit: (entry: Entry) => void): boolean {
   if (size < 4) return false;
   const restarts = bytes.readUInt32LE(at + size - 4);
@@ -135,7 +141,9 @@ function eachEntry(bytes: Buffer, { at, size }: Handle, visit: (entry: Entry) =>
   return true;
 }
 
-/** Keys share their beginnings with the one before. Undefined when the block is malformed. */
+/**
+ * Decodes the entries of a block, expanding the prefix-compressed keys. Returns undefined if the block is malformed.
+ */
 function blockEntries(bytes: Buffer, block: Handle): { key: Buffer; value: Buffer }[] | undefined {
   const entries: { key: Buffer; value: Buffer }[] = [];
   let before = Buffer.alloc(0);

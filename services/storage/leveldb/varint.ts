@@ -1,11 +1,11 @@
-/** The variable-length whole numbers of LevelDB's formats: seven bits a byte, low ones first. */
+/** A decoded LevelDB varint, and the offset after it. A varint has seven bits per byte, low bits first. */
 
 export interface Varint {
   readonly value: number;
   readonly end: number;
 }
 
-/** Undefined when the bytes end first, or the number is beyond what counts bytes of a file. */
+/** Returns undefined if the varint is truncated, or too large for a safe integer. */
 export function readVarint(bytes: Uint8Array, at: number, limit: number): Varint | undefined {
   let value = 0;
   let factor = 1;

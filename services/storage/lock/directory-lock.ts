@@ -1,10 +1,10 @@
 /**
- * One owner for a data directory: docs/decisions/0026-directory-lock.md. Whoever opens anything in the directory takes these
- * locks first, in this order. The kernel ends each with its holder, so none is ever stale.
+ * Gives a data directory a single owner (docs/decisions/0026-directory-lock.md). These locks are taken, in this order,
+ * before anything in the directory is opened. The kernel releases each one when its holder ends, so none can be stale.
  *
- *   1. the host lock    excludes threads and processes of this host, and so makes it safe to try the file locks
+ *   1. the host lock    excludes threads and processes of this host, which makes it safe to try the file locks
  *   2. owner.lock       excludes other containers and hosts
- *   3. objects/LOCK     is LevelDB's own, and the only one that versions without `owner.lock` know
+ *   3. objects/LOCK     LevelDB's own lock, and the only one that versions without `owner.lock` respect
  */
 import { existsSync } from "node:fs";
 import { readFile, realpath, rm, writeFile } from "node:fs/promises";
@@ -13,22 +13,22 @@ import { QuorateError } from "#machines/protocol/errors";
 import { nodeFiles } from "../node-files.ts";
 import { checkFormat } from "../record-codec.ts";
 import { orUndo, runAll } from "../run-all.ts";
-import { inspectMetadataFile, noSoundCopy } from "../metadata-file.ts";
+import { inspectMetadataFile, noValidCopyError } from "../metadata-file.ts";
 import { isOpenInProcess, lockFile } from "./file-lock.ts";
 import { type Attempt, lockOnHost, type Release } from "./host-lock.ts";
 
 const lockName = "owner.lock";
 const levelLockName = "objects/LOCK";
-/** This file holds the owner's process ID, for messages. It locks nothing. */
+/** This file holds the owner's process ID for error messages. It is not a lock. */
 const ownerName = "owner";
 
-/** The ownership of a data directory, which the parts of one node share. It lasts while any of them holds it. */
+/** A reference-counted lock on a data directory, shared by the parts of one node. */
 export class DirectoryLock {
   readonly #dir: string;
   readonly #processId: number;
   #holders = 0;
   #release: Release | undefined;
-  /** Taking and releasing run one after the other. */
+  /** Serializes acquiring and releasing. */
   #tail: Promise<unknown> = Promise.resolve();
 
   constructor(dir: string, processId: number = process.pid) {
@@ -37,24 +37,24 @@ export class DirectoryLock {
   }
 
   /**
-   * Makes the directory if it is missing. LevelDB's lock is left free for the store to take.
-   * @returns a function that ends this hold; further calls of it do nothing.
-   * @throws QuorateError LOCKED; CONFIG when the system refuses, or the directory has an unknown format; CORRUPT.
+   * Acquires the lock, and creates the directory if it is missing. LevelDB's lock is left for the store to take.
+   * @returns an idempotent function that releases this hold.
+   * @throws QuorateError LOCKED; CORRUPT; CONFIG on an operating system error or an unknown directory format.
    */
   async hold(): Promise<Release> {
-    await this.#inTurn(async () => {
-      if (this.#holders === 0) this.#release = await orConfig(this.#dir, () => own(this.#dir, this.#processId));
+    await this.#serialize(async () => {
+      if (this.#holders === 0) this.#release = await orConfig(this.#dir, () => acquire(this.#dir, this.#processId));
       this.#holders += 1;
     });
     let released: Promise<void> | undefined;
     return () =>
-      (released ??= this.#inTurn(async () => {
+      (released ??= this.#serialize(async () => {
         this.#holders -= 1;
         if (this.#holders === 0) await this.#release?.();
       }));
   }
 
-  #inTurn(step: () => Promise<void>): Promise<void> {
+  #serialize(step: () => Promise<void>): Promise<void> {
     const done = this.#tail.then(step);
     this.#tail = done.catch(() => undefined);
     return done;
@@ -62,14 +62,14 @@ export class DirectoryLock {
 }
 
 export interface ReadLock {
-  /** False when the directory is read-only for us: an owner in another container would then go unnoticed. */
+  /** False if the directory is read-only for this process. An owner in another container would then go undetected. */
   readonly isComplete: boolean;
   readonly release: Release;
 }
 
 /**
- * Keeps every node out of a directory that exists, and changes nothing in it.
- * @throws QuorateError LOCKED; CONFIG when the system refuses.
+ * Locks an existing directory against all nodes, without changing anything in it.
+ * @throws QuorateError LOCKED, or CONFIG on an operating system error.
  */
 export function lockForReading(dir: string): Promise<ReadLock> {
   return orConfig(dir, async () => {
@@ -91,7 +91,7 @@ export async function lockLevel(dir: string): Promise<Release> {
   return () => locks.release();
 }
 
-async function own(dir: string, processId: number): Promise<Release> {
+async function acquire(dir: string, processId: number): Promise<Release> {
   if (!existsSync(dir)) await nodeFiles.makeDirectory(dir);
   const real = await realpath(dir);
   const locks = new Locks(dir, real);
@@ -101,12 +101,12 @@ async function own(dir: string, processId: number): Promise<Release> {
     const isNew = !existsSync(lockPath);
     if (!isNew) await locks.takeFile(lockName, real);
     await locks.refuseIfHeld(levelLockName);
-    // A directory that this version cannot read is refused before anything in it changes.
+    // Refuse a directory that this version cannot read, before anything in it is changed.
     const { newest, isMissing } = await inspectMetadataFile(nodeFiles, real);
     if (newest !== undefined) checkFormat(newest.blob);
-    else if (!isMissing) throw noSoundCopy(dir);
+    else if (!isMissing) throw noValidCopyError(dir);
     if (isNew) {
-      // The file is never removed: two processes could then lock two files of one name.
+      // The lock file is never removed, because two processes could then lock two different files with the same name.
       await writeFile(lockPath, "", { flag: "a", mode: 0o600 });
       await locks.takeFile(lockName, real);
     }
@@ -114,13 +114,13 @@ async function own(dir: string, processId: number): Promise<Release> {
     await writeFile(ownerPath, `${processId}\n`);
   };
   await orUndo(take, () => locks.release());
-  // A disk that has turned read-only keeps the file, which is harmless.
+  // On a disk that has become read-only the owner file stays, which is harmless.
   return () => runAll([() => rm(ownerPath, { force: true }).catch(() => undefined), () => locks.release()]);
 }
 
 /** The locks that one caller has taken so far. */
 class Locks {
-  /** The path as the user has spelled it. */
+  /** The path as the user gave it, for error messages. */
   readonly #dir: string;
   readonly #real: string;
   readonly #held: Release[] = [];
@@ -131,33 +131,34 @@ class Locks {
   }
 
   async takeHostLock(): Promise<void> {
-    await this.#keep(await lockOnHost(this.#real));
-    // An earlier version of the package in this process has no host lock, and trying its file lock would release that.
-    // A descriptor alone proves nothing, because child processes inherit those of LevelDB.
+    await this.#addHeld(await lockOnHost(this.#real));
+    // An earlier version of the package in this process takes no host lock, and trying its file lock would release that
+    // lock. So look for its descriptors instead, but only if the owner file names this process: child processes inherit
+    // LevelDB's descriptors.
     if ((await readOwner(this.#real)) !== String(process.pid)) return;
-    if ([lockName, levelLockName].some((name) => isOpenInProcess(join(this.#real, name)))) await this.#keep("busy");
+    if ([lockName, levelLockName].some((name) => isOpenInProcess(join(this.#real, name)))) await this.#addHeld("busy");
   }
 
-  /** @returns whether the lock is held. */
-  async takeFile(name: string, spare?: string): Promise<boolean> {
-    return this.#keep(await lockFile(join(this.#real, name), spare));
+  /** @returns true if the lock was taken, false if it is unsupported. @throws QuorateError LOCKED if it is busy. */
+  async takeFile(name: string, fallbackDir?: string): Promise<boolean> {
+    return this.#addHeld(await lockFile(join(this.#real, name), fallbackDir));
   }
 
   async refuseIfHeld(name: string): Promise<void> {
     if (await this.takeFile(name)) await this.#held.pop()?.();
   }
 
-  /** The host lock goes last. */
+  /** Releases the locks in reverse order, so that the host lock is last. */
   release(): Promise<void> {
     return runAll(this.#held.splice(0).toReversed());
   }
 
-  async #keep(attempt: Attempt): Promise<boolean> {
+  async #addHeld(attempt: Attempt): Promise<boolean> {
     if (attempt === "unsupported") return false;
     if (attempt !== "busy") return this.#held.push(attempt) > 0;
     const owner = await readOwner(this.#real);
-    const who = owner === "" ? "another node or command" : `process ${owner}`;
-    throw new QuorateError("LOCKED", `${this.#dir} is in use by ${who}: stop it first, or use another directory`);
+    const holder = owner === "" ? "another node or command" : `process ${owner}`;
+    throw new QuorateError("LOCKED", `${this.#dir} is in use by ${holder}: stop it first, or use another directory`);
   }
 }
 
@@ -167,7 +168,7 @@ export async function readOwner(dir: string): Promise<string> {
   return /^\d{1,10}$/.test(text) ? text : "";
 }
 
-/** Turns an error of the system into CONFIG. */
+/** Runs `work`, and converts an operating system error to a CONFIG error. */
 export async function orConfig<T>(dir: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -1,36 +1,36 @@
 /**
- * An exclusive lock on a file, of the kind that LevelDB takes on its LOCK. It works wherever the file system is shared.
+ * An exclusive file lock of the kind that LevelDB takes on its LOCK file. It works across hosts that share the file
+ * system.
  *
- * On POSIX systems this is an fcntl(2) lock, which belongs to the process: it excludes no other thread, and closing any descriptor
- * of the file releases it. So the caller must know that nothing in this process holds the file. Node.js has no fcntl, and LevelDB
- * rotates a store's LOG before it asks for the lock. So the lock is taken by an empty LevelDB in a temporary directory, whose LOCK
- * is a symbolic link to the file.
+ * On POSIX systems this is an fcntl(2) lock, which belongs to the process: it does not exclude other threads, and
+ * closing any descriptor of the file releases it. So the caller must ensure that nothing in this process holds the
+ * file. Node.js has no fcntl, and opening the real store would rotate its LOG before LevelDB asks for the lock. So an
+ * empty LevelDB in a temporary directory takes the lock, through a LOCK that is a symbolic link to the file.
  */
 import { closeSync, constants, fstatSync, openSync, readdirSync, statSync } from "node:fs";
 import { access, mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { loadLevel } from "../load-level.ts";
-import { explain } from "../level-db.ts";
+import { classifyOpenError, loadLevel } from "../level-db.ts";
 import type { Attempt } from "./host-lock.ts";
 
-/** UV_FS_O_EXLOCK of libuv on Windows: the file is opened with a sharing mode of none. */
+/** libuv's UV_FS_O_EXLOCK on Windows, which opens the file without sharing. */
 const openUnshared = 0x1000_0000;
 
 /**
- * Never makes or changes the file: one that is missing or read-only is `unsupported`.
+ * Tries to lock a file. Never creates or changes it: a missing or read-only file gives `unsupported`.
  * @param path an absolute path.
- * @param spare where the temporary directory may be if the system has no place for it.
+ * @param spare a fallback parent for the temporary directory, used if the system's locations are not writable.
  */
-export async function lockFile(path: string, spare?: string): Promise<Attempt> {
+export async function lockFile(path: string, fallbackDir?: string): Promise<Attempt> {
   try {
     await access(path, constants.R_OK | constants.W_OK);
   } catch {
     return "unsupported";
   }
   if (process.platform === "win32") return lockByHandle(path);
-  // A container with a read-only root file system has /dev/shm.
-  for (const parent of [tmpdir(), "/dev/shm", ...(spare === undefined ? [] : [spare])]) {
+  // A container with a read-only root file system still has a writable /dev/shm.
+  for (const parent of [tmpdir(), "/dev/shm", ...(fallbackDir === undefined ? [] : [fallbackDir])]) {
     const attempt = await lockByLevel(path, parent);
     if (attempt !== "unsupported") return attempt;
   }
@@ -46,9 +46,10 @@ async function lockByLevel(path: string, parent: string): Promise<Attempt> {
     await db.open();
     return () => db.close();
   } catch (error) {
-    return explain(error).locked ? "busy" : "unsupported";
+    return classifyOpenError(error).locked ? "busy" : "unsupported";
   } finally {
-    // An idle LevelDB needs only its descriptors, and a killed process leaves nothing behind this way.
+    // Remove the directory at once. An idle LevelDB needs only its open descriptors, and a killed process then leaves
+    // nothing behind.
     await rm(dir, { recursive: true, force: true }).catch(() => undefined);
   }
 }
@@ -62,7 +63,10 @@ function lockByHandle(path: string): Attempt {
   }
 }
 
-/** Whether any thread of this process has a descriptor of the file. The file is not opened. False where the system does not say. */
+/**
+ * Whether any thread of this process has the file open. Does not open the file. Returns false if the system cannot list
+ * descriptors.
+ */
 export function isOpenInProcess(path: string): boolean {
   const file = attempt(() => statSync(path, { bigint: true }));
   if (file === undefined) return false;

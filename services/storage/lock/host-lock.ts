@@ -1,33 +1,40 @@
 /**
- * An exclusive lock on a directory's inode, among the threads and processes of one host. The kernel ties it to a handle, so it
- * ends with its thread or process, and no other handle can release it. It writes nothing, so a read-only directory can have it.
+ * An exclusive lock on a directory's inode, among the threads and processes of one host. The kernel ties it to a
+ * handle, so it ends with its thread or process, and no other handle can release it. It writes nothing, so it also
+ * works on a read-only directory.
  *
- *   Linux        a listening socket in the abstract namespace (unix(7)), named by device and inode; one per network namespace
+ *   Linux        a listening abstract socket (unix(7)), named by device and inode; one per network namespace
  *   macOS, BSD   flock(2) on the directory, taken by open(2) with O_EXLOCK
- *   Windows      nothing: the locks of file-lock.ts belong to a handle there, and do this job too
+ *   Windows      not needed: the locks of file-lock.ts belong to a handle there, and have the same effect
  */
 import { closeSync, constants, fstatSync, openSync } from "node:fs";
 import { createServer } from "node:net";
 
 export type Release = () => Promise<void>;
 
-/** `busy`: somebody else holds the lock. `unsupported`: the system, or our rights, do not allow this kind of lock. */
+/**
+ * The result of trying a lock. `busy`: it has another holder. `unsupported`: the system or the process's permissions do
+ * not allow this kind of lock.
+ */
 export type Attempt = Release | "busy" | "unsupported";
 
-/** The flag of <sys/fcntl.h> on macOS and the BSDs. Node.js passes it on, but has no name for it. */
+/** O_EXLOCK from <sys/fcntl.h> on macOS and the BSDs. Node.js passes it through, but has no constant for it. */
 const openExclusiveLock = 0x20;
 const bsdPlatforms: ReadonlySet<string> = new Set(["darwin", "freebsd", "netbsd", "openbsd"]);
-/** The size of `sun_path`. Some versions of libuv pad a shorter abstract name with zeros and others do not. */
+/**
+ * The size of `sun_path`. Names are padded to it, because only some versions of libuv pad a shorter abstract name with
+ * zeros.
+ */
 const socketNameLength = 108;
 
-/** @throws the system's error when `dir` cannot be opened. */
+/** @throws the operating system's error if `dir` cannot be opened. */
 export async function lockOnHost(dir: string): Promise<Attempt> {
   if (process.platform === "linux") return lockBySocket(dir);
   return bsdPlatforms.has(process.platform) ? lockByFlock(dir) : "unsupported";
 }
 
 async function lockBySocket(dir: string): Promise<Attempt> {
-  // The descriptor keeps the inode's number from passing to another directory if this one is removed.
+  // The open descriptor prevents reuse of the inode number if the directory is removed.
   const descriptor = openSync(dir, constants.O_RDONLY | constants.O_DIRECTORY);
   const { dev, ino } = fstatSync(descriptor, { bigint: true });
   const path = `\0quorate-directory-${dev}-${ino}-`.padEnd(socketNameLength, "-");

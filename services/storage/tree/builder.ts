@@ -1,10 +1,10 @@
-/** Builds the inner pages anew, from segments or from pages of the lowest inner level. */
+/** Rebuilds a tree's inner pages, from its segments or from the pages of the lowest inner level. */
 import { hashBytes } from "#machines/protocol/object";
 import { treeHeight, type TreeDamage } from "#machines/protocol/tree";
 import { hashInto, isZero, lostHash, Sum, zeroHash } from "./hashes.ts";
 import { InnerPages, pageBytes } from "./inner-pages.ts";
 import type { PageRead } from "./pages.ts";
-import { problemOf } from "./segment.ts";
+import { validateSegment } from "./segment.ts";
 import { parentOf, slotOf } from "./shape.ts";
 
 const lowest = treeHeight - 1;
@@ -13,9 +13,9 @@ export class TreeBuilder {
   readonly #inner = new InnerPages(zeroHash);
   readonly #damages = new Map<string, TreeDamage>();
 
-  /** A segment as the store has it; one given again replaces the one before. */
+  /** Adds a segment as read from the store. Adding the same index again replaces the earlier one. */
   add(index: number, read: PageRead): void {
-    const what = read.ok ? read.bytes && problemOf(index, read.bytes) : read.what;
+    const what = read.ok ? read.bytes && validateSegment(index, read.bytes) : read.what;
     const name = `segment ${index}`;
     if (what === undefined) this.#damages.delete(name);
     else this.#damages.set(name, { level: treeHeight, index, what });
@@ -29,7 +29,7 @@ export class TreeBuilder {
     this.#inner.touch(parentOf(index));
   }
 
-  /** A page of the lowest inner level, taken as it is. */
+  /** Adds a page of the lowest inner level, without verifying the hashes in it. */
   adopt(index: number, read: PageRead): void {
     const name = `page ${index}`;
     if (!read.ok || (read.bytes !== undefined && read.bytes.length !== pageBytes)) {

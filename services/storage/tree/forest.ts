@@ -1,4 +1,4 @@
-/** The trees of a node, one an ensemble, and what a batch of writes does to them. Every store uses it. */
+/** Holds the trees of a node, one for each ensemble, and applies write batches to them. Both stores use it. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { WriteBatch } from "#machines/protocol/ports";
 import type { SegmentWrite, TreePages } from "./pages.ts";
@@ -11,7 +11,7 @@ export interface AppliedTree {
   readonly writes: readonly SegmentWrite[];
 }
 
-/** What one batch changed; `settle` it when it is durable. */
+/** The tree changes of one batch. Pass them to `markDurable` when the batch is durable. */
 export type Applied = readonly AppliedTree[];
 
 export class Forest<P extends TreePages = TreePages> {
@@ -22,7 +22,7 @@ export class Forest<P extends TreePages = TreePages> {
     this.#makePages = makePages;
   }
 
-  /** An ensemble that nothing was stored of has an empty tree. */
+  /** Returns the ensemble's tree, which is empty if nothing was stored for it. */
   tree(ensemble: EnsembleName): Tree {
     return this.#get(ensemble).tree;
   }
@@ -31,8 +31,8 @@ export class Forest<P extends TreePages = TreePages> {
     return this.#get(ensemble).pages;
   }
 
-  /** `tree` is over pages of its own, as this forest would make them. */
-  plant(ensemble: EnsembleName, tree: Tree): void {
+  /** Installs an opened tree. It must read from pages equivalent to those that `makePages` creates. */
+  install(ensemble: EnsembleName, tree: Tree): void {
     this.#trees.set(ensemble, { tree, pages: this.#makePages(ensemble) });
   }
 
@@ -45,7 +45,7 @@ export class Forest<P extends TreePages = TreePages> {
     return new Map([...this.#trees].map(([ensemble, { tree }]) => [ensemble, tree.sum]));
   }
 
-  /** In the order of machines/protocol/ports `WriteBatch`. */
+  /** Applies a batch in the order that `WriteBatch` specifies: dropped segments, removals, then objects. */
   apply(batch: WriteBatch): Applied {
     const touched = new Set<EnsembleName>();
     const touch = (ensemble: EnsembleName): Tree => {
@@ -61,8 +61,8 @@ export class Forest<P extends TreePages = TreePages> {
     });
   }
 
-  settle(applied: Applied): void {
-    for (const { tree, token } of applied) tree.settle(token);
+  markDurable(applied: Applied): void {
+    for (const { tree, token } of applied) tree.markDurable(token);
   }
 
   #get(ensemble: EnsembleName): { readonly tree: Tree; readonly pages: P } {

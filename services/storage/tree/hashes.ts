@@ -1,25 +1,25 @@
-/** The hashes that the tree is made of, and the running sum over them. */
+/** The hashes of the tree's pages and segments, and the running sum over them. */
 import { hash } from "node:crypto";
 import { hashBytes } from "#machines/protocol/object";
 
 /** Writes the first 16 bytes of the SHA-256 of `bytes` into `target`. */
 export function hashInto(bytes: Uint8Array, target: Uint8Array, at = 0): void {
-  // As a string of one character a byte: see storage/content-hash.ts.
+  // A binary string is cheaper than a Buffer as the result (see ../content-hash.ts).
   const digest = hash("sha256", bytes, "binary");
   for (let n = 0; n < hashBytes; n++) target[at + n] = digest.charCodeAt(n);
 }
 
-/** A copy of the hash at `at`: for so few bytes a loop is quicker than a view and its copy. */
+/** Returns a copy of the hash at offset `at`. For 16 bytes, a loop is faster than creating and copying a view. */
 export function hashAt(bytes: Uint8Array, at: number): Uint8Array {
   const copy = new Uint8Array(hashBytes);
   for (let n = 0; n < hashBytes; n++) copy[n] = bytes[at + n] as number;
   return copy;
 }
 
-/** The hash of what is empty. */
+/** The hash of an empty page or segment. */
 export const zeroHash = new Uint8Array(hashBytes);
 
-/** Stands in the page above a segment that was unreadable when the tree was built: no content has it. */
+/** The placeholder hash of a segment that was unreadable when the tree was built. No content matches it. */
 export const lostHash = new Uint8Array(hashBytes).fill(0xff);
 
 export function isZero(bytes: Uint8Array, at: number): boolean {
@@ -35,10 +35,10 @@ export function isHashAt(hash16: Uint8Array, bytes: Uint8Array, at: number): boo
 const lanes = 4;
 
 /**
- * A check over all segments' hashes that is brought up to date in a few additions: four lanes of 32 bits, each the sum of one
- * word of every hash. The order does not matter, and a segment that is missing, older or added leaves another sum: the words
- * are those of a SHA-256, so two sums agree by chance once in 2^128. (Against somebody who chooses segments to that end
- * it would not hold; disks do not.)
+ * An incremental checksum over the hashes of all segments: four lanes of 32 bits, each the sum of one word of every
+ * hash. The order of additions does not matter. A missing, outdated or extra segment changes the sum: the words come
+ * from SHA-256, so two sums match by chance once in 2^128. The sum protects against disk faults, not against an
+ * attacker who chooses the segments.
  */
 export class Sum {
   readonly #words = new Uint32Array(lanes);
@@ -69,7 +69,7 @@ export class Sum {
     }
   }
 
-  /** 16 bytes of its own. */
+  /** Returns the sum as a new array of 16 bytes. */
   toBytes(): Uint8Array {
     const bytes = new Uint8Array(4 * lanes);
     for (const [lane, word] of this.#words.entries()) {

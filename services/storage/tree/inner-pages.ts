@@ -1,25 +1,28 @@
 /**
- * The inner pages that are in memory: `treeWidth` hashes each, in slabs, so that a full tree (69,905 pages) takes some 25 MB.
- * A page here is right, whatever the disk says; a page's own hash reaches its parent when `refresh` is called.
+ * The inner pages of a tree that are in memory. Each has `treeWidth` hashes. They are allocated in slabs, so a full
+ * tree (69,905 pages) takes about 25 MB. A page in memory is authoritative, whatever is on disk. A changed page's hash
+ * reaches its parent when `refresh` is called.
  */
+import { QuorateError } from "#machines/protocol/errors";
 import { hashBytes } from "#machines/protocol/object";
 import { treeHeight, treeWidth } from "#machines/protocol/tree";
 import { copyBytes } from "../bytes.ts";
-import { hashInto, isZero } from "./hashes.ts";
+import { hashInto, isHashAt, isZero } from "./hashes.ts";
+import type { PageRead, TreePages } from "./pages.ts";
 import { pageNumber, parentOf, placeOf, slotOf } from "./shape.ts";
 
 export const pageBytes = treeWidth * hashBytes;
 const emptyPage = Buffer.alloc(pageBytes);
 const slabPages = 64;
-/** The first slab is small: most trees are. */
+/** The first slab is small, because most trees are small. */
 const firstSlabPages = 16;
 
 export class InnerPages {
-  /** By page number. */
+  /** The loaded pages, by page number (shape.ts). */
   readonly #pages = new Map<number, Buffer>();
-  /** By level: pages whose own hash is not in their parent yet. */
+  /** For each level, the indices of pages whose hash in the parent page is out of date. */
   readonly #stale: readonly Set<number>[] = Array.from({ length: treeHeight }, () => new Set<number>());
-  /** Numbers of pages that the disk does not hold as they are. */
+  /** The numbers of pages that have changed since they were last written to disk. */
   readonly #unsaved = new Set<number>();
   #top: Uint8Array;
   #slab = Buffer.alloc(firstSlabPages * pageBytes);
@@ -41,13 +44,16 @@ export class InnerPages {
     return this.#pages.get(pageNumber(level, index));
   }
 
-  /** The hash that page should have, in `bytes` at `at`; zero where its parent is not in memory. */
+  /**
+   * Returns where a page's expected hash is stored: in `bytes`, at offset `at`. The hash is zero if the parent is not
+   * in memory.
+   */
   expected(level: number, index: number): { bytes: Uint8Array; at: number } {
     if (level === 0) return { bytes: this.#top, at: 0 };
     return { bytes: this.get(level - 1, parentOf(index)) ?? emptyPage, at: slotOf(index) * hashBytes };
   }
 
-  /** Takes a page in, verified by the caller. */
+  /** Copies a page into memory. The caller has verified it. */
   load(level: number, index: number, bytes: Uint8Array): Buffer {
     const page = this.#allocate();
     page.set(bytes);
@@ -55,7 +61,7 @@ export class InnerPages {
     return page;
   }
 
-  /** The page, made empty when it is not there; so are those above it. */
+  /** Returns the page. If it is not in memory, creates it and its missing ancestors as empty pages. */
   make(level: number, index: number): Buffer {
     const present = this.get(level, index);
     if (present !== undefined) return present;
@@ -63,12 +69,12 @@ export class InnerPages {
     return this.load(level, index, emptyPage);
   }
 
-  /** A page of the lowest level has changed. */
+  /** Marks a page of the lowest inner level as changed. */
   touch(index: number): void {
     (this.#stale[treeHeight - 1] as Set<number>).add(index);
   }
 
-  /** Brings every hash up to date, and returns that of the top page: not a copy. */
+  /** Recomputes all outdated hashes, and returns the top hash. The result is not a copy. */
   refresh(): Uint8Array {
     if (this.#stale[treeHeight - 1]?.size === 0) return this.#top;
     for (let level = treeHeight - 1; level >= 0; level--) {
@@ -89,7 +95,7 @@ export class InnerPages {
     return this.#top;
   }
 
-  /** Pages that changed since the last call, or all of them; an empty one is undefined. */
+  /** Yields the pages that changed since the last call, or all pages. `page` is undefined for an empty page. */
   *takeUnsaved(all: boolean): Generator<{ level: number; index: number; page: Buffer | undefined }> {
     this.refresh();
     for (const number of all ? this.#pages.keys() : this.#unsaved) {
@@ -99,7 +105,7 @@ export class InnerPages {
     this.#unsaved.clear();
   }
 
-  /** Pages that one in memory names, and that are not here. Those of them that come in meanwhile are looked through as well. */
+  /** Yields child pages that are referenced but not loaded. Also visits pages that are loaded during the iteration. */
   *missing(): Generator<{ level: number; index: number }> {
     if (!isZero(this.#top, 0) && !this.has(0, 0)) yield { level: 0, index: 0 };
     for (const [number, page] of this.#pages) {
@@ -112,7 +118,7 @@ export class InnerPages {
     }
   }
 
-  /** Indices of the pages of a level. */
+  /** Yields the indices of the loaded pages of one level. */
   *indices(level: number): Generator<number> {
     for (const number of this.#pages.keys()) {
       const place = placeOf(number);
@@ -137,7 +143,7 @@ function hashPage(page: Buffer, target: Uint8Array, at: number): void {
   else hashInto(page, target, at);
 }
 
-/** As others see it: machines/protocol/tree `InnerPage`. */
+/** Encodes a page for other peers, as an `InnerPage` (machines/protocol/tree.ts). */
 export function compactPage(page: Buffer | undefined): Uint8Array {
   if (page === undefined) return new Uint8Array(0);
   let mask = 0;
@@ -158,4 +164,41 @@ export function compactPage(page: Buffer | undefined): Uint8Array {
     at += hashBytes;
   }
   return compact;
+}
+
+const scratchHash = new Uint8Array(hashBytes);
+
+/** Returns the page if it has the expected hash (in `bytes` at `at`), and otherwise a description of the damage. */
+export function verifyPage(read: PageRead, bytes: Uint8Array, at: number): Buffer | string {
+  if (!read.ok) return `the page does not verify: ${read.what}`;
+  if (read.bytes === undefined) return "the page is missing from the store";
+  if (read.bytes.length !== pageBytes) return "the page has the wrong length";
+  hashInto(read.bytes, scratchHash);
+  return isHashAt(scratchHash, bytes, at) ? read.bytes : "the page is not the one that its parent names";
+}
+
+/**
+ * Loads all inner pages in one scan, which costs less than half as much as single reads. A page that does not verify is
+ * skipped with its descendants, and a later read of it reports the damage. Pages already in memory are newer, and are
+ * kept.
+ * @param inner called for each batch of pages, because the tree may be rebuilt during the scan. Null ends the scan.
+ */
+export async function loadPages(pages: TreePages, inner: () => InnerPages | null): Promise<void> {
+  try {
+    for await (const list of pages.nodes()) {
+      const target = inner();
+      if (target === null) return;
+      for (const { level, index, read } of list) {
+        if (target.has(level, index)) continue;
+        // The expected hash is zero if the parent page is not loaded.
+        const { bytes, at } = target.expected(level, index);
+        if (isZero(bytes, at)) continue;
+        const page = verifyPage(read, bytes, at);
+        if (typeof page !== "string") target.load(level, index, page);
+      }
+    }
+  } catch (error) {
+    // Ignore a scan that the store cannot finish. Single reads find the unreadable pages later.
+    if (!(error instanceof QuorateError)) throw error;
+  }
 }

@@ -1,13 +1,13 @@
-/** A tree's records in LevelDB. It reads; what is written goes into the batch of whoever commits. */
-import { QuorateError } from "#machines/protocol/errors";
+/** Reads a tree's records from LevelDB, and adds its writes to the batch of the committing caller. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { segmentCount } from "#machines/protocol/tree";
 import { type Db, isCorruption } from "../level-db.ts";
+import { recordLists, records } from "../level-scan.ts";
 import {
   nothing,
   type NodeWrite,
   type PageRead,
-  type SegmentMemory,
+  type SegmentCache,
   type SegmentWrite,
   type StoredNode,
   type TreePages,
@@ -26,41 +26,19 @@ import {
   treePrefix,
 } from "./records.ts";
 
-const pageEntries = 1000;
-const iteration = { highWaterMarkBytes: 262_144, fillCache: false };
-
-/** What a batch of LevelDB offers. */
+/** The methods of a LevelDB batch that the store uses. */
 export interface LevelBatch {
   put(key: Buffer, value: Buffer): unknown;
   del(key: Buffer): unknown;
 }
 
-/** All records in a range, as of the first step. @throws QuorateError CORRUPT when LevelDB cannot read on. */
-export async function* records(db: Db, range: { gte: Buffer; lt: Buffer }): AsyncGenerator<[Buffer, Buffer]> {
-  for await (const list of recordLists(db, range)) yield* list;
-}
+/** The size of one generation of the segment cache, which all trees of a store share. */
+const cacheBytes = 4 * 2 ** 20;
+/** The estimated bytes of a cache entry, in addition to the segment's content. */
+const cacheEntryOverhead = 200;
 
-/** As `records`, many at a time. */
-async function* recordLists(db: Db, range: { gte: Buffer; lt: Buffer }): AsyncGenerator<[Buffer, Buffer][]> {
-  const iterator = db.iterator({ ...range, ...iteration });
-  try {
-    for (let page = await iterator.nextv(pageEntries); page.length > 0; page = await iterator.nextv(pageEntries))
-      yield page;
-  } catch (cause) {
-    if (!isCorruption(cause)) throw cause;
-    throw new QuorateError("CORRUPT", "the object store cannot be read through", { cause });
-  } finally {
-    await iterator.close();
-  }
-}
-
-/** Bytes of segments in one generation of those that all trees of a store remember together. */
-const rememberedBytes = 4 * 2 ** 20;
-/** Beside a segment's content. */
-const rememberedOverhead = 200;
-
-/** A segment's content, and its hash as four numbers, which take less than bytes of their own. */
-class KeptSegment {
+/** A cached segment. Its hash is stored as four integers, which take less memory than a separate byte array. */
+class CachedSegment {
   readonly content: Buffer;
   readonly #a: number;
   readonly #b: number;
@@ -85,36 +63,36 @@ class KeptSegment {
   }
 }
 
-/** Of all trees of a store: a node with many ensembles remembers no more than one with few. */
-export class SegmentMemories {
-  readonly #segments = new LruCache<number, KeptSegment>(rememberedBytes);
+/** One segment cache for all trees of a store, so that its size does not grow with the number of ensembles. */
+export class SharedSegmentCache {
+  readonly #segments = new LruCache<number, CachedSegment>(cacheBytes);
   readonly #numbers = new Map<EnsembleName, number>();
 
-  of(ensemble: EnsembleName): SegmentMemory {
+  of(ensemble: EnsembleName): SegmentCache {
     let number = this.#numbers.get(ensemble);
     if (number === undefined) this.#numbers.set(ensemble, (number = this.#numbers.size));
     const first = number * segmentCount;
     return {
       get: (index, page, at) => {
-        const kept = this.#segments.get(first + index);
-        return kept?.isAt(page, at) === true ? kept.content : undefined;
+        const cached = this.#segments.get(first + index);
+        return cached?.isAt(page, at) === true ? cached.content : undefined;
       },
-      keep: (index, content, page, at) =>
-        this.#segments.set(first + index, new KeptSegment(content, page, at), content.length + rememberedOverhead),
-      forget: (index) => this.#segments.delete(first + index),
+      set: (index, content, page, at) =>
+        this.#segments.set(first + index, new CachedSegment(content, page, at), content.length + cacheEntryOverhead),
+      delete: (index) => this.#segments.delete(first + index),
     };
   }
 }
 
 export class LevelPages implements TreePages {
-  readonly memory?: SegmentMemory;
+  readonly cache?: SegmentCache;
   readonly #db: Db;
   readonly #segmentPrefix: Buffer;
   readonly #nodePrefix: Buffer;
 
-  constructor(db: Db, ensemble: EnsembleName, memories?: SegmentMemories) {
+  constructor(db: Db, ensemble: EnsembleName, segmentCache?: SharedSegmentCache) {
     this.#db = db;
-    if (memories !== undefined) this.memory = memories.of(ensemble);
+    if (segmentCache !== undefined) this.cache = segmentCache.of(ensemble);
     this.#segmentPrefix = treePrefix(segmentKind, ensemble);
     this.#nodePrefix = treePrefix(nodeKind, ensemble);
   }
@@ -146,12 +124,14 @@ export class LevelPages implements TreePages {
     }
   }
 
-  /** A read that waits for the thread pool lets everything else run meanwhile. */
+  /** Yields to the event loop by awaiting a read on the thread pool. */
   async pause(): Promise<void> {
     await this.#db.get(this.#nodePrefix);
   }
 
-  /** Returns the record that was put, for the turn's seal. */
+  /**
+   * Adds a segment write to the batch. Returns the record, or the key of a deletion, for the seal in the commit chain.
+   */
   addSegment(batch: LevelBatch, { index, content }: SegmentWrite): Buffer {
     const key = segmentKey(this.#segmentPrefix, index);
     if (content === undefined) {
@@ -169,7 +149,7 @@ export class LevelPages implements TreePages {
     else batch.put(key, encodeRecord(key, page));
   }
 
-  /** Not durable before the next synced write. */
+  /** Deletes all stored inner pages. The deletion is not durable until the next synced write. */
   async clearNodes(): Promise<void> {
     await this.#db.clear(rangeOf(this.#nodePrefix));
   }

@@ -1,13 +1,13 @@
 /**
- * All entries of a tree, a page at a time: segment by segment, and in each by their keys' UTF-8 bytes. The last key of a page
- * says where the next one begins.
+ * Paginates the entries of a tree, ordered by segment and then by the UTF-8 bytes of their keys. The last key of a
+ * result is the cursor for the next one.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { LeafEntry } from "#machines/protocol/object";
 import { type InnerPage, type SegmentPage, treeHeight, type TreeRead, treeWidth } from "#machines/protocol/tree";
 import { segmentOf } from "./shape.ts";
 
-/** What is listed: a tree, or a store's view of one. */
+/** The source of a listing: a tree, or a store's view of one. */
 export interface ListedTree {
   readPages(level: number, indices: readonly number[]): TreeRead<InnerPage>;
   readSegments(indices: readonly number[]): TreeRead<SegmentPage>;
@@ -21,7 +21,7 @@ function only<T>(read: TreeRead<T>): T {
   return read.pages[0] as T;
 }
 
-/** Segments that hold something, from `first` on, below one inner page. */
+/** Yields the non-empty segments below one inner page, starting at index `first`. */
 function* segmentsFrom(tree: ListedTree, first: number, level = 0, index = 0): Generator<number> {
   const page = only(tree.readPages(level, [index]));
   const mask = page.length === 0 ? 0 : ((page[0] as number) << 8) | (page[1] as number);
@@ -34,7 +34,10 @@ function* segmentsFrom(tree: ListedTree, first: number, level = 0, index = 0): G
   }
 }
 
-/** At most `limit` entries after that of the key `after`. @throws QuorateError CORRUPT when the tree is damaged on the way. */
+/**
+ * Returns at most `limit` entries that follow the key `after`.
+ * @throws QuorateError CORRUPT if a page or segment that it reads is damaged.
+ */
 export function listEntries(tree: ListedTree, after: string | null, limit: number): LeafEntry[] {
   const listed: LeafEntry[] = [];
   const first = after === null ? 0 : segmentOf(after);

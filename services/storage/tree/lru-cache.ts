@@ -1,20 +1,21 @@
 /**
- * What was verified or written lately, so that the next read of it need not ask the disk. Whoever takes something out holds it
- * against the tree again: what is remembered can be out of date, and is then of no use.
- *
- * Two generations: when the young one is full it becomes the old one, and what was in the old one is forgotten.
+ * An approximate LRU cache with two generations. When the young generation is full, it becomes the old one, and the
+ * previous old generation is dropped. A read does not promote an entry.
  */
 export class LruCache<K, V> {
-  readonly #most: number;
-  readonly #heaviest: number;
+  readonly #maxWeight: number;
+  readonly #maxEntryWeight: number;
   #young = new Map<K, V>();
   #old = new Map<K, V>();
   #weight = 0;
 
-  /** @param most weight of a generation. @param heaviest what weighs more is not kept. */
-  constructor(most: number, heaviest = most / 16) {
-    this.#heaviest = heaviest;
-    this.#most = most;
+  /**
+   * @param maxWeight the total weight of one generation.
+   * @param maxEntryWeight heavier entries are not cached.
+   */
+  constructor(maxWeight: number, maxEntryWeight = maxWeight / 16) {
+    this.#maxEntryWeight = maxEntryWeight;
+    this.#maxWeight = maxWeight;
   }
 
   get(key: K): V | undefined {
@@ -23,10 +24,10 @@ export class LruCache<K, V> {
     return this.#old.get(key);
   }
 
-  /** @param weight about how much memory it takes. */
+  /** @param weight the entry's approximate size in memory. */
   set(key: K, value: V, weight: number): void {
-    if (weight > this.#heaviest) return this.delete(key);
-    if (this.#weight + weight > this.#most) {
+    if (weight > this.#maxEntryWeight) return this.delete(key);
+    if (this.#weight + weight > this.#maxWeight) {
       this.#old = this.#young;
       this.#young = new Map();
       this.#weight = 0;

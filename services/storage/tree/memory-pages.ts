@@ -1,4 +1,4 @@
-/** A tree's records in memory, framed and checked as on disk; they outlive the tree, and a test may change them. */
+/** A tree's records in memory, encoded and verified as on disk. They outlive the tree, and tests may change them. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { nothing, type NodeWrite, type PageRead, type SegmentWrite, type TreePages } from "./pages.ts";
 import { decodeRecord, encodeRecord, nodeKey, nodeKind, segmentKey, segmentKind, treePrefix } from "./records.ts";
@@ -6,7 +6,7 @@ import { pageNumber, placeOf } from "./shape.ts";
 
 export class MemoryPages implements TreePages {
   readonly segmentRecords = new Map<number, Buffer>();
-  /** By page number (shape.ts). */
+  /** The records of the inner pages, by page number (shape.ts). */
   readonly nodeRecords = new Map<number, Buffer>();
   readonly #segmentPrefix: Buffer;
   readonly #nodePrefix: Buffer;
@@ -30,7 +30,7 @@ export class MemoryPages implements TreePages {
     yield* this.segmentsNow();
   }
 
-  /** As `segments`, at once. */
+  /** The synchronous version of `segments`. */
   segmentsNow(): { readonly index: number; readonly read: PageRead }[] {
     return ordered(this.segmentRecords).map((index) => ({ index, read: this.segment(index) }));
   }

@@ -1,18 +1,21 @@
-/** What the tree is stored in, as a port. Implementations: memory-pages.ts, level-pages.ts, the simulator's disk. */
+/** The storage port of a tree. It is implemented by memory-pages.ts and level-pages.ts. */
 
-/** Bytes that passed the store's own check, undefined when there are none, or why they do not pass. */
+/** The result of reading a record: its verified bytes, undefined if there is no record, or why it does not verify. */
 export type PageRead =
   { readonly ok: true; readonly bytes: Buffer | undefined } | { readonly ok: false; readonly what: string };
 
 export const nothing: PageRead = { ok: true, bytes: undefined };
 
-/** Remembers some of the segments, or none. What it gives has the hash that the page above names, as if it were read. */
-export interface SegmentMemory {
-  /** @param page where the segment's hash is to be found, `at`. */
+/**
+ * A cache of segments. It returns a segment only if its hash matches the parent page, so a hit is as reliable as a
+ * verified read.
+ */
+export interface SegmentCache {
+  /** Returns the cached content, if it has the hash that is stored in `page` at offset `at`. */
   get(index: number, page: Buffer, at: number): Buffer | undefined;
-  /** `content` has the hash that stands in `page` `at`. */
-  keep(index: number, content: Buffer, page: Buffer, at: number): void;
-  forget(index: number): void;
+  /** Caches `content`, whose hash is stored in `page` at offset `at`. */
+  set(index: number, content: Buffer, page: Buffer, at: number): void;
+  delete(index: number): void;
 }
 
 export interface StoredNode {
@@ -22,21 +25,27 @@ export interface StoredNode {
 }
 
 export interface TreePages {
-  /** None: then every read asks the store. */
-  readonly memory?: SegmentMemory;
-  /** An inner page as it was written, `treeWidth` hashes. */
+  /** Without a cache, every read goes to the store. */
+  readonly cache?: SegmentCache;
+  /** Reads an inner page, which consists of `treeWidth` hashes. */
   node(level: number, index: number): PageRead;
-  /** The content of a segment. */
+  /** Reads the content of a segment. */
   segment(index: number): PageRead;
-  /** All stored segments, in order of their index, as of the call. @throws QuorateError CORRUPT when the store cannot be read through. */
+  /**
+   * Yields a snapshot of all stored segments, ordered by index.
+   * @throws QuorateError CORRUPT if the store cannot be read to the end.
+   */
   segments(): AsyncIterable<{ readonly index: number; readonly read: PageRead }>;
-  /** All stored inner pages, in order of level and index, as of the call, many at a time. @throws QuorateError CORRUPT, as above. */
+  /**
+   * Yields a snapshot of all stored inner pages in batches, ordered by level and index.
+   * @throws QuorateError CORRUPT if the store cannot be read to the end.
+   */
   nodes(): AsyncIterable<readonly StoredNode[]>;
-  /** Lets others run: long walks wait for it now and then. */
+  /** Yields to the event loop. Long walks call this periodically. */
   pause(): Promise<void>;
 }
 
-/** `content` is undefined when the segment's record goes. */
+/** `content` is undefined if the segment's record is deleted. */
 export interface SegmentWrite {
   readonly index: number;
   readonly content: Uint8Array | undefined;

@@ -1,9 +1,10 @@
 /**
- * Keys and records of the tree in an ordered store. All trees of a node share it (SCENARIOS S12).
+ * The encoding of tree records in an ordered store, which all trees of a node share (SCENARIOS S12).
  *
- * Keys: kind (one letter), length of the ensemble's name, name, then for a segment its index (24 bits), for an inner page its
- * level (8 bits) and index (24 bits). The length makes ensembles whose names are prefixes of each other disjoint.
- * Record: format, CRC-32 over key and content, content. A record in another's place does not verify.
+ * Key: kind (one letter), length of the ensemble's name, name, then a segment's index (24 bits), or an inner page's
+ * level (8 bits) and index (24 bits). The length separates ensembles whose names are prefixes of each other.
+ *
+ * Record: format, CRC-32 over key and content, content. A record stored under the wrong key does not verify.
  */
 import { invariant } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -18,7 +19,7 @@ type TreeKind = typeof segmentKind | typeof nodeKind;
 const format = 1;
 const contentAt = 5;
 
-/** Everything that comes before the place. */
+/** The common key prefix of an ensemble's segments or inner pages. */
 export function treePrefix(kind: TreeKind, ensemble: EnsembleName): Buffer {
   const name = Buffer.from(ensemble);
   invariant(name.length > 0 && name.length < 256, `ensemble ${ensemble} has a name of 1 to 255 bytes`);
@@ -40,15 +41,15 @@ export function nodeKey(prefix: Buffer, level: number, index: number): Buffer {
   return key;
 }
 
-/** All keys of a tree's kind: from `gte` up to, not including, `lt`. */
+/** The range of all keys with this prefix: `gte` is inclusive, and `lt` is exclusive. */
 export function rangeOf(prefix: Buffer): { gte: Buffer; lt: Buffer } {
   const lt = Buffer.from(prefix);
-  // The name is ASCII or UTF-8: its last byte can always be raised.
+  // UTF-8 has no byte 0xff, so the name's last byte can always be incremented.
   lt[lt.length - 1] = (lt.at(-1) ?? 0) + 1;
   return { gte: prefix, lt };
 }
 
-/** The place that a segment's key names; undefined when no segment has such a key. */
+/** Parses a segment's key. Returns undefined if the key is malformed. */
 export function segmentPlace(key: Buffer): { ensemble: EnsembleName; index: number } | undefined {
   const end = 2 + (key[1] ?? 0);
   if (key.length !== end + 3 || end === 2) return undefined;
@@ -56,7 +57,7 @@ export function segmentPlace(key: Buffer): { ensemble: EnsembleName; index: numb
   return index < segmentCount ? { ensemble: key.toString("utf8", 2, end), index } : undefined;
 }
 
-/** The place that an inner page's key names below `prefix`. */
+/** Parses an inner page's key that starts with `prefix`. Returns undefined if the key is malformed. */
 export function nodePlace(key: Buffer, prefix: Buffer): { level: number; index: number } | undefined {
   if (key.length !== prefix.length + 4) return undefined;
   const level = key[prefix.length] as number;

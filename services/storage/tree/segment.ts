@@ -1,9 +1,9 @@
 /**
- * The content of one segment, as bytes: what is hashed and what is stored are the same. It is never changed in place, and
- * decoded only as far as it is asked.
+ * The encoding of a segment. The same bytes are hashed and stored. They are never changed in place, and are decoded
+ * only as far as a lookup needs.
  *
- * Layout: index (32 bits), then the entries in the order of their keys' UTF-8 bytes: length of the key
- * (16 bits), key, epoch, seq, content hash. The index comes in so that one segment's content in another's place has another hash.
+ * Layout: index (32 bits), then the entries sorted by the UTF-8 bytes of their keys: length of the key (16 bits), key,
+ * epoch, seq, content hash. The index is included so that a misplaced segment has the wrong hash.
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { invariant } from "#machines/protocol/errors";
@@ -16,12 +16,12 @@ import { segmentOf } from "./shape.ts";
 const entriesAt = 4;
 const lengthBytes = 2;
 const ballotBytes = 16;
-/** Of an entry, beside its key. */
+/** The size of an entry without its key. */
 const entryOverhead = lengthBytes + ballotBytes + hashBytes;
 
 let scratch = Buffer.allocUnsafe(4096);
 
-/** The key's UTF-8 bytes in `scratch`; returns how many. */
+/** Writes the key as UTF-8 into `scratch`, and returns its length in bytes. */
 function writeKey(key: string): number {
   // UTF-8 takes at most three bytes for a UTF-16 code unit.
   if (3 * key.length > scratch.length) scratch = Buffer.allocUnsafe(6 * key.length);
@@ -39,7 +39,7 @@ function writeBallot(content: Buffer, ballot: Ballot, at: number): void {
   content.writeDoubleBE(ballot.seq, at + 8);
 }
 
-/** Order of the key in `scratch` and the one at `at`. */
+/** Compares the key in `scratch` with the key at offset `at` of `content`. */
 function compareKeys(length: number, content: Buffer, at: number, atLength: number): number {
   const shared = Math.min(length, atLength);
   for (let n = 0; n < shared; n++) {
@@ -49,7 +49,7 @@ function compareKeys(length: number, content: Buffer, at: number, atLength: numb
   return length - atLength;
 }
 
-/** Where the entry of the key in `scratch` stands, or where it would be put. */
+/** Returns the byte range of the entry for the key in `scratch`, or an empty range at its insertion point. */
 function seek(content: Buffer, keyLength: number): { at: number; end: number } {
   let at = entriesAt;
   while (at < content.length) {
@@ -63,13 +63,13 @@ function seek(content: Buffer, keyLength: number): { at: number; end: number } {
   return { at, end: at };
 }
 
-/** @param key what stands there, when it is known. */
+/** Decodes the entry at offset `at`. @param key the entry's key if the caller knows it, which saves decoding it. */
 function entryAt(content: Buffer, at: number, key?: string): LeafEntry {
   const ballotAt = at + lengthBytes + content.readUInt16BE(at);
   return {
     key: key ?? content.toString("utf8", at + lengthBytes, ballotAt),
     ballot: readBallot(content, ballotAt),
-    // A copy of its own: entries are kept for long.
+    // The hash is copied, because a long-lived entry must not keep the whole segment alive.
     hash: hashAt(content, ballotAt + ballotBytes),
   };
 }
@@ -87,7 +87,7 @@ export function findEntry(content: Buffer, key: string): LeafEntry | undefined {
   return at === end ? undefined : entryAt(content, at, key);
 }
 
-/** Whether it holds exactly this. */
+/** Whether the segment has an entry with this key, ballot and hash. */
 export function hasEntry(content: Buffer, { key, ballot, hash }: LeafEntry): boolean {
   const length = writeKey(key);
   const { at, end } = seek(content, length);
@@ -100,7 +100,7 @@ export function hasEntry(content: Buffer, { key, ballot, hash }: LeafEntry): boo
   );
 }
 
-/** `content` undefined is the empty segment. */
+/** Decodes all entries. An undefined `content` is the empty segment. */
 export function decodeSegment(index: number, content: Buffer | undefined): SegmentPage {
   const entries: LeafEntry[] = [];
   if (content === undefined) return { index, entries };
@@ -110,8 +110,8 @@ export function decodeSegment(index: number, content: Buffer | undefined): Segme
   return { index, entries };
 }
 
-/** What is wrong with bytes that are to be the content of that segment, or undefined. */
-export function problemOf(index: number, content: Buffer): string | undefined {
+/** Describes why `content` is not a valid segment for `index`. Returns undefined if it is valid. */
+export function validateSegment(index: number, content: Buffer): string | undefined {
   if (content.length === 0) return "the segment was given up: something was to be written to it while it was damaged";
   if (content.length < entriesAt) return "the segment is too short";
   if (content.readUInt32BE(0) !== index) return "another segment lies where this one should";
@@ -129,7 +129,7 @@ export function problemOf(index: number, content: Buffer): string | undefined {
 
 // ------------------------------------------------------------------------------------------------------------- changing
 
-/** Replaces the bytes from `at` to `end` by `room` bytes, not yet written. */
+/** Returns a copy in which the bytes from `at` to `end` are replaced by `room` uninitialized bytes. */
 function splice(content: Buffer, at: number, end: number, room: number): Buffer {
   const next = Buffer.allocUnsafe(content.length - (end - at) + room);
   copyBytes(content, 0, at, next, 0);
@@ -137,7 +137,7 @@ function splice(content: Buffer, at: number, end: number, room: number): Buffer 
   return next;
 }
 
-/** `entry.key` falls into segment `index`. */
+/** Returns a copy of the segment with the entry inserted or replaced. `entry.key` must belong to segment `index`. */
 export function withEntry(content: Buffer | undefined, index: number, entry: LeafEntry): Buffer {
   invariant(entry.hash.length === hashBytes, `a content hash has ${hashBytes} bytes`);
   const before = content ?? emptyContent(index);
@@ -151,7 +151,9 @@ export function withEntry(content: Buffer | undefined, index: number, entry: Lea
   return next;
 }
 
-/** The same content when it has no such key; undefined when nothing is left. */
+/**
+ * Returns a copy without the key's entry, `content` itself if it has no such entry, or undefined if no entry is left.
+ */
 export function withoutEntry(content: Buffer | undefined, key: string): Buffer | undefined {
   if (content === undefined) return undefined;
   const { at, end } = seek(content, writeKey(key));

@@ -1,16 +1,18 @@
-/** Where a key stands in the tree, and how pages are numbered. */
+/** Maps keys to segments, and numbers the pages of a tree. */
 import { treeHeight, treeWidth } from "#machines/protocol/tree";
 import { crcOfText } from "../bytes.ts";
 
-/** Bits of a key's CRC-32 that choose its segment. */
+/** The number of bits of a key's CRC-32 that select its segment. */
 const segmentBits = 20;
 
-/** The top bits of the CRC-32 of the key's UTF-8 bytes: even, and the same on every node. */
+/**
+ * Returns the top bits of the CRC-32 of the key's UTF-8 bytes. They are evenly distributed, and the same on every node.
+ */
 export function segmentOf(key: string): number {
   return crcOfText(key) >>> (32 - segmentBits);
 }
 
-/** The number of the first page of each level, when all pages are numbered through. */
+/** The page number of the first page of each level. Pages are numbered consecutively, from the top level down. */
 const firstOf = [0, 1, 17, 273, 4369] as const;
 
 export function pageNumber(level: number, index: number): number {

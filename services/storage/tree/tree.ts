@@ -1,17 +1,17 @@
 /**
- * The Merkle tree of one peer: what its objects are, so that a store which loses or changes some is found out, and so that two
- * peers find their differences without listing everything. Source: riak_ensemble "Peer trees", `synctree`.
+ * The Merkle tree over the objects of one peer. It detects objects that the store has lost or changed, and lets two
+ * peers find their differences without listing all keys. Source: riak_ensemble "Peer trees", `synctree`.
  *
- * Synchronous, and without I/O of its own but for reads of single pages. Every access verifies its path: an inner page once,
- * when it comes into memory, where it stays; a segment each time that it is read, against the hash in the page above it, and one
- * that is remembered by that hash too. So "absent" is said only when the tree proves it.
+ * Reads and changes are synchronous, and do no I/O except reads of single pages. Every access verifies its path. An
+ * inner page is verified once, when it is loaded, and then stays in memory. A segment, even a cached one, is checked
+ * against the hash in its parent page on each read. So a key is reported as absent only if the tree proves that.
  *
- * A change is made in memory: the new segment is kept here until the batch with it is durable (`takeSegmentWrites`, `settle`);
- * its hash goes into the page above at once, those further up follow when somebody asks (`topHash`, `readPages`). Inner pages
- * go to the store when it closes (`takeNodeWrites`).
+ * A changed segment stays in memory until its batch is durable (`takeSegmentWrites`, `markDurable`). Its hash is
+ * written to its parent page at once, and higher pages are updated on demand (`topHash`, `readPages`). Inner pages are
+ * written to the store when it closes (`takeNodeWrites`).
  *
- * What cannot be verified is never built upon: a change to a damaged segment gives the segment up (its record then says so),
- * until `drop` empties it.
+ * Unverified data is never built upon. A change to a damaged segment gives the segment up: it is stored as a
+ * zero-length record, and stays damaged until `drop` clears it.
  */
 import { invariant } from "#machines/protocol/errors";
 import { hashBytes, type LeafEntry } from "#machines/protocol/object";
@@ -25,8 +25,7 @@ import {
 } from "#machines/protocol/tree";
 import { TreeBuilder } from "./builder.ts";
 import { hashInto, isHashAt, isZero, Sum, zeroHash } from "./hashes.ts";
-import { compactPage, InnerPages } from "./inner-pages.ts";
-import { loadPages, problemOfPage } from "./loading.ts";
+import { compactPage, InnerPages, loadPages, verifyPage } from "./inner-pages.ts";
 import type { NodeWrite, PageRead, SegmentWrite, TreePages } from "./pages.ts";
 import { decodeSegment, findEntry, hasEntry, withEntry, withoutEntry } from "./segment.ts";
 import { parentOf, segmentOf, slotOf } from "./shape.ts";
@@ -37,29 +36,29 @@ export type Lookup =
   | { readonly kind: "absent" }
   | ({ readonly kind: "damaged" } & TreeDamage);
 
-/** What one batch must take, and the name under which it is settled. */
+/** The segment writes for one batch, and the token to pass to `markDurable`. */
 export interface SegmentWrites {
   readonly token: number;
   readonly writes: readonly SegmentWrite[];
 }
 
-/** Where an earlier use of the tree stood. */
+/** The state that a clean stop saves, and from which a tree resumes. */
 export interface TreeState {
   readonly topHash: Uint8Array;
   readonly sum: Uint8Array;
 }
 
-/** A segment that the store does not hold as it is. */
-interface Unsettled {
+/** A changed segment that is not durable yet. */
+interface PendingSegment {
   readonly content: Buffer | undefined;
   readonly isGivenUp: boolean;
   readonly token: number;
 }
 
-/** The content of a segment that was given up: no segment is so short. */
+/** The stored content of a segment that was given up. No valid segment is empty. */
 const givenUp = Buffer.alloc(0);
 const absent: Lookup = { kind: "absent" };
-/** Segments or pages read between two pauses. */
+/** A long walk yields to the event loop after this many segments or pages. */
 const stepsPerPause = 256;
 
 type Found<T> = T | undefined | TreeDamage;
@@ -74,19 +73,19 @@ export class Tree {
   readonly #pages: TreePages;
   #inner: InnerPages;
   #sum: Sum;
-  readonly #unsettled = new InFlight<number, Unsettled>();
-  /** What `takeSegmentWrites` gave out, by token. */
+  readonly #pending = new InFlight<number, PendingSegment>();
+  /** The indices of the segments that `takeSegmentWrites` returned, by token. */
   readonly #taken = new Map<number, readonly number[]>();
   #changed = new Set<number>();
   #token = 1;
-  /** Segments that changed, or were not settled, since a rebuilding began. */
+  /** During a rebuild: the segments that were not durable at its start, or have changed since. */
   #journal: Set<number> | null = null;
   #rehashing: Promise<TreeDamage[]> | null = null;
   #loading: Promise<void> | null = null;
-  /** The store's inner pages are those of another time. */
+  /** The inner pages were rebuilt in memory, so the stored ones are obsolete. */
   #isRebuilt = false;
 
-  /** Empty, unless it goes on from `state`: then pages are read and verified as they are needed. */
+  /** Creates an empty tree, or resumes from `state`. A resumed tree reads and verifies its pages on demand. */
   constructor(pages: TreePages, state?: TreeState) {
     this.#pages = pages;
     this.#inner = new InnerPages(state === undefined ? zeroHash : new Uint8Array(state.topHash));
@@ -103,28 +102,31 @@ export class Tree {
     return entry === undefined ? absent : { kind: "found", entry };
   }
 
-  /** Whether the tree names this very object, whose key falls into `segment`. False when it is damaged there: `get` says so. */
-  names(segment: number, entry: LeafEntry): boolean {
+  /**
+   * Whether the tree has exactly this entry, whose key belongs to `segment`. False if the path is damaged, which `get`
+   * reports.
+   */
+  contains(segment: number, entry: LeafEntry): boolean {
     const content = this.#content(segment);
     return content !== undefined && !isDamage(content) && hasEntry(content, entry);
   }
 
-  /** Zero bytes only for the empty tree. Of its own. */
+  /** Returns a copy of the top hash. It is all zeros only for the empty tree. */
   topHash(): Uint8Array {
     return new Uint8Array(this.#inner.refresh());
   }
 
-  /** The running check over all segments (hashes.ts `Sum`). Of its own. */
+  /** A copy of the running sum over all segments (`Sum` in hashes.ts). */
   get sum(): Uint8Array {
     return this.#sum.toBytes();
   }
 
-  /** Inner pages in memory. */
+  /** The number of inner pages in memory. */
   get loadedPages(): number {
     return this.#inner.size;
   }
 
-  /** Inner pages, for an exchange. */
+  /** Reads inner pages for an exchange. */
   readPages(level: number, indices: readonly number[]): TreeRead<InnerPage> {
     this.#inner.refresh();
     const pages: InnerPage[] = [];
@@ -136,7 +138,7 @@ export class Tree {
     return { kind: "pages", pages };
   }
 
-  /** Segments with all their entries, for an exchange. */
+  /** Reads segments with all their entries for an exchange. */
   readSegments(indices: readonly number[]): TreeRead<SegmentPage> {
     const pages: SegmentPage[] = [];
     for (const index of indices) {
@@ -167,9 +169,9 @@ export class Tree {
   sumWith(segments: Iterable<readonly [segment: number, entries: readonly LeafEntry[]]>): Uint8Array {
     const sum = Sum.from(this.sum);
     for (const [segment, entries] of segments) {
-      const above = this.#page(treeHeight - 1, parentOf(segment));
-      if (above !== undefined && !isDamage(above)) sum.subtract(above, slotOf(segment) * hashBytes);
-      const content = entries.reduce<Buffer | undefined>((made, entry) => withEntry(made, segment, entry), undefined);
+      const parentPage = this.#page(treeHeight - 1, parentOf(segment));
+      if (parentPage !== undefined && !isDamage(parentPage)) sum.subtract(parentPage, slotOf(segment) * hashBytes);
+      const content = entries.reduce<Buffer | undefined>((built, entry) => withEntry(built, segment, entry), undefined);
       if (content === undefined) continue;
       hashInto(content, scratchHash);
       sum.add(scratchHash, 0);
@@ -177,7 +179,7 @@ export class Tree {
     return sum.toBytes();
   }
 
-  /** Records that the next durable batch must hold. */
+  /** Returns the segments changed since the last call. The next batch must write them. */
   takeSegmentWrites(): SegmentWrites {
     const token = this.#token;
     this.#token += 1;
@@ -185,32 +187,35 @@ export class Tree {
     this.#changed = new Set();
     if (indices.length > 0) this.#taken.set(token, indices);
     const writes = indices.map((index) => {
-      const { content, isGivenUp } = this.#unsettled.get(index) as Unsettled;
+      const { content, isGivenUp } = this.#pending.get(index) as PendingSegment;
       return { index, content: isGivenUp ? givenUp : content };
     });
     return { token, writes };
   }
 
-  /** The batch with what was taken under `token` is durable: from now on the store is asked. */
-  settle(token: number): void {
+  /** Called when the batch for `token` is durable. From then on, its segments are read from the store. */
+  markDurable(token: number): void {
     for (const index of this.#taken.get(token) ?? []) {
-      if (this.#unsettled.get(index)?.token === token) this.#unsettled.delete(index);
+      if (this.#pending.get(index)?.token === token) this.#pending.delete(index);
     }
     this.#taken.delete(token);
   }
 
-  /** Inner pages that the store does not hold as they are. When `replacesAll`, the store's others are to be removed. */
+  /**
+   * Returns the inner pages that must be written. If `replacesAll` is true, all other stored inner pages must be
+   * deleted.
+   */
   takeNodeWrites(): { readonly replacesAll: boolean; readonly writes: Iterable<NodeWrite> } {
     const replacesAll = this.#isRebuilt;
     this.#isRebuilt = false;
     return { replacesAll, writes: this.#inner.takeUnsaved(replacesAll) };
   }
 
-  // ------------------------------------------------------------------------------------- checking the whole, rebuilding
+  // --------------------------------------------------------------------------------------- verifying and rebuilding
 
   /**
-   * Walks all pages, and with `segments` all segments too. Yields each that is not empty; `what` is undefined when it verifies.
-   * The tree may change between two steps.
+   * Yields every non-empty inner page and, if `segments` is true, every non-empty segment. `what` describes the damage,
+   * or is undefined if there is none. The tree may change between two steps.
    */
   *walk(segments: boolean): Generator<{ level: number; index: number; what: string | undefined }> {
     this.#inner.refresh();
@@ -229,12 +234,12 @@ export class Tree {
   }
 
   /**
-   * Takes all inner pages that verify into memory: what `verifyUpper` would do, begun earlier.
-   * @param isOver asked now and then: whether nobody needs it any more.
+   * Loads all inner pages that verify. Calling this early saves time in `verifyUpper`.
+   * @param isOver polled during the load. Returning true cancels it.
    */
-  loadUpper(isOver: () => boolean = () => false): Promise<void> {
-    // Once is enough: what is in memory stays there. A rebuilt tree is there as a whole.
-    this.#loading ??= loadPages(this.#pages, () => (this.#isRebuilt || isOver() ? null : this.#inner)).catch(
+  loadUpper(isCancelled: () => boolean = () => false): Promise<void> {
+    // Load only once, because pages stay in memory. A rebuilt tree has all its pages already.
+    this.#loading ??= loadPages(this.#pages, () => (this.#isRebuilt || isCancelled() ? null : this.#inner)).catch(
       (error: unknown) => {
         this.#loading = null;
         throw error;
@@ -243,7 +248,7 @@ export class Tree {
     return this.#loading;
   }
 
-  /** All damage of inner pages. */
+  /** Verifies the inner pages, and returns the damaged ones. */
   async verifyUpper(): Promise<TreeDamage[]> {
     await this.loadUpper();
     this.#inner.refresh();
@@ -257,7 +262,7 @@ export class Tree {
     return damages;
   }
 
-  /** All damage of inner pages and segments; not below a damaged page. */
+  /** Verifies inner pages and segments, and returns the damaged ones. Does not descend below a damaged page. */
   async verify(): Promise<TreeDamage[]> {
     const damages: TreeDamage[] = [];
     let steps = 0;
@@ -288,14 +293,14 @@ export class Tree {
   }
 
   /**
-   * Rebuilds the inner pages from those of the lowest inner level, in memory or as the store has them.
-   * @returns damaged pages of that level: what is below them counts as empty until `rehash`.
+   * Rebuilds the inner pages from those of the lowest inner level, taken from memory or else from the store.
+   * @returns the damaged pages of that level. Their segments count as empty until `rehash`.
    */
   async rehashUpper(): Promise<TreeDamage[]> {
     const lowest = treeHeight - 1;
     const builder = this.beginRehash();
     try {
-      // After a rebuilding the store's pages are old, and all pages are in memory.
+      // After a rebuild, the stored pages are obsolete and all pages are in memory.
       if (!this.#isRebuilt) {
         for await (const list of this.#pages.nodes())
           for (const { level, index, read } of list) if (level === lowest) builder.adopt(index, read);
@@ -309,19 +314,19 @@ export class Tree {
     return this.endRehash(builder);
   }
 
-  /** `rehash` in steps: give the builder every segment that the store holds, then `endRehash`. */
+  /** Starts a stepwise `rehash`. The caller adds every stored segment to the builder, then calls `endRehash`. */
   beginRehash(): TreeBuilder {
     invariant(this.#journal === null, "one rebuilding at a time");
-    this.#journal = new Set(this.#unsettled.keys());
+    this.#journal = new Set(this.#pending.keys());
     return new TreeBuilder();
   }
 
   endRehash(builder: TreeBuilder): TreeDamage[] {
     for (const index of this.#journal ?? []) {
-      const unsettled = this.#unsettled.get(index);
-      if (unsettled === undefined) builder.add(index, this.#pages.segment(index));
-      else if (unsettled.isGivenUp) builder.add(index, { ok: true, bytes: givenUp });
-      else builder.add(index, { ok: true, bytes: unsettled.content });
+      const pending = this.#pending.get(index);
+      if (pending === undefined) builder.add(index, this.#pages.segment(index));
+      else if (pending.isGivenUp) builder.add(index, { ok: true, bytes: givenUp });
+      else builder.add(index, { ok: true, bytes: pending.content });
     }
     this.#journal = null;
     const { inner, sum, damages } = builder.finish();
@@ -331,9 +336,9 @@ export class Tree {
     return damages;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ inside
+  // -------------------------------------------------------------------------------------------------------- private
 
-  /** An inner page, verified; undefined when it is empty. */
+  /** Returns a verified inner page, undefined if the page is empty, or its damage. */
   #page(level: number, index: number): Found<Buffer> {
     const present = this.#inner.get(level, index);
     if (present !== undefined) return present;
@@ -343,34 +348,34 @@ export class Tree {
     }
     const { bytes, at } = this.#inner.expected(level, index);
     if (isZero(bytes, at)) return undefined;
-    const what = problemOfPage(this.#pages.node(level, index), bytes, at);
+    const what = verifyPage(this.#pages.node(level, index), bytes, at);
     if (typeof what === "string") return { level, index, what };
     return this.#inner.load(level, index, what);
   }
 
   /**
-   * A segment's content, verified; undefined when it is empty.
-   * @param purpose a `check` always asks the store. Only what is read for a `key` goes into the cache.
+   * Returns a segment's verified content, undefined if the segment is empty, or its damage.
+   * @param purpose `check` bypasses the cache. Only reads for a `key` fill the cache.
    */
   #content(index: number, purpose: "key" | "scan" | "check" = "key"): Found<Buffer> {
-    const unsettled = this.#unsettled.get(index);
-    if (unsettled !== undefined) {
-      if (!unsettled.isGivenUp) return unsettled.content;
+    const pending = this.#pending.get(index);
+    if (pending !== undefined) {
+      if (!pending.isGivenUp) return pending.content;
       return { level: treeHeight, index, what: "the segment was given up when it was written to while damaged" };
     }
     const page = this.#page(treeHeight - 1, parentOf(index));
     if (page === undefined || isDamage(page)) return page;
     const at = slotOf(index) * hashBytes;
     if (isZero(page, at)) return undefined;
-    const { memory } = this.#pages;
-    const kept = purpose === "check" ? undefined : memory?.get(index, page, at);
-    if (kept !== undefined) return kept;
-    const content = problemOfSegment(this.#pages.segment(index), page, at);
+    const { cache } = this.#pages;
+    const cached = purpose === "check" ? undefined : cache?.get(index, page, at);
+    if (cached !== undefined) return cached;
+    const content = verifySegment(this.#pages.segment(index), page, at);
     if (typeof content === "string") {
-      memory?.forget(index);
+      cache?.delete(index);
       return { level: treeHeight, index, what: content };
     }
-    if (purpose === "key") memory?.keep(index, content, page, at);
+    if (purpose === "key") cache?.set(index, content, page, at);
     return content;
   }
 
@@ -383,37 +388,37 @@ export class Tree {
   }
 
   #put(index: number, content: Buffer | undefined): void {
-    this.#note(index, { content, isGivenUp: false, token: this.#token });
-    const above = this.#page(treeHeight - 1, parentOf(index));
-    // A segment dropped below a damaged page: `rehash` puts its hash in.
-    if (isDamage(above)) return;
-    if (above === undefined && content === undefined) return;
-    const page = above ?? this.#inner.make(treeHeight - 1, parentOf(index));
+    this.#setPending(index, { content, isGivenUp: false, token: this.#token });
+    const parentPage = this.#page(treeHeight - 1, parentOf(index));
+    // The segment was dropped below a damaged page. `rehash` updates the hashes later.
+    if (isDamage(parentPage)) return;
+    if (parentPage === undefined && content === undefined) return;
+    const page = parentPage ?? this.#inner.make(treeHeight - 1, parentOf(index));
     const at = slotOf(index) * hashBytes;
     this.#sum.subtract(page, at);
     if (content === undefined) page.fill(0, at, at + hashBytes);
     else {
       hashInto(content, page, at);
-      this.#pages.memory?.keep(index, content, page, at);
+      this.#pages.cache?.set(index, content, page, at);
     }
     this.#sum.add(page, at);
     this.#inner.touch(parentOf(index));
   }
 
-  /** The page above keeps the hash of what was there, so that the segment stays damaged. */
+  /** Gives up a damaged segment. Its parent page keeps the old hash, so the segment stays damaged. */
   #giveUp(index: number): void {
-    this.#note(index, { content: undefined, isGivenUp: true, token: this.#token });
+    this.#setPending(index, { content: undefined, isGivenUp: true, token: this.#token });
   }
 
-  #note(index: number, unsettled: Unsettled): void {
-    this.#unsettled.set(index, unsettled);
+  #setPending(index: number, pending: PendingSegment): void {
+    this.#pending.set(index, pending);
     this.#changed.add(index);
     this.#journal?.add(index);
   }
 }
 
-/** The content when it has the hash that is expected of it, or what is wrong. */
-function problemOfSegment(read: PageRead, bytes: Uint8Array, at: number): Buffer | string {
+/** Returns the content if it has the expected hash (in `bytes` at `at`), and otherwise a description of the damage. */
+function verifySegment(read: PageRead, bytes: Uint8Array, at: number): Buffer | string {
   if (!read.ok) return `the segment does not verify: ${read.what}`;
   if (read.bytes === undefined) return "the segment is missing from the store";
   hashInto(read.bytes, scratchHash);

@@ -5,7 +5,7 @@ import { VirtualClock } from "#test/support/virtual-clock";
 it("a pacer runs a burst in steps, then keeps its pace, in order", async () => {
   const clock = new VirtualClock();
   const ran: number[] = [];
-  const pacer = new Pacer<number>(clock, { perMs: 1, atOnce: 100, saved: 500 }, (task) => void ran.push(task));
+  const pacer = new Pacer<number>(clock, { perMs: 1, maxBurst: 100, maxTokens: 500 }, (task) => void ran.push(task));
   const tasks = Array.from({ length: 1000 }, (_, n) => n);
   for (const task of [...tasks, 200]) pacer.add(task);
   expect(ran).toHaveLength(100);

@@ -23,7 +23,7 @@ it("on disk: a failed turn is forgotten, and the store writes again", async () =
       const file = await nodeFiles.open(path);
       return {
         write: (bytes, position) => file.write(bytes, position),
-        note: (bytes, position) => file.note(bytes, position),
+        writeSync: (bytes, position) => file.writeSync(bytes, position),
         close: () => file.close(),
         datasync: async () => {
           if (broken) throw new Error("EIO");

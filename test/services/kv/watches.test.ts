@@ -10,9 +10,9 @@ import { objectOf } from "../core/fakes.ts";
 
 it("one user can take all its watches, and others still get theirs", () => {
   const shares = new PerUserLimit(2);
-  expect(["a", "a", "a", "b"].map((user) => shares.take(user))).toEqual([true, true, false, true]);
-  shares.give("a");
-  expect([shares.take("a"), shares.take("a")]).toEqual([true, false]);
+  expect(["a", "a", "a", "b"].map((user) => shares.acquire(user))).toEqual([true, true, false, true]);
+  shares.release("a");
+  expect([shares.acquire("a"), shares.acquire("a")]).toEqual([true, false]);
 });
 
 it.each([0, 50])(

@@ -72,7 +72,7 @@ it("a quota is of each user, and full again after a while or when requests end",
 
   const answered = [];
   for (let n = 0; n < 4; n += 1) {
-    answered.push(quota.mayAnswer("eve", value));
+    answered.push(quota.mayRespond("eve", value));
     await Promise.resolve();
   }
   expect(answered).toEqual([true, true, false, false]);
@@ -80,7 +80,7 @@ it("a quota is of each user, and full again after a while or when requests end",
   expect(located).toHaveLength(1000);
   expect(quota.mayLocate("alice")).toBe(true);
   time.ms += 100;
-  expect([quota.mayAnswer("eve", value), quota.mayLocate("eve")]).toEqual([true, true]);
+  expect([quota.mayRespond("eve", value), quota.mayLocate("eve")]).toEqual([true, true]);
 });
 
 it("a user who keeps a node busy is refused for a moment, if others ask for something too", () => {

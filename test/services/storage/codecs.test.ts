@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import type { PeerRecord } from "#machines/protocol/fact";
 import { isTombstoneHash, contentHash } from "#services/storage/content-hash";
 import { decodeObject, encodeObject, objectKeyOf, objectRange } from "#services/storage/object-codec";
-import { decodeSaved, encodeSaved, type Saved } from "#services/storage/record-codec";
+import { decodeMetadata, encodeMetadata, type Metadata } from "#services/storage/record-codec";
 import { makeObject, makeRecord } from "#test/suites/storage-parts";
 
 describe("contentHash", () => {
@@ -122,26 +122,27 @@ describe("the saved blob", () => {
   it("comes back as it was", () => {
     fc.assert(
       fc.property(peers, fc.uint8Array(), (list, manager) => {
-        const saved: Saved = { cluster: "c1", node: "n1", peers: new Map(list), manager };
-        expect(decodeSaved(encodeSaved(saved))).toEqual({ ok: true, value: saved });
+        const saved: Metadata = { cluster: "c1", node: "n1", peers: new Map(list), manager };
+        expect(decodeMetadata(encodeMetadata(saved))).toEqual({ ok: true, value: saved });
       }),
     );
   });
 
   it("never throws for any bytes, and takes no shortened blob", () => {
-    const blob = encodeSaved({
+    const blob = encodeMetadata({
       cluster: "c1",
       node: "n1",
       peers: new Map([["demo/n1", { record: makeRecord(3), trustedFromTurn: 2 }]]),
       manager: new Uint8Array([1, 2, 3]),
     });
-    for (let length = 0; length < blob.length; length++) expect(decodeSaved(blob.subarray(0, length)).ok).toBe(false);
-    expect(decodeSaved(Buffer.concat([blob, Buffer.alloc(1)])).ok).toBe(false);
+    for (let length = 0; length < blob.length; length++)
+      expect(decodeMetadata(blob.subarray(0, length)).ok).toBe(false);
+    expect(decodeMetadata(Buffer.concat([blob, Buffer.alloc(1)])).ok).toBe(false);
     for (let at = 0; at < blob.length; at++) {
       const changed = Buffer.from(blob);
       changed[at] = 0xff;
-      expect(() => decodeSaved(changed)).not.toThrow();
+      expect(() => decodeMetadata(changed)).not.toThrow();
     }
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => decodeSaved(bytes).ok === false));
+    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => decodeMetadata(bytes).ok === false));
   });
 });

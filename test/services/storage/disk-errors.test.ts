@@ -35,9 +35,9 @@ function tricky(isBroken: () => boolean): Files {
       return {
         write: guarded((bytes, position) => file.write(bytes, position)),
         datasync: guarded(() => file.datasync()),
-        note: (bytes, position) => {
+        writeSync: (bytes, position) => {
           refuse();
-          file.note(bytes, position);
+          file.writeSync(bytes, position);
         },
         close: async () => {
           await file.close();

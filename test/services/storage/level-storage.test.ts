@@ -136,7 +136,7 @@ it("counts a trust only when the objects of its commit arrived", async () => {
       const file = await nodeFiles.open(path);
       return {
         write: (bytes, at) => file.write(bytes, at),
-        note: (bytes, at) => file.note(bytes, at),
+        writeSync: (bytes, at) => file.writeSync(bytes, at),
         datasync: async () => {
           await file.datasync();
           if (dead && path.endsWith("facts.b")) throw new Error("dead");

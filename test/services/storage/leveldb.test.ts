@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Level } from "level";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { forgetDamage, openDb } from "#services/storage/level-db";
+import { clearDamageMarker, openDb } from "#services/storage/level-db";
 import { crc32c } from "#services/storage/leveldb/crc32c";
 import { readLog } from "#services/storage/leveldb/log-file";
-import { damageOfTables } from "#services/storage/leveldb/salvage";
+import { describeTableDamage } from "#services/storage/leveldb/salvage";
 import { readTable } from "#services/storage/leveldb/table-file";
 import { nodeFiles } from "#services/storage/node-files";
 
@@ -45,7 +45,7 @@ const named = (suffix: string): string[] =>
 
 async function contents(): Promise<Map<string, string>> {
   const { db, lost } = await openDb(nodeFiles, dir, true, nobody);
-  await forgetDamage(nodeFiles, dir);
+  await clearDamageMarker(nodeFiles, dir);
   expect(lost).toContain("the object store");
   const found = new Map<string, string>();
   for await (const [key, value] of db.iterator()) found.set(key.toString(), value.toString());
@@ -99,7 +99,7 @@ describe("files that nothing happened to", () => {
     expect(new Set(keys).size).toBe(3000);
     expect(entries.find(({ key }) => key.toString() === keyOf(2))?.value).toBeNull();
     expect(entries.find(({ key }) => key.toString() === keyOf(1))?.value?.toString()).toBe("changed");
-    expect(await damageOfTables(nodeFiles, dir)).toBeUndefined();
+    expect(await describeTableDamage(nodeFiles, dir)).toBeUndefined();
   });
 
   it("logs: every write in its order, over the borders of blocks", async () => {
@@ -116,9 +116,9 @@ it("a table that a stopped compaction left half written belongs to nobody", asyn
   await fill(3000, true);
   const [path = ""] = named(".ldb");
   writeFileSync(join(dir, "000999.ldb"), readFileSync(path).subarray(0, 5000));
-  expect(await damageOfTables(nodeFiles, dir)).toBeUndefined();
+  expect(await describeTableDamage(nodeFiles, dir)).toBeUndefined();
   writeFileSync(path, readFileSync(path).subarray(0, 5000));
-  expect(await damageOfTables(nodeFiles, dir)).toContain("its footer is damaged");
+  expect(await describeTableDamage(nodeFiles, dir)).toContain("its footer is damaged");
 });
 
 describe("damage", () => {

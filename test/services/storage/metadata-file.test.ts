@@ -1,5 +1,5 @@
 /**
- * The save file under every stop, every torn write and every flipped byte. Source: riak_ensemble "Storage" (two files, two
+ * The metadata file under every stop, every torn write and every flipped byte. Source: riak_ensemble "Storage" (two files, two
  * copies); HAZARDS P1, P15, P18.
  */
 import { describe, expect, it } from "vitest";
@@ -58,7 +58,7 @@ class RecordingFiles implements Files {
         this.#do({ kind: "write", file: number, at, bytes: new Uint8Array(bytes) });
         this.contents[number] = written(this.contents[number] as Uint8Array, bytes, at);
       },
-      note: () => {
+      writeSync: () => {
         throw new Error("a save is never only noted");
       },
       datasync: async () => this.#do({ kind: "sync", file: number }),

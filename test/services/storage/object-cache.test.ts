@@ -9,20 +9,20 @@ const bytes = (length: number) => new Uint8Array(length).fill(7);
 it("keeps those that were written last, by ensemble, and forgets on demand", () => {
   const recent = new ObjectCache();
   const object = makeObject("k", "1");
-  recent.keep("a", 7, object);
+  recent.set("a", 7, object);
   expect(recent.get("a", 7, "k")).toBe(object);
   expect(recent.get("b", 7, "k")).toBeUndefined();
   expect(recent.get("a", 8, "k")).toBeUndefined();
-  recent.keep("b", 7, object);
-  recent.forget("a", 7);
+  recent.set("b", 7, object);
+  recent.delete("a", 7);
   expect(recent.get("a", 7, "k")).toBeUndefined();
   expect(recent.get("b", 7, "k")).toBe(object);
 });
 
 it("knows keys that share a segment apart: the last one is remembered", () => {
   const recent = new ObjectCache();
-  recent.keep("a", 7, makeObject("k", "1"));
-  recent.keep("a", 7, makeObject("l", "1"));
+  recent.set("a", 7, makeObject("k", "1"));
+  recent.set("a", 7, makeObject("l", "1"));
   expect(recent.get("a", 7, "k")).toBeUndefined();
   expect(recent.get("a", 7, "l")?.key).toBe("l");
 });
@@ -30,11 +30,11 @@ it("knows keys that share a segment apart: the last one is remembered", () => {
 it("holds no more than some megabytes, and nothing that is large by itself", () => {
   const recent = new ObjectCache();
   const first = makeObject("first", "1");
-  recent.keep("a", 1000, first);
-  for (let n = 0; n < 200; n += 1) recent.keep("a", n, { ...makeObject(`k${n}`, "1"), value: bytes(200_000) });
+  recent.set("a", 1000, first);
+  for (let n = 0; n < 200; n += 1) recent.set("a", n, { ...makeObject(`k${n}`, "1"), value: bytes(200_000) });
   expect(recent.get("a", 1000, "first")).toBeUndefined();
   expect(recent.get("a", 199, "k199")).toBeDefined();
-  recent.keep("a", 199, { ...makeObject("k199", "2"), value: bytes(10_000_000) });
+  recent.set("a", 199, { ...makeObject("k199", "2"), value: bytes(10_000_000) });
   expect(recent.get("a", 199, "k199")).toBeUndefined();
 });
 

@@ -16,7 +16,7 @@ function scratchIn(folder: string): { readonly dir: string; readonly file: Scrat
 
 it("keeps the newest bytes, says when older ones are gone, and leaves no file", () => {
   const { dir, file } = scratchIn("");
-  const kept = [1, 2, 3, 4, 5].map((n) => file.keep(Buffer.alloc(30, n)));
+  const kept = [1, 2, 3, 4, 5].map((n) => file.spill(Buffer.alloc(30, n)));
   expect(kept.map((read) => read?.()?.[0])).toEqual([undefined, undefined, 3, 4, 5]);
   expect(readdirSync(dir)).toEqual([]);
   file.close();
@@ -25,7 +25,7 @@ it("keeps the newest bytes, says when older ones are gone, and leaves no file", 
 
 it("keeps nothing while the disk refuses, and works again afterwards", () => {
   const { dir, file } = scratchIn("missing");
-  expect(file.keep(Buffer.of(1))).toBeNull();
+  expect(file.spill(Buffer.of(1))).toBeNull();
   mkdirSync(join(dir, "missing"));
-  expect(file.keep(Buffer.of(2))?.()).toEqual(Buffer.of(2));
+  expect(file.spill(Buffer.of(2))?.()).toEqual(Buffer.of(2));
 });

@@ -78,7 +78,7 @@ it("a compaction does not bring back a record that was removed after its pass", 
     db,
     log: new ValueLog(nodeFiles, dir, 10 ** 7),
     // The first turn lists the files, and the second one moves values.
-    inTurn: (write) => ((turns += 1) === 2 ? db.del(key).then(write).finally(moved) : write()),
+    serialize: (write) => ((turns += 1) === 2 ? db.del(key).then(write).finally(moved) : write()),
     compactionFailed: () => moved(),
   });
   await large.check();

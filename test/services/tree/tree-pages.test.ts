@@ -6,7 +6,7 @@ import { Level } from "level";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { hashBytes, type LeafEntry } from "#machines/protocol/object";
 import { hashInto } from "#services/storage/tree/hashes";
-import { LevelPages, SegmentMemories } from "#services/storage/tree/level-pages";
+import { LevelPages, SharedSegmentCache } from "#services/storage/tree/level-pages";
 import { MemoryPages } from "#services/storage/tree/memory-pages";
 import { nodeKey, nodeKind, segmentKey, segmentKind, treePrefix } from "#services/storage/tree/records";
 import { pageNumber, segmentOf } from "#services/storage/tree/shape";
@@ -101,7 +101,7 @@ describe("a tree that remembers segments", () => {
     const db = new Level<Buffer, Buffer>(dir, { keyEncoding: "buffer", valueEncoding: "buffer" });
     await db.open();
     onTestFinished(() => db.close());
-    const memories = new SegmentMemories();
+    const memories = new SharedSegmentCache();
     const pages = new LevelPages(db, "demo", memories);
     const tree = new Tree(pages);
     const write = async (one: LeafEntry) => {
@@ -110,7 +110,7 @@ describe("a tree that remembers segments", () => {
       const batch = db.batch();
       for (const segment of writes) pages.addSegment(batch, segment);
       await batch.write();
-      tree.settle(token);
+      tree.markDurable(token);
     };
     const recordKey = (key: string) => segmentKey(treePrefix(segmentKind, "demo"), segmentOf(key));
     return { db, memory: memories.of("demo"), pages, tree, write, recordKey };
@@ -130,7 +130,7 @@ describe("a tree that remembers segments", () => {
     const [page, other] = [hashed("older"), hashed("another")];
     await write(entry("k", 1));
     await write(entry("k", 2));
-    memory.keep(segmentOf("k"), Buffer.from("older"), page, 0);
+    memory.set(segmentOf("k"), Buffer.from("older"), page, 0);
     expect(memory.get(segmentOf("k"), page, 0)?.toString()).toBe("older");
     expect(memory.get(segmentOf("k"), other, 0)).toBeUndefined();
     expect(tree.get("k")).toMatchObject({ kind: "found", entry: { ballot: { epoch: 1, seq: 2 } } });
@@ -140,13 +140,13 @@ describe("a tree that remembers segments", () => {
 
   it("shares one memory of bounded size with other trees, each with its own segments", async () => {
     const { db, tree, write } = await make();
-    const memories = new SegmentMemories();
+    const memories = new SharedSegmentCache();
     const [first, second] = [memories.of("a"), memories.of("b")];
     await write(entry("k", 1));
     const [kept, page] = [Buffer.from("kept"), hashed("kept")];
-    first.keep(7, kept, page, 0);
+    first.set(7, kept, page, 0);
     expect(second.get(7, page, 0)).toBeUndefined();
-    for (let index = 0; index < 100_000; index += 1) second.keep(index, kept, page, 0);
+    for (let index = 0; index < 100_000; index += 1) second.set(index, kept, page, 0);
     expect(first.get(7, page, 0)).toBeUndefined();
     expect(second.get(99_999, page, 0)).toBe(kept);
     expect(new Tree(new LevelPages(db, "demo")).get("k")).toEqual({ kind: "absent" });

@@ -85,7 +85,7 @@ describe("a tree", () => {
           } else {
             const { token, writes } = tree.takeSegmentWrites();
             pages.writeSegments(writes);
-            tree.settle(token);
+            tree.markDurable(token);
           }
         }
         for (const { key } of steps) {
@@ -108,10 +108,10 @@ describe("a tree", () => {
     const second = tree.takeSegmentWrites();
     expect([first.writes.length, second.writes.length, tree.takeSegmentWrites().writes.length]).toEqual([1, 1, 0]);
     pages.writeSegments(first.writes);
-    tree.settle(first.token);
+    tree.markDurable(first.token);
     expect(tree.get("k")).toMatchObject({ entry: { ballot: { seq: 2 } } });
     pages.writeSegments(second.writes);
-    tree.settle(second.token);
+    tree.markDurable(second.token);
     expect(tree.get("k")).toMatchObject({ entry: { ballot: { seq: 2 } } });
     pages.segmentRecords.clear();
     expect(tree.get("k").kind).toBe("damaged");

@@ -36,7 +36,7 @@ interface Group {
 
 /** If more watches share an id, they get their changes at this pace. The program's other work runs between them. */
 const fewWatches = 4;
-const pace = { perMs: 2, atOnce: 64, saved: 1000 };
+const pace = { perMs: 2, maxBurst: 64, maxTokens: 1000 };
 /** `lastByKey` begins anew after so many changes: it keeps them all in memory. */
 const maxLinks = 256;
 
