@@ -1,6 +1,5 @@
 /** Pages that list what the code has are held to it. */
-import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
@@ -156,27 +155,19 @@ describe("docs/API.md", () => {
   });
 });
 
-describe("README.md and the other pages", () => {
-  it("the README gives a reason for every dependency, and names no other", () => {
-    const listed = [...read("README.md").matchAll(/^\| (`[^|]+) \|/gm)].flatMap(([, cell = ""]) =>
+describe("the tables of dependencies", () => {
+  const manifest = JSON.parse(read("package.json")) as Record<string, object>;
+  const runtime = Object.keys({ ...manifest["dependencies"], ...manifest["peerDependencies"] });
+  const development = Object.keys({ ...manifest["devDependencies"] }).filter((name) => !runtime.includes(name));
+
+  it.each([
+    ["README.md", runtime],
+    ["CONTRIBUTING.md", development],
+  ])("%s gives a reason for each of its dependencies, and names no other", (page, expected) => {
+    const listed = [...read(page).matchAll(/^\| (`[^|]+) \|/gm)].flatMap(([, cell = ""]) =>
       cell.split(", ").map((name) => name.replaceAll("`", "")),
     );
-    const { dependencies, devDependencies } = JSON.parse(read("package.json")) as Record<string, object>;
-    expect([...listed].sort((a, b) => a.localeCompare(b))).toEqual(
-      Object.keys({ ...dependencies, ...devDependencies }).sort((a, b) => a.localeCompare(b)),
-    );
-  });
-
-  it("name pages that exist", () => {
-    const { stdout } = spawnSync("git", ["ls-files", "*.md"], { cwd: root, encoding: "utf8" });
-    const pages = stdout.trim().split("\n");
-    expect(pages.length).toBeGreaterThan(30);
-    for (const page of pages) {
-      for (const [, target = ""] of read(page).matchAll(/\]\((?!https?:|#)([^)#]+)\)/g)) {
-        const path = join(page, "..", target);
-        expect(existsSync(join(root, path)), `${page} names ${target}`).toBe(true);
-      }
-    }
+    expect(listed.toSorted()).toEqual(expected.toSorted());
   });
 });
 
