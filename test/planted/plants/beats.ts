@@ -88,7 +88,7 @@ export const since: Plant = {
 
 export const sent: Plant = {
   name: "R22 sent",
-  what: "the lease that beats grant runs from the moment at which they are answered",
+  what: "a lease from beats runs from the reply instead of from the sending",
   variant: [
     replace<Led>("#services/consensus/heartbeats/led-ensembles", (original, ran) => ({
       LedEnsembles: class extends original.LedEnsembles {
@@ -123,7 +123,7 @@ export const sent: Plant = {
 
 export const left: Plant = {
   name: "R22 left",
-  what: "a peer that follows another leader is still in the set of the one before",
+  what: "a peer that follows a new leader stays in the set of the old one",
   variant: [
     replace<Followed>("#services/consensus/heartbeats/followed-ensembles", (original, ran) => ({
       FollowedEnsembles: class extends original.FollowedEnsembles {
@@ -170,7 +170,7 @@ export const promise: Plant = {
 
 export const equal: Plant = {
   name: "R22 equal",
-  what: "a node answers that it follows whatever the beat names",
+  what: "a node reports every bucket of a beat as equal",
   variant: [
     replace<Buckets>("#services/consensus/heartbeats/commit-sums", (original, ran) => ({
       Buckets: class extends original.Buckets {
@@ -190,7 +190,7 @@ export const equal: Plant = {
 
 export const views: Plant = {
   name: "R22 views",
-  what: "beats stand for the commits of a leader that changes the members",
+  what: "beats replace the commits of a leader during a membership change",
   variant: [
     replace<Members>("#machines/peer/members", (original, ran) => ({
       isCarried: (context) => {

@@ -15,7 +15,7 @@ const seeds = firstSeeds(8);
 
 const r9Client: Plant = {
   name: "R9 client",
-  what: "a client sends a write again after silence or an unknown outcome",
+  what: "a client retries a write after a timeout or an unknown outcome",
   variant: [
     replace<WriteOpsModule>("#machines/protocol/operations", (_, ran) => ({
       isWriteOp: () => {

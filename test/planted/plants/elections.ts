@@ -15,7 +15,7 @@ const seeds = firstSeeds(8);
 
 const r3: Plant = {
   name: "R3",
-  what: "a peer takes and acknowledges a commit of a lower epoch than the one it has promised",
+  what: "a peer accepts and acknowledges a commit of an epoch below its promise",
   variant: [
     replace<Guards>("#machines/peer/guards", (original, ran) => ({
       mayAcceptCommit: (context, event) => {
@@ -97,7 +97,7 @@ function recordOf(seq: number, views: Fact["views"]): PeerRecord {
 
 const r4: Plant = {
   name: "R4",
-  what: "a candidate goes on from its own fact, and counts promises under its own views only",
+  what: "a candidate keeps its own fact, and counts promises only under its own views",
   variant: [
     replace<Guards>("#machines/peer/guards", (_, ran) => ({
       hasPromisesUnderNewestFact: () => {
@@ -133,7 +133,7 @@ const r4: Plant = {
 
 const r5: Plant = {
   name: "R5",
-  what: "a candidate asks again for an epoch that was promised to it: a restarted leader resumes its own",
+  what: "a restarted leader resumes its old epoch",
   variant: [
     replace<Context>("#machines/peer/context", (original, ran) => ({
       candidacy: (context) => {
@@ -166,7 +166,7 @@ const r5: Plant = {
 
 const r6: Plant = {
   name: "R6",
-  what: "a leader that is deposed goes on with its rounds, its queue and its lease",
+  what: "a deposed leader keeps its rounds, its queue and its lease",
   variant: [
     replace<Machine>("#machines/peer/machine", (original, ran) => ({
       peerMachine: rechart(original.peerMachine, (config) =>

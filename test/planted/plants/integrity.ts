@@ -80,7 +80,7 @@ const r21Others: Plant = {
 
 const r21Later: Plant = {
   name: "R21 later",
-  what: "what a member shows a new leader counts although it has lost its trust since it was asked",
+  what: "a member's data counts in a sync although the member has lost its trust since the request",
   variant: [
     replace<GateModule>("#services/consensus/gate", (original, ran) => ({
       gateOf: (before, snapshot) => {
@@ -151,7 +151,7 @@ const r16Leads: Plant = {
 
 const p6: Plant = {
   name: "P6",
-  what: "an applied create or update is answered as failed when the leader's tree turns out damaged after the quorum",
+  what: "an applied create or update is reported as failed if the leader finds tree damage after the quorum",
   variant: [
     replace<Leader>("#services/consensus/leader/leader", (original, ran) => ({
       KvLeader: class extends original.KvLeader {
@@ -281,7 +281,7 @@ const p9: Plant = {
 
 const p10: Plant = {
   name: "P10",
-  what: "an object is taken for the one that the tree names whatever its ballot and content",
+  what: "an object is accepted without comparing its ballot and content with the tree",
   variant: [
     replace<ObjectCodec>("#services/storage/object-codec", (original, ran) => ({
       isNamedBy: (object, entry) => {
@@ -311,7 +311,7 @@ const damagedSaves = new Set<string>();
 
 const p18: Plant = {
   name: "P18",
-  what: "a damaged save file is taken as empty",
+  what: "a damaged metadata file is treated as empty",
   variant: [
     replace<NodeModule>("#services/node/node", (original, ran) => ({
       createNode: (deps: NodeDeps) => {

@@ -49,7 +49,7 @@ function leaveOneBehind(script: Script): void {
 
 const r12: Plant = {
   name: "R12",
-  what: "the new view stands alone as soon as the joint views are committed, whoever has copied the leader",
+  what: "the new view stands alone once the joint views are committed, without waiting for copies",
   variant: [
     replace<Members>("#machines/peer/members", (original, ran) => ({
       isNewViewReady: (context) => {
@@ -71,7 +71,7 @@ const r12: Plant = {
 
 const r12Early: Plant = {
   name: "R12 early",
-  what: "a copy of the leader counts that began before its member had accepted the joint views",
+  what: "a copy counts although it began before its member accepted the joint views",
   variant: [
     replace<Members>("#machines/peer/members", (original, ran) => ({
       isNewViewReady: (context) => {

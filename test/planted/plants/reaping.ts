@@ -93,7 +93,7 @@ function deleteWithout(
 
 const r10Away: Plant = {
   name: "R10 away",
-  what: "a tombstone is reaped while a member is away",
+  what: "a tombstone is reaped while a member is offline",
   variant: [
     replace<ReaperModule>("#services/consensus/leader/reaper", (original, ran) => ({
       Reaper: class extends original.Reaper {
