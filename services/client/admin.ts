@@ -9,13 +9,13 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import { type AdminDone, type AdminParts, adminRequest } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "#machines/protocol/public-types";
-import { onAbort } from "../rpc/abort.ts";
 import { checkName, checkOptions } from "../rpc/arguments.ts";
 import { checkChanges, checkNewEnsemble, checkRights, moveTimeoutMs } from "../cluster/cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
-import type { Deadline, Deadlines } from "../rpc/deadlines.ts";
+import type { Deadlines } from "../rpc/deadlines.ts";
 import { ensureEnsemble } from "../cluster/ensure-ensemble.ts";
 import * as callErrors from "../rpc/call-errors.ts";
+import { PendingCalls } from "../rpc/pending-calls.ts";
 import { commonFeatures, membershipIn, type Discovery } from "../rpc/discovery.ts";
 
 /** The answer of a node that has itself waited until the timeout is still worth waiting for. */
@@ -25,20 +25,18 @@ export interface AdminPorts {
   readonly bus: Bus;
   readonly clock: Clock;
   readonly deadlines: Deadlines;
-  readonly surveys: Discovery;
+  readonly discovery: Discovery;
   readonly timeoutMs: number;
 }
 
 interface PendingAdminCall {
   readonly node: NodeName;
-  readonly frame: number;
-  readonly end: (error: QuorateError | null, result?: string) => void;
+  frame: number;
 }
 
 export class Admin {
   readonly #ports: AdminPorts;
-  readonly #open = new Map<number, PendingAdminCall>();
-  #nextId = 1;
+  readonly #pending = new PendingCalls<PendingAdminCall, string>();
   #closed = false;
 
   constructor(ports: AdminPorts) {
@@ -70,7 +68,7 @@ export class Admin {
     ensureEnsemble: (ensemble, config, options) => {
       const create = (call: CallOptions): Promise<void> => this.calls.createEnsemble(ensemble, config, call);
       return ensureEnsemble(
-        { clock: this.#ports.clock, surveys: this.#ports.surveys, create },
+        { clock: this.#ports.clock, discovery: this.#ports.discovery, create },
         ensemble,
         config,
         options,
@@ -91,7 +89,7 @@ export class Admin {
       checkName("the node", node);
       const timeoutMs = checkOptions(options, moveTimeoutMs);
       const surveyMs = Math.min(timeoutMs, this.#timeout(undefined));
-      const leader = await currentLeader(this.#ports.surveys, ensemble, { ...options, timeoutMs: surveyMs });
+      const leader = await currentLeader(this.#ports.discovery, ensemble, { ...options, timeoutMs: surveyMs });
       if (leader !== null)
         throw new QuorateError("INVALID_ARGUMENT", `${leader} leads ${ensemble}: there is nothing to recover`);
       await this.#ask(node, { command: "recover", ensemble }, timeoutMs, options);
@@ -103,45 +101,43 @@ export class Admin {
       return rulesIn(await this.#askMember(parts, options));
     },
     finalize: async (options) => {
-      const features = commonFeatures(await this.#ports.surveys.answered("finalize", null, options));
+      const features = commonFeatures(await this.#ports.discovery.survey("finalize", null, options));
       await this.#askMember({ command: "finalize", add: features }, options);
       return features;
     },
     stepDown: async (ensemble, options) => {
       checkName("the ensemble", ensemble);
-      const leader = await currentLeader(this.#ports.surveys, ensemble, options);
+      const leader = await currentLeader(this.#ports.discovery, ensemble, options);
       if (leader === null)
         throw new QuorateError("UNAVAILABLE", `nobody leads ${ensemble}: there is nothing to step down from`);
       await this.#ask(leader, { command: "stepDown", ensemble }, this.#timeout(options), options);
     },
   };
 
-  receive(batch: Batch, done: AdminDone): void {
-    const open = this.#open.get(done.id);
-    if (open === undefined || open.node !== batch.sender) return;
-    const { code, message, result } = done;
-    open.end(code === "ok" ? null : new QuorateError(code, message), result);
+  receive(batch: Batch, { id, code, message, result }: AdminDone): void {
+    if (this.#pending.get(id)?.node !== batch.sender) return;
+    if (code === "ok") this.#pending.resolve(id, result);
+    else this.#pending.reject(id, new QuorateError(code, message));
   }
 
   undelivered(channel: Channel, frame: number): void {
     if (channel.kind !== "admin") return;
-    for (const open of [...this.#open.values()]) {
-      if (open.node !== channel.node || open.frame !== frame) continue;
-      open.end(new QuorateError("UNAVAILABLE", `node ${open.node} is not there: nothing was done`));
-    }
+    const error = new QuorateError("UNAVAILABLE", `node ${channel.node} is not there: nothing was done`);
+    this.#pending.rejectAll(error, (call) => call.node === channel.node && call.frame === frame);
   }
 
-  /** The NATS server has dropped a command, and does not say which. Only where there is no other is it known that nothing was done. */
+  /** The NATS server has dropped a command without naming it. The outcome is definite only if the last command sent is the only pending one. */
   refused(error: QuorateError): void {
-    const isKnown = this.#open.size === 1 && this.#open.has(this.#nextId - 1);
-    const end = isKnown ? error : new QuorateError("UNKNOWN_OUTCOME", `${error.message}. Look at the cluster's status`);
-    for (const open of [...this.#open.values()]) open.end(end);
+    const pending = this.#pending;
+    const isDefinite = pending.size === 1 && pending.get(pending.lastId) !== undefined;
+    pending.rejectAll(
+      isDefinite ? error : new QuorateError("UNKNOWN_OUTCOME", `${error.message}. Look at the cluster's status`),
+    );
   }
 
   close(): void {
     this.#closed = true;
-    for (const open of [...this.#open.values()])
-      open.end(new QuorateError("UNKNOWN_OUTCOME", "the client was closed before the answer came"));
+    this.#pending.rejectAll(new QuorateError("UNKNOWN_OUTCOME", "the client was closed before the answer came"));
   }
 
   #timeout(options: CallOptions | undefined): number {
@@ -150,10 +146,10 @@ export class Admin {
 
   /** Any member can pass it on to the root ensemble; not the one that is to go. */
   async #askMember(parts: AdminParts, options: CallOptions | undefined, except: NodeName | "" = ""): Promise<string> {
-    const { clock, surveys } = this.#ports;
+    const { clock, discovery } = this.#ports;
     const beganMs = clock.now();
     // Asked for all ensembles, nodes name each of their peers. That is needed only to hear nodes outside of the root ensemble.
-    const answers = await surveys.answered(parts.command, except === "" ? rootEnsemble : null, options);
+    const answers = await discovery.survey(parts.command, except === "" ? rootEnsemble : null, options);
     // The answers may have changed the default timeout.
     const deadline = beganMs + this.#timeout(options);
     const membership = membershipIn(answers);
@@ -170,32 +166,19 @@ export class Admin {
 
   #ask(node: NodeName, parts: AdminParts, timeoutMs: number, options: CallOptions | undefined): Promise<string> {
     const { bus, clock, deadlines } = this.#ports;
+    const { command } = parts;
     const signal = options?.signal;
-    return new Promise((resolve, reject) => {
-      if (this.#closed) throw callErrors.closed();
-      if (signal?.aborted === true)
-        throw new QuorateError("CANCELLED", `${parts.command} was cancelled before it was sent`);
-      const id = this.#nextId;
-      this.#nextId += 1;
-      const { frame } = bus.publish({ kind: "admin", node }, [adminRequest(id, parts, timeoutMs)]);
-      const cancel = (): void =>
-        end(new QuorateError("CANCELLED", `${parts.command} was cancelled after it was sent: it may be done`));
-      const end = (error: QuorateError | null, result = ""): void => {
-        this.#open.delete(id);
-        deadlines.cancel(deadline);
-        forgetSignal();
-        if (error === null) resolve(result);
-        else reject(error);
-      };
-      this.#open.set(id, { node, frame, end });
-      const forgetSignal = onAbort(signal, cancel);
-      const deadline: Deadline = deadlines.set(clock.now() + timeoutMs + graceMs, () =>
-        end(
-          new QuorateError(
-            "UNKNOWN_OUTCOME",
-            `${parts.command}: node ${node} did not answer in time; it may be done, or may be later: look at the cluster's status`,
-          ),
-        ),
+    if (this.#closed) return Promise.reject(callErrors.closed());
+    if (signal?.aborted === true)
+      return Promise.reject(new QuorateError("CANCELLED", `${command} was cancelled before it was sent`));
+    const call: PendingAdminCall = { node, frame: -1 };
+    return this.#pending.start(call, (id) => {
+      call.frame = bus.publish({ kind: "admin", node }, [adminRequest(id, parts, timeoutMs)]).frame;
+      const cancelled = `${command} was cancelled after it was sent: it may be done`;
+      this.#pending.rejectOnAbort(id, signal, () => new QuorateError("CANCELLED", cancelled));
+      const late = `${command}: node ${node} did not answer in time; it may be done, or may be later: look at the cluster's status`;
+      this.#pending.setDeadline(id, deadlines, clock.now() + timeoutMs + graceMs, () =>
+        this.#pending.reject(id, new QuorateError("UNKNOWN_OUTCOME", late)),
       );
     });
   }

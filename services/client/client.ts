@@ -66,20 +66,20 @@ export function createClient(options: ClientPorts): QuorateClient {
   const refusal = (): QuorateError | null => one.refusal() ?? permissions.refusal();
   const failures = new StoreFailures(clock);
   const locator = new Locator({ cluster, bus, clock, random, deadlines, failures, nextId });
-  const surveys = new Discovery(timeout.addTo({ cluster, bus, clock, deadlines, failures, nextId, refusal }));
+  const discovery = new Discovery(timeout.addTo({ cluster, bus, clock, deadlines, failures, nextId, refusal }));
   const observers = new Observers(options.observe);
   const requests = new Requests(timeout.addTo({ bus, clock, random, deadlines, locator, refusal, observers }));
   const connection = new ConnectionWatch(clock, log);
   const metrics = new ClientMetrics(clock, observers, connection);
-  const admin = new Admin(timeout.addTo({ bus, clock, deadlines, surveys }));
-  const watch = new LeaderWatch({ clock, deadlines, surveys, log });
+  const admin = new Admin(timeout.addTo({ bus, clock, deadlines, discovery }));
+  const watch = new LeaderWatch({ clock, deadlines, discovery, log });
   const locks = new LockAccess(timeout.addTo({ requests, clock, random, locator }));
   const watches = new OpenWatches(clock);
   const maxValueBytes = options.maxValueBytes ?? largestValueBytes;
   const warn = warnOnce(options.warnings ?? log);
   const ports: EnsemblePorts = timeout.addTo({ log, warn, locks, watches, requests, clock, random, maxValueBytes });
   const rings = makeRings(timeout.addTo({ ...ports, bus, deadlines, nextId, refusal, writer: options.id }));
-  const handlers = { requests, locator, surveys, admin, ringRequests: rings.requests, locks, watches, failures };
+  const handlers = { requests, locator, discovery, admin, ringRequests: rings.requests, locks, watches, failures };
 
   const inbox = bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
     if (one.isOwn(batch)) dispatch(batch, handlers, timeout);
@@ -103,7 +103,7 @@ export function createClient(options: ClientPorts): QuorateClient {
     closing ??= (async () => {
       await locks.close();
       [requests, admin, rings.requests].forEach((one) => one.close());
-      for (const part of [watch, connection, watches, surveys, locator, deadlines, inbox, events]) part.close();
+      for (const part of [watch, connection, watches, discovery, locator, deadlines, inbox, events]) part.close();
       await bus.close();
     })();
     return closing;
@@ -116,14 +116,14 @@ export function createClient(options: ClientPorts): QuorateClient {
       return makeEnsemble(name, ports);
     },
     ring: rings.ring,
-    ensembles: (call) => ensembleNames(surveys, call),
+    ensembles: (call) => ensembleNames(discovery, call),
     leader: async (ensemble, call) => {
       checkName("the ensemble", ensemble);
-      return currentLeader(surveys, ensemble, call);
+      return currentLeader(discovery, ensemble, call);
     },
-    ...quorumCalls(requests, surveys),
+    ...quorumCalls(requests, discovery),
     admin: admin.calls,
-    status: (call) => clusterStatus(surveys, cluster, call),
+    status: (call) => clusterStatus(discovery, cluster, call),
     watchLeader: (ensemble: EnsembleName, listener) => {
       checkName("the ensemble", ensemble);
       return watch.add(ensemble, listener);
@@ -137,7 +137,7 @@ export function createClient(options: ClientPorts): QuorateClient {
 interface ReplyHandlers {
   readonly requests: Requests;
   readonly locator: Locator;
-  readonly surveys: Discovery;
+  readonly discovery: Discovery;
   readonly admin: Admin;
   readonly ringRequests: RingRequests;
   readonly locks: LockAccess;
@@ -147,7 +147,7 @@ interface ReplyHandlers {
 
 function dispatch(
   batch: Batch,
-  { requests, locator, surveys, admin, ringRequests, locks, watches, failures }: ReplyHandlers,
+  { requests, locator, discovery, admin, ringRequests, locks, watches, failures }: ReplyHandlers,
   timeout: DefaultTimeout,
 ): void {
   for (const message of batch.messages) {
@@ -160,7 +160,7 @@ function dispatch(
         if (message.node !== batch.sender) break;
         moveDeadlines(timeout.learn(message), requests, ringRequests);
         locator.receive(batch, message);
-        surveys.receive(message);
+        discovery.receive(message);
         ringRequests.located(message);
         break;
       case "storeFailed":

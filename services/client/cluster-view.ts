@@ -14,36 +14,36 @@ const unansweredState = "offline";
 const unknownAfterSurveys = 2;
 
 export async function clusterStatus(
-  surveys: Discovery,
+  discovery: Discovery,
   cluster: string,
   options: CallOptions | undefined,
 ): Promise<ClusterStatus> {
-  return summary(cluster, await surveys.answered("cluster status", null, options));
+  return summary(cluster, await discovery.survey("cluster status", null, options));
 }
 
 /** The root ensemble is the cluster's own. */
-export async function ensembleNames(surveys: Discovery, options: CallOptions | undefined): Promise<EnsembleName[]> {
-  return namesIn(await surveys.answered("ensembles", null, options)).filter((name) => name !== rootEnsemble);
+export async function ensembleNames(discovery: Discovery, options: CallOptions | undefined): Promise<EnsembleName[]> {
+  return namesIn(await discovery.survey("ensembles", null, options)).filter((name) => name !== rootEnsemble);
 }
 
 /** Whether the members of an ensemble are not being changed, as its leader says. @throws QuorateError as `currentLeader` */
 export async function hasStableViews(
-  surveys: Discovery,
+  discovery: Discovery,
   ensemble: EnsembleName,
   options: CallOptions | undefined,
 ): Promise<boolean> {
-  const answers = await surveys.answered(`views of ${ensemble}`, ensemble, options);
+  const answers = await discovery.survey(`views of ${ensemble}`, ensemble, options);
   return servingPeer(answers, ensemble)?.views.length === 1;
 }
 
 /** @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE */
 export async function currentLeader(
-  surveys: Discovery,
+  discovery: Discovery,
   ensemble: EnsembleName,
   options: CallOptions | undefined,
 ): Promise<NodeName | null> {
   for (let survey = 1; ; survey += 1) {
-    const answers = await surveys.answered(`leader of ${ensemble}`, ensemble, options);
+    const answers = await discovery.survey(`leader of ${ensemble}`, ensemble, options);
     const serving = servingPeer(answers, ensemble);
     if (serving !== undefined) return nodeOf(serving.peer);
     if (namesIn(answers).includes(ensemble)) return null;

@@ -9,30 +9,30 @@ import type { Clock, Log, Random } from "#machines/protocol/ports";
 import { storedKey, userKeyOf } from "#machines/protocol/stored-key";
 import type { CallOptions, EnsembleClient, Entry, WriteOptions } from "#machines/protocol/public-types";
 import { encodeModification } from "../consensus/leader/modifiers.ts";
-import { checkedStoredKey, checkOptions, checkVersion, invalid, formatArgument } from "../rpc/arguments.ts";
+import {
+  checkedStoredKey,
+  checkOptions,
+  checkVersion,
+  formatArgument,
+  inEitherOrder,
+  invalid,
+} from "../rpc/arguments.ts";
 import * as callErrors from "../rpc/call-errors.ts";
-import { inEitherOrder } from "../rpc/either-order.ts";
-import { listingOf } from "../features/lists/client/list.ts";
-import { mirrorOf } from "../features/watches/client/mirror.ts";
 import type { OpenWatches } from "../features/watches/client/open-watches.ts";
-import { OpenWatch } from "../features/watches/client/watch.ts";
 import { lockCalls, type LockAccess } from "../features/locks/client/calls.ts";
 import { guardOf } from "../features/locks/client/guarded-write.ts";
-import { commandOf, nameOf, throwFailure } from "../rpc/command.ts";
-import type { Command } from "../rpc/command.ts";
+import { type Command, commandOf, nameOf, throwFailure } from "../rpc/command.ts";
 import type { Requests } from "../rpc/requests.ts";
-import { entryOf, ttlBytes, withOptions } from "../features/expiry/client/expiry.ts";
-import { ignoredByKeyWrites, ignoredByRangeReads } from "../rpc/shared-options.ts";
-import { snapshotOf } from "../features/lists/client/snapshot.ts";
+import { entryOf } from "../rpc/values/entry.ts";
+import { ttlBytes, withOptions } from "../features/expiry/client/expiry.ts";
+import { ignoredByKeyWrites } from "../rpc/shared-options.ts";
 import { encodeValue } from "../rpc/values/values.ts";
 import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
+import { multiKeyCalls } from "./multi-key-calls.ts";
 
 /** First pause of `modify` after somebody else's write came between; doubles up to the second. */
 const minContentionPauseMs = 2;
 const maxContentionPauseMs = 200;
-
-/** For a copy of everything, unless the call says otherwise. */
-const longestCopyMs = 60_000;
 
 const oneObject = "it takes one object of options";
 const notGuarded =
@@ -119,64 +119,10 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
       checkVersion(version);
       return remove("safeDelete", key, version, options);
     },
-    ...manyCalls<T>(name, ports, get, (key, options) => remove("delete", key, "", options)),
+    ...multiKeyCalls<T>(name, ports, get, (key, options) => remove("delete", key, "", options)),
     ...lockCalls(name, ports.locks, warn),
   };
   return ensemble;
-}
-
-/** So many deletes of `clear` share their messages and their write to disk. */
-const deletesAtOnce = 200;
-
-type ManyCalls = "snapshot" | "getMany" | "list" | "clear" | "watch" | "mirror";
-
-/** The calls for many keys. */
-function manyCalls<T>(
-  name: EnsembleName,
-  ports: EnsemblePorts,
-  get: EnsembleClient<T>["get"],
-  remove: (key: string, options?: CallOptions) => Promise<void>,
-): Pick<EnsembleClient<T>, ManyCalls> {
-  return {
-    getMany: async (keys, options) => {
-      if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
-      checkOptions(options, 1, ["readRepair"], ignoredByRangeReads);
-      return Promise.all(keys.map((key: string) => get(key, options)));
-    },
-    list: (selector, options) => listingOf<T>(ports, name, selector, options),
-    snapshot: async (options) =>
-      snapshotOf<T>(name, ports, checkOptions(options, longestCopyMs, [], ignoredByRangeReads), options?.signal),
-    clear: async (selector, options) => {
-      checkOptions(options, 1);
-      if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
-      if (Object.values<unknown>(selector ?? {}).includes(undefined))
-        throw invalid("a field of the selector is undefined: for an open range, leave it out");
-      let count = 0;
-      const keys: string[] = [];
-      // All deletes of a batch end before an error is thrown, so none of them starts afterwards.
-      const removeKeys = async (): Promise<void> => {
-        const results = await Promise.allSettled(keys.splice(0).map((key) => remove(key, options)));
-        const errors = results.flatMap((result) =>
-          result.status === "rejected" ? [result.reason as QuorateError] : [],
-        );
-        const error = errors.find(({ code }) => code === "UNKNOWN_OUTCOME") ?? errors[0];
-        if (error !== undefined) throw error;
-        count += results.length;
-      };
-      for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false }, { clears: true }))
-        if (keys.push(key) === deletesAtOnce) await removeKeys();
-      await removeKeys();
-      return count;
-    },
-    watch: (selector, options = {}, ...surplus: unknown[]) => {
-      warnOfSurplus(ports.warn, "watch", surplus, "read its events with for await");
-      return new OpenWatch<T>(name, selector, options, ports);
-    },
-    mirror: async (selector, options) => {
-      const timeoutMs = checkOptions(options, longestCopyMs, [], ignoredByRangeReads);
-      return mirrorOf(new OpenWatch<T>(name, selector, {}, ports), ports, timeoutMs, options?.signal);
-    },
-  };
 }
 
 /** With a lock it is another request, so that others carry nothing for it. */

@@ -34,7 +34,7 @@ interface WatchedEnsemble {
 export interface LeaderWatchPorts {
   readonly clock: Clock;
   readonly deadlines: Deadlines;
-  readonly surveys: Discovery;
+  readonly discovery: Discovery;
   readonly log: Log | undefined;
 }
 
@@ -88,8 +88,8 @@ export class LeaderWatch {
   }
 
   async #ask(watched: WatchedEnsemble): Promise<void> {
-    const { clock, deadlines, surveys } = this.#ports;
-    const answers = await surveys.once(watched.ensemble, surveyMs);
+    const { clock, deadlines, discovery } = this.#ports;
+    const answers = await discovery.surveyOnce(watched.ensemble, surveyMs);
     if (this.#watched.get(watched.ensemble) !== watched) return;
     this.#onAnswers(watched, answers);
     if (this.#watched.get(watched.ensemble) !== watched) return;

@@ -9,7 +9,7 @@ import type { Discovery } from "../rpc/discovery.ts";
 
 type QuorumCalls = Pick<QuorateClient, "pingQuorum" | "checkQuorum" | "countQuorum" | "stableViews">;
 
-export function quorumCalls(requests: Requests, surveys: Discovery): QuorumCalls {
+export function quorumCalls(requests: Requests, discovery: Discovery): QuorumCalls {
   return {
     pingQuorum: async (ensemble, call) => {
       checkName("the ensemble", ensemble);
@@ -39,7 +39,7 @@ export function quorumCalls(requests: Requests, surveys: Discovery): QuorumCalls
     },
     stableViews: async (ensemble, call) => {
       checkName("the ensemble", ensemble);
-      return hasStableViews(surveys, ensemble, call);
+      return hasStableViews(discovery, ensemble, call);
     },
   };
 }

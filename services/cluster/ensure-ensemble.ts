@@ -11,7 +11,7 @@ import { type Answers, servingPeer, statusesOf, type Discovery } from "../rpc/di
 
 export interface EnsurePorts {
   readonly clock: Clock;
-  readonly surveys: Discovery;
+  readonly discovery: Discovery;
   create(options: CallOptions): Promise<void>;
 }
 
@@ -37,7 +37,7 @@ export async function ensureEnsemble(
   checkName("the ensemble", ensemble);
   if (ensemble === rootEnsemble) throw invalid(`the ensemble name ${rootEnsemble} is the cluster's own`);
   checkNewEnsemble(config);
-  const { clock, surveys } = ports;
+  const { clock, discovery } = ports;
   const timeoutMs = checkOptions(options, defaultTimeoutMs);
   const deadlineMs = clock.now() + timeoutMs;
   const within = (maxMs: number): CallOptions => ({
@@ -49,7 +49,7 @@ export async function ensureEnsemble(
   do {
     try {
       // Looking first needs neither the root ensemble nor the rights of an operator.
-      const answers = await surveys.answered(`ensemble ${ensemble}`, ensemble, within(Infinity));
+      const answers = await discovery.survey(`ensemble ${ensemble}`, ensemble, within(Infinity));
       if (servingPeer(answers, ensemble) !== undefined) return;
       exists ||= isNamed(answers, ensemble) || (await created(ports, within(attemptMs)));
       obstacle = "it exists, but has no leader: check that a majority of its nodes runs";

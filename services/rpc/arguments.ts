@@ -109,3 +109,13 @@ export function checkTimeout(timeoutMs: unknown): number {
 export function checkListener(call: string, listener: unknown): void {
   if (typeof listener !== "function") throw invalid(`${call} takes a function that is called with each event`);
 }
+
+/** @param usage the message if there is no function. @throws QuorateError INVALID_ARGUMENT */
+export function inEitherOrder<Work, Options>(
+  [first, second]: readonly unknown[],
+  usage: string,
+): [work: Work, options: Options | undefined] {
+  const [work, options] = typeof first === "function" ? [first, second] : [second, first];
+  if (typeof work !== "function") throw invalid(usage);
+  return [work as Work, options as Options | undefined];
+}

@@ -22,13 +22,6 @@ export function cancelled(command: Command, sent: "sent" | "not-sent"): QuorateE
   return answerError("CANCELLED", `${nameOf(command)} was cancelled ${how}`);
 }
 
-export function ringCancelled(): QuorateError {
-  return new QuorateError(
-    "CANCELLED",
-    "the request to the ring was cancelled: a write may have been applied, or may be later",
-  );
-}
-
 export function unknown(command: Command, why: string, cause?: unknown): QuorateError {
   const message = `${nameOf(command)}: ${why}. It may have been applied, or may be later: settle the key before you write again: settle() returns what it holds`;
   return answerError("UNKNOWN_OUTCOME", message, { cause });

@@ -50,7 +50,7 @@ export class Discovery {
   }
 
   /** Asks once. Ends when all members of the ensembles that were named have answered, or after `windowMs`; it may be empty. */
-  once(ensemble: EnsembleName | null, windowMs: number, longestMs = windowMs): Promise<Answers> {
+  surveyOnce(ensemble: EnsembleName | null, windowMs: number, longestMs = windowMs): Promise<Answers> {
     const { bus, clock, deadlines } = this.#ports;
     return new Promise((resolve) => {
       const id = this.#ports.nextId();
@@ -76,7 +76,7 @@ export class Discovery {
    * Asks until some node has answered.
    * @throws QuorateError UNAVAILABLE when none has before the call's deadline; SPLIT_CLUSTER, CANCELLED, CLOSED.
    */
-  async answered(what: string, ensemble: EnsembleName | null, options: CallOptions | undefined): Promise<Answers> {
+  async survey(what: string, ensemble: EnsembleName | null, options: CallOptions | undefined): Promise<Answers> {
     const { clock, cluster } = this.#ports;
     const deadlineMs = clock.now() + checkOptions(options, this.#ports.timeoutMs, [], ignoredByKeyReads);
     for (;;) {
@@ -88,7 +88,7 @@ export class Discovery {
         const why = this.#ports.failures.describe() ?? `no node of cluster ${cluster} answered: ${advice}`;
         throw new QuorateError("UNAVAILABLE", `${what}: ${why}`);
       }
-      const answers = await this.once(ensemble, Math.min(surveyMs, leftMs), leftMs);
+      const answers = await this.surveyOnce(ensemble, Math.min(surveyMs, leftMs), leftMs);
       const refusal = this.#ports.refusal();
       if (refusal !== null) throw refusal;
       if (answers.size > 0) return answers;

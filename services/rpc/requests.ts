@@ -226,7 +226,7 @@ export class Requests {
       this.#ready = this.#ready.slice(this.#readyFrom);
       this.#readyFrom = 0;
     }
-    for (const [node, load] of batches) this.#publish(node, load);
+    for (const [node, batch] of batches) this.#publish(node, batch);
   }
 
   /** @param isAdmitted the operation has waited in the byte window already. */
@@ -256,15 +256,18 @@ export class Requests {
     now: Instant,
   ): void {
     const bytes = sizeOf(operation.command) + leader.boot.length;
-    let load = batches.get(leader.node);
+    let batch = batches.get(leader.node);
     // One frame a publish: then an undelivered frame names exactly the requests that were in it.
-    if (load !== undefined && load.bytes + bytes > Math.min(maxBatchBytes, this.#ports.bus.maxFrameBytes * frameFill)) {
-      this.#publish(leader.node, load);
-      load = undefined;
+    if (
+      batch !== undefined &&
+      batch.bytes + bytes > Math.min(maxBatchBytes, this.#ports.bus.maxFrameBytes * frameFill)
+    ) {
+      this.#publish(leader.node, batch);
+      batch = undefined;
     }
-    if (load === undefined) {
-      load = { requests: [], operations: [], leaders: [], charges: [], bytes: 0, sentAt: now };
-      batches.set(leader.node, load);
+    if (batch === undefined) {
+      batch = { requests: [], operations: [], leaders: [], charges: [], bytes: 0, sentAt: now };
+      batches.set(leader.node, batch);
     }
     invariant(!operation.isWrite || operation.open.length === 0, "a write is sent once");
     const id = this.#nextId;
@@ -272,11 +275,11 @@ export class Requests {
     // Reserved at once, so that the floor and the limit count it; the attempt itself follows with its frame.
     this.#open.set(id, unsent);
     const { ensemble, op, key, value, version, readRepair } = operation.command;
-    load.bytes += bytes;
-    load.operations.push(operation);
-    load.leaders.push(leader);
-    load.charges.push(this.#window.charge(leader.node, operation));
-    load.requests.push({
+    batch.bytes += bytes;
+    batch.operations.push(operation);
+    batch.leaders.push(leader);
+    batch.charges.push(this.#window.charge(leader.node, operation));
+    batch.requests.push({
       type: "request",
       id,
       floor: this.#currentFloor(),
@@ -293,36 +296,36 @@ export class Requests {
     });
   }
 
-  #publish(node: NodeName, load: RequestBatch): void {
+  #publish(node: NodeName, batch: RequestBatch): void {
     let sent: { readonly frame: number; readonly frames: number };
     try {
-      sent = this.#ports.bus.publish({ kind: this.#inbox, node }, load.requests);
+      sent = this.#ports.bus.publish({ kind: this.#inbox, node }, batch.requests);
     } catch (error) {
-      this.#notPublished(node, load, error);
+      this.#notPublished(node, batch, error);
       return;
     }
     const { frame: first, frames: count } = sent;
-    const { sentAt } = load;
+    const { sentAt } = batch;
     const frames: PublishedRequests = {
       node,
       first,
       count,
       sentAt,
       attempts: [],
-      left: load.requests.length,
+      left: batch.requests.length,
       lost: new Set(),
     };
     for (let frame = sent.frame; frame < sent.frame + sent.frames; frame += 1) this.#frames.set(frame, frames);
     const nowMs = this.#ports.clock.now();
-    for (let index = 0; index < load.requests.length; index += 1) {
-      const { id } = load.requests[index] as ClientRequest;
-      const operation = load.operations[index] as ClientOperation;
+    for (let index = 0; index < batch.requests.length; index += 1) {
+      const { id } = batch.requests[index] as ClientRequest;
+      const operation = batch.operations[index] as ClientOperation;
       const attempt: RequestAttempt = {
         id,
         operation,
-        leader: load.leaders[index] as KnownLeader,
+        leader: batch.leaders[index] as KnownLeader,
         frames,
-        bytes: load.charges[index] as number,
+        bytes: batch.charges[index] as number,
         ended: false,
       };
       frames.attempts.push(attempt);
@@ -334,12 +337,12 @@ export class Requests {
   }
 
   /** A bus that throws has published nothing of a single request; of several it may have. */
-  #notPublished(node: NodeName, load: RequestBatch, error: unknown): void {
-    for (const [index, request] of load.requests.entries()) {
-      const operation = load.operations[index] as ClientOperation;
+  #notPublished(node: NodeName, batch: RequestBatch, error: unknown): void {
+    for (const [index, request] of batch.requests.entries()) {
+      const operation = batch.operations[index] as ClientOperation;
       this.#open.delete(request.id);
-      this.#window.release(node, load.charges[index] as number);
-      if (operation.isWrite && load.requests.length > 1)
+      this.#window.release(node, batch.charges[index] as number);
+      if (operation.isWrite && batch.requests.length > 1)
         this.#fail(operation, callErrors.unknown(operation.command, "sending it failed", error));
       else if (error instanceof QuorateError) this.#fail(operation, error);
       else this.#fail(operation, new QuorateError("UNAVAILABLE", `sending failed: ${String(error)}`, { cause: error }));

@@ -79,7 +79,7 @@ export class ClusterCalls {
   ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
     const { clock, root } = this.#ports;
     const create = (call: CallOptions): Promise<void> => this.createEnsemble(ensemble, config, call);
-    return ensureEnsemble({ clock, surveys: root.surveys, create }, ensemble, config, options);
+    return ensureEnsemble({ clock, discovery: root.discovery, create }, ensemble, config, options);
   }
 
   async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {

@@ -5,11 +5,11 @@
 import { ensemblesIn, find, placesOf } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { nodeOf, type EnsembleName, type NodeName } from "#machines/protocol/identifiers";
-import type { MembersDone } from "#machines/protocol/messages";
 import type { Bus, Clock, Subscription } from "#machines/protocol/ports";
 import type { ViewChange } from "#machines/protocol/views";
 import type { MembersOutcome } from "../../consensus/member-changes.ts";
 import type { CallOptions } from "#machines/protocol/public-types";
+import { PendingCalls } from "../../rpc/pending-calls.ts";
 import type { Manager } from "./manager.ts";
 import type { PeerMembership } from "./membership.ts";
 
@@ -29,16 +29,15 @@ const againMs = 250;
 
 export class MembersClient implements PeerMembership {
   readonly #ports: MembersPorts;
-  readonly #waiting = new Map<number, (done: MembersDone) => void>();
+  readonly #pending = new PendingCalls<NodeName, MembersResult>();
   readonly #subscription: Subscription;
-  #lastId = 0;
   #isClosed = false;
 
   constructor(ports: MembersPorts) {
     this.#ports = ports;
     this.#subscription = ports.bus.subscribe({ kind: "reply", id: ports.bus.address }, (batch) => {
       for (const message of batch.messages)
-        if (message.type === "membersDone") this.#waiting.get(message.id)?.(message);
+        if (message.type === "membersDone") this.#pending.resolve(message.id, message);
     });
   }
 
@@ -86,12 +85,12 @@ export class MembersClient implements PeerMembership {
     deadline: number,
   ): Promise<MembersResult> {
     const { self, local } = this.#ports;
-    return new Promise((resolve) => {
-      const settle = ({ code, message, leader }: Omit<MembersOutcome, "leader"> & { leader: string }): void =>
-        resolve({ code, message, leader: leader === "" ? "" : nodeOf(leader) });
-      if (node === self) local(ensemble, changes, settle);
-      else this.#askRemote(node, ensemble, changes, deadline, settle);
-    });
+    if (node !== self) return this.#askRemote(node, ensemble, changes, deadline);
+    return new Promise((resolve) =>
+      local(ensemble, changes, ({ code, message, leader }) =>
+        resolve({ code, message, leader: leader === "" ? "" : nodeOf(leader) }),
+      ),
+    );
   }
 
   #askRemote(
@@ -99,28 +98,25 @@ export class MembersClient implements PeerMembership {
     ensemble: EnsembleName,
     changes: readonly ViewChange[],
     deadline: number,
-    settle: (outcome: MembersResult) => void,
-  ): void {
+  ): Promise<MembersResult> {
     const { bus, clock } = this.#ports;
-    this.#lastId += 1;
-    const id = this.#lastId;
     let isSent = false;
-    const end = (outcome: MembersResult): void => {
-      if (this.#waiting.delete(id)) settle(outcome);
-    };
-    const send = (): void => {
-      if (!this.#waiting.has(id)) return;
+    const send = (id: number): void => {
+      if (this.#pending.get(id) === undefined) return;
       if (this.#isClosed || clock.now() >= deadline) {
         const code = isSent ? "UNKNOWN_OUTCOME" : "UNAVAILABLE";
-        return end({ code, message: `${node} did not say how the change ended: look at the views`, leader: "" });
+        this.#pending.resolve(id, {
+          code,
+          message: `${node} did not say how the change ended: look at the views`,
+          leader: "",
+        });
+        return;
       }
       bus.publish({ kind: "admin", node }, [{ type: "members", id, ensemble, changes }]);
       isSent = true;
-      clock.setTimer(send, againMs);
-      return undefined;
+      clock.setTimer(() => send(id), againMs);
     };
-    this.#waiting.set(id, ({ code, message, leader }) => end({ code, message, leader }));
-    send();
+    return this.#pending.start(node, send);
   }
 
   #pause(ms: number): Promise<void> {

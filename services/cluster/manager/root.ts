@@ -64,7 +64,7 @@ export interface RootPorts {
 /** A client of the root ensemble, inside a node. It speaks on the admin channel: clients cannot change the cluster. */
 export class RootClient {
   /** Asks all nodes about their peers. */
-  readonly surveys: Discovery;
+  readonly discovery: Discovery;
   readonly #ports: RootPorts;
   readonly #deadlines: Deadlines;
   readonly #failures: StoreFailures;
@@ -81,7 +81,7 @@ export class RootClient {
     this.#failures = new StoreFailures(clock);
     const failures = this.#failures;
     this.#locator = new Locator({ cluster, bus, clock, random, deadlines: this.#deadlines, failures, nextId });
-    this.surveys = new Discovery({
+    this.discovery = new Discovery({
       ...{ cluster, bus, clock, deadlines: this.#deadlines, failures, nextId },
       timeoutMs: ports.timeoutMs(),
       refusal: () => null,
@@ -131,7 +131,7 @@ export class RootClient {
   close(): void {
     for (const subscription of this.#subscriptions) subscription.close();
     this.#requests.close();
-    this.surveys.close();
+    this.discovery.close();
     this.#locator.close();
     this.#deadlines.close();
   }
@@ -142,7 +142,7 @@ export class RootClient {
       else if (message.type === "storeFailed") this.#failures.note(batch.sender, message.reason);
       else if (message.type === "located" && message.node === batch.sender) {
         this.#locator.receive(batch, message);
-        this.surveys.receive(message);
+        this.discovery.receive(message);
       }
     }
   }

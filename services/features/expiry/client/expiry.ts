@@ -1,21 +1,11 @@
 /** Entries as users see them, with the time that they have left, and what users say of it when they write. */
 import { QuorateError } from "#machines/protocol/errors";
-import { expiryIn, type Expiry, maxTtlMs, valueIn, withExpiry } from "#machines/protocol/expiry";
+import { type Expiry, maxTtlMs, withExpiry } from "#machines/protocol/expiry";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { writeOptions } from "#machines/protocol/operations";
 import { checkOptions, invalid, formatNumber } from "../../../rpc/arguments.ts";
 import { ignoredByKeyWrites } from "../../../rpc/shared-options.ts";
-import type { Entry, Session, WriteOptions } from "#machines/protocol/public-types";
-import { decodeValue } from "../../../rpc/values/values.ts";
-
-/** @throws QuorateError CORRUPT when the bytes are no value that a client writes. */
-export function entryOf<T>(key: string, bytes: Uint8Array, version: string, isOwn = false): Entry<T> {
-  const expiry = expiryIn(bytes);
-  const value = decodeValue(expiry === null ? bytes : valueIn(bytes), key, isOwn) as T;
-  return expiry === null || expiry.ttlMs === 0
-    ? { key, value, version }
-    : { key, value, version, expiresInMs: expiry.ttlMs };
-}
+import type { Session, WriteOptions } from "#machines/protocol/public-types";
 
 /** @throws QuorateError INVALID_ARGUMENT */
 function checkTtl(ttlMs: unknown): number {

@@ -16,7 +16,7 @@ import { drawId } from "../../../runtime/draw-id.ts";
 import { compareKeys } from "#machines/protocol/key-order";
 import { isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
-import { entryOf } from "../../expiry/client/expiry.ts";
+import { entryOf } from "../../../rpc/values/entry.ts";
 import { readPage } from "./list.ts";
 import type { CallOptions, Snapshot } from "#machines/protocol/public-types";
 import type { Requests } from "../../../rpc/requests.ts";

@@ -1,10 +1,9 @@
 /** The calls of an ensemble about locks. What they need is loaded with the first of them: most clients use none. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type LockGranted, lockPermits, otherPermits } from "#machines/protocol/lock";
-import { checkKey, checkOptions, invalid, formatNumber } from "../../../rpc/arguments.ts";
+import { checkKey, checkOptions, formatNumber, inEitherOrder, invalid } from "../../../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../../../rpc/shared-options.ts";
 import { isRetryable } from "../../../rpc/call-errors.ts";
-import { inEitherOrder } from "../../../rpc/either-order.ts";
 import type {
   CallOptions,
   Counter,

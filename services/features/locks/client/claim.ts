@@ -4,10 +4,11 @@ import { lockMachine, type LockEvent } from "#machines/lock/machine";
 import { answerError, QuorateError } from "#machines/protocol/errors";
 import type { Token } from "#machines/protocol/fencing-token";
 import { fromJsonBytes, nameOfLock, toJsonBytes, type LockCommand, type LockOutcome } from "#machines/protocol/lock";
+import { drawId } from "../../../runtime/draw-id.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { CallOptions } from "#machines/protocol/public-types";
-import { drawId, type OpenSession, type SessionPorts } from "./session.ts";
+import type { OpenSession, SessionPorts } from "./session.ts";
 
 export interface WantedLock {
   readonly key: string;
@@ -40,7 +41,7 @@ export class ClientClaim {
   #refusal: QuorateError | null = null;
 
   constructor(session: OpenSession, wanted: WantedLock, ports: SessionPorts) {
-    this.id = drawId(ports.random);
+    this.id = drawId(ports.random, 16);
     this.session = session;
     this.wanted = wanted;
     this.#ports = ports;

@@ -20,6 +20,7 @@ import {
 } from "#machines/protocol/lock";
 import type { Random, TimerHandle } from "#machines/protocol/ports";
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
+import { drawId } from "../../../runtime/draw-id.ts";
 import { elapsedMs, type Instant, readInstant } from "../../../runtime/instant.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { closed } from "../../../rpc/call-errors.ts";
@@ -68,7 +69,7 @@ export class OpenSession implements Session {
   #refusal: QuorateError | null = null;
 
   constructor(ensemble: EnsembleName, ttlMs: number, ports: SessionPorts) {
-    this.id = drawId(ports.random);
+    this.id = drawId(ports.random, 16);
     this.ensemble = ensemble;
     this.ttlMs = ttlMs;
     this.#ports = ports;
@@ -296,10 +297,4 @@ export class Sessions {
       this.#arm();
     }, intervalMs);
   }
-}
-
-const letters = "0123456789abcdefghijklmnopqrstuvwxyz";
-
-export function drawId(random: Random): string {
-  return Array.from({ length: 16 }, () => letters[random.below(letters.length)]).join("");
 }

@@ -9,11 +9,11 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
 import type { RingReply, RingRequest, RingResponse } from "#machines/protocol/ring-messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
-import type { QuorateError } from "#machines/protocol/errors";
-import { onAbort } from "../../../rpc/abort.ts";
+import { QuorateError } from "#machines/protocol/errors";
 import { maxInFlightBytes, nextReadBytes, smallBytes } from "../../../rpc/byte-window.ts";
 import type { Deadline, Deadlines } from "../../../rpc/deadlines.ts";
 import * as callErrors from "../../../rpc/call-errors.ts";
+import { PendingCalls } from "../../../rpc/pending-calls.ts";
 
 /** The pause between two `locate` requests, while no node is known. */
 const locateEveryMs = 100;
@@ -54,9 +54,6 @@ interface PendingRingCall {
   readonly question: RingQuestion;
   /** It moves when the client learns the nodes' default timeout. */
   readonly deadlineMs: () => number;
-  readonly settle: (result: RingResult) => void;
-  readonly fail: (error: QuorateError) => void;
-  deadline: Deadline;
   /** Looks after a silent node. */
   wake: Deadline | undefined;
   /** Whom it was sent to: the last in which frames, and when. */
@@ -70,7 +67,7 @@ interface PendingRingCall {
 
 export class RingRequests {
   readonly #ports: RingRequestPorts;
-  readonly #open = new Map<number, PendingRingCall>();
+  readonly #open = new PendingCalls<PendingRingCall, RingResult>((call) => this.#release(call));
   /** Nodes that were heard of and not found silent, and when they were heard of last. */
   readonly #nodes = new Map<NodeName, number>();
   #ready: number[] = [];
@@ -81,7 +78,6 @@ export class RingRequests {
   #nextLocate: Deadline | undefined;
   #locatedAtMs = Number.NEGATIVE_INFINITY;
   #turn = 0;
-  #lastId = 0;
   #closed = false;
 
   constructor(ports: RingRequestPorts) {
@@ -95,38 +91,27 @@ export class RingRequests {
 
   /** @throws (rejects) QuorateError SPLIT_CLUSTER, CLOSED, CANCELLED. */
   ask(question: RingQuestion, deadlineMs: () => number, signal?: AbortSignal): Promise<RingResult> {
-    return new Promise((resolve, reject) => {
-      if (this.#closed) throw callErrors.closed();
-      const refusal = this.#ports.refusal();
-      if (refusal !== null) throw refusal;
-      this.#lastId += 1;
-      const id = this.#lastId;
-      const deadline = this.#ports.deadlines.set(deadlineMs(), () => this.#expire(id));
-      const abort = (): void => {
-        if (this.#forget(id) !== undefined) reject(callErrors.ringCancelled());
-      };
-      const settle = (result: RingResult): void => {
-        forgetSignal();
-        resolve(result);
-      };
-      const open: PendingRingCall = {
-        ...{ question, deadlineMs, settle, fail: reject, deadline, asked: new Set() },
-        ...{ wake: undefined, sent: undefined, parts: undefined, chargedBytes: 0 },
-      };
-      this.#open.set(id, open);
-      const forgetSignal = onAbort(signal, abort);
-      if (signal?.aborted === true) return abort();
-      return this.#enqueue(id);
+    const refusal = this.#closed ? callErrors.closed() : this.#ports.refusal();
+    if (refusal !== null) return Promise.reject(refusal);
+    const call: PendingRingCall = {
+      question,
+      deadlineMs,
+      asked: new Set(),
+      wake: undefined,
+      sent: undefined,
+      parts: undefined,
+      chargedBytes: 0,
+    };
+    return this.#open.start(call, (id) => {
+      this.#setDeadline(id, call);
+      this.#open.rejectOnAbort(id, signal, cancelled);
+      if (signal?.aborted !== true) this.#enqueue(id);
     });
   }
 
-  /** Sets the timers of open requests again, after the default timeout has changed. */
+  /** Sets the deadlines of pending calls again, after the default timeout has changed. */
   renewDeadlines(): void {
-    const { deadlines } = this.#ports;
-    for (const [id, open] of this.#open) {
-      deadlines.cancel(open.deadline);
-      open.deadline = deadlines.set(open.deadlineMs(), () => this.#expire(id));
-    }
+    for (const [id, call] of this.#open.entries()) this.#setDeadline(id, call);
   }
 
   receive(batch: Batch, response: RingResponse): void {
@@ -158,7 +143,7 @@ export class RingRequests {
 
   undelivered(channel: Channel, frame: number): void {
     if (channel.kind !== "client") return;
-    for (const [id, { sent }] of this.#open) {
+    for (const [id, { sent }] of this.#open.entries()) {
       if (sent === undefined || sent.node !== channel.node) continue;
       if (frame < sent.frame || frame >= sent.frame + sent.frames) continue;
       this.#nodes.delete(channel.node);
@@ -189,12 +174,12 @@ export class RingRequests {
 
   /** Ends requests that no node has got. */
   refused(error: QuorateError): void {
-    for (const [id, { sent }] of [...this.#open]) if (sent === undefined) this.#forget(id)?.fail(error);
+    this.#open.rejectAll(error, ({ sent }) => sent === undefined);
   }
 
   close(): void {
     this.#closed = true;
-    for (const [id] of [...this.#open]) this.#forget(id)?.fail(callErrors.closed());
+    this.#open.rejectAll(callErrors.closed());
     this.#ready = [];
   }
 
@@ -205,24 +190,20 @@ export class RingRequests {
         this.#readBytes,
         Math.max(0, ...replies.map(({ body }) => ("value" in body ? body.value.length : 0))),
       );
-    this.#forget(id)?.settle({ end, partitions, missing, message, replies });
+    this.#open.resolve(id, { end, partitions, missing, message, replies });
   }
 
-  #expire(id: number): void {
-    const open = this.#forget(id);
-    if (open?.sent !== undefined) this.#nodes.delete(open.sent.node);
-    open?.settle(null);
+  #setDeadline(id: number, call: PendingRingCall): void {
+    this.#open.setDeadline(id, this.#ports.deadlines, call.deadlineMs(), () => {
+      if (call.sent !== undefined) this.#nodes.delete(call.sent.node);
+      this.#open.resolve(id, null);
+    });
   }
 
-  #forget(id: number): PendingRingCall | undefined {
-    const open = this.#open.get(id);
-    if (open === undefined) return undefined;
-    this.#open.delete(id);
-    this.#inFlightBytes -= open.chargedBytes;
-    if (open.chargedBytes > 0 && this.#ready.length > 0) this.#schedule();
-    this.#ports.deadlines.cancel(open.deadline);
-    this.#ports.deadlines.cancel(open.wake);
-    return open;
+  #release({ chargedBytes, wake }: PendingRingCall): void {
+    this.#inFlightBytes -= chargedBytes;
+    if (chargedBytes > 0 && this.#ready.length > 0) this.#schedule();
+    this.#ports.deadlines.cancel(wake);
   }
 
   // ---------------------------------------------------------------------------------------------------------- sending
@@ -244,7 +225,7 @@ export class RingRequests {
   /** All requests of a turn go to one node; nodes take turns. */
   #flush(): void {
     if (this.#closed) return;
-    const ids = this.#ready.filter((id) => this.#open.has(id));
+    const ids = this.#ready.filter((id) => this.#open.get(id) !== undefined);
     this.#ready = [];
     if (ids.length === 0) return;
     const nodes = [...this.#nodes.keys()];
@@ -257,7 +238,7 @@ export class RingRequests {
       return;
     }
     const { maxFrameBytes } = this.#ports.bus;
-    let load: RingRequest[] = [];
+    let batch: RingRequest[] = [];
     let bytes = 0;
     for (const id of ids) {
       if (!this.#admit(this.#open.get(id) as PendingRingCall)) {
@@ -267,15 +248,15 @@ export class RingRequests {
       const request = this.#request(id);
       const size = requestOverheadBytes + (request.value?.length ?? 0) + 3 * 2048;
       // One frame a publish, so that an undelivered frame names the requests that were in it.
-      if (bytes + size > maxFrameBytes && load.length > 0) {
-        this.#publish(node, load);
-        load = [];
+      if (bytes + size > maxFrameBytes && batch.length > 0) {
+        this.#publish(node, batch);
+        batch = [];
         bytes = 0;
       }
-      load.push(request);
+      batch.push(request);
       bytes += size;
     }
-    if (load.length > 0) this.#publish(node, load);
+    if (batch.length > 0) this.#publish(node, batch);
   }
 
   /** Charges a large request to the window, unless that is full. A request that is sent again keeps its charge. */
@@ -296,10 +277,10 @@ export class RingRequests {
     return { type: "ringRequest", id, ...question, timeoutMs };
   }
 
-  #publish(node: NodeName, load: readonly RingRequest[]): void {
+  #publish(node: NodeName, batch: readonly RingRequest[]): void {
     try {
-      const { frame, frames } = this.#ports.bus.publish({ kind: "client", node }, load);
-      for (const { id } of load) {
+      const { frame, frames } = this.#ports.bus.publish({ kind: "client", node }, batch);
+      for (const { id } of batch) {
         const open = this.#open.get(id);
         if (open === undefined) continue;
         const sent: SentRingRequest = { node, frame, frames, atMs: this.#ports.clock.now() };
@@ -309,7 +290,7 @@ export class RingRequests {
         this.#armSilenceTimer(id, open, sent, false);
       }
     } catch (error) {
-      for (const { id } of load) this.#forget(id)?.fail(error as QuorateError);
+      for (const { id } of batch) this.#open.reject(id, error);
     }
   }
 
@@ -328,4 +309,11 @@ export class RingRequests {
     this.#locatedAtMs = clock.now();
     bus.publish({ kind: "discover" }, [{ type: "locate", id: nextId(), ensemble: null }]);
   }
+}
+
+function cancelled(): QuorateError {
+  return new QuorateError(
+    "CANCELLED",
+    "the request to the ring was cancelled: a write may have been applied, or may be later",
+  );
 }

@@ -7,7 +7,8 @@ import { keysAtOnce, type ListedEntry, type ListPage, maxListed, type SpanSum } 
 import { ballotOf } from "#machines/protocol/watch";
 import { isBoundary, KeySum, keysPerRange } from "../../lists/key-sum.ts";
 import { pageDigest } from "../../lists/page-digest.ts";
-import type { PageOptions, Range } from "../../lists/client/list.ts";
+import type { PageOptions } from "../../lists/client/list.ts";
+import type { Range } from "../../lists/client/selector.ts";
 
 type ReadPage = (bounds: Partial<Range>, options: PageOptions) => Promise<ListPage>;
 

@@ -1,7 +1,7 @@
 /** The events that wait for the reader of a watch. A value is decoded only if it is read. */
 import { userKeyOf } from "#machines/protocol/stored-key";
 import type { KeyChange } from "#machines/protocol/watch";
-import { entryOf } from "../../expiry/client/expiry.ts";
+import { entryOf } from "../../../rpc/values/entry.ts";
 import type { WatchEvent } from "#machines/protocol/public-types";
 import type { HistoryPlace } from "./watch-cursor.ts";
 

@@ -1,0 +1,69 @@
+/** The calls of an ensemble that read or delete many keys. */
+import type { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { Log } from "#machines/protocol/ports";
+import type { CallOptions, EnsembleClient } from "#machines/protocol/public-types";
+import { listingOf } from "../features/lists/client/list.ts";
+import { mirrorOf } from "../features/watches/client/mirror.ts";
+import { type ClientWatchPorts, OpenWatch } from "../features/watches/client/watch.ts";
+import { snapshotOf } from "../features/lists/client/snapshot.ts";
+import { checkOptions, invalid } from "../rpc/arguments.ts";
+import { ignoredByRangeReads } from "../rpc/shared-options.ts";
+import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
+
+/** For a copy of everything, unless the call says otherwise. */
+const longestCopyMs = 60_000;
+
+/** So many deletes of `clear` share their messages and their write to disk. */
+const deletesAtOnce = 200;
+
+type MultiKeyPorts = ClientWatchPorts & { readonly log?: Log | undefined; readonly warn: Warn };
+type MultiKeyCalls = "snapshot" | "getMany" | "list" | "clear" | "watch" | "mirror";
+
+export function multiKeyCalls<T>(
+  name: EnsembleName,
+  ports: MultiKeyPorts,
+  get: EnsembleClient<T>["get"],
+  remove: (key: string, options?: CallOptions) => Promise<void>,
+): Pick<EnsembleClient<T>, MultiKeyCalls> {
+  return {
+    getMany: async (keys, options) => {
+      if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
+      checkOptions(options, 1, ["readRepair"], ignoredByRangeReads);
+      return Promise.all(keys.map((key: string) => get(key, options)));
+    },
+    list: (selector, options) => listingOf<T>(ports, name, selector, options),
+    snapshot: async (options) =>
+      snapshotOf<T>(name, ports, checkOptions(options, longestCopyMs, [], ignoredByRangeReads), options?.signal),
+    clear: async (selector, options) => {
+      checkOptions(options, 1);
+      if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
+      if (Object.values<unknown>(selector ?? {}).includes(undefined))
+        throw invalid("a field of the selector is undefined: for an open range, leave it out");
+      let count = 0;
+      const keys: string[] = [];
+      // All deletes of a batch end before an error is thrown, so none of them starts afterwards.
+      const removeKeys = async (): Promise<void> => {
+        const results = await Promise.allSettled(keys.splice(0).map((key) => remove(key, options)));
+        const errors = results.flatMap((result) =>
+          result.status === "rejected" ? [result.reason as QuorateError] : [],
+        );
+        const error = errors.find(({ code }) => code === "UNKNOWN_OUTCOME") ?? errors[0];
+        if (error !== undefined) throw error;
+        count += results.length;
+      };
+      for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false }, { clears: true }))
+        if (keys.push(key) === deletesAtOnce) await removeKeys();
+      await removeKeys();
+      return count;
+    },
+    watch: (selector, options = {}, ...surplus: unknown[]) => {
+      warnOfSurplus(ports.warn, "watch", surplus, "read its events with for await");
+      return new OpenWatch<T>(name, selector, options, ports);
+    },
+    mirror: async (selector, options) => {
+      const timeoutMs = checkOptions(options, longestCopyMs, [], ignoredByRangeReads);
+      return mirrorOf(new OpenWatch<T>(name, selector, {}, ports), ports, timeoutMs, options?.signal);
+    },
+  };
+}

@@ -1,0 +1,46 @@
+/** Validates a user's selector, and converts it to the range of stored keys that lists and watches send to the leader. */
+import { compareKeys, keyAfter } from "#machines/protocol/key-order";
+import type { Selector } from "#machines/protocol/public-types";
+import { firstUserKey, isEscapedKey, storedKey } from "#machines/protocol/stored-key";
+import { checkKey, formatArgument, invalid } from "../../../rpc/arguments.ts";
+
+/** As nodes know it: stored keys that begin with `prefix`, from `start` up to, but without, `end`. Empty texts are no bounds. */
+export interface Range {
+  readonly prefix: string;
+  readonly start: string;
+  readonly end: string;
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+export function rangeOf(selector: Selector = {}): Range {
+  // An array or a promise has no fields, and would select all keys.
+  if (Object.prototype.toString.call(selector) !== "[object Object]")
+    throw invalid(`the selector must be an object, not ${formatArgument(selector)}`);
+  const {
+    key,
+    prefix = "",
+    start = "",
+    end = "",
+  } = selector as Partial<Record<"key" | "prefix" | "start" | "end", string>>;
+  const names = Object.keys(selector);
+  const isOne =
+    (names.length === 1 && (names[0] === "key" || names[0] === "prefix")) ||
+    names.every((name) => ["start", "end"].includes(name));
+  if (!isOne)
+    throw invalid(
+      `a selector is { key }, { prefix } or { start, end }, not ${formatArgument(names.join(", "))}; options are the second argument`,
+    );
+  if (("key" in selector && typeof key !== "string") || ("prefix" in selector && selector.prefix === undefined))
+    throw invalid('the key or prefix of the selector is missing; { prefix: "" } selects all keys');
+  for (const text of [key ?? prefix, start, end])
+    if (text !== "" || key !== undefined) checkKey(text === "" ? (key ?? "k") : text);
+  if (end !== "" && compareKeys(start, end) > 0)
+    throw invalid(`the range is reversed: it begins at ${formatArgument(start)} and ends at ${formatArgument(end)}`);
+  if (key !== undefined) return { prefix: storedKey(key), start: "", end: keyAfter(storedKey(key)) };
+  return { prefix: storedKey(prefix), start: storedKey(start), end: storedKey(end) };
+}
+
+/** The `start` of a request. Without one, a leader leaves out escaped keys, because clients of 0.1.0 would misread them. */
+export function startOf({ prefix, start }: Range): string {
+  return start === "" && (prefix === "" || isEscapedKey(prefix)) ? firstUserKey : start;
+}
