@@ -24,11 +24,14 @@ export class SessionStore extends Store {
   }
 
   override get(id: string, done: StoreCallback<SessionData | null>): void {
-    answer(async () => ((await this.#ensemble.get(this.#prefix + id))?.value ?? null) as SessionData | null, done);
+    withCallback(
+      async () => ((await this.#ensemble.get(this.#prefix + id))?.value ?? null) as SessionData | null,
+      done,
+    );
   }
 
   override set(id: string, session: SessionData, done?: StoreCallback): void {
-    answer(async () => {
+    withCallback(async () => {
       // express-session expects the JSON form of its cookie back.
       const value = JSON.parse(JSON.stringify(session)) as unknown;
       await this.#ensemble.put(this.#prefix + id, value, { ttlMs: ttlOf(session) });
@@ -37,7 +40,7 @@ export class SessionStore extends Store {
 
   /** The session was used: it lives on for its whole time. */
   override touch(id: string, session: SessionData, done?: StoreCallback): void {
-    answer(async () => {
+    withCallback(async () => {
       await this.#ensemble.touch(this.#prefix + id, ttlOf(session)).catch((error: { code?: string }) => {
         // It has ended meanwhile.
         if (error.code !== "PRECONDITION_FAILED") throw error;
@@ -46,21 +49,21 @@ export class SessionStore extends Store {
   }
 
   override destroy(id: string, done?: StoreCallback): void {
-    answer(() => this.#ensemble.delete(this.#prefix + id), done);
+    withCallback(() => this.#ensemble.delete(this.#prefix + id), done);
   }
 
   override clear(done?: StoreCallback): void {
-    answer(async () => void (await this.#ensemble.clear({ prefix: this.#prefix })), done);
+    withCallback(async () => void (await this.#ensemble.clear({ prefix: this.#prefix })), done);
   }
 
   override length(done: StoreCallback<number>): void {
     const list = this.#ensemble.list({ prefix: this.#prefix }, { values: false });
-    answer(async () => (await list.toArray()).length, done);
+    withCallback(async () => (await list.toArray()).length, done);
   }
 
   override all(done: StoreCallback<SessionData[]>): void {
     const list = this.#ensemble.list({ prefix: this.#prefix });
-    answer(async () => (await list.toArray()).map(({ value }) => value as SessionData), done);
+    withCallback(async () => (await list.toArray()).map(({ value }) => value as SessionData), done);
   }
 }
 
@@ -71,7 +74,7 @@ function ttlOf({ cookie }: SessionData): number {
 }
 
 /** What the callback throws is its own, and no answer to the call. */
-function answer<T>(call: () => Promise<T>, done: StoreCallback<T> = () => undefined): void {
+function withCallback<T>(call: () => Promise<T>, done: StoreCallback<T> = () => undefined): void {
   call().then(
     (result) => setImmediate(done, null, result),
     (error: unknown) => setImmediate(done, error),

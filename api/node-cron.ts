@@ -14,7 +14,7 @@ export interface RunCoordinator {
 }
 
 /** An instance whose clock is late by less than this finds out that the tick has been run. */
-const rememberedMs = 24 * 3600 * 1000;
+const claimTtlMs = 24 * 3600 * 1000;
 const maxAttempts = 3;
 
 /** The first instance that claims a tick runs it. If that instance is killed meanwhile, nobody runs this tick again. */
@@ -25,7 +25,7 @@ export function runCoordinator(ensemble: EnsembleClient): RunCoordinator {
       const claim = randomUUID();
       for (let attempt = 1; ; attempt += 1) {
         try {
-          await ensemble.create(name, claim, { ttlMs: Math.max(ttlMs, rememberedMs) });
+          await ensemble.create(name, claim, { ttlMs: Math.max(ttlMs, claimTtlMs) });
           return true;
         } catch (error) {
           if (!(error instanceof QuorateError)) throw error;

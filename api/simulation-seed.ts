@@ -54,14 +54,14 @@ export function recode(batch: Batch): Batch {
 }
 
 export function nodesOf(seed: Seed, { nodes }: Pick<SeedFlags, "nodes">): number {
-  return turnOf(seed, nodes) ?? 3;
+  return pickBySeed(seed, nodes) ?? 3;
 }
 
 export function minutesOf(seed: Seed, { minutes }: Pick<SeedFlags, "minutes">): number {
-  return turnOf(seed, minutes) ?? 0.5;
+  return pickBySeed(seed, minutes) ?? 0.5;
 }
 
-function turnOf(seed: Seed, list: readonly number[]): number | undefined {
+function pickBySeed(seed: Seed, list: readonly number[]): number | undefined {
   const number = Number(seed);
   return list[Number.isSafeInteger(number) ? number % list.length : 0] ?? list[0];
 }

@@ -7,7 +7,7 @@ import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { givenNames } from "#services/rpc/shared-options";
 import { faultKinds, type FaultKind } from "#simulation/nemesis";
 import { type Schedule, simulate as run, type SimulationResult } from "#simulation/run";
-import { shrink as makeSmaller } from "#simulation/shrink";
+import { shrink as shrinkRun } from "#simulation/shrink";
 import { optionsOf, type Seed } from "./simulation-seed.ts";
 
 export { QuorateError } from "#machines/protocol/errors";
@@ -53,11 +53,11 @@ export async function shrink(
   failing: SimulationResult,
   runs: number = 400,
 ): Promise<SimulationResult> {
-  const wanted = toRunOptions(options);
+  const runOptions = toRunOptions(options);
   if (!Array.isArray(failing?.violations) || failing.violations.length === 0)
     throw new QuorateError("INVALID_ARGUMENT", "shrink takes a result with at least one violation");
   checkNumber("runs", runs, 1, 1_000_000, true);
-  return (await makeSmaller(wanted, failing, { runs })).result;
+  return (await shrinkRun(runOptions, failing, { runs })).result;
 }
 
 function toRunOptions(options: SimulationOptions): Parameters<typeof run>[0] {
@@ -94,11 +94,11 @@ function checkKinds(nemesis: unknown): void {
     refuse(`nemesis takes a list of ${faultKinds.join(", ")}`);
 }
 
-function checkNumber(name: string, value: unknown, least: number, most: number, isWhole: boolean): void {
-  const fits = typeof value === "number" && value >= least && value <= most && (!isWhole || Number.isInteger(value));
+function checkNumber(name: string, value: unknown, min: number, max: number, isInteger: boolean): void {
+  const fits = typeof value === "number" && value >= min && value <= max && (!isInteger || Number.isInteger(value));
   if (!fits)
     refuse(
-      `${name} takes a ${isWhole ? "whole " : ""}number from ${isWhole ? least : "above 0"} to ${most}, not ${String(value)}`,
+      `${name} takes a ${isInteger ? "whole " : ""}number from ${isInteger ? min : "above 0"} to ${max}, not ${String(value)}`,
     );
 }
 

@@ -31,14 +31,14 @@ export interface ThreadData {
   readonly options: NodeOptions;
   /** Answers questions for the status, which the caller waits for. */
   readonly statusPort: MessagePort;
-  readonly answered: Int32Array;
+  readonly statusReady: Int32Array;
 }
 
 const statusTimeoutMs = 5000;
 
 export const errorOf = ({ code, message }: ThreadError): QuorateError => new QuorateError(code, message);
 
-type End = (answer: Omit<FromThread, "id">) => void;
+type ReplyHandler = (reply: Omit<FromThread, "id">) => void;
 
 /** @throws QuorateError as `startNode` does. */
 export async function startInThread({ thread: _thread, ...options }: NodeOptions): Promise<QuorateNode> {
@@ -57,9 +57,9 @@ class ThreadNode implements QuorateNode {
   readonly name: string;
   readonly started: Promise<void>;
   readonly #worker: Worker;
-  readonly #open = new Map<number, End>();
+  readonly #pending = new Map<number, ReplyHandler>();
   readonly #status = new MessageChannel();
-  readonly #answered = new Int32Array(new SharedArrayBuffer(4));
+  readonly #statusReady = new Int32Array(new SharedArrayBuffer(4));
   #lastStatus: NodeStatus | undefined;
   #lastId = 0;
   #ended: ThreadError | null = null;
@@ -69,29 +69,29 @@ class ThreadNode implements QuorateNode {
     this.name = options.name;
     const { port1: own, port2: statusPort } = this.#status;
     own.unref();
-    const workerData: ThreadData = { options, statusPort, answered: this.#answered };
+    const workerData: ThreadData = { options, statusPort, statusReady: this.#statusReady };
     this.#worker = new Worker(new URL("./worker.js", import.meta.url), {
       ...{ workerData, transferList: [statusPort] },
       // Those of the program may be of no use there, as with `node -e`.
       execArgv: [],
     });
-    this.#worker.on("message", ({ id, ...answer }: FromThread) => {
-      this.#open.get(id)?.(answer);
-      this.#open.delete(id);
+    this.#worker.on("message", ({ id, ...reply }: FromThread) => {
+      this.#pending.get(id)?.(reply);
+      this.#pending.delete(id);
     });
     // It would end this process if nobody heard it.
-    this.#worker.on("error", (error) => this.#end(`the thread of ${this.name} failed: ${error.message}`));
-    this.#worker.on("exit", () => this.#end(`${this.name} is stopped`));
+    this.#worker.on("error", (error) => this.#rejectAll(`the thread of ${this.name} failed: ${error.message}`));
+    this.#worker.on("exit", () => this.#rejectAll(`${this.name} is stopped`));
     this.started = new Promise((resolve, reject) => {
-      this.#open.set(0, ({ error }) => (error === null ? resolve() : reject(errorOf(error))));
+      this.#pending.set(0, ({ error }) => (error === null ? resolve() : reject(errorOf(error))));
     });
   }
 
   status(): NodeStatus {
     if (this.#ended === null) {
-      Atomics.store(this.#answered, 0, 0);
+      Atomics.store(this.#statusReady, 0, 0);
       this.#status.port1.postMessage(null);
-      Atomics.wait(this.#answered, 0, 0, statusTimeoutMs);
+      Atomics.wait(this.#statusReady, 0, 0, statusTimeoutMs);
       const found = receiveMessageOnPort(this.#status.port1) as { readonly message: NodeStatus } | undefined;
       if (found !== undefined) this.#lastStatus = found.message;
     }
@@ -99,18 +99,18 @@ class ThreadNode implements QuorateNode {
     return this.#lastStatus;
   }
 
-  enable = (options?: CallOptions) => this.#ask("enable", [], options);
-  join = (node: string, options?: CallOptions) => this.#ask("join", [node], options);
-  remove = (node: string, options?: CallOptions) => this.#ask("remove", [node], options);
+  enable = (options?: CallOptions) => this.#call("enable", [], options);
+  join = (node: string, options?: CallOptions) => this.#call("join", [node], options);
+  remove = (node: string, options?: CallOptions) => this.#call("remove", [node], options);
   createEnsemble: QuorateNode["createEnsemble"] = (...[ensemble, config, options]) =>
-    this.#ask("createEnsemble", [ensemble, config], options);
+    this.#call("createEnsemble", [ensemble, config], options);
   ensureEnsemble: QuorateNode["ensureEnsemble"] = (...[ensemble, config, options]) =>
-    this.#ask("ensureEnsemble", [ensemble, config], options);
-  deleteEnsemble = (ensemble: string, options?: CallOptions) => this.#ask("deleteEnsemble", [ensemble], options);
+    this.#call("ensureEnsemble", [ensemble, config], options);
+  deleteEnsemble = (ensemble: string, options?: CallOptions) => this.#call("deleteEnsemble", [ensemble], options);
   updateMembers: QuorateNode["updateMembers"] = (...[ensemble, changes, options]) =>
-    this.#ask("updateMembers", [ensemble, changes], options);
-  whenJoined = (options?: CallOptions) => this.#ask("whenJoined", [], options);
-  ready = (ensemble: string, options?: CallOptions) => this.#ask("ready", [ensemble], options);
+    this.#call("updateMembers", [ensemble, changes], options);
+  whenJoined = (options?: CallOptions) => this.#call("whenJoined", [], options);
+  ready = (ensemble: string, options?: CallOptions) => this.#call("ready", [ensemble], options);
 
   metrics(): Promise<string> {
     return new Promise((resolve, reject) => {
@@ -120,8 +120,8 @@ class ThreadNode implements QuorateNode {
 
   whenRemoved(): Promise<QuorateError> {
     return new Promise((resolve) => {
-      const end: End = ({ reason }) => (reason === undefined ? undefined : resolve(errorOf(reason)));
-      this.#send("whenRemoved", [], end);
+      const onReply: ReplyHandler = ({ reason }) => (reason === undefined ? undefined : resolve(errorOf(reason)));
+      this.#send("whenRemoved", [], onReply);
     });
   }
 
@@ -131,37 +131,39 @@ class ThreadNode implements QuorateNode {
   }
 
   async #stop(): Promise<void> {
-    if (this.#ended === null) await this.#ask("stop", [], undefined);
+    if (this.#ended === null) await this.#call("stop", [], undefined);
     await this.#worker.terminate();
   }
 
-  async #ask(call: ThreadCall, args: readonly unknown[], options: CallOptions | undefined): Promise<void> {
+  async #call(call: ThreadCall, args: readonly unknown[], options: CallOptions | undefined): Promise<void> {
     checkOptions(options, 1);
     const { signal, ...plain } = options ?? {};
     if (signal?.aborted === true) throw new QuorateError("CANCELLED", `${call} was cancelled before it began`);
     await new Promise<void>((resolve, reject) => {
       const id = this.#send(call, [...args, plain], ({ error }) => {
-        forget();
+        removeAbortListener();
         if (error === null) resolve();
         else reject(errorOf(error));
       });
-      const forget = onAbort(signal, () => this.#worker.postMessage({ type: "abort", id } satisfies ToThread));
+      const removeAbortListener = onAbort(signal, () =>
+        this.#worker.postMessage({ type: "abort", id } satisfies ToThread),
+      );
     });
   }
 
-  #send(call: ThreadCall, args: readonly unknown[], end: End): number {
+  #send(call: ThreadCall, args: readonly unknown[], onReply: ReplyHandler): number {
     this.#lastId += 1;
     const id = this.#lastId;
-    this.#open.set(id, end);
-    if (this.#ended !== null) queueMicrotask(() => this.#end(""));
+    this.#pending.set(id, onReply);
+    if (this.#ended !== null) queueMicrotask(() => this.#rejectAll(""));
     else this.#worker.postMessage({ type: "call", id, call, args } satisfies ToThread);
     return id;
   }
 
   /** Nobody answers any more. */
-  #end(message: string): void {
+  #rejectAll(message: string): void {
     this.#ended ??= { code: "CLOSED", message };
-    for (const end of this.#open.values()) end({ error: this.#ended });
-    this.#open.clear();
+    for (const onReply of this.#pending.values()) onReply({ error: this.#ended });
+    this.#pending.clear();
   }
 }

@@ -6,21 +6,21 @@ import { toCodedError } from "../wiring/coded-error.ts";
 import { natsBus } from "../wiring/client-wiring.ts";
 import { assembleNode } from "../wiring/node-wiring.ts";
 
-const { options, statusPort, answered } = workerData as ThreadData;
+const { options, statusPort, statusReady } = workerData as ThreadData;
 const running = new Map<number, AbortController>();
 
 function notifyParent(message: FromThread): void {
   parentPort?.postMessage(message);
 }
 
-async function carryOut(node: QuorateNode, message: Extract<ToThread, { type: "call" }>): Promise<void> {
+async function execute(node: QuorateNode, message: Extract<ToThread, { type: "call" }>): Promise<void> {
   const { id, call, args } = message;
   const abort = new AbortController();
   running.set(id, abort);
   try {
     const last = args.at(-1);
     const all = typeof last === "object" ? [...args.slice(0, -1), { ...last, signal: abort.signal }] : args;
-    const result = await (node[call] as (...given: unknown[]) => Promise<unknown>)(...all);
+    const result = await (node[call] as (...params: unknown[]) => Promise<unknown>)(...all);
     const reason: { reason?: ThreadError } = call === "whenRemoved" ? { reason: toCodedError(result) } : {};
     notifyParent({ id, error: null, ...reason, ...(typeof result === "string" ? { text: result } : {}) });
   } catch (error) {
@@ -34,12 +34,12 @@ try {
   const node = await assembleNode(options, natsBus(options));
   statusPort.on("message", () => {
     statusPort.postMessage(node.status());
-    Atomics.store(answered, 0, 1);
-    Atomics.notify(answered, 0);
+    Atomics.store(statusReady, 0, 1);
+    Atomics.notify(statusReady, 0);
   });
   parentPort?.on("message", (message: ToThread) => {
     if (message.type === "abort") running.get(message.id)?.abort();
-    else void carryOut(node, message);
+    else void execute(node, message);
   });
   notifyParent({ id: 0, error: null });
 } catch (error) {

@@ -2,30 +2,30 @@
 import { performance } from "node:perf_hooks";
 import type { Log } from "#machines/protocol/ports";
 
-const everyMs = 50;
+const checkEveryMs = 50;
 /** Limits the warnings, because one long pause often follows another. */
 const warnEveryMs = 10_000;
 
 /** @param longestMs a pause that does no harm yet. @returns ends it. */
-export function watchEventLoop(log: Log, longestMs: number): () => void {
+export function watchEventLoop(log: Log, maxPauseMs: number): () => void {
   let lastMs = performance.now();
   let lastCpu = process.cpuUsage();
   let warnedAtMs = -Infinity;
-  const look = (): void => {
+  const check = (): void => {
     const nowMs = performance.now();
-    const pauseMs = Math.round(nowMs - lastMs - everyMs);
+    const pauseMs = Math.round(nowMs - lastMs - checkEveryMs);
     const { user, system } = process.cpuUsage(lastCpu);
     lastMs = nowMs;
     lastCpu = process.cpuUsage();
-    if (pauseMs < longestMs || nowMs - warnedAtMs < warnEveryMs) return;
+    if (pauseMs < maxPauseMs || nowMs - warnedAtMs < warnEveryMs) return;
     warnedAtMs = nowMs;
-    const isOwn = (user + system) / 1000 > pauseMs / 2;
-    const why = isOwn
+    const isBusy = (user + system) / 1000 > pauseMs / 2;
+    const why = isBusy
       ? "code in this process kept the event loop busy: run the node in a thread of its own"
       : "the machine did not run this process: it was paused, or other processes took its time";
     log.write("warn", `the node stood still for ${pauseMs} ms: ${why}`, { pauseMs });
   };
-  const timer = setInterval(look, everyMs);
+  const timer = setInterval(check, checkEveryMs);
   timer.unref();
   return () => clearInterval(timer);
 }

@@ -48,7 +48,7 @@ const ignoredNatsKeys: readonly string[] = [
 /** @throws QuorateError CONFIG that names what is wrong, but no secret. */
 export function natsTarget(options: ConnectionOptions, env: Environment = process.env): NatsTarget {
   const file = readConfiguration(options.config, env);
-  const { urls, login } = parseServers(options.servers ?? given(env, "NATS_URL") ?? file.servers ?? localServer);
+  const { urls, login } = parseServers(options.servers ?? readVariable(env, "NATS_URL") ?? file.servers ?? localServer);
   const sources = [withoutOwnServers(options), login, environmentOptions(env), file.nats].map((one) => one ?? {});
   for (const source of sources) checkNatsOptions(source);
   // The first source that names credentials gives all of them: half of one and half of another would be nobody's.
@@ -57,7 +57,7 @@ export function natsTarget(options: ConnectionOptions, env: Environment = proces
   const tls = sources.find((source) => source.tls !== undefined)?.tls;
   return {
     servers: urls,
-    user: userOf(options.user ?? given(env, "QUORATE_USER") ?? file.user, user),
+    user: userOf(options.user ?? readVariable(env, "QUORATE_USER") ?? file.user, user),
     credentials: {
       ...defined({ user, pass, token }),
       ...(creds === undefined ? {} : { creds: credentialReader("creds", creds) }),
@@ -122,12 +122,12 @@ function parseList(servers: unknown): Server[] {
     const isSplit = at > 0 && scheme === undefined && userinfo !== undefined && !urls[at - 1]?.includes("@");
     const isPort = Number(port ?? 1) >= 1 && Number(port ?? 1) <= 65_535;
     if (host === undefined || redact(host) !== host || !isPort || isSplit)
-      return refuse(`${usage}: ${urls.length > 1 ? `URL ${at + 1}` : "this one"} ${faultOf(url)}`);
+      return refuse(`${usage}: ${urls.length > 1 ? `URL ${at + 1}` : "this one"} ${describeUrlError(url)}`);
     return { url: `${scheme ?? "nats"}://${host}${port === undefined ? "" : `:${port}`}`, login: loginIn(userinfo) };
   });
 }
 
-function faultOf(url: string): string {
+function describeUrlError(url: string): string {
   if (url === "") return "is empty";
   if (/^(?!nats:|tls:)\w+:\/\//.test(url)) return "begins with neither nats:// nor tls://";
   return "is not of the form [nats://][USER:PASSWORD@]HOST[:PORT], with a port up to 65535 and a percent-encoded password";
@@ -178,7 +178,7 @@ export function directoryOf(config: string): string {
 
 /** @param path a path or JSON text; else QUORATE_CONFIG, else there is none. @throws QuorateError CONFIG */
 export function readConfiguration(path: string | undefined, env: Environment): NatsConfiguration {
-  const file = path ?? given(env, "QUORATE_CONFIG");
+  const file = path ?? readVariable(env, "QUORATE_CONFIG");
   if (file === undefined) return {};
   const isInline = isInlineConfiguration(file);
   const text = isInline ? file : textOf(readNamedFile("config", file));
@@ -204,22 +204,22 @@ function relativeTo(directory: string, { creds, nkey, tls, ...login }: NatsOptio
 
 // --------------------------------------------------------------------------------------------------------- environment
 
-function given(env: Environment, name: string): string | undefined {
+function readVariable(env: Environment, name: string): string | undefined {
   return env[name] === "" ? undefined : env[name];
 }
 
 function environmentOptions(env: Environment): NatsOptions {
   const tls = defined({
-    caFile: given(env, "NATS_CA"),
-    certFile: given(env, "NATS_CERT"),
-    keyFile: given(env, "NATS_KEY"),
+    caFile: readVariable(env, "NATS_CA"),
+    certFile: readVariable(env, "NATS_CERT"),
+    keyFile: readVariable(env, "NATS_KEY"),
   });
   return defined({
-    user: given(env, "NATS_USER"),
-    pass: given(env, "NATS_PASSWORD"),
-    token: given(env, "NATS_TOKEN"),
-    creds: given(env, "NATS_CREDS"),
-    nkey: given(env, "NATS_NKEY"),
+    user: readVariable(env, "NATS_USER"),
+    pass: readVariable(env, "NATS_PASSWORD"),
+    token: readVariable(env, "NATS_TOKEN"),
+    creds: readVariable(env, "NATS_CREDS"),
+    nkey: readVariable(env, "NATS_NKEY"),
     tls: Object.keys(tls).length > 0 ? tls : undefined,
   });
 }

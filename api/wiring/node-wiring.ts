@@ -61,7 +61,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
     const unwatch = watchEventLoop(log, settings.followerTimeoutMs / 2);
     const leaving = new AbortController();
     if (options.join !== undefined) void join(node, options.join, leaving.signal, log);
-    return closingBus(node, bus, () => {
+    return toPublicNode(node, bus, () => {
       unwatch();
       leaving.abort();
     });
@@ -81,7 +81,7 @@ async function join(node: QuorateNode, nodes: readonly NodeName[], signal: Abort
 }
 
 /** The node as its user sees it: stopping it closes the connection as well. */
-function closingBus(node: QuorateNode, bus: Bus, unwatch: () => void): QuorateNode {
+function toPublicNode(node: QuorateNode, bus: Bus, unwatch: () => void): QuorateNode {
   let stopping: Promise<void> | undefined;
   const stopBoth = async (): Promise<void> => {
     unwatch();

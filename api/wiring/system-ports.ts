@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import type { Clock, Random } from "#machines/protocol/ports";
 
 /** The longest delay that a timer of Node.js takes; a longer one would fire at once. */
-const longestTimerMs = 2 ** 31 - 1;
+const maxTimerMs = 2 ** 31 - 1;
 
 interface SystemTimer {
   readonly callback: () => void;
@@ -15,7 +15,7 @@ interface SystemTimer {
 }
 
 function arm(timer: SystemTimer, delayMs: number): void {
-  timer.timeout = setTimeout(fire, Math.min(Math.max(delayMs, 0), longestTimerMs), timer);
+  timer.timeout = setTimeout(fire, Math.min(Math.max(delayMs, 0), maxTimerMs), timer);
 }
 
 function fire(timer: SystemTimer): void {

@@ -53,7 +53,7 @@ export function checkClientOptions(options: ClientOptions): void {
   checkLogger(options.log);
   const { timeoutMs } = options;
   if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0 && Number.isFinite(timeoutMs)))
-    refuse(`timeoutMs takes milliseconds above 0, not ${shown(timeoutMs)}`);
+    refuse(`timeoutMs takes milliseconds above 0, not ${formatOption(timeoutMs)}`);
 }
 
 function refuse(message: string): never {
@@ -61,7 +61,7 @@ function refuse(message: string): never {
 }
 
 /** Credentials are passed in the same object, and may be in the wrong field. So only a short word is quoted. */
-function shown(value: unknown): string {
+function formatOption(value: unknown): string {
   if (typeof value === "string") return /^[a-z\d. -]{0,12}$/.test(value) ? JSON.stringify(value) : "this text";
   return typeof value === "object" && value !== null
     ? "an object"
@@ -78,7 +78,7 @@ function checkShape(call: string, options: unknown, keys: readonly string[]): vo
 }
 
 function checkName(option: string, value: unknown): void {
-  if (!isName(value)) refuse(`${option} takes ${nameRule}, not ${shown(value)}`);
+  if (!isName(value)) refuse(`${option} takes ${nameRule}, not ${formatOption(value)}`);
   // Names appear in every log line.
   if (seedIn(value) !== undefined) refuse(`${option} takes a name, not the seed of an nkey`);
 }
@@ -111,5 +111,5 @@ function checkLogger(log: unknown): void {
 
 function checkChoice(option: string, value: string | undefined, choices: readonly string[]): void {
   if (value !== undefined && !choices.includes(value))
-    refuse(`${option} takes ${choices.join(", ")}, not ${shown(value)}`);
+    refuse(`${option} takes ${choices.join(", ")}, not ${formatOption(value)}`);
 }

@@ -47,23 +47,23 @@ export class Admin {
   readonly calls: AdminClient = {
     enable: async (node, options) => {
       checkName("the node", node);
-      await this.#ask(node, { command: "enable" }, this.#timeout(options), options);
+      await this.#request(node, { command: "enable" }, this.#timeout(options), options);
     },
     join: async (node, other, options) => {
       checkName("the node", node);
       checkName("the node to join", other);
-      await this.#ask(node, { command: "join", node: other }, this.#timeout(options), options);
+      await this.#request(node, { command: "join", node: other }, this.#timeout(options), options);
     },
     remove: async (node, options) => {
       checkName("the node", node);
       const timeoutMs = checkOptions(options, moveTimeoutMs);
-      await this.#askMember({ command: "remove", node }, { ...options, timeoutMs }, node);
+      await this.#requestViaMember({ command: "remove", node }, { ...options, timeoutMs }, node);
     },
     createEnsemble: async (ensemble, config, options) => {
       checkName("the ensemble", ensemble);
       const { members, options: json } = checkNewEnsemble(config);
       const parts: AdminParts = { command: "createEnsemble", ensemble, add: members, options: json };
-      await this.#askMember(parts, options);
+      await this.#requestViaMember(parts, options);
     },
     ensureEnsemble: (ensemble, config, options) => {
       const create = (call: CallOptions): Promise<void> => this.calls.createEnsemble(ensemble, config, call);
@@ -76,13 +76,13 @@ export class Admin {
     },
     deleteEnsemble: async (ensemble, options) => {
       checkName("the ensemble", ensemble);
-      await this.#askMember({ command: "deleteEnsemble", ensemble }, options);
+      await this.#requestViaMember({ command: "deleteEnsemble", ensemble }, options);
     },
     updateMembers: async (ensemble, changes, options) => {
       checkName("the ensemble", ensemble);
-      const { add, remove } = sorted(changes);
+      const { add, remove } = splitChanges(changes);
       const timeoutMs = checkOptions(options, moveTimeoutMs);
-      await this.#askMember({ command: "updateMembers", ensemble, add, remove }, { ...options, timeoutMs });
+      await this.#requestViaMember({ command: "updateMembers", ensemble, add, remove }, { ...options, timeoutMs });
     },
     recover: async (ensemble, node, options) => {
       checkName("the ensemble", ensemble);
@@ -92,17 +92,17 @@ export class Admin {
       const leader = await currentLeader(this.#ports.discovery, ensemble, { ...options, timeoutMs: surveyMs });
       if (leader !== null)
         throw new QuorateError("INVALID_ARGUMENT", `${leader} leads ${ensemble}: there is nothing to recover`);
-      await this.#ask(node, { command: "recover", ensemble }, timeoutMs, options);
+      await this.#request(node, { command: "recover", ensemble }, timeoutMs, options);
     },
-    access: async (options) => rulesIn(await this.#askMember({ command: "access", options: "" }, options)),
+    access: async (options) => parseRules(await this.#requestViaMember({ command: "access", options: "" }, options)),
     setAccess: async (user, rights, options) => {
       checkName("the user", user);
       const parts = { command: "access", options: JSON.stringify({ user, rights: checkRights(rights) }) } as const;
-      return rulesIn(await this.#askMember(parts, options));
+      return parseRules(await this.#requestViaMember(parts, options));
     },
     finalize: async (options) => {
       const features = commonFeatures(await this.#ports.discovery.survey("finalize", null, options));
-      await this.#askMember({ command: "finalize", add: features }, options);
+      await this.#requestViaMember({ command: "finalize", add: features }, options);
       return features;
     },
     stepDown: async (ensemble, options) => {
@@ -110,7 +110,7 @@ export class Admin {
       const leader = await currentLeader(this.#ports.discovery, ensemble, options);
       if (leader === null)
         throw new QuorateError("UNAVAILABLE", `nobody leads ${ensemble}: there is nothing to step down from`);
-      await this.#ask(leader, { command: "stepDown", ensemble }, this.#timeout(options), options);
+      await this.#request(leader, { command: "stepDown", ensemble }, this.#timeout(options), options);
     },
   };
 
@@ -145,26 +145,30 @@ export class Admin {
   }
 
   /** Any member can pass it on to the root ensemble; not the one that is to go. */
-  async #askMember(parts: AdminParts, options: CallOptions | undefined, except: NodeName | "" = ""): Promise<string> {
+  async #requestViaMember(
+    parts: AdminParts,
+    options: CallOptions | undefined,
+    except: NodeName | "" = "",
+  ): Promise<string> {
     const { clock, discovery } = this.#ports;
     const beganMs = clock.now();
     // Asked for all ensembles, nodes name each of their peers. That is needed only to hear nodes outside of the root ensemble.
-    const answers = await discovery.survey(parts.command, except === "" ? rootEnsemble : null, options);
+    const replies = await discovery.survey(parts.command, except === "" ? rootEnsemble : null, options);
     // The answers may have changed the default timeout.
     const deadline = beganMs + this.#timeout(options);
-    const membership = membershipIn(answers);
+    const membership = membershipIn(replies);
     if (membership === null)
       throw new QuorateError(
         "NOT_ENABLED",
         "no node that answered is in a cluster: enable one, and let the others join it",
       );
-    const node = membership.nodes.filter((one) => one !== except && answers.has(one)).sort()[0];
+    const node = membership.nodes.filter((one) => one !== except && replies.has(one)).sort()[0];
     if (node === undefined)
       throw new QuorateError("UNAVAILABLE", "no other member of the cluster answered: nothing was done");
-    return this.#ask(node, parts, Math.max(1, deadline - clock.now()), options);
+    return this.#request(node, parts, Math.max(1, deadline - clock.now()), options);
   }
 
-  #ask(node: NodeName, parts: AdminParts, timeoutMs: number, options: CallOptions | undefined): Promise<string> {
+  #request(node: NodeName, parts: AdminParts, timeoutMs: number, options: CallOptions | undefined): Promise<string> {
     const { bus, clock, deadlines } = this.#ports;
     const { command } = parts;
     const signal = options?.signal;
@@ -184,7 +188,7 @@ export class Admin {
   }
 }
 
-function rulesIn(result: string): AccessRules {
+function parseRules(result: string): AccessRules {
   const rules = JSON.parse(result) as readonly AccessRule[];
   const patterns = (scopes: readonly string[]): string[] => scopes.map(patternOf);
   return Object.fromEntries(
@@ -192,7 +196,7 @@ function rulesIn(result: string): AccessRules {
   );
 }
 
-function sorted(changes: readonly MemberChange[]): { readonly add: NodeName[]; readonly remove: NodeName[] } {
+function splitChanges(changes: readonly MemberChange[]): { readonly add: NodeName[]; readonly remove: NodeName[] } {
   const [add, remove]: [NodeName[], NodeName[]] = [[], []];
   for (const change of checkChanges(changes)) {
     if ("add" in change) add.push(change.add);

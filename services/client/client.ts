@@ -61,9 +61,9 @@ export function createClient(options: ClientPorts): QuorateClient {
   const deadlines = new Deadlines(clock);
   let lastId = 0;
   const nextId = (): number => (lastId += 1);
-  const one = new ClusterPin({ cluster, bus, clock, nextId });
+  const pin = new ClusterPin({ cluster, bus, clock, nextId });
   const permissions = new MissingPermissions(clock);
-  const refusal = (): QuorateError | null => one.refusal() ?? permissions.refusal();
+  const refusal = (): QuorateError | null => pin.refusal() ?? permissions.refusal();
   const failures = new StoreFailures(clock);
   const locator = new Locator({ cluster, bus, clock, random, deadlines, failures, nextId });
   const discovery = new Discovery(timeout.addTo({ cluster, bus, clock, deadlines, failures, nextId, refusal }));
@@ -82,7 +82,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const handlers = { requests, locator, discovery, admin, ringRequests: rings.requests, locks, watches, failures };
 
   const inbox = bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
-    if (one.isOwn(batch)) dispatch(batch, handlers, timeout);
+    if (pin.isOwn(batch)) dispatch(batch, handlers, timeout);
   });
   const status = (now: BusStatus): void => {
     if (now === "closed") {
@@ -94,7 +94,7 @@ export function createClient(options: ClientPorts): QuorateClient {
     locator.connection(now === "connected");
   };
   const undelivered = (channel: Channel, frame: number): void =>
-    [requests, admin, rings.requests].forEach((one) => one.undelivered(channel, frame));
+    [requests, admin, rings.requests].forEach((part) => part.undelivered(channel, frame));
   const refused = permissions.listener(admin, [requests, rings.requests]);
   const events = bus.listen({ undelivered, status, refused });
 
@@ -102,7 +102,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const close = (): Promise<void> => {
     closing ??= (async () => {
       await locks.close();
-      [requests, admin, rings.requests].forEach((one) => one.close());
+      [requests, admin, rings.requests].forEach((part) => part.close());
       for (const part of [watch, connection, watches, discovery, locator, deadlines, inbox, events]) part.close();
       await bus.close();
     })();
@@ -129,7 +129,7 @@ export function createClient(options: ClientPorts): QuorateClient {
       return watch.add(ensemble, listener);
     },
     watchConnection: (listener) => connection.add(listener),
-    metrics: async () => metrics.show(),
+    metrics: async () => metrics.format(),
     close,
   };
 }

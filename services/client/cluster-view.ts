@@ -5,7 +5,7 @@ import { membersOf } from "#machines/protocol/fact";
 import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
 import type { PeerStatus } from "#machines/protocol/messages";
 import type { CallOptions, ClusterStatus, EnsembleStatus } from "#machines/protocol/public-types";
-import { type Answers, membershipIn, servingPeer, statusesOf, type Discovery } from "../rpc/discovery.ts";
+import { type SurveyReplies, membershipIn, servingPeer, statusesOf, type Discovery } from "../rpc/discovery.ts";
 
 /** The state shown of a member whose node did not answer. */
 const unansweredState = "offline";
@@ -23,7 +23,7 @@ export async function clusterStatus(
 
 /** The root ensemble is the cluster's own. */
 export async function ensembleNames(discovery: Discovery, options: CallOptions | undefined): Promise<EnsembleName[]> {
-  return namesIn(await discovery.survey("ensembles", null, options)).filter((name) => name !== rootEnsemble);
+  return ensembleNamesIn(await discovery.survey("ensembles", null, options)).filter((name) => name !== rootEnsemble);
 }
 
 /** Whether the members of an ensemble are not being changed, as its leader says. @throws QuorateError as `currentLeader` */
@@ -32,8 +32,8 @@ export async function hasStableViews(
   ensemble: EnsembleName,
   options: CallOptions | undefined,
 ): Promise<boolean> {
-  const answers = await discovery.survey(`views of ${ensemble}`, ensemble, options);
-  return servingPeer(answers, ensemble)?.views.length === 1;
+  const replies = await discovery.survey(`views of ${ensemble}`, ensemble, options);
+  return servingPeer(replies, ensemble)?.views.length === 1;
 }
 
 /** @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE */
@@ -43,12 +43,12 @@ export async function currentLeader(
   options: CallOptions | undefined,
 ): Promise<NodeName | null> {
   for (let survey = 1; ; survey += 1) {
-    const answers = await discovery.survey(`leader of ${ensemble}`, ensemble, options);
-    const serving = servingPeer(answers, ensemble);
+    const replies = await discovery.survey(`leader of ${ensemble}`, ensemble, options);
+    const serving = servingPeer(replies, ensemble);
     if (serving !== undefined) return nodeOf(serving.peer);
-    if (namesIn(answers).includes(ensemble)) return null;
+    if (ensembleNamesIn(replies).includes(ensemble)) return null;
     if (survey < unknownAfterSurveys) continue;
-    const nodes = [...answers.keys()].join(", ");
+    const nodes = [...replies.keys()].join(", ");
     throw new QuorateError(
       "NO_SUCH_ENSEMBLE",
       `no node that answered (${nodes}) knows an ensemble named ${ensemble}: check the name`,
@@ -56,30 +56,30 @@ export async function currentLeader(
   }
 }
 
-function namesIn(answers: Answers): EnsembleName[] {
+function ensembleNamesIn(replies: SurveyReplies): EnsembleName[] {
   const names = new Set<EnsembleName>();
-  for (const status of statusesOf(answers)) names.add(status.ensemble);
+  for (const status of statusesOf(replies)) names.add(status.ensemble);
   // None of its members may have answered.
-  for (const { membership } of answers.values()) for (const name of membership?.ensembles ?? []) names.add(name);
+  for (const { membership } of replies.values()) for (const name of membership?.ensembles ?? []) names.add(name);
   return [...names].sort();
 }
 
-export function summary(cluster: string, all: Answers): ClusterStatus {
+export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
   const membership = membershipIn(all);
   // A node that was removed, or is in another cluster of this name, may not know; those outside of any hold fixed ensembles.
-  const answers: Answers = new Map(
+  const replies: SurveyReplies = new Map(
     [...all].filter(([node, own]) => membership === null || own.membership === null || membership.nodes.includes(node)),
   );
-  const names = namesIn(answers);
-  const nodes = new Set<NodeName>(membership?.nodes ?? answers.keys());
-  for (const [node, { peers, membership: own }] of answers) {
+  const names = ensembleNamesIn(replies);
+  const nodes = new Set<NodeName>(membership?.nodes ?? replies.keys());
+  for (const [node, { peers, membership: own }] of replies) {
     if (own !== null) continue;
     if (peers.length > 0) nodes.add(node);
     for (const status of peers) for (const member of membersOf(status.views)) nodes.add(nodeOf(member));
   }
-  const ensembles = names.map((name): [EnsembleName, EnsembleStatus] => [name, ensembleStatus(name, answers)]);
+  const ensembles = names.map((name): [EnsembleName, EnsembleStatus] => [name, ensembleStatus(name, replies)]);
   const enabled = membership !== null || names.length > 0;
-  const versions = [...answers].map(([node, located]) => [node, located.versions] as const);
+  const versions = [...replies].map(([node, located]) => [node, located.versions] as const);
   const known = new Set(versions.flatMap(([, one]) => one?.features ?? []));
   const heldBack = membership === null ? [] : [...known].filter((one) => !membership.features.includes(one)).sort();
   return {
@@ -88,9 +88,9 @@ export function summary(cluster: string, all: Answers): ClusterStatus {
   };
 }
 
-function ensembleStatus(name: EnsembleName, answers: Answers): EnsembleStatus {
-  const statuses = [...statusesOf(answers, name)];
-  const serving = servingPeer(answers, name);
+function ensembleStatus(name: EnsembleName, replies: SurveyReplies): EnsembleStatus {
+  const statuses = [...statusesOf(replies, name)];
+  const serving = servingPeer(replies, name);
   const newest = serving ?? statuses.toSorted((one, other) => other.epoch - one.epoch)[0];
   const peers = statuses.map(({ peer, state, epoch, trusted }) => ({
     id: peerLabel(name, peer),

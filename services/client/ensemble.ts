@@ -21,7 +21,7 @@ import * as callErrors from "../rpc/call-errors.ts";
 import type { OpenWatches } from "../features/watches/client/open-watches.ts";
 import { lockCalls, type LockAccess } from "../features/locks/client/calls.ts";
 import { guardOf } from "../features/locks/client/guarded-write.ts";
-import { type Command, commandOf, nameOf, throwFailure } from "../rpc/command.ts";
+import { type Command, commandOf, formatCommand, throwFailure } from "../rpc/command.ts";
 import type { Requests } from "../rpc/requests.ts";
 import { entryOf } from "../rpc/values/entry.ts";
 import { ttlBytes, withOptions } from "../features/expiry/client/expiry.ts";
@@ -34,8 +34,8 @@ import { multiKeyCalls } from "./multi-key-calls.ts";
 const minContentionPauseMs = 2;
 const maxContentionPauseMs = 200;
 
-const oneObject = "it takes one object of options";
-const notGuarded =
+const oneOptionsObjectAdvice = "it takes one object of options";
+const notGuardedWarning =
   "a write has the option guard: undefined, so it is not guarded by any lock. With ifAvailable, check that you have got the lock";
 
 export interface EnsemblePorts {
@@ -62,22 +62,22 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     options?: WriteOptions,
     surplus?: unknown,
   ): Promise<Entry<T>> => {
-    if (surplus !== undefined) warnOfSurplus(warn, op, [surplus], oneObject);
+    if (surplus !== undefined) warnOfSurplus(warn, op, [surplus], oneOptionsObjectAdvice);
     const stored = checkedStoredKey(key);
     const bytes = withOptions(encodeValue(value, maxValueBytes), name, options);
-    const command = guarded(commandOf(name, op, stored, { value: bytes, version }), options, warn);
-    return requests.call(command, options, (response) => written(response, command, value, options?.ttlMs));
+    const command = withGuard(commandOf(name, op, stored, { value: bytes, version }), options, warn);
+    return requests.call(command, options, (response) => toWrittenEntry(response, command, value, options?.ttlMs));
   };
   const remove = async (op: Guarded["op"], key: string, version: string, options?: WriteOptions): Promise<void> => {
     const stored = checkedStoredKey(key);
     checkOptions(options, 1, operations[op].options, ignoredByKeyWrites);
-    const command = guarded(commandOf(name, op, stored, { version }), options, warn);
-    return requests.call(command, options, (response) => removed(response, command));
+    const command = withGuard(commandOf(name, op, stored, { version }), options, warn);
+    return requests.call(command, options, (response) => checkDeleted(response, command));
   };
   const get: EnsembleClient<T>["get"] = async (key, options) => {
     const stored = checkedStoredKey(key);
     const command = commandOf(name, "get", stored, { readRepair: options?.readRepair === true });
-    return requests.call(command, options, (response) => read<T>(response, command));
+    return requests.call(command, options, (response) => toOptionalEntry<T>(response, command));
   };
 
   const ensemble: EnsembleClient<T> = {
@@ -86,7 +86,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     settle: async (key, options) => {
       const stored = checkedStoredKey(key);
       const command = commandOf(name, "settle", stored);
-      return requests.call(command, options, (response) => read<T>(response, command));
+      return requests.call(command, options, (response) => toOptionalEntry<T>(response, command));
     },
     put: (key, value, options, surplus?: unknown) => write("put", key, value, "", options, surplus),
     create: (key, value, options, surplus?: unknown) => write("create", key, value, "", options, surplus),
@@ -107,7 +107,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
         initial: encodeValue(initial, maxValueBytes),
       });
       const command = commandOf(name, "modify", stored, { value });
-      return requests.call(command, options, (response) => modified<T>(response, command));
+      return requests.call(command, options, (response) => toEntry<T>(response, command));
     },
     touch: async (key, ttlMs, options) => {
       const stored = checkedStoredKey(key);
@@ -126,9 +126,9 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
 }
 
 /** With a lock it is another request, so that others carry nothing for it. */
-function guarded(command: Command, options: WriteOptions | undefined, warn: Warn): Command {
+function withGuard(command: Command, options: WriteOptions | undefined, warn: Warn): Command {
   if (options?.guard === undefined) {
-    if (typeof options === "object" && options !== null && "guard" in options) warn(notGuarded);
+    if (typeof options === "object" && options !== null && "guard" in options) warn(notGuardedWarning);
     return command;
   }
   const { ensemble, op, key, version, value } = command;
@@ -138,28 +138,29 @@ function guarded(command: Command, options: WriteOptions | undefined, warn: Warn
   });
 }
 
-function read<T>(response: ClientResponse, command: Command): Entry<T> | undefined {
+function toOptionalEntry<T>(response: ClientResponse, command: Command): Entry<T> | undefined {
   if (response.code === "absent") return undefined;
   throwFailure(response, command);
-  if (response.value === null) throw new QuorateError("CORRUPT", `${nameOf(command)}: the answer holds no value`);
+  if (response.value === null)
+    throw new QuorateError("CORRUPT", `${formatCommand(command)}: the answer holds no value`);
   if (command.ensemble === rootEnsemble)
     throw invalid(`the ensemble ${rootEnsemble} holds the cluster's own state, not your data`);
   return entryOf(userKeyOf(command.key), response.value, response.version, true);
 }
 
-function modified<T>(response: ClientResponse, command: Command): Entry<T> {
-  const entry = read<T>(response, command);
-  if (entry === undefined) throw new QuorateError("CORRUPT", `${nameOf(command)}: the answer holds no value`);
+function toEntry<T>(response: ClientResponse, command: Command): Entry<T> {
+  const entry = toOptionalEntry<T>(response, command);
+  if (entry === undefined) throw new QuorateError("CORRUPT", `${formatCommand(command)}: the answer holds no value`);
   return entry;
 }
 
-function written<T>(response: ClientResponse, command: Command, value: T, ttlMs: number | undefined): Entry<T> {
+function toWrittenEntry<T>(response: ClientResponse, command: Command, value: T, ttlMs: number | undefined): Entry<T> {
   throwFailure(response, command);
   const entry = { key: userKeyOf(command.key), value, version: response.version };
   return ttlMs === undefined ? entry : { expiresInMs: ttlMs, ...entry };
 }
 
-function removed(response: ClientResponse, command: Command): void {
+function checkDeleted(response: ClientResponse, command: Command): void {
   if (response.code !== "absent") throwFailure(response, command);
 }
 
@@ -168,12 +169,12 @@ async function modify<T>(
   ensemble: EnsembleClient<T>,
   ports: EnsemblePorts,
   key: string,
-  given: readonly unknown[],
+  args: readonly unknown[],
 ): Promise<Entry<T>> {
   const { clock, random } = ports;
   const usage = "modify takes a function from the present value to the new one";
-  const [change, options] = inEitherOrder<(value: T | undefined) => T, WriteOptions>(given, usage);
-  warnOfSurplus(ports.warn, "modify", given.slice(2), oneObject);
+  const [change, options] = inEitherOrder<(value: T | undefined) => T, WriteOptions>(args, usage);
+  warnOfSurplus(ports.warn, "modify", args.slice(2), oneOptionsObjectAdvice);
   checkOptions(options, 1, writeOptions, ignoredByKeyWrites);
   const beganMs = clock.now();
   // The default timeout may change during the first read, when the client learns the nodes' setting.

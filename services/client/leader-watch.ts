@@ -9,13 +9,13 @@ import type { LeaderEvent } from "#machines/protocol/public-types";
 import { checkListener } from "../rpc/arguments.ts";
 import { closed } from "../rpc/call-errors.ts";
 import type { Deadline, Deadlines } from "../rpc/deadlines.ts";
-import { type Answers, servingPeer, statusesOf, surveyMs, type Discovery } from "../rpc/discovery.ts";
+import { type SurveyReplies, servingPeer, statusesOf, surveyMs, type Discovery } from "../rpc/discovery.ts";
 
 /** Pause between questions: the first after a change, growing by half each time up to the second. */
 const minWatchPauseMs = 200;
 const maxWatchPauseMs = 1000;
 /** The bus may lose an answer, so nobody's silence counts before it is repeated. */
-const silentSurveysToLose = 2;
+const maxSilentSurveys = 2;
 
 interface LeaderListener {
   readonly notify: (event: LeaderEvent) => void;
@@ -64,15 +64,15 @@ export class LeaderWatch {
       };
       this.#watched.set(ensemble, watched);
     }
-    const at = watched;
+    const entry = watched;
     const listener: LeaderListener = { notify, lastNotified: undefined };
-    at.listeners.add(listener);
-    if (isNew) void this.#ask(at);
+    entry.listeners.add(listener);
+    if (isNew) void this.#poll(entry);
     // Not within the caller's turn: it has no way to stop the watch yet.
-    else this.#ports.clock.defer(() => this.#notify(at));
+    else this.#ports.clock.defer(() => this.#notify(entry));
     return () => {
-      at.listeners.delete(listener);
-      if (at.listeners.size === 0 && this.#watched.get(ensemble) === at) this.#drop(at);
+      entry.listeners.delete(listener);
+      if (entry.listeners.size === 0 && this.#watched.get(ensemble) === entry) this.#drop(entry);
     };
   }
 
@@ -87,41 +87,41 @@ export class LeaderWatch {
     this.#ports.deadlines.cancel(watched.timer);
   }
 
-  async #ask(watched: WatchedEnsemble): Promise<void> {
+  async #poll(watched: WatchedEnsemble): Promise<void> {
     const { clock, deadlines, discovery } = this.#ports;
-    const answers = await discovery.surveyOnce(watched.ensemble, surveyMs);
+    const replies = await discovery.surveyOnce(watched.ensemble, surveyMs);
     if (this.#watched.get(watched.ensemble) !== watched) return;
-    this.#onAnswers(watched, answers);
+    this.#onReplies(watched, replies);
     if (this.#watched.get(watched.ensemble) !== watched) return;
-    watched.timer = deadlines.set(clock.now() + watched.pauseMs, () => void this.#ask(watched));
+    watched.timer = deadlines.set(clock.now() + watched.pauseMs, () => void this.#poll(watched));
     watched.pauseMs = Math.min(maxWatchPauseMs, watched.pauseMs * 1.5);
   }
 
-  #onAnswers(watched: WatchedEnsemble, answers: Answers): void {
+  #onReplies(watched: WatchedEnsemble, replies: SurveyReplies): void {
     const { ensemble, state } = watched;
     const known = state?.leader ?? null;
-    const serving = servingPeer(answers, ensemble);
+    const serving = servingPeer(replies, ensemble);
     if (serving !== undefined) {
       watched.silentSurveys = 0;
       // A deposed leader may not know yet; epochs never go back while the ensemble lives.
       if (known !== null && serving.epoch < (state?.epoch ?? 0)) return;
-      this.#changed(watched, { ensemble, leader: nodeOf(serving.peer), epoch: serving.epoch });
+      this.#update(watched, { ensemble, leader: nodeOf(serving.peer), epoch: serving.epoch });
       return;
     }
     watched.silentSurveys += 1;
     // Without a leader a new one is near.
     watched.pauseMs = minWatchPauseMs;
     if (known !== null) {
-      const isLost = answers.has(known) || watched.silentSurveys >= silentSurveysToLose;
-      if (isLost) this.#changed(watched, { ensemble, leader: null, epoch: state?.epoch ?? 0 });
+      const isLost = replies.has(known) || watched.silentSurveys >= maxSilentSurveys;
+      if (isLost) this.#update(watched, { ensemble, leader: null, epoch: state?.epoch ?? 0 });
     } else if (state === undefined) {
       let epoch = 0;
-      for (const status of statusesOf(answers, ensemble)) epoch = Math.max(epoch, status.epoch);
-      this.#changed(watched, { ensemble, leader: null, epoch });
+      for (const status of statusesOf(replies, ensemble)) epoch = Math.max(epoch, status.epoch);
+      this.#update(watched, { ensemble, leader: null, epoch });
     }
   }
 
-  #changed(watched: WatchedEnsemble, event: LeaderEvent): void {
+  #update(watched: WatchedEnsemble, event: LeaderEvent): void {
     const { state } = watched;
     if (state !== undefined && state.leader === event.leader && state.epoch === event.epoch) return;
     watched.state = event;

@@ -8,7 +8,7 @@ import { counter, gauge, head, Histogram } from "../runtime/prometheus.ts";
 import { operations } from "#machines/protocol/operations";
 
 /** Answers that are no failure of the cluster. */
-const sound: ReadonlySet<ErrorCode> = new Set(["PRECONDITION_FAILED", "LOCK_LOST"]);
+const expectedCodes: ReadonlySet<ErrorCode> = new Set(["PRECONDITION_FAILED", "LOCK_LOST"]);
 
 export class ClientMetrics {
   readonly #clock: Clock;
@@ -30,7 +30,7 @@ export class ClientMetrics {
     return {
       sent: () => undefined,
       ended: (error) => {
-        if (error !== null && !sound.has(error.code))
+        if (error !== null && !expectedCodes.has(error.code))
           this.#errors.set(error.code, (this.#errors.get(error.code) ?? 0) + 1);
         else if (operations[op].histogram !== "none")
           (operations[op].histogram === "write" ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
@@ -39,7 +39,7 @@ export class ClientMetrics {
   }
 
   /** Requests are measured from the first call on. */
-  show(): string {
+  format(): string {
     if (!this.#isMeasuring) this.#observers.add((command) => this.#observe(command));
     this.#isMeasuring = true;
     const { isConnected, losses } = this.#connection;

@@ -12,10 +12,10 @@ import { ignoredByRangeReads } from "../rpc/shared-options.ts";
 import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
 
 /** For a copy of everything, unless the call says otherwise. */
-const longestCopyMs = 60_000;
+const copyTimeoutMs = 60_000;
 
 /** So many deletes of `clear` share their messages and their write to disk. */
-const deletesAtOnce = 200;
+const deleteBatchSize = 200;
 
 type MultiKeyPorts = ClientWatchPorts & { readonly log?: Log | undefined; readonly warn: Warn };
 type MultiKeyCalls = "snapshot" | "getMany" | "list" | "clear" | "watch" | "mirror";
@@ -34,7 +34,7 @@ export function multiKeyCalls<T>(
     },
     list: (selector, options) => listingOf<T>(ports, name, selector, options),
     snapshot: async (options) =>
-      snapshotOf<T>(name, ports, checkOptions(options, longestCopyMs, [], ignoredByRangeReads), options?.signal),
+      snapshotOf<T>(name, ports, checkOptions(options, copyTimeoutMs, [], ignoredByRangeReads), options?.signal),
     clear: async (selector, options) => {
       checkOptions(options, 1);
       if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
@@ -53,7 +53,7 @@ export function multiKeyCalls<T>(
         count += results.length;
       };
       for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false }, { clears: true }))
-        if (keys.push(key) === deletesAtOnce) await removeKeys();
+        if (keys.push(key) === deleteBatchSize) await removeKeys();
       await removeKeys();
       return count;
     },
@@ -62,7 +62,7 @@ export function multiKeyCalls<T>(
       return new OpenWatch<T>(name, selector, options, ports);
     },
     mirror: async (selector, options) => {
-      const timeoutMs = checkOptions(options, longestCopyMs, [], ignoredByRangeReads);
+      const timeoutMs = checkOptions(options, copyTimeoutMs, [], ignoredByRangeReads);
       return mirrorOf(new OpenWatch<T>(name, selector, {}, ports), ports, timeoutMs, options?.signal);
     },
   };

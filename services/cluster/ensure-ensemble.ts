@@ -7,7 +7,7 @@ import { deletedName } from "#machines/protocol/root-operations";
 import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
 import { checkNewEnsemble } from "./cluster-arguments.ts";
 import type { CallOptions, NewEnsemble } from "#machines/protocol/public-types";
-import { type Answers, servingPeer, statusesOf, type Discovery } from "../rpc/discovery.ts";
+import { type SurveyReplies, servingPeer, statusesOf, type Discovery } from "../rpc/discovery.ts";
 
 export interface EnsurePorts {
   readonly clock: Clock;
@@ -63,7 +63,7 @@ export async function ensureEnsemble(
   throw new QuorateError("TIMEOUT", `ensemble ${ensemble} did not serve within ${timeoutMs} ms: ${obstacle}`);
 }
 
-function isNamed(answers: Answers, ensemble: EnsembleName): boolean {
+function isNamed(answers: SurveyReplies, ensemble: EnsembleName): boolean {
   if (statusesOf(answers, ensemble).next().done !== true) return true;
   return [...answers.values()].some(({ membership }) => membership?.ensembles.includes(ensemble) === true);
 }

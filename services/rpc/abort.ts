@@ -1,25 +1,25 @@
 /** One listener for each signal, however many calls use it: Node.js warns of more than ten. */
-const waiting = new WeakMap<AbortSignal, Set<() => void>>();
+const callbacksBySignal = new WeakMap<AbortSignal, Set<() => void>>();
 
 /** Runs `run` once when the signal fires. @returns a function that forgets it. */
-export function onAbort(signal: AbortSignal | undefined, run: () => void): () => void {
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
   if (signal === undefined) return () => undefined;
   if (signal.aborted) {
-    void Promise.resolve().then(run);
+    void Promise.resolve().then(callback);
     return () => undefined;
   }
-  const runs = waiting.get(signal) ?? listen(signal);
-  runs.add(run);
-  return () => void runs.delete(run);
+  const callbacks = callbacksBySignal.get(signal) ?? listen(signal);
+  callbacks.add(callback);
+  return () => void callbacks.delete(callback);
 }
 
 function listen(signal: AbortSignal): Set<() => void> {
-  const runs = new Set<() => void>();
-  waiting.set(signal, runs);
+  const callbacks = new Set<() => void>();
+  callbacksBySignal.set(signal, callbacks);
   const fire = (): void => {
-    for (const run of [...runs]) run();
-    runs.clear();
+    for (const callback of [...callbacks]) callback();
+    callbacks.clear();
   };
   signal.addEventListener("abort", fire, { once: true });
-  return runs;
+  return callbacks;
 }

@@ -35,7 +35,7 @@ export class ByteWindow {
   }
 
   /** @returns whether the operation has to wait. `takeAdmitted` yields it later. */
-  holds(node: NodeName, operation: ClientOperation): boolean {
+  holdBack(node: NodeName, operation: ClientOperation): boolean {
     const { key } = operation.command;
     const before = this.hasWaiting ? (this.#waitingKeys.get(key) ?? 0) : 0;
     if (before === 0 && this.#costOf(node, operation) === 0) return false;

@@ -1,13 +1,13 @@
 /** How calls end when no answer settles them: the errors, in words that say what to do. */
 import { answerError, QuorateError } from "#machines/protocol/errors";
-import { type Command, nameOf } from "./command.ts";
+import { type Command, formatCommand } from "./command.ts";
 import type { ClientOperation } from "./operation.ts";
 
-const passing: ReadonlySet<string> = new Set(["LOCK_LOST", "UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
+const retryableCodes: ReadonlySet<string> = new Set(["LOCK_LOST", "UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
 
 /** Whether a candidate, or somebody who only looks, may simply try again. */
 export function isRetryable(error: unknown): boolean {
-  return error instanceof QuorateError && passing.has(error.code);
+  return error instanceof QuorateError && retryableCodes.has(error.code);
 }
 
 export function closed(): QuorateError {
@@ -19,16 +19,16 @@ export function cancelled(command: Command, sent: "sent" | "not-sent"): QuorateE
     sent === "sent"
       ? "after it was sent: a write may have been applied, or may be later"
       : "before it was sent: it was not applied";
-  return answerError("CANCELLED", `${nameOf(command)} was cancelled ${how}`);
+  return answerError("CANCELLED", `${formatCommand(command)} was cancelled ${how}`);
 }
 
 export function unknown(command: Command, why: string, cause?: unknown): QuorateError {
-  const message = `${nameOf(command)}: ${why}. It may have been applied, or may be later: settle the key before you write again: settle() returns what it holds`;
+  const message = `${formatCommand(command)}: ${why}. It may have been applied, or may be later: settle the key before you write again: settle() returns what it holds`;
   return answerError("UNKNOWN_OUTCOME", message, { cause });
 }
 
 export function tooLarge(command: Command, maxMessageBytes: number): string {
-  return `${nameOf(command)} needs more than ${maxMessageBytes} bytes, the most that a message can have: store less`;
+  return `${formatCommand(command)} needs more than ${maxMessageBytes} bytes, the most that a message can have: store less`;
 }
 
 export const backlog =
@@ -43,9 +43,9 @@ export function expired(operation: ClientOperation, why: string): QuorateError {
     if (operation.isWrite) return unknown(command, silent);
     return answerError(
       "TIMEOUT",
-      `${nameOf(command)}: ${silent}. Nothing was changed: ask again, or allow more timeoutMs`,
+      `${formatCommand(command)}: ${silent}. Nothing was changed: ask again, or allow more timeoutMs`,
     );
   }
   const reason = operation.lastRefusal === "" ? why : `${operation.lastRefusal}; ${why}`;
-  return answerError("UNAVAILABLE", `${nameOf(command)} was not executed: ${reason}`);
+  return answerError("UNAVAILABLE", `${formatCommand(command)} was not executed: ${reason}`);
 }

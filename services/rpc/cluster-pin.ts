@@ -9,9 +9,9 @@ import type { Batch, Bus, Clock } from "#machines/protocol/ports";
 /** Without a sign of the other cluster for so long, calls go on. */
 export const splitMs = 10_000;
 /** While calls are refused nodes are asked so often whether the other one is still there. */
-const lookMs = 1000;
+const probeIntervalMs = 1000;
 
-export interface OneClusterPorts {
+export interface ClusterPinPorts {
   /** The cluster's name. */
   readonly cluster: string;
   readonly bus: Bus;
@@ -20,12 +20,12 @@ export interface OneClusterPorts {
 }
 
 export class ClusterPin {
-  readonly #ports: OneClusterPorts;
+  readonly #ports: ClusterPinPorts;
   #id = "";
   #other = { id: "", node: "", seenAtMs: -Infinity };
-  #lookedAtMs = -Infinity;
+  #probedAtMs = -Infinity;
 
-  constructor(ports: OneClusterPorts) {
+  constructor(ports: ClusterPinPorts) {
     this.#ports = ports;
   }
 
@@ -47,8 +47,8 @@ export class ClusterPin {
     if (id === "") return null;
     const now = clock.now();
     if (now - seenAtMs > splitMs) return null;
-    if (now - this.#lookedAtMs > lookMs) {
-      this.#lookedAtMs = now;
+    if (now - this.#probedAtMs > probeIntervalMs) {
+      this.#probedAtMs = now;
       bus.publish({ kind: "discover" }, [{ type: "locate", id: nextId(), ensemble: null }]);
     }
     return new QuorateError(

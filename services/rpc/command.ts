@@ -24,7 +24,7 @@ export function commandOf(ensemble: EnsembleName, op: ClientOp, key: string, res
 }
 
 /** The call as its caller knows it: `create "alice" in ensemble demo`. */
-export function nameOf({ key, op, ensemble }: Command): string {
+export function formatCommand({ key, op, ensemble }: Command): string {
   if (key === "") return `${op} in ensemble ${ensemble}`;
   return isLockKey(key)
     ? `${key.slice(1)} in ensemble ${ensemble}`
@@ -36,5 +36,5 @@ export function throwFailure({ code, message }: ClientResponse, command?: Comman
   if (code === "ok") return;
   const why = message || (code === "absent" ? "the key does not exist: create it" : `the node answered ${code}`);
   const known = code === "absent" ? "PRECONDITION_FAILED" : code === "redirect" ? "UNAVAILABLE" : code;
-  throw answerError(known, command === undefined ? why : `${nameOf(command)}: ${why}`);
+  throw answerError(known, command === undefined ? why : `${formatCommand(command)}: ${why}`);
 }

@@ -17,18 +17,18 @@ import * as callErrors from "./call-errors.ts";
 export const surveyMs = 200;
 
 /** What each node that answered said of itself. */
-export type Answers = ReadonlyMap<NodeName, Located>;
+export type SurveyReplies = ReadonlyMap<NodeName, Located>;
 
 interface Survey {
   /** Null: of all. */
   readonly ensemble: EnsembleName | null;
-  readonly answers: Map<NodeName, Located>;
+  readonly replies: Map<NodeName, Located>;
   readonly end: () => void;
   /** It waits for so much longer, if that is allowed. */
   readonly extend: (ms: number) => void;
 }
 
-export interface SurveyPorts {
+export interface DiscoveryPorts {
   readonly cluster: string;
   readonly bus: Bus;
   readonly clock: Clock;
@@ -41,31 +41,31 @@ export interface SurveyPorts {
 }
 
 export class Discovery {
-  readonly #ports: SurveyPorts;
+  readonly #ports: DiscoveryPorts;
   readonly #open = new Map<number, Survey>();
   #closed = false;
 
-  constructor(ports: SurveyPorts) {
+  constructor(ports: DiscoveryPorts) {
     this.#ports = ports;
   }
 
   /** Asks once. Ends when all members of the ensembles that were named have answered, or after `windowMs`; it may be empty. */
-  surveyOnce(ensemble: EnsembleName | null, windowMs: number, longestMs = windowMs): Promise<Answers> {
+  surveyOnce(ensemble: EnsembleName | null, windowMs: number, maxMs = windowMs): Promise<SurveyReplies> {
     const { bus, clock, deadlines } = this.#ports;
     return new Promise((resolve) => {
       const id = this.#ports.nextId();
-      const answers = new Map<NodeName, Located>();
+      const replies = new Map<NodeName, Located>();
       const end = (): void => {
         this.#open.delete(id);
         deadlines.cancel(window);
-        resolve(answers);
+        resolve(replies);
       };
       const beganMs = clock.now();
       const extend = (ms: number): void => {
         deadlines.cancel(window);
-        window = deadlines.set(beganMs + Math.min(longestMs, windowMs + ms), end);
+        window = deadlines.set(beganMs + Math.min(maxMs, windowMs + ms), end);
       };
-      this.#open.set(id, { ensemble, answers, end, extend });
+      this.#open.set(id, { ensemble, replies, end, extend });
       let window = deadlines.set(beganMs + windowMs, end);
       if (this.#closed) end();
       else bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble }]);
@@ -76,7 +76,7 @@ export class Discovery {
    * Asks until some node has answered.
    * @throws QuorateError UNAVAILABLE when none has before the call's deadline; SPLIT_CLUSTER, CANCELLED, CLOSED.
    */
-  async survey(what: string, ensemble: EnsembleName | null, options: CallOptions | undefined): Promise<Answers> {
+  async survey(what: string, ensemble: EnsembleName | null, options: CallOptions | undefined): Promise<SurveyReplies> {
     const { clock, cluster } = this.#ports;
     const deadlineMs = clock.now() + checkOptions(options, this.#ports.timeoutMs, [], ignoredByKeyReads);
     for (;;) {
@@ -88,17 +88,17 @@ export class Discovery {
         const why = this.#ports.failures.describe() ?? `no node of cluster ${cluster} answered: ${advice}`;
         throw new QuorateError("UNAVAILABLE", `${what}: ${why}`);
       }
-      const answers = await this.surveyOnce(ensemble, Math.min(surveyMs, leftMs), leftMs);
+      const replies = await this.surveyOnce(ensemble, Math.min(surveyMs, leftMs), leftMs);
       const refusal = this.#ports.refusal();
       if (refusal !== null) throw refusal;
-      if (answers.size > 0) return answers;
+      if (replies.size > 0) return replies;
     }
   }
 
   receive(located: Located): void {
     const survey = this.#open.get(located.id);
     if (survey === undefined) return;
-    survey.answers.set(located.node, located);
+    survey.replies.set(located.node, located);
     if (isComplete(survey)) survey.end();
     // Nodes with hundreds of peers take longer to answer.
     else if (located.peers.length > 100) survey.extend(located.peers.length);
@@ -111,25 +111,25 @@ export class Discovery {
 }
 
 /** All members have answered: of the ensembles that were named, and of the cluster when all of it was asked for. */
-function isComplete({ ensemble, answers }: Survey): boolean {
+function isComplete({ ensemble, replies }: Survey): boolean {
   let named = false;
-  for (const { peers, membership } of answers.values()) {
+  for (const { peers, membership } of replies.values()) {
     if (ensemble === null && membership !== null) {
       named = true;
-      if (!membership.nodes.every((node) => answers.has(node))) return false;
+      if (!membership.nodes.every((node) => replies.has(node))) return false;
     }
     for (const status of peers) {
       named = true;
-      for (const member of membersOf(status.views)) if (!answers.has(nodeOf(member))) return false;
+      for (const member of membersOf(status.views)) if (!replies.has(nodeOf(member))) return false;
     }
   }
   return named;
 }
 
 /** The newest that its members know of the cluster. Null when no node is in one. */
-export function membershipIn(answers: Answers): Membership | null {
+export function membershipIn(replies: SurveyReplies): Membership | null {
   let newest: Membership | null = null;
-  for (const { membership } of answers.values())
+  for (const { membership } of replies.values())
     if (membership !== null && (newest === null || compareBallots(membership.vsn, newest.vsn) > 0)) newest = membership;
   return newest;
 }
@@ -138,15 +138,15 @@ export function membershipIn(answers: Answers): Membership | null {
  * What every node of the cluster knows, if none is behind.
  * @throws QuorateError NOT_ENABLED, UNAVAILABLE, CONFIG
  */
-export function commonFeatures(answers: Answers): readonly string[] {
-  const membership = membershipIn(answers);
+export function commonFeatures(replies: SurveyReplies): readonly string[] {
+  const membership = membershipIn(replies);
   if (membership === null) throw new QuorateError("NOT_ENABLED", "no node that answered is in a cluster");
-  const features = [...new Set([...answers.values()].flatMap(({ versions }) => versions?.features ?? []))].sort();
+  const features = [...new Set([...replies.values()].flatMap(({ versions }) => versions?.features ?? []))].sort();
   for (const node of membership.nodes) {
-    const answer = answers.get(node);
-    if (answer === undefined)
+    const reply = replies.get(node);
+    if (reply === undefined)
       throw new QuorateError("UNAVAILABLE", `node ${node} did not say which version it runs: start it, or remove it`);
-    const unknown = features.filter((feature) => answer.versions?.features.includes(feature) !== true);
+    const unknown = features.filter((feature) => reply.versions?.features.includes(feature) !== true);
     if (unknown.length > 0)
       throw new QuorateError(
         "CONFIG",
@@ -157,16 +157,16 @@ export function commonFeatures(answers: Answers): readonly string[] {
 }
 
 /** The peer that serves `ensemble` in the highest epoch, among those that answered. */
-export function servingPeer(answers: Answers, ensemble: EnsembleName): PeerStatus | undefined {
+export function servingPeer(replies: SurveyReplies, ensemble: EnsembleName): PeerStatus | undefined {
   let found: PeerStatus | undefined;
-  for (const status of statusesOf(answers, ensemble)) {
+  for (const status of statusesOf(replies, ensemble)) {
     if (status.serving && (found === undefined || status.epoch > found.epoch)) found = status;
   }
   return found;
 }
 
-export function* statusesOf(answers: Answers, ensemble?: EnsembleName): Generator<PeerStatus> {
-  for (const { peers } of answers.values()) {
+export function* statusesOf(replies: SurveyReplies, ensemble?: EnsembleName): Generator<PeerStatus> {
+  for (const { peers } of replies.values()) {
     for (const status of peers) if (ensemble === undefined || status.ensemble === ensemble) yield status;
   }
 }

@@ -14,7 +14,7 @@ import type { Deadline, Deadlines } from "./deadlines.ts";
 import type { StoreFailures } from "./store-failures.ts";
 
 /** What a node does while its peer does not serve, by the state of the peer's chart. */
-const stateInWords = new Map([
+const stateDescriptions = new Map([
   ["", "holds no peer"],
   ["setup", "is starting"],
   ["probe", "looks for a leader"],
@@ -34,7 +34,7 @@ const stateInWords = new Map([
 export const minPauseMs = 20;
 export const maxPauseMs = 250;
 /** The longest pause while hundreds of searches run. */
-const crowdedPauseMs = 600;
+const maxBusyPauseMs = 600;
 /** How long nodes must have answered without naming the ensemble, and how many rounds, before it is said not to exist. */
 const unknownAfterMs = 250;
 const unknownAfterRounds = 2;
@@ -62,21 +62,21 @@ interface EnsembleEntry {
   readonly ensemble: EnsembleName;
   leader: KnownLeader | undefined;
   /** Some node has named this ensemble since the client began: it exists, whatever a node that just started says. */
-  named: boolean;
+  isKnownToExist: boolean;
   readonly waiters: Set<LeaderWaiter>;
   search: LeaderSearch | undefined;
 }
 
 interface LeaderSearch {
   /** Ids of its questions. */
-  readonly asked: Set<number>;
+  readonly locateIds: Set<number>;
   readonly firstId: number;
   pauseMs: number;
   timer: Deadline | undefined;
   /** Node -> what its peer said of itself; empty when it holds none. */
-  readonly answers: Map<NodeName, string>;
-  readonly rounds: Set<number>;
-  answeredSinceMs: number;
+  readonly peerStates: Map<NodeName, string>;
+  readonly repliedIds: Set<number>;
+  firstReplyAtMs: number;
 }
 
 export interface LocatorPorts {
@@ -113,13 +113,13 @@ export class Locator {
       return;
     }
     entry.waiters.add(waiter);
-    if (entry.search === undefined) this.#begin(entry);
+    if (entry.search === undefined) this.#startSearch(entry);
   }
 
   stopWaiting(ensemble: EnsembleName, waiter: LeaderWaiter): void {
     const entry = this.#entries.get(ensemble);
     if (entry === undefined || !entry.waiters.delete(waiter) || entry.waiters.size > 0) return;
-    this.#end(entry);
+    this.#endSearch(entry);
   }
 
   /** `leader` refused, did not answer or is not there: the next request looks again. Does nothing when another is known by now. */
@@ -137,23 +137,23 @@ export class Locator {
     for (const status of located.peers) {
       const entry = this.#entries.get(status.ensemble);
       if (entry === undefined) continue;
-      entry.named = true;
-      entry.search?.answers.set(located.node, status.state);
+      entry.isKnownToExist = true;
+      entry.search?.peerStates.set(located.node, status.state);
       // An answer from before the doubt that began this search would bring the same leader back.
       const isOld = entry.search !== undefined && located.id < entry.search.firstId;
       const isNewer = entry.leader === undefined || status.epoch > entry.leader.epoch;
       if (status.serving && isNewer && !isOld)
-        this.#found(entry, { node: located.node, boot: batch.boot, epoch: status.epoch, time });
+        this.#setLeader(entry, { node: located.node, boot: batch.boot, epoch: status.epoch, time });
     }
     for (const ensemble of located.membership?.ensembles ?? []) {
       const entry = this.#entries.get(ensemble);
-      if (entry !== undefined) entry.named = true;
+      if (entry !== undefined) entry.isKnownToExist = true;
     }
     for (const { search } of this.#searching) {
-      if (search === undefined || !search.asked.has(located.id)) continue;
-      if (search.rounds.size === 0) search.answeredSinceMs = this.#ports.clock.now();
-      search.rounds.add(located.id);
-      if (!search.answers.has(located.node)) search.answers.set(located.node, "");
+      if (search === undefined || !search.locateIds.has(located.id)) continue;
+      if (search.repliedIds.size === 0) search.firstReplyAtMs = this.#ports.clock.now();
+      search.repliedIds.add(located.id);
+      if (!search.peerStates.has(located.node)) search.peerStates.set(located.node, "");
     }
   }
 
@@ -161,16 +161,16 @@ export class Locator {
   explain(ensemble: EnsembleName): string {
     const { cluster } = this.#ports;
     if (!this.#connected) return "the connection to NATS is down: check the server and its URL";
-    const answers = this.#entries.get(ensemble)?.search?.answers;
+    const peerStates = this.#entries.get(ensemble)?.search?.peerStates;
     const failed = this.#ports.failures.describe();
-    if (answers === undefined || answers.size === 0) {
+    if (peerStates === undefined || peerStates.size === 0) {
       return (
         failed ??
         `no node of cluster ${cluster} answered: check that its nodes run and that the cluster's name is right`
       );
     }
-    const states = [...answers].map(
-      ([node, state]) => `${node} ${stateInWords.get(state) ?? `is in the state "${state}"`}`,
+    const states = [...peerStates].map(
+      ([node, state]) => `${node} ${stateDescriptions.get(state) ?? `is in the state "${state}"`}`,
     );
     return `no peer of ensemble ${ensemble} serves (${states.join(", ")}): ${failed ?? "check that a majority of its nodes runs"}`;
   }
@@ -181,74 +181,74 @@ export class Locator {
     if (!connected) return;
     for (const entry of this.#entries.values()) {
       entry.leader = undefined;
-      if (entry.waiters.size > 0) this.#begin(entry);
+      if (entry.waiters.size > 0) this.#startSearch(entry);
     }
   }
 
   close(): void {
-    for (const entry of this.#entries.values()) this.#end(entry);
+    for (const entry of this.#entries.values()) this.#endSearch(entry);
     this.#entries.clear();
   }
 
   #entry(ensemble: EnsembleName): EnsembleEntry {
     let entry = this.#entries.get(ensemble);
     if (entry === undefined) {
-      entry = { ensemble, leader: undefined, named: false, waiters: new Set(), search: undefined };
+      entry = { ensemble, leader: undefined, isKnownToExist: false, waiters: new Set(), search: undefined };
       this.#entries.set(ensemble, entry);
     }
     return entry;
   }
 
-  #begin(entry: EnsembleEntry): void {
-    this.#end(entry);
+  #startSearch(entry: EnsembleEntry): void {
+    this.#endSearch(entry);
     const firstId = this.#ports.nextId();
     const search: LeaderSearch = {
-      asked: new Set(),
+      locateIds: new Set(),
       firstId,
       pauseMs: minPauseMs,
       timer: undefined,
-      answers: new Map(),
-      rounds: new Set(),
-      answeredSinceMs: 0,
+      peerStates: new Map(),
+      repliedIds: new Set(),
+      firstReplyAtMs: 0,
     };
     entry.search = search;
     this.#searching.add(entry);
-    this.#ask(entry, search, firstId);
+    this.#sendLocate(entry, search, firstId);
   }
 
-  #end(entry: EnsembleEntry): void {
+  #endSearch(entry: EnsembleEntry): void {
     this.#ports.deadlines.cancel(entry.search?.timer);
     entry.search = undefined;
     this.#searching.delete(entry);
   }
 
-  #ask(entry: EnsembleEntry, search: LeaderSearch, id: number): void {
+  #sendLocate(entry: EnsembleEntry, search: LeaderSearch, id: number): void {
     const { bus, clock, random, deadlines } = this.#ports;
-    search.asked.add(id);
+    search.locateIds.add(id);
     if (this.#connected) bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble: entry.ensemble }]);
     // A node answers again when it begins to serve. So many searches can ask seldom, and leave the nodes time for their elections.
-    const minMs = Math.max(search.pauseMs, Math.min(2 * this.#searching.size, crowdedPauseMs));
+    const minMs = Math.max(search.pauseMs, Math.min(2 * this.#searching.size, maxBusyPauseMs));
     const pauseMs = minMs + random.below(Math.ceil(minMs / 2) + 1);
     search.pauseMs = Math.min(maxPauseMs, search.pauseMs * 2);
-    search.timer = deadlines.set(clock.now() + pauseMs, () => this.#again(entry, search));
+    search.timer = deadlines.set(clock.now() + pauseMs, () => this.#retry(entry, search));
   }
 
-  #again(entry: EnsembleEntry, search: LeaderSearch): void {
-    const waitedMs = this.#ports.clock.now() - search.answeredSinceMs;
+  #retry(entry: EnsembleEntry, search: LeaderSearch): void {
+    const waitedMs = this.#ports.clock.now() - search.firstReplyAtMs;
     // A node whose store has failed may be the only one that knows the ensemble.
-    const isUnknown = !entry.named && this.#ports.failures.describe() === null;
-    if (isUnknown && search.rounds.size >= unknownAfterRounds && waitedMs >= unknownAfterMs) {
-      const nodes = [...search.answers.keys()].join(", ");
+    const isUnknown = !entry.isKnownToExist && this.#ports.failures.describe() === null;
+    if (isUnknown && search.repliedIds.size >= unknownAfterRounds && waitedMs >= unknownAfterMs) {
+      const nodes = [...search.peerStates.keys()].join(", ");
       const message = `no node that answered (${nodes}) knows an ensemble named ${entry.ensemble}: check the name, or create it`;
       const waiters = this.#takeWaiters(entry);
       this.#entries.delete(entry.ensemble);
       for (const waiter of waiters) waiter.noSuchEnsemble(new QuorateError("NO_SUCH_ENSEMBLE", message));
       return;
     }
-    this.#ask(entry, search, this.#ports.nextId());
+    this.#sendLocate(entry, search, this.#ports.nextId());
   }
 
-  #found(entry: EnsembleEntry, leader: KnownLeader): void {
+  #setLeader(entry: EnsembleEntry, leader: KnownLeader): void {
     entry.leader = leader;
     for (const waiter of this.#takeWaiters(entry)) waiter.found(leader);
   }
@@ -256,7 +256,7 @@ export class Locator {
   #takeWaiters(entry: EnsembleEntry): LeaderWaiter[] {
     const waiters = [...entry.waiters];
     entry.waiters.clear();
-    this.#end(entry);
+    this.#endSearch(entry);
     return waiters;
   }
 }

@@ -32,13 +32,13 @@ export class Observers {
     if (this.#all.length === 0) return undefined;
     const observers: RequestObserver[] = [];
     for (const observe of this.#all)
-      safely(() => {
+      ignoringErrors(() => {
         const observer = observe(command);
         if (observer !== undefined) observers.push(observer);
       });
     if (observers.length === 0) return undefined;
-    const notify = (one: (observer: RequestObserver) => void): void => {
-      for (const observer of observers) safely(() => one(observer));
+    const notify = (call: (observer: RequestObserver) => void): void => {
+      for (const observer of observers) ignoringErrors(() => call(observer));
     };
     return {
       sent: (leader) => notify((observer) => observer.sent(leader)),
@@ -47,7 +47,7 @@ export class Observers {
   }
 }
 
-function safely(run: () => void): void {
+function ignoringErrors(run: () => void): void {
   try {
     run();
   } catch {

@@ -30,7 +30,7 @@ export interface PublishedRequests {
   readonly sentAt: Instant;
   readonly attempts: RequestAttempt[];
   /** Of them, without an answer. */
-  left: number;
+  openCount: number;
   /** Frames of it that are known to have reached nobody. */
   readonly lost: Set<number>;
 }
@@ -48,12 +48,12 @@ export class ClientOperation implements LeaderWaiter {
   /** The caller gave no timeout, so the deadline moves when the client learns the nodes' setting. */
   hasDefaultTimeout = false;
   /** Settles the call: called once. */
-  readonly answered: (response: ClientResponse, leader: KnownLeader) => void;
-  readonly failed: (error: QuorateError) => void;
-  readonly #overseer: OperationListener;
+  readonly onResponse: (response: ClientResponse, leader: KnownLeader) => void;
+  readonly onError: (error: QuorateError) => void;
+  readonly #listener: OperationListener;
   deadline: Deadline | undefined = undefined;
   /** The next thing to do before the deadline: look for a newer leader, or try again. */
-  wake: Deadline | undefined = undefined;
+  retryTimer: Deadline | undefined = undefined;
   /** Undefined while nobody watches. */
   observer: RequestObserver | undefined = undefined;
   /** Requests without an answer. A write has one at most; a read that was repeated may have several. */
@@ -66,28 +66,28 @@ export class ClientOperation implements LeaderWaiter {
   lastRefusal = "";
   done = false;
   /** Takes the listener off the caller's signal. */
-  forgetSignal: (() => void) | undefined = undefined;
+  removeAbortListener: (() => void) | undefined = undefined;
 
   constructor(
-    overseer: OperationListener,
+    listener: OperationListener,
     command: Command,
     deadlineMs: number,
-    answered: ClientOperation["answered"],
-    failed: ClientOperation["failed"],
+    onResponse: ClientOperation["onResponse"],
+    onError: ClientOperation["onError"],
   ) {
-    this.#overseer = overseer;
+    this.#listener = listener;
     this.command = command;
     this.isWrite = isWriteOp(command.op);
     this.deadlineMs = deadlineMs;
-    this.answered = answered;
-    this.failed = failed;
+    this.onResponse = onResponse;
+    this.onError = onError;
   }
 
   found(leader: KnownLeader): void {
-    this.#overseer.found(this, leader);
+    this.#listener.found(this, leader);
   }
 
   noSuchEnsemble(error: QuorateError): void {
-    this.#overseer.noSuchEnsemble(this, error);
+    this.#listener.noSuchEnsemble(this, error);
   }
 }

@@ -5,7 +5,7 @@
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock, Refusal } from "#machines/protocol/ports";
 
-const refusedMs = 2000;
+const failFastMs = 2000;
 
 interface Calls {
   refused(error: QuorateError): void;
@@ -37,7 +37,7 @@ export class MissingPermissions {
     );
     if (kind !== "discover" && kind !== "reply" && kind !== "client") return kind === "admin" ? error : null;
     this.#error = error;
-    this.#untilMs = this.#clock.now() + refusedMs;
+    this.#untilMs = this.#clock.now() + failFastMs;
     return error;
   }
 

@@ -33,7 +33,7 @@ import { InFlight } from "../runtime/in-flight.ts";
 /** Requests that may be without an answer at a time; further ones wait in order. A leader reads them in one turn, and sends no heartbeat meanwhile. */
 export const maxInFlight = 1024;
 /** How long a leader's time may be used. Nodes refuse writes that name one older than `clientMemoryMs` (30,000 ms). */
-const nodeTimeMs = 10_000;
+const maxNodeTimeAgeMs = 10_000;
 /** The shortest silence after which a request looks for a newer leader. */
 const minSilenceMs = 300;
 /** How long an answer of a superseded leader may still be under way. */
@@ -83,18 +83,18 @@ export class Requests {
   /** Operations to send, in order, from `#readyFrom`. */
   #ready: ClientOperation[] = [];
   #readyFrom = 0;
-  readonly #all = new InFlight<ClientOperation, true>();
+  readonly #operations = new InFlight<ClientOperation, true>();
   readonly #window = new ByteWindow();
   #flushScheduled = false;
   /** The last request left alone, with none before it without an answer: there is one caller, which waits for each answer. */
-  #isAlone = false;
+  #isSequential = false;
   #nextId = 1;
   /** Every id below has its answer. */
   #floor = 1;
   readonly #inbox: "client" | "admin";
-  readonly #overseer: OperationListener = {
-    found: (operation, leader) => this.#found(operation, leader),
-    noSuchEnsemble: (operation, error) => this.#noSuchEnsemble(operation, error),
+  readonly #listener: OperationListener = {
+    found: (operation, leader) => this.#onLeaderFound(operation, leader),
+    noSuchEnsemble: (operation, error) => this.#onNoSuchEnsemble(operation, error),
   };
   #connected = true;
   #closed = false;
@@ -126,22 +126,22 @@ export class Requests {
       const { maxMessageBytes } = this.#ports.bus;
       if (sizeOf(command) > maxMessageBytes) throw invalid(callErrors.tooLarge(command, maxMessageBytes));
       const observer = this.#ports.observers?.begin(command);
-      const failed = (error: QuorateError): void => {
+      const onError = (error: QuorateError): void => {
         reject(error);
         observer?.ended(error);
       };
-      const answered = (response: ClientResponse, leader: KnownLeader): void => {
+      const onResponse = (response: ClientResponse, leader: KnownLeader): void => {
         try {
           resolve(result(response, leader));
         } catch (error) {
-          return failed(error as QuorateError);
+          return onError(error as QuorateError);
         }
         return observer?.ended(null);
       };
-      const operation = this.#make(command, this.#ports.clock.now() + timeoutMs, answered, failed);
+      const operation = this.#createOperation(command, this.#ports.clock.now() + timeoutMs, onResponse, onError);
       operation.observer = observer;
       operation.hasDefaultTimeout = options?.timeoutMs === undefined;
-      if (signal !== undefined) operation.forgetSignal = onAbort(signal, () => this.#abort(operation));
+      if (signal !== undefined) operation.removeAbortListener = onAbort(signal, () => this.#abort(operation));
       this.#submit(operation);
     });
   }
@@ -149,7 +149,7 @@ export class Requests {
   /** Moves the deadline of calls that began with an earlier default timeout. */
   moveDefaultDeadlines(byMs: number): void {
     const { deadlines } = this.#ports;
-    for (const operation of this.#all.keys()) {
+    for (const operation of this.#operations.keys()) {
       if (!operation.hasDefaultTimeout) continue;
       deadlines.cancel(operation.deadline);
       operation.deadlineMs += byMs;
@@ -157,15 +157,15 @@ export class Requests {
     }
   }
 
-  #make(
+  #createOperation(
     command: Command,
     deadlineMs: number,
-    answered: ClientOperation["answered"],
-    failed: ClientOperation["failed"],
+    onResponse: ClientOperation["onResponse"],
+    onError: ClientOperation["onError"],
   ): ClientOperation {
-    const operation = new ClientOperation(this.#overseer, command, deadlineMs, answered, failed);
+    const operation = new ClientOperation(this.#listener, command, deadlineMs, onResponse, onError);
     operation.deadline = this.#ports.deadlines.set(deadlineMs, () => this.#expire(operation));
-    this.#all.set(operation, true);
+    this.#operations.set(operation, true);
     return operation;
   }
 
@@ -197,7 +197,7 @@ export class Requests {
       this.#flushScheduled = false;
       this.#flush();
     };
-    if (this.#isAlone && this.#open.size === 0) void Promise.resolve().then(flush);
+    if (this.#isSequential && this.#open.size === 0) void Promise.resolve().then(flush);
     else this.#ports.clock.defer(flush);
   }
 
@@ -218,7 +218,7 @@ export class Requests {
       this.#readyFrom += 1;
       this.#send(batches, operation, now, false);
     }
-    this.#isAlone = opened === 0 && this.#nextId === firstId + 1;
+    this.#isSequential = opened === 0 && this.#nextId === firstId + 1;
     if (this.#readyFrom === this.#ready.length) {
       this.#ready.length = 0;
       this.#readyFrom = 0;
@@ -236,14 +236,14 @@ export class Requests {
     const { ensemble } = operation.command;
     const leader = this.#leaderOf(ensemble, now);
     if (leader === undefined || !this.#connected) this.#ports.locator.waitForLeader(ensemble, operation);
-    else if (!isAdmitted && this.#window.holds(leader.node, operation)) operation.queued = true;
+    else if (!isAdmitted && this.#window.holdBack(leader.node, operation)) operation.queued = true;
     else this.#addToBatch(batches, operation, leader, now);
   }
 
   /** Also undefined if the client got the leader's time long ago. Then it asks again. */
   #leaderOf(ensemble: EnsembleName, now: Instant): KnownLeader | undefined {
     const leader = this.#ports.locator.leaderOf(ensemble);
-    const maxAgeMs = Math.min(nodeTimeMs, (this.#ports.clientMemoryMs?.() ?? Infinity) / 3);
+    const maxAgeMs = Math.min(maxNodeTimeAgeMs, (this.#ports.clientMemoryMs?.() ?? Infinity) / 3);
     if (leader === undefined || elapsedBetween(leader.time.receivedAt, now) <= maxAgeMs) return leader;
     this.#ports.locator.invalidateLeader(ensemble, leader);
     return undefined;
@@ -312,7 +312,7 @@ export class Requests {
       count,
       sentAt,
       attempts: [],
-      left: batch.requests.length,
+      openCount: batch.requests.length,
       lost: new Set(),
     };
     for (let frame = sent.frame; frame < sent.frame + sent.frames; frame += 1) this.#frames.set(frame, frames);
@@ -362,21 +362,21 @@ export class Requests {
     const { deadlines } = this.#ports;
     const leftMs = operation.deadlineMs - nowMs;
     const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3);
-    deadlines.cancel(operation.wake);
-    operation.wake = undefined;
+    deadlines.cancel(operation.retryTimer);
+    operation.retryTimer = undefined;
     // Near the deadline nothing is gained any more.
-    if (silenceMs < leftMs) operation.wake = deadlines.set(nowMs + silenceMs, () => this.#silent(operation));
+    if (silenceMs < leftMs) operation.retryTimer = deadlines.set(nowMs + silenceMs, () => this.#onSilence(operation));
   }
 
-  #silent(operation: ClientOperation): void {
+  #onSilence(operation: ClientOperation): void {
     const { locator } = this.#ports;
     const { ensemble } = operation.command;
-    operation.wake = undefined;
+    operation.retryTimer = undefined;
     for (const attempt of operation.open) locator.invalidateLeader(ensemble, attempt.leader);
     locator.waitForLeader(ensemble, operation);
   }
 
-  #found(operation: ClientOperation, leader: KnownLeader): void {
+  #onLeaderFound(operation: ClientOperation, leader: KnownLeader): void {
     if (operation.done) return;
     if (!operation.isWrite || operation.open.length === 0) {
       this.#enqueue(operation);
@@ -386,7 +386,7 @@ export class Requests {
     for (const attempt of operation.open) {
       if (attempt.leader.epoch >= leader.epoch) continue;
       const what = `${attempt.leader.node} did not answer, and ${leader.node} has taken over`;
-      operation.wake = deadlines.set(clock.now() + supersededGraceMs, () =>
+      operation.retryTimer = deadlines.set(clock.now() + supersededGraceMs, () =>
         this.#fail(operation, callErrors.unknown(operation.command, what)),
       );
       return;
@@ -394,7 +394,7 @@ export class Requests {
     this.#armSilenceTimer(operation);
   }
 
-  #noSuchEnsemble(operation: ClientOperation, error: QuorateError): void {
+  #onNoSuchEnsemble(operation: ClientOperation, error: QuorateError): void {
     // A write that is under way may still be answered.
     if (operation.open.length === 0) this.#fail(operation, error);
     else this.#armSilenceTimer(operation);
@@ -403,8 +403,8 @@ export class Requests {
   #expire(operation: ClientOperation): void {
     const { locator } = this.#ports;
     const isBacklog = operation.queued && operation.open.length === 0;
-    const why = isBacklog ? callErrors.backlog : locator.explain(operation.command.ensemble);
-    this.#fail(operation, callErrors.expired(operation, why));
+    const reason = isBacklog ? callErrors.backlog : locator.explain(operation.command.ensemble);
+    this.#fail(operation, callErrors.expired(operation, reason));
   }
 
   // ---------------------------------------------------------------------------------------------------------- answers
@@ -414,7 +414,7 @@ export class Requests {
     const attempt = this.#open.get(response.id);
     if (attempt === undefined || attempt === unsent || attempt.leader.node !== batch.sender) return;
     const { operation, leader } = attempt;
-    this.#forget(attempt);
+    this.#endAttempt(attempt);
     if (batch.boot === leader.boot && response.nodeTime > leader.time.seconds) {
       leader.time.seconds = response.nodeTime;
       leader.time.receivedAt = readInstant(this.#ports.clock);
@@ -423,11 +423,11 @@ export class Requests {
     const code = batch.boot === leader.boot ? response.code : this.#codeOfOtherBoot(attempt, response);
     switch (code) {
       case "redirect":
-        this.#refused(operation, leader, response.message);
+        this.#retry(operation, leader, response.message);
         return;
       case "UNAVAILABLE":
         if (operations[operation.command.op].retry === "unlessUnavailable") this.#finish(operation, response, leader);
-        else this.#refused(operation, leader, response.message);
+        else this.#retry(operation, leader, response.message);
         return;
       case "UNKNOWN_OUTCOME":
       case "TIMEOUT":
@@ -437,7 +437,7 @@ export class Requests {
             operation,
             callErrors.unknown(operation.command, response.message || `${leader.node} could not tell`),
           );
-        else this.#refused(operation, leader, response.message);
+        else this.#retry(operation, leader, response.message);
         return;
       default:
         this.#finish(operation, response, leader);
@@ -463,29 +463,29 @@ export class Requests {
     if (sent.lost.size < sent.count) return;
     for (const attempt of sent.attempts) {
       if (attempt.ended) continue;
-      this.#forget(attempt);
-      this.#refused(attempt.operation, attempt.leader, `node ${channel.node} is not there`);
+      this.#endAttempt(attempt);
+      this.#retry(attempt.operation, attempt.leader, `node ${channel.node} is not there`);
     }
   }
 
   /** The operation was definitely not executed by that request. */
-  #refused(operation: ClientOperation, leader: KnownLeader, why: string): void {
+  #retry(operation: ClientOperation, leader: KnownLeader, reason: string): void {
     const { clock, deadlines, locator, random } = this.#ports;
     locator.invalidateLeader(operation.command.ensemble, leader);
-    operation.lastRefusal = why;
+    operation.lastRefusal = reason;
     if (operation.open.length > 0) return;
     locator.stopWaiting(operation.command.ensemble, operation);
     operation.refusals += 1;
-    deadlines.cancel(operation.wake);
-    operation.wake = undefined;
+    deadlines.cancel(operation.retryTimer);
+    operation.retryTimer = undefined;
     if (operation.refusals === 1) {
       this.#submit(operation);
       return;
     }
     const pauseMs = Math.min(maxPauseMs, minPauseMs * 2 ** Math.min(10, operation.refusals - 2));
     const atMs = clock.now() + pauseMs + random.below(Math.ceil(pauseMs / 2) + 1);
-    operation.wake = deadlines.set(atMs, () => {
-      operation.wake = undefined;
+    operation.retryTimer = deadlines.set(atMs, () => {
+      operation.retryTimer = undefined;
       this.#submit(operation);
     });
   }
@@ -495,27 +495,27 @@ export class Requests {
   #finish(operation: ClientOperation, response: ClientResponse, leader: KnownLeader): void {
     if (operation.done) return;
     this.#release(operation);
-    operation.answered(response, leader);
+    operation.onResponse(response, leader);
   }
 
   #fail(operation: ClientOperation, error: QuorateError): void {
     if (operation.done) return;
     this.#release(operation);
-    operation.failed(error);
+    operation.onError(error);
   }
 
   #release(operation: ClientOperation): void {
     const { deadlines, locator } = this.#ports;
     operation.done = true;
-    this.#all.delete(operation);
+    this.#operations.delete(operation);
     deadlines.cancel(operation.deadline);
-    deadlines.cancel(operation.wake);
+    deadlines.cancel(operation.retryTimer);
     locator.stopWaiting(operation.command.ensemble, operation);
-    while (operation.open.length > 0) this.#forget(operation.open[0] as RequestAttempt);
-    operation.forgetSignal?.();
+    while (operation.open.length > 0) this.#endAttempt(operation.open[0] as RequestAttempt);
+    operation.removeAbortListener?.();
   }
 
-  #forget(attempt: RequestAttempt): void {
+  #endAttempt(attempt: RequestAttempt): void {
     const { frames } = attempt;
     this.#open.delete(attempt.id);
     if (this.#readyFrom < this.#ready.length || this.#window.hasWaiting) this.#schedule();
@@ -525,8 +525,8 @@ export class Requests {
     if (attempt.ended) return;
     attempt.ended = true;
     this.#window.release(frames.node, attempt.bytes);
-    frames.left -= 1;
-    if (frames.left > 0) return;
+    frames.openCount -= 1;
+    if (frames.openCount > 0) return;
     for (let frame = frames.first; frame < frames.first + frames.count; frame += 1) this.#frames.delete(frame);
   }
 
@@ -536,14 +536,14 @@ export class Requests {
 
   /** Ends calls that cannot have been executed. A write that was sent before the permission was lost may still be answered. */
   refused(error: QuorateError): void {
-    for (const operation of [...this.#all.keys()])
+    for (const operation of [...this.#operations.keys()])
       if (!operation.isWrite || operation.open.length === 0) this.#fail(operation, error);
   }
 
   /** Ends every call: writes under way UNKNOWN_OUTCOME, the others CLOSED. */
   close(): void {
     this.#closed = true;
-    for (const operation of [...this.#all.keys()]) {
+    for (const operation of [...this.#operations.keys()]) {
       const isUnknown = operation.isWrite && operation.open.length > 0;
       this.#fail(
         operation,

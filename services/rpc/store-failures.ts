@@ -3,7 +3,7 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 
 /** A node whose disk stays full opens its store again and again. Between two failures it answers like a node that is starting. */
-const rememberedMs = 5000;
+const retentionMs = 5000;
 const maxNodes = 64;
 
 export class StoreFailures {
@@ -21,7 +21,7 @@ export class StoreFailures {
 
   /** The recent reports as one text; null if there is none. */
   describe(): string | null {
-    const sinceMs = this.#clock.now() - rememberedMs;
+    const sinceMs = this.#clock.now() - retentionMs;
     const recent = [...this.#reports.values()].filter(({ atMs }) => atMs >= sinceMs);
     return recent.length === 0 ? null : recent.map(({ reason }) => reason).join("; ");
   }

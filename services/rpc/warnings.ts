@@ -15,7 +15,7 @@ export function warnOnce(log: Log | undefined): Warn {
 
 /** Warns of options or a function in a place where the call takes none. The index and the array that `map` passes are neither. */
 export function warnOfSurplus(warn: Warn, call: string, surplus: readonly unknown[], advice: string): void {
-  const isMeant = (argument: unknown): boolean =>
+  const isIntentional = (argument: unknown): boolean =>
     typeof argument === "function" || Object.prototype.toString.call(argument) === "[object Object]";
-  if (surplus.some(isMeant)) warn(`${call} ignores further arguments: ${advice}`);
+  if (surplus.some(isIntentional)) warn(`${call} ignores further arguments: ${advice}`);
 }

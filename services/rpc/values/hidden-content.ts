@@ -31,10 +31,10 @@ interface Traits {
   readonly hasContent: boolean;
 }
 
-const known = new WeakMap<object, Traits>();
+const traitsCache = new WeakMap<object, Traits>();
 
 function traitsOf(prototype: object): Traits {
-  const cached = known.get(prototype);
+  const cached = traitsCache.get(prototype);
   if (cached !== undefined) return cached;
   const parent = Object.getPrototypeOf(prototype) as object | null;
   const inherited = parent === null ? null : traitsOf(parent);
@@ -50,7 +50,7 @@ function traitsOf(prototype: object): Traits {
       (typeof constructor === "function" && declaresPrivateFields(Function.prototype.toString.call(constructor))),
     hasContent: hasContent || inherited?.hasContent === true,
   };
-  known.set(prototype, traits);
+  traitsCache.set(prototype, traits);
   return traits;
 }
 

@@ -18,7 +18,7 @@ const protoKey = [0x5f, 0x5f, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x5f, 0x5f];
  * @throws Error that says what is wrong with `bytes` as one value.
  */
 export function scanValue(bytes: Uint8Array): readonly BomString[] {
-  return new Scan(bytes).whole();
+  return new Scan(bytes).run();
 }
 
 /** Each method moves `at` over what it is named after, and is false when that is not there as it should be. */
@@ -26,29 +26,29 @@ class Scan {
   readonly #bytes: Uint8Array;
   readonly #bomStrings: BomString[] = [];
   #at = 0;
-  #fault: string | null = null;
+  #error: string | null = null;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
   }
 
-  whole(): readonly BomString[] {
-    if (this.#value(0) && this.#left() > 0) this.#fail("more bytes than one value");
-    if (this.#fault !== null) throw new Error(this.#fault);
+  run(): readonly BomString[] {
+    if (this.#value(0) && this.#remaining() > 0) this.#fail("more bytes than one value");
+    if (this.#error !== null) throw new Error(this.#error);
     return this.#bomStrings;
   }
 
-  #left(): number {
+  #remaining(): number {
     return this.#bytes.length - this.#at;
   }
 
   #fail(what: string): false {
-    this.#fault ??= `${what} at byte ${this.#at}`;
+    this.#error ??= `${what} at byte ${this.#at}`;
     return false;
   }
 
   #skip(length: number): boolean {
-    if (length > this.#left()) return this.#fail("cut short");
+    if (length > this.#remaining()) return this.#fail("cut short");
     this.#at += length;
     return true;
   }
@@ -77,13 +77,13 @@ class Scan {
   }
 
   #items(count: number, depth: number): boolean {
-    if (count < 0 || count > this.#left()) return this.#fail("cut short");
+    if (count < 0 || count > this.#remaining()) return this.#fail("cut short");
     for (let item = 0; item < count; item += 1) if (!this.#value(depth)) return false;
     return true;
   }
 
   #entries(count: number, depth: number): boolean {
-    if (count < 0 || count * 2 > this.#left()) return this.#fail("cut short");
+    if (count < 0 || count * 2 > this.#remaining()) return this.#fail("cut short");
     for (let entry = 0; entry < count; entry += 1) if (!this.#name(depth) || !this.#value(depth)) return false;
     return true;
   }

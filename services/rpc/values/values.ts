@@ -18,13 +18,13 @@ export function encodeValue(value: unknown, maxBytes: number): Uint8Array {
     bytes = packValue(new ValueWalk(maxBytes).packable(value));
   } catch (thrown) {
     const error = Unstorable.at("value", thrown);
-    throw error instanceof Unstorable ? refusal(error) : tooLarge(maxBytes);
+    throw error instanceof Unstorable ? toInvalidArgument(error) : tooLarge(maxBytes);
   }
   if (bytes.length > maxBytes) throw tooLarge(maxBytes);
   return bytes;
 }
 
-function refusal({ path, message, cause }: Unstorable): QuorateError {
+function toInvalidArgument({ path, message, cause }: Unstorable): QuorateError {
   const place = path.length > maxPathLength ? `${path.slice(0, maxPathLength)}…` : path;
   return new QuorateError("INVALID_ARGUMENT", `${place} ${message}`, cause === undefined ? undefined : { cause });
 }
@@ -37,11 +37,11 @@ function tooLarge(maxBytes: number): QuorateError {
  * @param isOwn nobody else reads these bytes, so the value may share them.
  * @throws QuorateError CORRUPT when the bytes are no value that `encodeValue` makes.
  */
-export function decodeValue(bytes: Uint8Array, key: string, isOwn = false): unknown {
+export function decodeValue(bytes: Uint8Array, key: string, mayShare = false): unknown {
   const head = bufferHeadBytes(bytes, 0, bytes.length);
   if (head > 0) {
     // A frame has at most one value of this size. It must not keep a much larger buffer alive.
-    const isShared = isOwn && bytes.length > 40_000 && 8 * bytes.length > bytes.buffer.byteLength;
+    const isShared = mayShare && bytes.length > 40_000 && 8 * bytes.length > bytes.buffer.byteLength;
     return isShared
       ? Buffer.from(bytes.buffer, bytes.byteOffset + head, bytes.length - head)
       : Buffer.from(bytes.subarray(head));

@@ -15,18 +15,18 @@ import { bufferHeadBytes } from "../../../rpc/values/values.ts";
 import { type Warn, warnOfSurplus } from "../../../rpc/warnings.ts";
 import { type Range, rangeOf, startOf } from "./selector.ts";
 
-type Place = readonly [format: 1, after: string, prefix: string, start: string, end: string, reverse: boolean];
+type CursorFields = readonly [format: 1, after: string, prefix: string, start: string, end: string, reverse: boolean];
 
-function cursorOf(after: string, { prefix, start, end }: Range, reverse: boolean): string {
-  const place: Place = [1, after, prefix, start, end, reverse];
-  return Buffer.from(toJsonBytes(place)).toString("base64url");
+function encodeCursor(after: string, { prefix, start, end }: Range, reverse: boolean): string {
+  const fields: CursorFields = [1, after, prefix, start, end, reverse];
+  return Buffer.from(toJsonBytes(fields)).toString("base64url");
 }
 
 /** @returns the last key that was seen. @throws QuorateError INVALID_ARGUMENT when it is none, or of another list. */
-function placeIn(cursor: string, range: Range, reverse: boolean): string {
-  const place = typeof cursor === "string" ? fromJsonBytes(Buffer.from(cursor, "base64url")) : undefined;
-  const after = Array.isArray(place) ? (place as unknown as Place)[1] : undefined;
-  if (typeof after !== "string" || cursorOf(after, range, reverse) !== cursor)
+function decodeCursor(cursor: string, range: Range, reverse: boolean): string {
+  const fields = typeof cursor === "string" ? fromJsonBytes(Buffer.from(cursor, "base64url")) : undefined;
+  const after = Array.isArray(fields) ? (fields as unknown as CursorFields)[1] : undefined;
+  if (typeof after !== "string" || encodeCursor(after, range, reverse) !== cursor)
     throw invalid(
       "the cursor is damaged, or belongs to another selection: pass on what listing.cursor was, with the same selector and direction",
     );
@@ -43,11 +43,11 @@ export interface PageOptions {
   readonly clears?: true;
 }
 
-export async function readPage(...asked: Parameters<typeof askForPage>): Promise<ListPage> {
-  return decodePage(await askForPage(...asked));
+export async function readPage(...args: Parameters<typeof requestPage>): Promise<ListPage> {
+  return decodePage(await requestPage(...args));
 }
 
-async function askForPage(
+async function requestPage(
   requests: Requests,
   ensemble: EnsembleName,
   range: Range,
@@ -80,15 +80,15 @@ export function listingOf<T>(
   if (typeof reverse !== "boolean" || typeof values !== "boolean")
     throw invalid("reverse and values take true or false");
   const call = { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal === undefined ? {} : { signal }) };
-  const first = cursor === undefined ? "" : placeIn(cursor, range, reverse);
+  const first = cursor === undefined ? "" : decodeCursor(cursor, range, reverse);
   let after = first;
 
-  const read = (from: string, left: number): Promise<PageReader> =>
-    askForPage(
+  const read = (from: string, remaining: number): Promise<PageReader> =>
+    requestPage(
       requests,
       ensemble,
       range,
-      { after: from, reverse, limit: Math.min(left, maxListed), values, ...purpose },
+      { after: from, reverse, limit: Math.min(remaining, maxListed), values, ...purpose },
       call,
     );
 
@@ -97,23 +97,23 @@ export function listingOf<T>(
     // Each loop over the list begins anew.
     after = first;
     let ahead: Promise<PageReader> | undefined;
-    for (let left = limit; left > 0;) {
-      const page = await (ahead ?? read(after, left));
-      left -= page.count;
-      ahead = readsAhead && left > 0 && page.next !== "" ? read(page.next, left) : undefined;
+    for (let remaining = limit; remaining > 0;) {
+      const page = await (ahead ?? read(after, remaining));
+      remaining -= page.count;
+      ahead = readsAhead && remaining > 0 && page.next !== "" ? read(page.next, remaining) : undefined;
       ahead?.catch(() => undefined);
       // The request leaves at the end of this turn. Then the leader works while this page is decoded.
       if (ahead !== undefined) await new Promise<void>((resolve) => clock.defer(resolve));
       yield page;
       // At the limit, the cursor stays at the last entry. The page may have gone on over deleted keys.
-      if (page.next === "" || left <= 0) return;
+      if (page.next === "" || remaining <= 0) return;
       after = page.next;
     }
   }
 
   return {
     get cursor() {
-      return cursorOf(after, range, reverse);
+      return encodeCursor(after, range, reverse);
     },
     async *[Symbol.asyncIterator]() {
       for await (const page of pages(false))

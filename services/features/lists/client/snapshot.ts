@@ -36,12 +36,12 @@ interface WatchProgress {
 }
 
 /** A change may arrive so much later than its count. After that it is lost. */
-const underWayMs = 2000;
+const maxChangeDelayMs = 2000;
 /** The leader forgets a watch that is silent for much longer. */
 const renewMs = 2000;
 /** For one question, so that a lost one is soon asked again. */
-const questionMs = 5000;
-const everything = { prefix: "", start: countersStart, end: "" };
+const requestTimeoutMs = 5000;
+const allKeys = { prefix: "", start: countersStart, end: "" };
 
 /**
  * Begins anew when the leader changes, or a message is lost.
@@ -56,14 +56,14 @@ export async function snapshotOf<T>(
   const untilMs = ports.clock.now() + timeoutMs;
   let failure = new QuorateError("UNAVAILABLE", `ensemble ${ensemble}: its leader changes all the time; ask again`);
   while (ports.clock.now() < untilMs) {
-    const call = { timeoutMs: Math.min(questionMs, timeoutMs), ...(signal && { signal }) };
-    const taken = await new Attempt(ensemble, ports, call).take().catch((error: unknown) => {
+    const call = { timeoutMs: Math.min(requestTimeoutMs, timeoutMs), ...(signal && { signal }) };
+    const result = await new SnapshotAttempt(ensemble, ports, call).take().catch((error: unknown) => {
       if (!isRetryable(error)) throw error;
       failure = error as QuorateError;
       return null;
     });
-    if (taken === null) continue;
-    const { epoch, entries } = taken;
+    if (result === null) continue;
+    const { epoch, entries } = result;
     const counters = entries.filter(({ key }) => isLockKey(key));
     return {
       epoch,
@@ -72,19 +72,19 @@ export async function snapshotOf<T>(
       entries: entries
         .slice(counters.length)
         .filter(({ value }) => (expiryIn(value)?.session ?? "") === "")
-        .map(({ key, version, value }) => entryOf<T>(userKeyOf(key), value ?? nothing, version)),
+        .map(({ key, version, value }) => entryOf<T>(userKeyOf(key), value ?? emptyBytes, version)),
     };
   }
   throw failure;
 }
 
-const nothing = new Uint8Array();
+const emptyBytes = new Uint8Array();
 
 function countIn(value: Uint8Array | null): number {
   return (fromJsonBytes(value) as { readonly count: number }).count;
 }
 
-class Attempt {
+class SnapshotAttempt {
   readonly id: string;
   readonly #ensemble: EnsembleName;
   readonly #ports: SnapshotPorts;
@@ -119,7 +119,7 @@ class Attempt {
       const first = await this.#renew(false);
       const entries = await this.#readPages();
       const last = await this.#renew(false);
-      if (last.epoch !== first.epoch || !(await this.#hasHeard(first, last))) return null;
+      if (last.epoch !== first.epoch || !(await this.#awaitChanges(first, last))) return null;
       for (let count = first.count + 1; count <= last.count; count += 1) {
         const { key, version, value, isDeleted } = this.#changes.get(count) as Change;
         if (isDeleted) entries.delete(key);
@@ -138,8 +138,8 @@ class Attempt {
     const entries = new Map<string, ListedEntry>();
     let renewedAtMs = clock.now();
     for (let after = ""; ;) {
-      const asked = { after, reverse: false, limit: maxListed, values: true };
-      const page = await readPage(requests, this.#ensemble, everything, asked, this.#call);
+      const options = { after, reverse: false, limit: maxListed, values: true };
+      const page = await readPage(requests, this.#ensemble, allKeys, options, this.#call);
       for (const entry of page.entries) entries.set(entry.key, entry);
       if (page.next === "") return entries;
       after = page.next;
@@ -150,9 +150,9 @@ class Attempt {
   }
 
   /** Whether every change between the two has come. */
-  async #hasHeard(first: WatchProgress, last: WatchProgress): Promise<boolean> {
+  async #awaitChanges(first: WatchProgress, last: WatchProgress): Promise<boolean> {
     const { clock } = this.#ports;
-    const isWhole = (): boolean => {
+    const isComplete = (): boolean => {
       for (let count = first.count + 1; count <= last.count; count += 1)
         if (this.#changes.get(count)?.epoch !== last.epoch) return false;
       return true;
@@ -161,15 +161,16 @@ class Attempt {
     const timer = clock.setTimer(() => {
       isLate = true;
       this.#wake();
-    }, underWayMs);
-    while (!isWhole() && !isLate && this.#error === null) await new Promise<void>((resolve) => (this.#wake = resolve));
+    }, maxChangeDelayMs);
+    while (!isComplete() && !isLate && this.#error === null)
+      await new Promise<void>((resolve) => (this.#wake = resolve));
     clock.clearTimer(timer);
     if (this.#error !== null) throw this.#error;
-    return isWhole();
+    return isComplete();
   }
 
   #renew(isOver: boolean): Promise<WatchProgress> {
-    const { prefix, start, end } = everything;
+    const { prefix, start, end } = allKeys;
     const value = toJsonBytes({ id: this.id, start, end, values: true, isOver });
     const command = commandOf(this.#ensemble, "watch", prefix, { value });
     return this.#ports.requests.call(command, this.#call, (response) => {

@@ -15,7 +15,7 @@ export class CallOrder {
 
   claim(): CallTurn {
     let resolve: () => void;
-    const placed = new Promise<void>((given) => (resolve = given));
+    const placed = new Promise<void>((resolver) => (resolve = resolver));
     this.#unplaced.add(placed);
     const end = (): void => {
       this.#unplaced.delete(placed);
@@ -27,7 +27,7 @@ export class CallOrder {
   resize(): CallTurn {
     const earlierResize = this.#lastResize;
     let resolve: () => void;
-    const ended = new Promise<void>((given) => (resolve = given));
+    const ended = new Promise<void>((resolver) => (resolve = resolver));
     this.#lastResize = earlierResize.then(() => ended);
     return { ready: Promise.all([earlierResize, ...this.#unplaced]), end: () => resolve() };
   }

@@ -1,7 +1,7 @@
 /** The calls of an ensemble about locks. What they need is loaded with the first of them: most clients use none. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type LockGranted, lockPermits, otherPermits } from "#machines/protocol/lock";
-import { checkKey, checkOptions, formatNumber, inEitherOrder, invalid } from "../../../rpc/arguments.ts";
+import { checkKey, checkOptions, formatNumber, inEitherOrder, invalid, maxTimeoutMs } from "../../../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../../../rpc/shared-options.ts";
 import { isRetryable } from "../../../rpc/call-errors.ts";
 import type {
@@ -21,10 +21,9 @@ import type { ClientLocks } from "./locks.ts";
 import type { SessionPorts } from "./session.ts";
 
 /** Pause between two looks at who leads. */
-const observeMs = 250;
+const observeIntervalMs = 250;
 /** Besides `timeoutMs` and `signal`. */
 const lockOptions = ["mode", "ifAvailable", "session"];
-const longestMs = 2 ** 31 - 1;
 
 export type LockCalls = Pick<EnsembleClient, "session" | "lock" | "acquire" | "election" | "semaphore" | "counter">;
 
@@ -42,7 +41,7 @@ export function loadLocks(): Promise<typeof import("./locks.ts")> {
 /** The locks of a client. */
 export class LockAccess {
   readonly #ports: SessionPorts;
-  #made: Promise<ClientLocks> | undefined;
+  #locks: Promise<ClientLocks> | undefined;
 
   constructor(ports: SessionPorts) {
     this.#ports = ports;
@@ -50,17 +49,17 @@ export class LockAccess {
 
   /** Made by the first call. */
   get(): Promise<ClientLocks> {
-    this.#made ??= loadLocks().then(({ ClientLocks: Made }) => new Made(this.#ports));
-    return this.#made;
+    this.#locks ??= loadLocks().then(({ ClientLocks: Locks }) => new Locks(this.#ports));
+    return this.#locks;
   }
 
   receive(grant: LockGranted): void {
-    void this.#made?.then(({ sessions }) => sessions.receive(grant));
+    void this.#locks?.then(({ sessions }) => sessions.receive(grant));
   }
 
   /** While the client can still tell leaders that its sessions have ended. */
   async close(): Promise<void> {
-    await (await this.#made)?.sessions.close();
+    await (await this.#locks)?.sessions.close();
   }
 }
 
@@ -68,7 +67,7 @@ export function lockCalls(ensemble: EnsembleName, locks: LockAccess, warn: Warn)
   const acquire = async (name: string, options: LockOptions = {}, surplus?: unknown): Promise<Lock | undefined> => {
     refuseWork("acquire", [options, surplus], "use lock(name, options, work)");
     checkKey(name);
-    checkOptions(options, longestMs, lockOptions);
+    checkOptions(options, maxTimeoutMs, lockOptions);
     const { sizeOf } = await loadLocks();
     return (await locks.get()).acquire(ensemble, "lock", name, sizeOf(options), options);
   };
@@ -101,15 +100,15 @@ export function lockCalls(ensemble: EnsembleName, locks: LockAccess, warn: Warn)
 }
 
 /** The function would never run, and the lock would never be released. @throws QuorateError INVALID_ARGUMENT */
-function refuseWork(call: string, given: readonly unknown[], advice: string): void {
-  if (given.some((argument) => typeof argument === "function")) throw invalid(`${call} runs no function: ${advice}`);
+function refuseWork(call: string, args: readonly unknown[], advice: string): void {
+  if (args.some((argument) => typeof argument === "function")) throw invalid(`${call} runs no function: ${advice}`);
 }
 
 function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess, warn: Warn): Election {
   checkKey(name);
   const campaign = async (options: CampaignOptions = {}, surplus?: unknown): Promise<Term | undefined> => {
     refuseWork("campaign", [options, surplus], "use run(work, options)");
-    checkOptions(options, longestMs, [...lockOptions, "value"]);
+    checkOptions(options, maxTimeoutMs, [...lockOptions, "value"]);
     if (options.mode === "shared") warn("an election ignores the option mode: it has one leader at a time");
     const [client, { sizeOf }] = await Promise.all([locks.get(), loadLocks()]);
     const { value, ...rest } = options;
@@ -122,13 +121,13 @@ function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess, war
   return {
     campaign: campaign as Election["campaign"],
     leader,
-    run: async (...given: unknown[]) => {
+    run: async (...args: unknown[]) => {
       const [work, options = {}] = inEitherOrder<(term: Term) => Promise<void>, CampaignOptions>(
-        given,
+        args,
         "run takes a function that works while this candidate leads",
       );
-      warnOfSurplus(warn, "run", given.slice(2), "it takes one object of options");
-      checkOptions(options, longestMs, [...lockOptions, "value"]);
+      warnOfSurplus(warn, "run", args.slice(2), "it takes one object of options");
+      checkOptions(options, maxTimeoutMs, [...lockOptions, "value"]);
       return (await locks.get()).run({ name, options, work, campaign: () => campaign(options) });
     },
     observe: (options = {}) => observe(ensemble, name, locks, options),
@@ -142,23 +141,23 @@ async function* observe(
   locks: LockAccess,
   options: CallOptions,
 ): AsyncGenerator<Leader | undefined, void> {
-  checkOptions(options, longestMs, [], ignoredByRangeReads);
+  checkOptions(options, maxTimeoutMs, [], ignoredByRangeReads);
   const [client, { leaderOf }] = await Promise.all([locks.get(), loadLocks()]);
   let [last, cursor] = ["", ""];
   while (options.signal?.aborted !== true) {
-    const seen = await client.holders(ensemble, "election", name, options, cursor).catch((error: unknown) => {
+    const result = await client.holders(ensemble, "election", name, options, cursor).catch((error: unknown) => {
       // A caller's timeout limits the wait for the first answer. Afterwards the observer outlasts failures.
-      const isPatient = options.timeoutMs === undefined || last !== "";
-      if (options.signal?.aborted === true || (isPatient && isRetryable(error))) return null;
+      const keepsRetrying = options.timeoutMs === undefined || last !== "";
+      if (options.signal?.aborted === true || (keepsRetrying && isRetryable(error))) return null;
       throw error;
     });
-    cursor = seen?.cursor ?? cursor;
-    for (const holder of seen === null ? [] : [...(seen.missed ?? []), seen.holders[0] ?? null]) {
+    cursor = result?.cursor ?? cursor;
+    for (const holder of result === null ? [] : [...(result.missed ?? []), result.holders[0] ?? null]) {
       const text = JSON.stringify(holder);
       if (text !== last) yield leaderOf(holder);
       last = text;
     }
-    await client.pause(observeMs, options.signal);
+    await client.pause(observeIntervalMs, options.signal);
   }
 }
 
@@ -174,7 +173,7 @@ function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, lock
   return {
     acquire: async (options = {}, surplus?: unknown) => {
       refuseWork("acquire", [options, surplus], "do the work after it, and then release the permit");
-      checkOptions(options, longestMs, [...lockOptions, "weight"]);
+      checkOptions(options, maxTimeoutMs, [...lockOptions, "weight"]);
       if (options.mode !== undefined) warn("a semaphore ignores the option mode: use weight to take several permits");
       const { weight = 1, ...rest } = options;
       const read = (): { permits: number; weight: number } => {
@@ -212,7 +211,7 @@ function counterOf(ensemble: EnsembleName, name: string, locks: LockAccess): Cou
   checkKey(name);
   return {
     add: async (by = 1, options = {}) => {
-      checkOptions(options, longestMs, ["once"]);
+      checkOptions(options, maxTimeoutMs, ["once"]);
       const { once = "", ...call } = options;
       return (await locks.get()).add(ensemble, name, by, once, call);
     },

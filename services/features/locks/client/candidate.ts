@@ -48,7 +48,7 @@ export async function runCandidate(
       await work(term);
     } catch (error) {
       // Work that was told to stop has not failed.
-      const wasStopped = term.signal.aborted && !claimOf(term).isGivenBack;
+      const wasStopped = term.signal.aborted && !claimOf(term).isReleasedByHolder;
       if (!wasStopped && !(error instanceof QuorateError && error.code === "LOCK_LOST")) fail(error);
     }
     await term.release().catch(fail);

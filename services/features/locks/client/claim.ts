@@ -10,7 +10,7 @@ import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { CallOptions } from "#machines/protocol/public-types";
 import type { OpenSession, SessionPorts } from "./session.ts";
 
-export interface WantedLock {
+export interface LockRequest {
   readonly key: string;
   readonly permits: number;
   readonly weight: number;
@@ -20,30 +20,30 @@ export interface WantedLock {
 }
 
 /** With the epoch of the leader that has answered. */
-type ClaimAnswer = LockOutcome & { readonly epoch: number };
+type ClaimResult = LockOutcome & { readonly epoch: number };
 
 /** Errors after which the same question may succeed. */
-const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
-const askTimeoutMs = 5000;
+const retryableCodes: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
+const requestTimeoutMs = 5000;
 
 export class ClientClaim {
   readonly id: string;
   readonly session: OpenSession;
-  readonly wanted: WantedLock;
+  readonly lockRequest: LockRequest;
   readonly #ports: SessionPorts;
   readonly #actor: Actor<typeof lockMachine>;
-  readonly #changed = new Set<() => void>();
+  readonly #stepWaiters = new Set<() => void>();
   /** Ends the work under the lock. It also ends questions for the lock: one that is sent after the release would take it again, for nobody. */
-  readonly #wants = new AbortController();
+  readonly #controller = new AbortController();
   #ticket = 0;
   /** Why the leader refused it for good. */
   #error: Error | undefined = undefined;
   #refusal: QuorateError | null = null;
 
-  constructor(session: OpenSession, wanted: WantedLock, ports: SessionPorts) {
+  constructor(session: OpenSession, lockRequest: LockRequest, ports: SessionPorts) {
     this.id = drawId(ports.random, 16);
     this.session = session;
-    this.wanted = wanted;
+    this.lockRequest = lockRequest;
     this.#ports = ports;
     const machine = hosted(lockMachine, {
       actions: {
@@ -52,23 +52,23 @@ export class ClientClaim {
       },
     });
     this.#actor = makeChart(machine, {
-      id: `lock:${wanted.key.slice(1)}/${this.id}`,
+      id: `lock:${lockRequest.key.slice(1)}/${this.id}`,
       clock: ports.clock,
-      stepped: () => this.#note(),
-      ended: () => this.#note(),
+      stepped: () => this.#onStep(),
+      ended: () => this.#onStep(),
       crashed: (error) => {
         this.#error = error instanceof Error ? error : new Error(String(error));
-        this.#note();
+        this.#onStep();
       },
     });
     session.add(this.id, {
-      name: nameOfLock(wanted.key),
+      name: nameOfLock(lockRequest.key),
       revoked: (refusal, graceMs) => this.#revoke(refusal, graceMs),
       granted: (token) => this.#send({ type: "granted", token }),
       leaderChanged: () => this.#send({ type: "leaderChanged" }),
       sessionEnded: () => {
         this.#send({ type: "sessionEnded" });
-        this.#wants.abort(session.signal.reason);
+        this.#controller.abort(session.signal.reason);
       },
     });
     this.#actor.start();
@@ -98,23 +98,23 @@ export class ClientClaim {
   }
 
   /** Whether its owner has released it before it was lost. */
-  get isGivenBack(): boolean {
+  get isReleasedByHolder(): boolean {
     return this.#refusal === null && (this.state === "releasing" || this.state === "released");
   }
 
   get signal(): AbortSignal {
-    return this.#wants.signal;
+    return this.#controller.signal;
   }
 
   /** Tells its holder to stop working. The lock stays held. */
   interrupt(): void {
-    this.#wants.abort(answerError("CANCELLED", `${nameOfLock(this.wanted.key)} is given back by its holder`));
+    this.#controller.abort(answerError("CANCELLED", `${nameOfLock(this.lockRequest.key)} is given back by its holder`));
   }
 
   /** Resolves when its state is none of these. */
-  async leaves(...states: readonly string[]): Promise<string> {
+  async waitWhile(...states: readonly string[]): Promise<string> {
     while (this.#error === undefined && states.includes(this.state))
-      await new Promise<void>((resolve) => this.#changed.add(resolve));
+      await new Promise<void>((resolve) => this.#stepWaiters.add(resolve));
     if (this.#error !== undefined) throw this.#error;
     return this.state;
   }
@@ -122,17 +122,17 @@ export class ClientClaim {
   /** Resolves when it has a place in the queue, or needs none any more. */
   async placed(): Promise<void> {
     while (this.#error === undefined && this.state === "claiming" && !this.wasQueued)
-      await new Promise<void>((resolve) => this.#changed.add(resolve));
+      await new Promise<void>((resolve) => this.#stepWaiters.add(resolve));
   }
 
   release(): Promise<string> {
     this.#send({ type: "release" });
     this.interrupt();
-    return this.leaves("releasing");
+    return this.waitWhile("releasing");
   }
 
   async announce(value: string, options: CallOptions): Promise<void> {
-    const outcome = this.isHeld ? await this.#ask({ do: "announce", ...this.#names(), value }, options) : null;
+    const outcome = this.isHeld ? await this.#request({ do: "announce", ...this.#ids(), value }, options) : null;
     if (outcome?.state !== "granted") throw new QuorateError("LOCK_LOST", "the term has ended: nothing was announced");
   }
 
@@ -141,11 +141,11 @@ export class ClientClaim {
     if (this.state !== "claiming" && this.state !== "held") return;
     this.#refusal = cause;
     this.#send({ type: "revoked", graceMs });
-    const why = `${nameOfLock(this.wanted.key)} was lost while it was in use: ${cause.message}`;
-    this.#wants.abort(new QuorateError("LOCK_LOST", why, { cause }));
+    const why = `${nameOfLock(this.lockRequest.key)} was lost while it was in use: ${cause.message}`;
+    this.#controller.abort(new QuorateError("LOCK_LOST", why, { cause }));
   }
 
-  #names() {
+  #ids() {
     return { session: this.session.id, id: this.id };
   }
 
@@ -153,49 +153,52 @@ export class ClientClaim {
     if (this.#actor.getSnapshot().status === "active") this.#actor.send(event);
   }
 
-  #note(): void {
+  #onStep(): void {
     if (["released", "refused", "lost"].includes(this.state)) this.session.remove(this.id);
-    for (const resolve of this.#changed) resolve();
-    this.#changed.clear();
+    for (const resolve of this.#stepWaiters) resolve();
+    this.#stepWaiters.clear();
   }
 
   #acquire(): void {
-    const { permits, weight, waits, value } = this.wanted;
+    const { permits, weight, waits, value } = this.lockRequest;
     const { ttlMs } = this.session;
     const ticket = this.#ticket;
-    const command = { do: "acquire", ...this.#names(), permits, weight, waits, value, ttlMs, ticket } as const;
-    this.#answered(this.#ask(command, { timeoutMs: askTimeoutMs, signal: this.#wants.signal }), (outcome) => {
-      switch (outcome.state) {
-        case "granted":
-          return this.#send({ type: "granted", token: outcome.token });
-        case "waiting":
-          this.#ticket = outcome.ticket;
-          // The session may have heard of the next leader meanwhile, whose queue does not have this claim.
-          return this.#send({ type: outcome.epoch < this.session.epoch ? "failed" : "queued" });
-        case "taken":
-          return this.#send({ type: "taken" });
-        case "unknownSession":
-          // A new leader has not heard of it yet.
-          return void this.session.renew().then(
-            () => this.#send({ type: "failed" }),
-            () => this.#send({ type: "failed" }),
-          );
-        default:
-          return this.#send({ type: "refused" });
-      }
-    });
+    const command = { do: "acquire", ...this.#ids(), permits, weight, waits, value, ttlMs, ticket } as const;
+    this.#handleResult(
+      this.#request(command, { timeoutMs: requestTimeoutMs, signal: this.#controller.signal }),
+      (outcome) => {
+        switch (outcome.state) {
+          case "granted":
+            return this.#send({ type: "granted", token: outcome.token });
+          case "waiting":
+            this.#ticket = outcome.ticket;
+            // The session may have heard of the next leader meanwhile, whose queue does not have this claim.
+            return this.#send({ type: outcome.epoch < this.session.epoch ? "failed" : "queued" });
+          case "taken":
+            return this.#send({ type: "taken" });
+          case "unknownSession":
+            // A new leader has not heard of it yet.
+            return void this.session.renew().then(
+              () => this.#send({ type: "failed" }),
+              () => this.#send({ type: "failed" }),
+            );
+          default:
+            return this.#send({ type: "refused" });
+        }
+      },
+    );
   }
 
   #release(): void {
-    this.#answered(this.#ask({ do: "release", ...this.#names() }, { timeoutMs: askTimeoutMs }), () =>
+    this.#handleResult(this.#request({ do: "release", ...this.#ids() }, { timeoutMs: requestTimeoutMs }), () =>
       this.#send({ type: "released" }),
     );
   }
 
-  #answered(answer: Promise<ClaimAnswer>, use: (outcome: ClaimAnswer) => void): void {
-    answer.then(use, (error: unknown) => {
+  #handleResult(result: Promise<ClaimResult>, use: (outcome: ClaimResult) => void): void {
+    result.then(use, (error: unknown) => {
       if (error instanceof QuorateError && error.code === "CANCELLED") return undefined;
-      if (error instanceof QuorateError && passing.has(error.code)) return this.#send({ type: "failed" });
+      if (error instanceof QuorateError && retryableCodes.has(error.code)) return this.#send({ type: "failed" });
       if (this.state === "claiming" && error instanceof QuorateError && error.code === "FORBIDDEN")
         return this.#revoke(error, 0);
       if (this.state === "claiming") this.#error = error instanceof Error ? error : new Error(String(error));
@@ -203,8 +206,8 @@ export class ClientClaim {
     });
   }
 
-  #ask(command: LockCommand, options: CallOptions): Promise<ClaimAnswer> {
-    const request = commandOf(this.session.ensemble, "lock", this.wanted.key, { value: toJsonBytes(command) });
+  #request(command: LockCommand, options: CallOptions): Promise<ClaimResult> {
+    const request = commandOf(this.session.ensemble, "lock", this.lockRequest.key, { value: toJsonBytes(command) });
     return this.#ports.requests.call(request, options, (response) => {
       throwFailure(response);
       return { epoch: response.epoch, ...(fromJsonBytes(response.value) as LockOutcome) };

@@ -12,7 +12,7 @@ interface HeldLock {
 
 const held = new WeakMap<Lock, HeldLock>();
 
-export function noteLock(lock: Lock, claim: HeldLock): void {
+export function registerLock(lock: Lock, claim: HeldLock): void {
   held.set(lock, claim);
 }
 

@@ -18,24 +18,23 @@ import {
 import type { ClientResponse } from "#machines/protocol/messages";
 import { maxKeyBytes } from "#machines/protocol/object";
 import { onAbort } from "../../../rpc/abort.ts";
-import { checkKey, checkOptions, invalid, formatArgument, formatNumber } from "../../../rpc/arguments.ts";
+import { checkKey, checkOptions, formatArgument, formatNumber, invalid, maxTimeoutMs } from "../../../rpc/arguments.ts";
 import { closed, isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "#machines/protocol/public-types";
 import { decodeValue, encodeValue } from "../../../rpc/values/values.ts";
 import type { CallTurn } from "./call-order.ts";
 import { type Candidacy, runCandidate } from "./candidate.ts";
-import { ClientClaim, type WantedLock } from "./claim.ts";
-import { noteLock } from "./guarded-write.ts";
+import { ClientClaim, type LockRequest } from "./claim.ts";
+import { registerLock } from "./guarded-write.ts";
 import { OpenSession, Sessions, type SessionPorts } from "./session.ts";
 import { optionsIn, Wait } from "./waits.ts";
 
 const defaultSessionMs = 10_000;
 /** The pause after a session could not be opened. */
 const reopenMs = 100;
-const longestTimeoutMs = 2 ** 31 - 1;
 
-type Size = Pick<WantedLock, "permits" | "weight">;
+type Size = Pick<LockRequest, "permits" | "weight">;
 
 /** A semaphore's size can change, so it is read only when the claim's turn has come. */
 interface SizeInTurn {
@@ -53,13 +52,13 @@ export class ClientLocks {
   }
 
   session(ensemble: EnsembleName, options: CallOptions & { readonly ttlMs?: number } = {}): Promise<Session> {
-    checkOptions(options, longestTimeoutMs, ["ttlMs"]);
+    checkOptions(options, maxTimeoutMs, ["ttlMs"]);
     const { ttlMs = defaultSessionMs } = options;
     if (!(Number.isInteger(ttlMs) && ttlMs >= minSessionMs && ttlMs <= maxSessionMs))
       throw invalid(
         `ttlMs takes whole milliseconds from ${minSessionMs} to ${maxSessionMs}, not ${formatNumber(ttlMs)}`,
       );
-    return this.sessions.open(ensemble, ttlMs, callOf(options));
+    return this.sessions.open(ensemble, ttlMs, callOptionsOf(options));
   }
 
   async acquire(
@@ -72,19 +71,19 @@ export class ClientLocks {
   ): Promise<Term | undefined> {
     const { ifAvailable = false, session: given } = options;
     // Without a time of its own, a claim waits for as long as it takes. One that does not queue is a call like any other.
-    const limits = { ...(ifAvailable && { timeoutMs: this.#ports.timeoutMs }), ...callOf(options) };
+    const limits = { ...(ifAvailable && { timeoutMs: this.#ports.timeoutMs }), ...callOptionsOf(options) };
     const wait = new Wait(this.#ports, ensemble, name, limits);
-    const fixed = { key: keyOf(kind, name), waits: !ifAvailable, value: published(value) };
+    const fixed = { key: keyOf(kind, name), waits: !ifAvailable, value: encodePublished(value) };
     if ("turn" in size) await wait.until(size.turn.ready);
     // The client's own session can expire while no leader answers. A waiter has lost nothing then, and goes on with the next one.
     for (;;) {
       wait.throwIfOver();
-      const wanted: WantedLock = { ...fixed, ...("turn" in size ? size.read() : size) };
+      const lockRequest: LockRequest = { ...fixed, ...("turn" in size ? size.read() : size) };
       const session = given === undefined ? await this.#sharedSession(ensemble, wait) : checkSession(given, ensemble);
       if (session === null) continue;
-      const claim = new ClientClaim(session, wanted, this.#ports);
+      const claim = new ClientClaim(session, lockRequest, this.#ports);
       if ("turn" in size) void claim.placed().then(() => size.turn.end());
-      const state = await this.#claimed(claim, wait);
+      const state = await this.#awaitClaim(claim, wait);
       // The process may have stood still since the lock was granted.
       session.endIfOver();
       if (claim.isHeld) return this.#lockOf(claim, name, value);
@@ -132,13 +131,14 @@ export class ClientLocks {
     const command = commandOf(ensemble, "lock", keyOf("semaphore", name), { value });
     const timeoutMs = checkOptions(options, this.#ports.timeoutMs);
     const deadlineMs = this.#ports.clock.now() + timeoutMs;
-    await new Wait(this.#ports, ensemble, `the resize of ${name}`, { ...callOf(options ?? {}), timeoutMs }).until(
-      turn.ready,
-    );
+    await new Wait(this.#ports, ensemble, `the resize of ${name}`, {
+      ...callOptionsOf(options ?? {}),
+      timeoutMs,
+    }).until(turn.ready);
     const rest =
       options?.timeoutMs === undefined
         ? options
-        : { ...callOf(options), timeoutMs: Math.max(1, deadlineMs - this.#ports.clock.now()) };
+        : { ...callOptionsOf(options), timeoutMs: Math.max(1, deadlineMs - this.#ports.clock.now()) };
     return this.#ports.requests.call(command, rest, (response) => {
       // The arguments were checked here, so only a leader that does not know the command calls it malformed.
       if (response.code === "INVALID_ARGUMENT" && response.message.includes("malformed"))
@@ -157,11 +157,11 @@ export class ClientLocks {
     return new Promise((resolve) => {
       const end = (): void => {
         clock.clearTimer(timer);
-        forget();
+        removeAbortListener();
         resolve();
       };
       const timer = clock.setTimer(end, ms);
-      const forget = onAbort(signal, end);
+      const removeAbortListener = onAbort(signal, end);
     });
   }
 
@@ -177,10 +177,10 @@ export class ClientLocks {
     return session?.signal.aborted === false ? session : null;
   }
 
-  async #claimed(claim: ClientClaim, wait: Wait): Promise<string> {
+  async #awaitClaim(claim: ClientClaim, wait: Wait): Promise<string> {
     wait.claim = claim;
     try {
-      return await wait.until(claim.leaves("claiming"));
+      return await wait.until(claim.waitWhile("claiming"));
     } catch (error) {
       void claim.release().catch(() => undefined);
       throw error;
@@ -190,7 +190,7 @@ export class ClientLocks {
   /** The claim goes on asking the leader after the caller has stopped waiting, until its session ends. */
   async #release(claim: ClientClaim, name: string, options: unknown): Promise<void> {
     const given = optionsIn(options);
-    const limits = { timeoutMs: this.#ports.timeoutMs, ...callOf(given) };
+    const limits = { timeoutMs: this.#ports.timeoutMs, ...callOptionsOf(given) };
     const wait = new Wait(this.#ports, claim.session.ensemble, `the release of ${name}`, limits);
     await wait.until(claim.release()).catch((error: unknown) => {
       if (!isRetryable(error)) throw error;
@@ -202,7 +202,7 @@ export class ClientLocks {
   }
 
   #lockOf(claim: ClientClaim, name: string, value: unknown): Term {
-    let shown = value;
+    let announced = value;
     const release = (options?: CallOptions): Promise<void> => this.#release(claim, name, options);
     const lock: Term = {
       name,
@@ -214,14 +214,14 @@ export class ClientLocks {
       release,
       [Symbol.asyncDispose]: () => release(),
       get value() {
-        return shown;
+        return announced;
       },
       announce: async (next, options) => {
-        await claim.announce(published(next), optionsIn(options));
-        shown = next;
+        await claim.announce(encodePublished(next), optionsIn(options));
+        announced = next;
       },
     };
-    noteLock(lock, { ensemble: claim.session.ensemble, key: claim.wanted.key, id: claim.id });
+    registerLock(lock, { ensemble: claim.session.ensemble, key: claim.lockRequest.key, id: claim.id });
     claims.set(lock, claim);
     return lock;
   }
@@ -250,7 +250,7 @@ export async function whileHeld<R>(
   try {
     const result = await work(lock);
     const claim = claims.get(lock);
-    if (!lock.isHeld && claim?.isGivenBack !== true) throw claim?.refusal ? lock.signal.reason : lost(name);
+    if (!lock.isHeld && claim?.isReleasedByHolder !== true) throw claim?.refusal ? lock.signal.reason : lost(name);
     return result;
   } finally {
     await lock.release();
@@ -259,7 +259,7 @@ export async function whileHeld<R>(
 
 export function leaderOf(holder: ShownHolder | null): Leader | undefined {
   if (holder === null) return undefined;
-  return { value: decodeValue(fromText(holder.value), "the leader"), fencingToken: fencingTokenOf(holder.token) };
+  return { value: decodeValue(fromBase64(holder.value), "the leader"), fencingToken: fencingTokenOf(holder.token) };
 }
 
 export function sizeOf({ mode = "exclusive" }: LockOptions): { readonly permits: number; readonly weight: number } {
@@ -287,16 +287,15 @@ function lost(name: string): QuorateError {
   return new QuorateError("LOCK_LOST", `${name} was lost while it was in use: others may hold it now`);
 }
 
-function callOf({ timeoutMs, signal }: CallOptions): CallOptions {
+function callOptionsOf({ timeoutMs, signal }: CallOptions): CallOptions {
   return { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal === undefined ? {} : { signal }) };
 }
 
 /** Bytes as text, for JSON. */
-function published(value: unknown): string {
-  const text = Buffer.from(encodeValue(value ?? null, maxPublished / 2)).toString("base64");
-  return text;
+function encodePublished(value: unknown): string {
+  return Buffer.from(encodeValue(value ?? null, maxPublished / 2)).toString("base64");
 }
 
-function fromText(text: string): Uint8Array {
+function fromBase64(text: string): Uint8Array {
   return Buffer.from(text, "base64");
 }

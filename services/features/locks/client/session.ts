@@ -37,7 +37,7 @@ export interface SessionPorts extends WaitPorts {
 }
 
 /** A claim of this session. */
-export interface Owned {
+export interface SessionClaim {
   /** Of its lock. */
   readonly name: string;
   granted(token: Token): void;
@@ -49,9 +49,9 @@ export interface Owned {
 }
 
 /** Between two renewals: a third of the shortest session. */
-const intervalMs = minSessionMs / 3;
+const renewIntervalMs = minSessionMs / 3;
 /** Leaders end sessions by themselves, so a client that closes does not wait long to tell them. */
-const goodbyeMs = 1000;
+const endTimeoutMs = 1000;
 
 export class OpenSession implements Session {
   readonly id: string;
@@ -60,7 +60,7 @@ export class OpenSession implements Session {
   readonly #ports: SessionPorts;
   readonly #controller = new AbortController();
   readonly #actor: Actor<typeof sessionMachine>;
-  readonly #owned = new Map<string, Owned>();
+  readonly #claims = new Map<string, SessionClaim>();
   /** Grants that the leader need not send again. */
   #knownGrants: string[] = [];
   #renewedAt: Instant | null = null;
@@ -74,7 +74,7 @@ export class OpenSession implements Session {
     this.ttlMs = ttlMs;
     this.#ports = ports;
     const machine = hosted(sessionMachine, {
-      actions: { giveSignal: () => this.#giveSignal(), askForEnd: () => void this.#sendEnd({}) },
+      actions: { giveSignal: () => this.#abortSignal(), askForEnd: () => void this.#sendEnd({}) },
     });
     this.#actor = makeChart(machine, {
       id: `session:${ensemble}/${this.id}`,
@@ -118,17 +118,17 @@ export class OpenSession implements Session {
     return this.#epoch;
   }
 
-  add(id: string, claim: Owned): void {
-    this.#owned.set(id, claim);
+  add(id: string, claim: SessionClaim): void {
+    this.#claims.set(id, claim);
   }
 
   remove(id: string): void {
-    this.#owned.delete(id);
+    this.#claims.delete(id);
   }
 
   granted(id: string, token: Token): void {
     this.#knownGrants.push(id);
-    this.#owned.get(id)?.granted(token);
+    this.#claims.get(id)?.granted(token);
   }
 
   /** Only one question at a time. */
@@ -143,9 +143,9 @@ export class OpenSession implements Session {
     const sentAt = readInstant(this.#ports.clock);
     const knownGrants = [...this.#knownGrants];
     // The answer also tells of grants, and of another leader: one that was lost must not be waited for as long as the session lives.
-    const call = { timeoutMs: 3 * intervalMs, ...options };
+    const call = { timeoutMs: 3 * renewIntervalMs, ...options };
     // A later claim may rest on a later right than the answer knows.
-    const claims = [...this.#owned.values()];
+    const claims = [...this.#claims.values()];
     const { epoch, renewed } = await this.#sendRenewal(this.ttlMs, knownGrants, call);
     // Its time was over meanwhile: an answer cannot bring it back.
     this.endIfOver();
@@ -162,10 +162,10 @@ export class OpenSession implements Session {
       claim.revoked(new QuorateError("FORBIDDEN", why), this.#graceMs);
     }
     for (const { id, token } of granted) this.granted(id, token);
-    for (const id of oversized) this.#owned.get(id)?.leaderChanged();
+    for (const id of oversized) this.#claims.get(id)?.leaderChanged();
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;
-    for (const claim of [...this.#owned.values()]) claim.leaderChanged();
+    for (const claim of [...this.#claims.values()]) claim.leaderChanged();
   }
 
   /** Renews it until it lives: the first answer can come after its time. */
@@ -199,7 +199,7 @@ export class OpenSession implements Session {
   #revoke(refusal: QuorateError): void {
     if (this.signal.aborted || this.#renewedAt === null) return;
     this.#refusal = refusal;
-    for (const claim of [...this.#owned.values()]) claim.revoked(refusal, this.#graceMs);
+    for (const claim of [...this.#claims.values()]) claim.revoked(refusal, this.#graceMs);
     if (!this.isOver) this.#actor.send({ type: "revoked", graceMs: this.#graceMs });
   }
 
@@ -217,7 +217,7 @@ export class OpenSession implements Session {
     });
   }
 
-  #giveSignal(): void {
+  #abortSignal(): void {
     if (this.signal.aborted) return;
     const why = `the session ${this.id} of ensemble ${this.ensemble} has ended: its locks are lost`;
     const cause = this.#refusal;
@@ -229,8 +229,8 @@ export class OpenSession implements Session {
   }
 
   #endClaims(): void {
-    this.#giveSignal();
-    for (const claim of [...this.#owned.values()]) claim.sessionEnded();
+    this.#abortSignal();
+    for (const claim of [...this.#claims.values()]) claim.sessionEnded();
   }
 }
 
@@ -255,7 +255,7 @@ export class Sessions {
     const session = new OpenSession(ensemble, ttlMs, this.#ports);
     await session.open(options);
     if (this.#isClosed) {
-      await session.end({ timeoutMs: goodbyeMs });
+      await session.end({ timeoutMs: endTimeoutMs });
       throw closed();
     }
     this.#open.set(session.id, session);
@@ -269,8 +269,8 @@ export class Sessions {
     if (known !== undefined) return known;
     const opening = this.open(ensemble, ttlMs, { timeoutMs: ttlMs });
     this.#shared.set(ensemble, opening);
-    const forget = (): void => void (this.#shared.get(ensemble) === opening && this.#shared.delete(ensemble));
-    opening.then((session) => session.signal.addEventListener("abort", forget, { once: true }), forget);
+    const remove = (): void => void (this.#shared.get(ensemble) === opening && this.#shared.delete(ensemble));
+    opening.then((session) => session.signal.addEventListener("abort", remove, { once: true }), remove);
     return opening;
   }
 
@@ -282,7 +282,7 @@ export class Sessions {
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
-    await Promise.all([...this.#open.values()].map((session) => session.end({ timeoutMs: goodbyeMs })));
+    await Promise.all([...this.#open.values()].map((session) => session.end({ timeoutMs: endTimeoutMs })));
   }
 
   #arm(): void {
@@ -295,6 +295,6 @@ export class Sessions {
         else session.renew().catch(() => undefined);
       }
       this.#arm();
-    }, intervalMs);
+    }, renewIntervalMs);
   }
 }

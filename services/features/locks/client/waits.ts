@@ -14,7 +14,7 @@ export interface WaitPorts {
 }
 
 /** A shorter silence says nothing about the cluster: the first answer may still be on its way. */
-const shortestSilenceMs = 100;
+const minSilenceMs = 100;
 
 export class Wait {
   /** The lock, or what else the caller waits for, as messages name it. */
@@ -44,8 +44,8 @@ export class Wait {
 
   /** @throws QuorateError CANCELLED, TIMEOUT, UNAVAILABLE */
   throwIfOver(): void {
-    if (this.#signal?.aborted === true) throw this.#cancelled();
-    if (this.#ports.clock.now() >= this.#deadlineMs) throw this.#late();
+    if (this.#signal?.aborted === true) throw this.#cancelledError();
+    if (this.#ports.clock.now() >= this.#deadlineMs) throw this.#timeoutError();
   }
 
   /** Settles as `work` does, unless the wait ends first. The work itself goes on. */
@@ -53,17 +53,17 @@ export class Wait {
     const { clock } = this.#ports;
     return new Promise((resolve, reject) => {
       const leftMs = this.#deadlineMs - clock.now();
-      const forget = (): void => {
+      const cleanUp = (): void => {
         if (timer !== null) clock.clearTimer(timer);
-        forgetSignal();
+        removeAbortListener();
       };
       const end = (error: QuorateError): void => {
-        forget();
+        cleanUp();
         reject(error);
       };
-      const timer = leftMs === Infinity ? null : clock.setTimer(() => end(this.#late()), Math.max(0, leftMs));
-      const forgetSignal = onAbort(this.#signal, () => end(this.#cancelled()));
-      work.finally(forget).then(resolve, reject);
+      const timer = leftMs === Infinity ? null : clock.setTimer(() => end(this.#timeoutError()), Math.max(0, leftMs));
+      const removeAbortListener = onAbort(this.#signal, () => end(this.#cancelledError()));
+      work.finally(cleanUp).then(resolve, reject);
     });
   }
 
@@ -73,15 +73,15 @@ export class Wait {
     return new QuorateError("UNAVAILABLE", `waiting for ${this.name} failed: ${why}`, { cause });
   }
 
-  #cancelled(): QuorateError {
+  #cancelledError(): QuorateError {
     return new QuorateError("CANCELLED", `waiting for ${this.name} was cancelled`);
   }
 
-  #late(): QuorateError {
+  #timeoutError(): QuorateError {
     const { clock, locator } = this.#ports;
     if (this.claim?.state === "claiming" && this.claim.wasQueued)
       return new QuorateError("TIMEOUT", `${this.name} was not free in time`);
-    if (locator.leaderOf(this.#ensemble) === undefined && clock.now() - this.#startMs >= shortestSilenceMs)
+    if (locator.leaderOf(this.#ensemble) === undefined && clock.now() - this.#startMs >= minSilenceMs)
       return this.unavailable();
     return new QuorateError("TIMEOUT", `waiting for ${this.name} failed: the leader did not answer in time`);
   }

@@ -20,15 +20,15 @@ const locateEveryMs = 100;
 /** How often it is asked otherwise, while requests are made: nodes come back. */
 const refreshEveryMs = 10_000;
 /** After this part of its time a request looks whether its node is there at all; and how long that node has to say so. */
-const silentShare = 0.2;
-const signOfLifeMs = 250;
+const silenceFraction = 0.2;
+const probeTimeoutMs = 250;
 /** The node ends its request so much before the caller's timeout, that its answer with all it knows is there in time. */
-const answerMarginMs = 250;
+const responseMarginMs = 250;
 const requestOverheadBytes = 256;
 /** A node passes each value on to this many replicas, so the window is that much smaller (byte-window.ts). */
 const usualReplicas = 3;
 
-export type RingQuestion = Omit<RingRequest, "type" | "id" | "timeoutMs">;
+export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs">;
 
 /** A response with all its parts; null when none came before the caller's timeout. */
 export type RingResult = Omit<RingResponse, "type" | "id" | "part" | "parts"> | null;
@@ -51,13 +51,13 @@ interface SentRingRequest {
 }
 
 interface PendingRingCall {
-  readonly question: RingQuestion;
+  readonly command: RingCommand;
   /** It moves when the client learns the nodes' default timeout. */
   readonly deadlineMs: () => number;
   /** Looks after a silent node. */
-  wake: Deadline | undefined;
+  silenceTimer: Deadline | undefined;
   /** Whom it was sent to: the last in which frames, and when. */
-  readonly asked: Set<NodeName>;
+  readonly sentTo: Set<NodeName>;
   sent: SentRingRequest | undefined;
   /** Its share of the bytes in flight. */
   chargedBytes: number;
@@ -67,7 +67,7 @@ interface PendingRingCall {
 
 export class RingRequests {
   readonly #ports: RingRequestPorts;
-  readonly #open = new PendingCalls<PendingRingCall, RingResult>((call) => this.#release(call));
+  readonly #pending = new PendingCalls<PendingRingCall, RingResult>((call) => this.#release(call));
   /** Nodes that were heard of and not found silent, and when they were heard of last. */
   readonly #nodes = new Map<NodeName, number>();
   #ready: number[] = [];
@@ -86,48 +86,48 @@ export class RingRequests {
 
   /** Requests without an answer: for tests and status. */
   get inFlight(): number {
-    return this.#open.size;
+    return this.#pending.size;
   }
 
   /** @throws (rejects) QuorateError SPLIT_CLUSTER, CLOSED, CANCELLED. */
-  ask(question: RingQuestion, deadlineMs: () => number, signal?: AbortSignal): Promise<RingResult> {
+  request(command: RingCommand, deadlineMs: () => number, signal?: AbortSignal): Promise<RingResult> {
     const refusal = this.#closed ? callErrors.closed() : this.#ports.refusal();
     if (refusal !== null) return Promise.reject(refusal);
     const call: PendingRingCall = {
-      question,
+      command,
       deadlineMs,
-      asked: new Set(),
-      wake: undefined,
+      sentTo: new Set(),
+      silenceTimer: undefined,
       sent: undefined,
       parts: undefined,
       chargedBytes: 0,
     };
-    return this.#open.start(call, (id) => {
+    return this.#pending.start(call, (id) => {
       this.#setDeadline(id, call);
-      this.#open.rejectOnAbort(id, signal, cancelled);
+      this.#pending.rejectOnAbort(id, signal, cancelled);
       if (signal?.aborted !== true) this.#enqueue(id);
     });
   }
 
   /** Sets the deadlines of pending calls again, after the default timeout has changed. */
   renewDeadlines(): void {
-    for (const [id, call] of this.#open.entries()) this.#setDeadline(id, call);
+    for (const [id, call] of this.#pending.entries()) this.#setDeadline(id, call);
   }
 
   receive(batch: Batch, response: RingResponse): void {
-    const open = this.#open.get(response.id);
+    const call = this.#pending.get(response.id);
     // Late, repeated, or of a node that was not asked.
-    if (open === undefined || !open.asked.has(batch.sender)) return;
+    if (call === undefined || !call.sentTo.has(batch.sender)) return;
     this.#noteContact(batch.sender);
-    if (response.parts <= 1) return this.#settle(response.id, response, response.replies);
+    if (response.parts <= 1) return this.#complete(response.id, response, response.replies);
     // Of two nodes that ran it, the parts of one.
-    if (open.parts === undefined || open.parts.from !== batch.sender)
-      open.parts = { from: batch.sender, byNumber: new Map() };
-    const { byNumber } = open.parts;
+    if (call.parts === undefined || call.parts.from !== batch.sender)
+      call.parts = { from: batch.sender, byNumber: new Map() };
+    const { byNumber } = call.parts;
     byNumber.set(response.part, response);
     if (byNumber.size < response.parts) return undefined;
     const all = [...byNumber.values()].sort((one, other) => one.part - other.part);
-    return this.#settle(
+    return this.#complete(
       response.id,
       response,
       all.flatMap(({ replies }) => replies),
@@ -143,7 +143,7 @@ export class RingRequests {
 
   undelivered(channel: Channel, frame: number): void {
     if (channel.kind !== "client") return;
-    for (const [id, { sent }] of this.#open.entries()) {
+    for (const [id, { sent }] of this.#pending.entries()) {
       if (sent === undefined || sent.node !== channel.node) continue;
       if (frame < sent.frame || frame >= sent.frame + sent.frames) continue;
       this.#nodes.delete(channel.node);
@@ -156,15 +156,17 @@ export class RingRequests {
   }
 
   /** Whether its node has said anything since; if not, it is asked once, and then another runs the request. */
-  #armSilenceTimer(id: number, open: PendingRingCall, sent: SentRingRequest, wasAsked: boolean): void {
+  #armSilenceTimer(id: number, call: PendingRingCall, sent: SentRingRequest, wasProbed: boolean): void {
     const { clock, deadlines } = this.#ports;
-    const pauseMs = wasAsked ? signOfLifeMs : Math.max(signOfLifeMs, (open.deadlineMs() - sent.atMs) * silentShare);
-    if (clock.now() + pauseMs >= open.deadlineMs()) return;
-    open.wake = deadlines.set(clock.now() + pauseMs, () => {
-      if (open.sent !== sent || (this.#nodes.get(sent.node) ?? 0) > sent.atMs) return;
-      if (!wasAsked) {
+    const pauseMs = wasProbed
+      ? probeTimeoutMs
+      : Math.max(probeTimeoutMs, (call.deadlineMs() - sent.atMs) * silenceFraction);
+    if (clock.now() + pauseMs >= call.deadlineMs()) return;
+    call.silenceTimer = deadlines.set(clock.now() + pauseMs, () => {
+      if (call.sent !== sent || (this.#nodes.get(sent.node) ?? 0) > sent.atMs) return;
+      if (!wasProbed) {
         this.#locate();
-        this.#armSilenceTimer(id, open, sent, true);
+        this.#armSilenceTimer(id, call, sent, true);
         return;
       }
       this.#nodes.delete(sent.node);
@@ -174,36 +176,36 @@ export class RingRequests {
 
   /** Ends requests that no node has got. */
   refused(error: QuorateError): void {
-    this.#open.rejectAll(error, ({ sent }) => sent === undefined);
+    this.#pending.rejectAll(error, ({ sent }) => sent === undefined);
   }
 
   close(): void {
     this.#closed = true;
-    this.#open.rejectAll(callErrors.closed());
+    this.#pending.rejectAll(callErrors.closed());
     this.#ready = [];
   }
 
-  #settle(id: number, response: RingResponse, replies: readonly RingReply[]): void {
+  #complete(id: number, response: RingResponse, replies: readonly RingReply[]): void {
     const { end, partitions, missing, message } = response;
-    if (this.#open.get(id)?.question.op === "get")
+    if (this.#pending.get(id)?.command.op === "get")
       this.#readBytes = nextReadBytes(
         this.#readBytes,
         Math.max(0, ...replies.map(({ body }) => ("value" in body ? body.value.length : 0))),
       );
-    this.#open.resolve(id, { end, partitions, missing, message, replies });
+    this.#pending.resolve(id, { end, partitions, missing, message, replies });
   }
 
   #setDeadline(id: number, call: PendingRingCall): void {
-    this.#open.setDeadline(id, this.#ports.deadlines, call.deadlineMs(), () => {
+    this.#pending.setDeadline(id, this.#ports.deadlines, call.deadlineMs(), () => {
       if (call.sent !== undefined) this.#nodes.delete(call.sent.node);
-      this.#open.resolve(id, null);
+      this.#pending.resolve(id, null);
     });
   }
 
-  #release({ chargedBytes, wake }: PendingRingCall): void {
+  #release({ chargedBytes, silenceTimer }: PendingRingCall): void {
     this.#inFlightBytes -= chargedBytes;
     if (chargedBytes > 0 && this.#ready.length > 0) this.#schedule();
-    this.#ports.deadlines.cancel(wake);
+    this.#ports.deadlines.cancel(silenceTimer);
   }
 
   // ---------------------------------------------------------------------------------------------------------- sending
@@ -225,7 +227,7 @@ export class RingRequests {
   /** All requests of a turn go to one node; nodes take turns. */
   #flush(): void {
     if (this.#closed) return;
-    const ids = this.#ready.filter((id) => this.#open.get(id) !== undefined);
+    const ids = this.#ready.filter((id) => this.#pending.get(id) !== undefined);
     this.#ready = [];
     if (ids.length === 0) return;
     const nodes = [...this.#nodes.keys()];
@@ -234,18 +236,18 @@ export class RingRequests {
     const node = nodes[this.#turn % nodes.length];
     if (node === undefined) {
       this.#ready = ids;
-      this.#waitForLeader();
+      this.#waitForNode();
       return;
     }
     const { maxFrameBytes } = this.#ports.bus;
     let batch: RingRequest[] = [];
     let bytes = 0;
     for (const id of ids) {
-      if (!this.#admit(this.#open.get(id) as PendingRingCall)) {
+      if (!this.#admit(this.#pending.get(id) as PendingRingCall)) {
         this.#ready.push(id);
         continue;
       }
-      const request = this.#request(id);
+      const request = this.#toRequest(id);
       const size = requestOverheadBytes + (request.value?.length ?? 0) + 3 * 2048;
       // One frame a publish, so that an undelivered frame names the requests that were in it.
       if (bytes + size > maxFrameBytes && batch.length > 0) {
@@ -260,41 +262,41 @@ export class RingRequests {
   }
 
   /** Charges a large request to the window, unless that is full. A request that is sent again keeps its charge. */
-  #admit(open: PendingRingCall): boolean {
-    const { op, value } = open.question;
+  #admit(call: PendingRingCall): boolean {
+    const { op, value } = call.command;
     const bytes = op === "get" ? this.#readBytes : (value?.length ?? 0);
-    if (open.chargedBytes > 0 || bytes <= smallBytes) return true;
+    if (call.chargedBytes > 0 || bytes <= smallBytes) return true;
     if (this.#inFlightBytes >= maxInFlightBytes / usualReplicas) return false;
-    open.chargedBytes = bytes;
+    call.chargedBytes = bytes;
     this.#inFlightBytes += bytes;
     return true;
   }
 
-  #request(id: number): RingRequest {
-    const { question, deadlineMs } = this.#open.get(id) as PendingRingCall;
+  #toRequest(id: number): RingRequest {
+    const { command, deadlineMs } = this.#pending.get(id) as PendingRingCall;
     const leftMs = deadlineMs() - this.#ports.clock.now();
-    const timeoutMs = Math.max(1, leftMs - Math.min(answerMarginMs, leftMs / 5));
-    return { type: "ringRequest", id, ...question, timeoutMs };
+    const timeoutMs = Math.max(1, leftMs - Math.min(responseMarginMs, leftMs / 5));
+    return { type: "ringRequest", id, ...command, timeoutMs };
   }
 
   #publish(node: NodeName, batch: readonly RingRequest[]): void {
     try {
       const { frame, frames } = this.#ports.bus.publish({ kind: "client", node }, batch);
       for (const { id } of batch) {
-        const open = this.#open.get(id);
-        if (open === undefined) continue;
+        const call = this.#pending.get(id);
+        if (call === undefined) continue;
         const sent: SentRingRequest = { node, frame, frames, atMs: this.#ports.clock.now() };
-        open.sent = sent;
-        open.asked.add(node);
-        this.#ports.deadlines.cancel(open.wake);
-        this.#armSilenceTimer(id, open, sent, false);
+        call.sent = sent;
+        call.sentTo.add(node);
+        this.#ports.deadlines.cancel(call.silenceTimer);
+        this.#armSilenceTimer(id, call, sent, false);
       }
     } catch (error) {
-      for (const { id } of batch) this.#open.reject(id, error);
+      for (const { id } of batch) this.#pending.reject(id, error);
     }
   }
 
-  #waitForLeader(): void {
+  #waitForNode(): void {
     if (this.#nextLocate !== undefined) return;
     const { clock, deadlines } = this.#ports;
     if (clock.now() > this.#locatedAtMs) this.#locate();

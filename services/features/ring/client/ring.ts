@@ -15,7 +15,7 @@ import type {
 import { RingError } from "./ring-error.ts";
 import { checkKey, checkOptions, invalid, formatArgument, formatNumber } from "../../../rpc/arguments.ts";
 import { givenNames, ignoredByKeyReads, ignoredByKeyWrites } from "../../../rpc/shared-options.ts";
-import { type RingQuestion, type RingRequestPorts, RingRequests, type RingResult } from "./ring-requests.ts";
+import { type RingCommand, type RingRequestPorts, RingRequests, type RingResult } from "./ring-requests.ts";
 import { decodeValue, encodeValue } from "../../../rpc/values/values.ts";
 
 export interface RingPorts {
@@ -52,14 +52,14 @@ export function makeRings(
 /** @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION. */
 function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPorts): RingClient<T> {
   checkTerm("the bucket", bucket);
-  checkShape(options);
+  checkRingOptions(options);
   readCounts(options);
   writeCounts(options);
 
   const read = async (op: "get" | "ping", key: RingTerm, call: RingCallOptions | undefined) =>
-    ask<T>(ports, { op, bucket, key, value: null }, readCounts({ ...options, ...given(call) }), call);
+    request<T>(ports, { op, bucket, key, value: null }, readCounts({ ...options, ...countsIn(call) }), call);
   const write = async (op: "put" | "delete", key: RingTerm, value: Uint8Array | null, call?: RingCallOptions) =>
-    ask<T>(ports, { op, bucket, key, value }, writeCounts({ ...options, ...given(call) }), call);
+    request<T>(ports, { op, bucket, key, value }, writeCounts({ ...options, ...countsIn(call) }), call);
 
   return {
     bucket,
@@ -94,7 +94,7 @@ function checkTerm(what: string, term: unknown): asserts term is RingTerm {
 
 const optionNames = ["n", "r", "w", "pr", "pw"];
 
-function checkShape(options: unknown): void {
+function checkRingOptions(options: unknown): void {
   if (typeof options !== "object" || options === null) throw invalid("a ring takes an object of options");
   for (const name of givenNames(options))
     if (!optionNames.includes(name))
@@ -102,7 +102,7 @@ function checkShape(options: unknown): void {
 }
 
 /** What one call says of the counts. */
-function given(call: RingCallOptions | undefined): RingOptions {
+function countsIn(call: RingCallOptions | undefined): RingOptions {
   const { n, r, w, pr, pw } = call ?? {};
   return Object.fromEntries(Object.entries({ n, r, w, pr, pw }).filter(([, count]) => count !== undefined));
 }
@@ -141,35 +141,35 @@ function countsOf(
   return { n, required, primaries };
 }
 
-function checkCount(name: string, count: unknown, least: number): void {
-  if (typeof count === "number" && Number.isInteger(count) && count >= least && count <= maxPartitions) return;
-  throw invalid(`${name} must be a whole number from ${least} to ${maxPartitions}, not ${formatNumber(count)}`);
+function checkCount(name: string, count: unknown, min: number): void {
+  if (typeof count === "number" && Number.isInteger(count) && count >= min && count <= maxPartitions) return;
+  throw invalid(`${name} must be a whole number from ${min} to ${maxPartitions}, not ${formatNumber(count)}`);
 }
 
 // --------------------------------------------------------------------------------------------------------------- asking
 
-type RingCall = Pick<RingQuestion, "op" | "bucket" | "key" | "value">;
+type RingCall = Pick<RingCommand, "op" | "bucket" | "key" | "value">;
 
-async function ask<T>(
+async function request<T>(
   ports: RingPorts,
-  asked: RingCall,
+  target: RingCall,
   counts: QuorumCounts,
   call: RingCallOptions | undefined,
 ): Promise<VnodeAnswer<T>[]> {
   const { requests, stamps, clock } = ports;
-  const isWrite = asked.op === "put" || asked.op === "delete";
+  const isWrite = target.op === "put" || target.op === "delete";
   checkOptions(call, 1, [...optionNames, "resolve"], isWrite ? ignoredByKeyWrites : ignoredByKeyReads);
   const beganMs = clock.now();
   const timeoutMs = (): number => call?.timeoutMs ?? ports.defaultTimeoutMs();
   const deadlineMs = (): number => beganMs + timeoutMs();
   for (let attempt = 1; ; attempt += 1) {
-    const question: RingQuestion = { ...asked, ...counts, stamp: isWrite ? stamps.next() : null };
-    const result = await requests.ask(question, deadlineMs, call?.signal);
+    const command: RingCommand = { ...target, ...counts, stamp: isWrite ? stamps.next() : null };
+    const result = await requests.request(command, deadlineMs, call?.signal);
     for (const { body } of result?.replies ?? []) if ("stamp" in body && body.stamp !== null) stamps.saw(body.stamp);
-    if (result?.end === "met") return answersOf<T>(asked, result);
+    if (result?.end === "met") return answersOf<T>(target, result);
     const isStale = result?.replies.some(({ body }) => body.kind === "error" && body.reason === "stale") === true;
     if (!isWrite || !isStale || result?.end !== "outOfReach" || attempt === maxAttempts || clock.now() >= deadlineMs())
-      throw failureOf<T>(asked, counts, result, timeoutMs());
+      throw toRingError<T>(target, counts, result, timeoutMs());
   }
 }
 
@@ -192,7 +192,7 @@ function answerOf<T>(
       return { status: "error", ...place, reason: body.reason };
     case "found":
       try {
-        return { status: "found", ...place, key, value: decodeValue(body.value, textOf(key)) as T };
+        return { status: "found", ...place, key, value: decodeValue(body.value, formatTerm(key)) as T };
       } catch {
         return { status: "error", ...place, reason: "damaged" };
       }
@@ -201,9 +201,9 @@ function answerOf<T>(
 
 // --------------------------------------------------------------------------------------------------------------- errors
 
-function failureOf<T>(asked: RingCall, counts: QuorumCounts, result: RingResult, timeoutMs: number): RingError<T> {
-  const what = `${asked.op} of ${textOf(asked.key)} in bucket ${textOf(asked.bucket)}`;
-  const isWrite = asked.op === "put" || asked.op === "delete";
+function toRingError<T>(target: RingCall, counts: QuorumCounts, result: RingResult, timeoutMs: number): RingError<T> {
+  const what = `${target.op} of ${formatTerm(target.key)} in bucket ${formatTerm(target.bucket)}`;
+  const isWrite = target.op === "put" || target.op === "delete";
   if (result === null) {
     const advice = isWrite ? "It may have been applied" : "Nothing was changed";
     return new RingError(
@@ -212,9 +212,9 @@ function failureOf<T>(asked: RingCall, counts: QuorumCounts, result: RingResult,
     );
   }
   const { end, partitions, message } = result;
-  const replies = answersOf<T>(asked, result);
+  const replies = answersOf<T>(target, result);
   const missing = result.missing.map((index) => partitionId(partitions, index));
-  const code = codeOf(asked.op, result);
+  const code = codeOf(target.op, result);
   if (end === "N_VAL_VIOLATION" || end === "INVALID_ARGUMENT" || end === "UNAVAILABLE" || end === "FORBIDDEN")
     return new RingError(end, `${what}: ${message}`, replies, missing);
   if (end === "failed") return new RingError(code, `${what}: the request failed: ${message}`, replies, missing);
@@ -233,15 +233,22 @@ function failureOf<T>(asked: RingCall, counts: QuorumCounts, result: RingResult,
 }
 
 /** Refusals that say for sure that nothing was written there. */
-const definite: ReadonlySet<string> = new Set(["stale", "clock", "offline", "partition", "tooLarge", "malformed"]);
+const definiteRefusals: ReadonlySet<string> = new Set([
+  "stale",
+  "clock",
+  "offline",
+  "partition",
+  "tooLarge",
+  "malformed",
+]);
 
 function codeOf(op: RingOp, { end, replies, missing }: NonNullable<RingResult>): ErrorCode {
   if (op === "get" || op === "ping") return end === "timeout" ? "TIMEOUT" : "UNAVAILABLE";
   const isRefused =
-    missing.length === 0 && replies.every(({ body }) => body.kind === "error" && definite.has(body.reason));
+    missing.length === 0 && replies.every(({ body }) => body.kind === "error" && definiteRefusals.has(body.reason));
   return isRefused && end !== "failed" ? "UNAVAILABLE" : "UNKNOWN_OUTCOME";
 }
 
-function textOf(term: RingTerm): string {
+function formatTerm(term: RingTerm): string {
   return typeof term === "string" ? formatArgument(term) : term.atom;
 }

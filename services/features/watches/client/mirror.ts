@@ -10,7 +10,7 @@ import type { OpenWatch } from "./watch.ts";
 export async function mirrorOf<T>(
   watch: OpenWatch<T>,
   { clock, log }: { readonly clock: Clock; readonly log?: Log | undefined },
-  limitMs: number,
+  timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Mirror<T>> {
   const entries = new Map<string, Entry<T>>();
@@ -32,28 +32,28 @@ export async function mirrorOf<T>(
       }
     }
   };
-  const take = (event: WatchEvent<T>): void => {
+  const apply = (event: WatchEvent<T>): void => {
     contactAtMs = clock.now();
     if (event.type === "put") set(event.entry.key, event.entry);
     else if (event.type === "delete") set(event.key, undefined);
     else if (event.type === "reset") unconfirmed = new Set(entries.keys());
     else for (const key of unconfirmed) set(key, undefined);
   };
-  const forget = onAbort(signal, () => void watch.close());
-  const late = new QuorateError("TIMEOUT", "the mirror was not complete in time");
-  const timer = clock.setTimer(() => watch.fail(late), limitMs);
+  const removeAbortListener = onAbort(signal, () => void watch.close());
+  const timeoutError = new QuorateError("TIMEOUT", "the mirror was not complete in time");
+  const timer = clock.setTimer(() => watch.fail(timeoutError), timeoutMs);
   try {
     for (let next = await events.next(); ; next = await events.next()) {
       if (next.done === true) throw new QuorateError("CANCELLED", "the mirror was cancelled before it was complete");
-      take(next.value);
+      apply(next.value);
       if (next.value.type === "synced") break;
     }
   } finally {
-    forget();
+    removeAbortListener();
     clock.clearTimer(timer);
   }
   const follow = async (): Promise<void> => {
-    for (let next = await events.next(); next.done !== true; next = await events.next()) take(next.value);
+    for (let next = await events.next(); next.done !== true; next = await events.next()) apply(next.value);
   };
   // What ends the watch ends the copy: `staleMs` grows.
   const ended = new AbortController();

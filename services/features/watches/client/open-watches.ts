@@ -35,7 +35,7 @@ interface Group {
 }
 
 /** If more watches share an id, they get their changes at this pace. The program's other work runs between them. */
-const fewWatches = 4;
+const maxUnpacedWatches = 4;
 const pace = { perMs: 2, maxBurst: 64, maxTokens: 1000 };
 /** `lastByKey` begins anew after so many changes: it keeps them all in memory. */
 const maxLinks = 256;
@@ -96,7 +96,7 @@ export class OpenWatches {
     if (group === undefined) return;
     const { all, upToDate } = group;
     const link = append(group, change);
-    if (all.size <= fewWatches) return upToDate.forEach((watch) => watch.receive(change));
+    if (all.size <= maxUnpacedWatches) return upToDate.forEach((watch) => watch.receive(change));
     group.upToDate = new Set();
     for (const watch of upToDate) {
       this.#backlogs.set(watch, link);

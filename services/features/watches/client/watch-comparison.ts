@@ -40,19 +40,19 @@ export async function* differencesTo(
   let spans: readonly Span[] = [{ after: "", last: "", keys: [...known.keys()].sort(compareKeys) }];
   // Few keys fit into one page.
   for (const size of known.size > keysAtOnce ? spanSizes : []) {
-    const parts = spans.flatMap((span) => cut(span, size));
+    const parts = spans.flatMap((span) => splitSpan(span, size));
     const differing: Span[] = [];
     for (const batch of batchesOf(parts)) {
-      differing.push(...(await differingOf(batch, known, readPage)));
+      differing.push(...(await findDifferingSpans(batch, known, readPage)));
       // The watch renews itself between two steps.
       yield { changed: [], gone: [] };
     }
-    spans = joined(differing);
+    spans = mergeAdjacent(differing);
   }
   for (const span of spans) yield* comparePages(span, known, values, readPage);
 }
 
-function cut({ after, last, keys }: Span, size: number): Span[] {
+function splitSpan({ after, last, keys }: Span, size: number): Span[] {
   const parts: Span[] = [];
   let from = 0;
   for (const [at, key] of keys.entries()) {
@@ -64,7 +64,7 @@ function cut({ after, last, keys }: Span, size: number): Span[] {
 }
 
 /** Makes one span of neighbours. */
-function joined(spans: readonly Span[]): Span[] {
+function mergeAdjacent(spans: readonly Span[]): Span[] {
   const runs: Span[][] = [];
   for (const [at, span] of spans.entries())
     if (spans[at - 1]?.last === span.after) runs.at(-1)?.push(span);
@@ -90,7 +90,7 @@ function* batchesOf(spans: readonly Span[]): Generator<Span[]> {
 }
 
 /** A span with an open end has no sum, and counts as different. So does each span if the leader is too old to compare sums. */
-async function differingOf(
+async function findDifferingSpans(
   spans: readonly Span[],
   known: ReadonlyMap<string, string>,
   readPage: ReadPage,
@@ -123,8 +123,8 @@ async function* comparePages(
     }));
     const limit = at + expected.length < keys.length ? expected.length : keysAtOnce;
     const isAllNew = expected.length === 0;
-    const asked = isAllNew ? { values, limit: maxListed } : { values: false, limit, unless: pageDigest(expected) };
-    const page = await readPage(bounds, { ...forward, after, ...asked });
+    const options = isAllNew ? { values, limit: maxListed } : { values: false, limit, unless: pageDigest(expected) };
+    const page = await readPage(bounds, { ...forward, after, ...options });
     after = page.next;
     const gone = new Set<string>();
     if (page.isSame === true) at += expected.length;

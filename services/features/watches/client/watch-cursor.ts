@@ -10,29 +10,29 @@ export interface HistoryPlace {
 
 export class WatchCursors {
   /** Its checksum. */
-  readonly #selection: number;
+  readonly #selectionChecksum: number;
   /** Makes each cursor another one, also while no key changes. */
-  #made = 0;
+  #count = 0;
 
   constructor(selection: string) {
-    this.#selection = crc32(selection);
+    this.#selectionChecksum = crc32(selection);
   }
 
   /** @param place null: no history leads on from here. */
   at(place: HistoryPlace | null): string {
-    this.#made += 1;
-    return this.#sealed(`${place?.history ?? ""}.${place?.position ?? 0}.${this.#made}`);
+    this.#count += 1;
+    return this.#withChecksum(`${place?.history ?? ""}.${place?.position ?? 0}.${this.#count}`);
   }
 
   /** @throws QuorateError INVALID_ARGUMENT */
   placeOf(cursor: string): HistoryPlace | null {
     const [, text = "", history = "", position] = /^(([\w-]*)\.(\d{1,15})\.\d+)\.\w+$/.exec(cursor) ?? [];
-    if (position === undefined || this.#sealed(text) !== cursor)
+    if (position === undefined || this.#withChecksum(text) !== cursor)
       throw invalid("the cursor is damaged, or belongs to another watch: use the same ensemble and the same selector");
     return history === "" ? null : { history, position: Number(position) };
   }
 
-  #sealed(text: string): string {
-    return `${text}.${crc32(text, this.#selection)}`;
+  #withChecksum(text: string): string {
+    return `${text}.${crc32(text, this.#selectionChecksum)}`;
   }
 }

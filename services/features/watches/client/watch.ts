@@ -44,21 +44,21 @@ export interface ClientWatchPorts {
 /** How often a watch is renewed, and what it has missed is looked for. */
 const renewMs = 1000;
 /** Changes that the leader has counted may arrive so much later than the count. */
-const underWayMs = 100;
+const maxChangeDelayMs = 100;
 /** After a failure, watches begin to compare at a random moment within this time, and not all at once. */
-const spreadMs = 500;
+const maxJitterMs = 500;
 /** Events that wait for the reader. What does not fit is read again later. */
 const maxQueued = 10_000;
 /** Pages of versions that a watch lists between two renewals, after it has begun at a cursor. */
-const pagesAtOnce = 10;
+const pagesPerRenewal = 10;
 const timeoutMs = 10_000;
 /** The leader forgets a watch by itself, so nobody waits long to tell it. */
-const goodbyeMs = 1000;
+const closeTimeoutMs = 1000;
 /** What no later question can change. */
-const final: ReadonlySet<string> = new Set(["INVALID_ARGUMENT", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "CLOSED"]);
+const fatalCodes: ReadonlySet<string> = new Set(["INVALID_ARGUMENT", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "CLOSED"]);
 
 /** An entry that the reader knows, and a comparison has not found. */
-type Gone = Pick<KeyChange, "key" | "version">;
+type MissingEntry = Pick<KeyChange, "key" | "version">;
 
 export class OpenWatch<T> implements Watch<T> {
   readonly id: string;
@@ -67,18 +67,18 @@ export class OpenWatch<T> implements Watch<T> {
   readonly #ensemble: EnsembleName;
   readonly #range: Range;
   readonly #values: boolean;
-  readonly #isEvery: boolean;
+  readonly #keepsEveryChange: boolean;
   /** Versions that the reader knows, or will when it has read the queue. */
   readonly #known: KnownVersions;
   readonly #queue: WatchQueue;
   /** What was told while the keys are compared, or have to be; null while nothing can have been missed. */
-  #later: Change[] | null = [];
+  #buffered: Change[] | null = [];
   /** Something was missed since the keys were compared last, or while they are. */
-  #misses = false;
+  #hasGap = false;
   /** The reader knows all entries, or will when it has read the queue. */
   #isSynced = false;
   /** It wants no entries that were there when it began. */
-  #isSilent: boolean;
+  #skipsInitialEntries: boolean;
   #wake: (() => void) | null = null;
   #error: Error | null = null;
   #isClosed = false;
@@ -92,7 +92,7 @@ export class OpenWatch<T> implements Watch<T> {
   /** The newest change that has arrived. */
   #newestArrived: Pick<Change, "epoch" | "position"> = { epoch: 0, position: 0 };
   /** When the leader last answered. */
-  #answeredAtMs = 0;
+  #renewedAtMs = 0;
   /** When it last answered while nothing was missing. */
   contactAtMs = 0;
   #cursor: string;
@@ -108,7 +108,7 @@ export class OpenWatch<T> implements Watch<T> {
   /** A write that failed under an earlier leader may have appeared. No history has it. */
   #mayLackOldWrites = false;
   #endPause: () => void = () => undefined;
-  readonly #forget: () => void;
+  readonly #removeAbortListener: () => void;
 
   constructor(ensemble: EnsembleName, selector: Selector | undefined, options: WatchOptions, ports: ClientWatchPorts) {
     checkOptions(options, 1, ["from", "values", "changes"], ignoredByRangeReads);
@@ -122,16 +122,16 @@ export class OpenWatch<T> implements Watch<T> {
     this.#ensemble = ensemble;
     this.#range = rangeOf(selector);
     this.#values = values;
-    this.#isEvery = changes === "every";
-    this.#queue = new WatchQueue(this.#isEvery);
+    this.#keepsEveryChange = changes === "every";
+    this.#queue = new WatchQueue(this.#keepsEveryChange);
     this.#cursors = new WatchCursors(JSON.stringify([ensemble, this.#range]));
     if (isCursor) this.#place = this.#cursors.placeOf(from.cursor);
     this.#known = new KnownVersions(isCursor);
-    this.#isSilent = from === "now";
+    this.#skipsInitialEntries = from === "now";
     this.#cursor = this.#nextCursor();
     this.selection = JSON.stringify([ensemble, this.#range, values, changes]);
     this.id = ports.watches.idOf(this.selection) ?? drawId(ports.random, 16);
-    this.#forget = onAbort(signal, () => void this.close());
+    this.#removeAbortListener = onAbort(signal, () => void this.close());
     ports.watches.add(this);
     void this.#run();
   }
@@ -166,7 +166,7 @@ export class OpenWatch<T> implements Watch<T> {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#leave();
+    this.#detach();
     if (!this.#ports.watches.has(this.id)) await this.#renew({ isOver: true }).catch(() => undefined);
   }
 
@@ -176,7 +176,7 @@ export class OpenWatch<T> implements Watch<T> {
 
   fail(error: Error): void {
     this.#error ??= error;
-    this.#leave();
+    this.#detach();
   }
 
   receive(change: Change, isReplaced = false): void {
@@ -184,16 +184,16 @@ export class OpenWatch<T> implements Watch<T> {
     const isKnownEpoch = epoch === this.#epoch;
     // It came twice, or the keys were compared since then.
     if (epoch < this.#epoch || (isKnownEpoch && count <= this.#count)) return;
-    if (!isKnownEpoch || count > this.#count + 1) this.#miss();
+    if (!isKnownEpoch || count > this.#count + 1) this.#markGap();
     if (isKnownEpoch) this.#count = count;
     // It would only replace a waiting event, and be replaced itself.
-    if (isReplaced && this.#later === null && this.#queue.size < maxQueued / 2 && this.#queue.replaces(change.key))
+    if (isReplaced && this.#buffered === null && this.#queue.size < maxQueued / 2 && this.#queue.replaces(change.key))
       return;
     if ((epoch - this.#newestArrived.epoch || change.position - this.#newestArrived.position) > 0)
       this.#newestArrived = change;
-    if (this.#later === null) this.#take(change);
-    else if (this.#later.length < maxQueued) this.#later.push(change);
-    else this.#miss();
+    if (this.#buffered === null) this.#apply(change);
+    else if (this.#buffered.length < maxQueued) this.#buffered.push(change);
+    else this.#markGap();
   }
 
   // ----------------------------------------------------------------------------------------------------------- inside
@@ -213,31 +213,31 @@ export class OpenWatch<T> implements Watch<T> {
     }
   }
 
-  #leave(): void {
-    this.#forget();
+  #detach(): void {
+    this.#removeAbortListener();
     this.#ports.watches.delete(this);
     this.#endPause();
     this.#notify();
   }
 
   /** From now on nothing is told before it has caught up. */
-  #miss(): void {
-    this.#misses = true;
-    this.#later ??= [];
+  #markGap(): void {
+    this.#hasGap = true;
+    this.#buffered ??= [];
   }
 
   async #run(): Promise<void> {
     while (!this.#isOver) {
       try {
         await this.#check(await this.#renew());
-        if (this.#later === null) this.contactAtMs = this.#answeredAtMs;
+        if (this.#buffered === null) this.contactAtMs = this.#renewedAtMs;
         if (this.#queue.size === 0 && !this.#isOver) this.#cursor = this.#nextCursor();
         const versions = (after: string) =>
           this.#readPage({}, { after, reverse: false, limit: maxListed, values: false });
-        if (this.#isSynced && !this.#isOver && (await this.#known.list(pagesAtOnce, versions))) continue;
+        if (this.#isSynced && !this.#isOver && (await this.#known.list(pagesPerRenewal, versions))) continue;
       } catch (error) {
         // Others pass: the cluster may have no leader now.
-        if (error instanceof QuorateError && final.has(error.code)) this.fail(error);
+        if (error instanceof QuorateError && fatalCodes.has(error.code)) this.fail(error);
       }
       await this.#pause(renewMs);
     }
@@ -247,20 +247,20 @@ export class OpenWatch<T> implements Watch<T> {
   async #check(renewal: Renewal): Promise<void> {
     const { watches } = this.#ports;
     const { epoch, count, position = 0 } = renewal;
-    const isLive = this.#later === null && epoch === this.#epoch && renewal.history === this.#history;
+    const isLive = this.#buffered === null && epoch === this.#epoch && renewal.history === this.#history;
     // Changes arrive, and the pacer delivers them. A gap between them shows then.
     if (isLive && this.#known.isComplete && this.#count > this.#countAtCheck && watches.hasBacklog(this)) {
       this.#countAtCheck = this.#count;
       return;
     }
     watches.deliver(this);
-    if (epoch <= this.#epoch && renewal.history !== this.#history) this.#forgetEnsemble();
-    const isBehind = (): boolean => this.#later !== null || epoch !== this.#epoch || this.#count < count;
-    if (isLive && isBehind()) await this.#pause(underWayMs);
+    if (epoch <= this.#epoch && renewal.history !== this.#history) this.#resetForNewEnsemble();
+    const isBehind = (): boolean => this.#buffered !== null || epoch !== this.#epoch || this.#count < count;
+    if (isLive && isBehind()) await this.#pause(maxChangeDelayMs);
     watches.deliver(this);
     if (isBehind()) await this.#catchUp(renewal);
     else {
-      this.#reach(position);
+      this.#advanceTo(position);
       this.#confirm(renewal);
     }
     this.#countAtCheck = this.#count;
@@ -269,25 +269,25 @@ export class OpenWatch<T> implements Watch<T> {
   /** All changes up to this renewal are in what is read now. Later ones are told by the leader. */
   async #catchUp(renewal: Renewal): Promise<void> {
     const { epoch, count } = renewal;
-    const later = (this.#later ?? []).filter((change) => change.epoch === epoch && change.count > count);
-    this.#count = Math.max(count, epoch === this.#epoch ? this.#count : 0, later.at(-1)?.count ?? 0);
+    const buffered = (this.#buffered ?? []).filter((change) => change.epoch === epoch && change.count > count);
+    this.#count = Math.max(count, epoch === this.#epoch ? this.#count : 0, buffered.at(-1)?.count ?? 0);
     [this.#epoch, this.#history] = [epoch, renewal.history];
-    this.#later = later;
+    this.#buffered = buffered;
     // There may be a gap among them already.
-    this.#misses = new Set(later.map((change) => change.count)).size < this.#count - count;
+    this.#hasGap = new Set(buffered.map((change) => change.count)).size < this.#count - count;
     await this.#inherit(renewal);
     if (await this.#replay(renewal)) {
       this.#confirm(renewal);
-      if (this.#mayLackOldWrites && (this.#misses || !(await this.#findOldWrites()))) return;
+      if (this.#mayLackOldWrites && (this.#hasGap || !(await this.#findOldWrites()))) return;
     } else if (!(await this.#compareAll(renewal))) return;
     this.#mayLackOldWrites = false;
     // Once more, in the next turn.
-    if (this.#misses || this.#isOver) return;
-    this.#later = null;
-    if (!later.every((change) => this.#take(change)) || this.#isSynced) return;
+    if (this.#hasGap || this.#isOver) return;
+    this.#buffered = null;
+    if (!buffered.every((change) => this.#apply(change)) || this.#isSynced) return;
     this.#isSynced = true;
-    this.#isSilent = false;
-    this.#put("synced");
+    this.#skipsInitialEntries = false;
+    this.#enqueue("synced");
   }
 
   /** Takes the leader's word on the progress, if the queue has all changes up to this renewal. */
@@ -308,9 +308,9 @@ export class OpenWatch<T> implements Watch<T> {
         this.#progress.newest,
         this.#newest.epoch === this.#progress.epoch ? this.#newest.seq : 0,
       );
-      const { missed, ...answer } = await this.#renew({ inherit: { ...this.#progress, newest } });
-      if (missed === undefined || answer.history !== history) return;
-      if (!missed.every((change) => this.#take({ ...decoded(change), position: 0 }))) return;
+      const { missed, ...response } = await this.#renew({ inherit: { ...this.#progress, newest } });
+      if (missed === undefined || response.history !== history) return;
+      if (!missed.every((change) => this.#apply({ ...decodeMissed(change), position: 0 }))) return;
       const frontier = missed.at(-1)?.position;
       this.#progress = frontier === undefined ? { epoch, frontier: 0, newest: 0 } : { ...this.#progress, frontier };
       this.#place = frontier === undefined ? { history, position: 0 } : null;
@@ -322,9 +322,9 @@ export class OpenWatch<T> implements Watch<T> {
   /** @returns false if not all differences could be told. */
   async #compareAll({ history, position = 0 }: Renewal): Promise<boolean> {
     [this.#place, this.#progress] = [null, null];
-    await this.#spread();
+    await this.#waitJitter();
     // Who wants each change has to begin anew: one that came and went leaves no trace.
-    if (!this.#known.isComplete || (this.#isEvery && this.#isSynced)) this.#reset();
+    if (!this.#known.isComplete || (this.#keepsEveryChange && this.#isSynced)) this.#reset();
     const gone = await this.#compare(() => true);
     if (gone === null) return false;
     const after = await this.#renew();
@@ -333,7 +333,7 @@ export class OpenWatch<T> implements Watch<T> {
     try {
       this.#place = history === undefined ? null : { history, position };
       if ((after.position ?? 0) > position) await this.#replay(after);
-      if (!(await this.#takeGone(gone))) return false;
+      if (!(await this.#applyDeletes(gone))) return false;
       this.#comparedUpTo = after.position ?? 0;
     } finally {
       if (this.#comparedUpTo === Infinity) this.#place = null;
@@ -344,21 +344,21 @@ export class OpenWatch<T> implements Watch<T> {
 
   /** Tells puts and deletes of earlier epochs that have appeared late. @returns false if it has to be done again. */
   async #findOldWrites(): Promise<boolean> {
-    await this.#spread();
+    await this.#waitJitter();
     const isOld = (version: string): boolean => ballotOf(version).epoch < this.#epoch;
     const gone = await this.#compare(isOld);
     if (gone === null) return false;
-    if (gone.length > 0 && (!(await this.#replay(await this.#renew())) || this.#misses)) return false;
-    return this.#takeGone(gone.filter(({ version }) => isOld(version)));
+    if (gone.length > 0 && (!(await this.#replay(await this.#renew())) || this.#hasGap)) return false;
+    return this.#applyDeletes(gone.filter(({ version }) => isOld(version)));
   }
 
-  async #spread(): Promise<void> {
-    if (this.#isSynced) await this.#pause(this.#ports.random.below(spreadMs));
+  async #waitJitter(): Promise<void> {
+    if (this.#isSynced) await this.#pause(this.#ports.random.below(maxJitterMs));
   }
 
   /** A new ensemble has taken the name. It uses the same counts and versions for other writes. */
-  #forgetEnsemble(): void {
-    [this.#epoch, this.#place, this.#progress, this.#later] = [-1, null, null, []];
+  #resetForNewEnsemble(): void {
+    [this.#epoch, this.#place, this.#progress, this.#buffered] = [-1, null, null, []];
     [this.#newestArrived, this.#newest] = [{ epoch: 0, position: 0 }, zeroBallot];
     this.#reset();
   }
@@ -367,7 +367,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#known.clear();
     this.#queue.clear();
     this.#isSynced = false;
-    this.#put("reset");
+    this.#enqueue("reset");
   }
 
   /** Reads the leader's history up to the last change that was heard of. @returns false if it does not have all that was missed. */
@@ -376,28 +376,32 @@ export class OpenWatch<T> implements Watch<T> {
     const last = Math.max(position, this.#newestArrived.epoch === this.#epoch ? this.#newestArrived.position : 0);
     do {
       await this.#waitForReader();
-      const answer = await this.#renew({ since: this.#place.position });
-      if (answer.history !== history || answer.missed === undefined) return false;
-      if (!answer.missed.every((change) => this.#take(decoded(change)))) return true;
-      this.#reach(answer.position ?? 0);
-      if (answer.missed.length === 0) break;
+      const response = await this.#renew({ since: this.#place.position });
+      if (response.history !== history || response.missed === undefined) return false;
+      if (!response.missed.every((change) => this.#apply(decodeMissed(change)))) return true;
+      this.#advanceTo(response.position ?? 0);
+      if (response.missed.length === 0) break;
     } while (this.#place.position < last);
     return true;
   }
 
   /** Tells the leader's entries that differ from the known ones. @returns those that it lacks; null if not all could be told. */
-  async #compare(isWanted: (version: string) => boolean): Promise<Gone[] | null> {
-    const allGone: Gone[] = [];
-    const isSilent = this.#isSilent;
-    if (isSilent) this.#known.clear();
+  async #compare(isWanted: (version: string) => boolean): Promise<MissingEntry[] | null> {
+    const allGone: MissingEntry[] = [];
+    const skipsEntries = this.#skipsInitialEntries;
+    if (skipsEntries) this.#known.clear();
     await this.#waitForReader();
-    for await (const { changed, gone } of differencesTo(this.#known.byKey, this.#values && !isSilent, this.#readPage)) {
+    for await (const { changed, gone } of differencesTo(
+      this.#known.byKey,
+      this.#values && !skipsEntries,
+      this.#readPage,
+    )) {
       for (const { key, version, value } of changed) {
         if (!isWanted(version)) continue;
         // After `cluster recover` the leader's version can be the older one.
         if (compareVersions(version, this.#known.byKey.get(key) ?? "") < 0) this.#known.set(key, "");
-        if (isSilent) this.#known.set(key, version);
-        else if (!this.#take({ key, version, value: value && new Uint8Array(value), isDeleted: false, position: 0 }))
+        if (skipsEntries) this.#known.set(key, version);
+        else if (!this.#apply({ key, version, value: value && new Uint8Array(value), isDeleted: false, position: 0 }))
           return null;
       }
       for (const key of gone) allGone.push({ key, version: this.#known.byKey.get(key) ?? "" });
@@ -407,17 +411,17 @@ export class OpenWatch<T> implements Watch<T> {
     return allGone;
   }
 
-  readonly #readPage = (bounds: Partial<Range>, asked: PageOptions): Promise<ListPage> =>
-    readPage(this.#ports.requests, this.#ensemble, { ...this.#range, ...bounds }, asked, { timeoutMs });
+  readonly #readPage = (bounds: Partial<Range>, options: PageOptions): Promise<ListPage> =>
+    readPage(this.#ports.requests, this.#ensemble, { ...this.#range, ...bounds }, options, { timeoutMs });
 
   /** Call it after the replay. Otherwise a put from the history could follow the delete of its key. */
-  async #takeGone(gone: readonly Gone[]): Promise<boolean> {
+  async #applyDeletes(gone: readonly MissingEntry[]): Promise<boolean> {
     // Of a key that was written meanwhile, the changes themselves tell.
-    const written = new Set(this.#later?.map(({ key }) => key));
+    const written = new Set(this.#buffered?.map(({ key }) => key));
     for (const { key, version } of gone) {
       if (written.has(key) || this.#known.byKey.get(key) !== version) continue;
       if (this.#queue.size >= maxQueued) await this.#waitForReader();
-      if (!this.#take({ key, version: "", value: null, isDeleted: true, position: 0 })) return false;
+      if (!this.#apply({ key, version: "", value: null, isDeleted: true, position: 0 })) return false;
     }
     return true;
   }
@@ -425,14 +429,14 @@ export class OpenWatch<T> implements Watch<T> {
   /** Waits until the reader has read enough, and lets the leader know meanwhile that this watch is still there. */
   async #waitForReader(): Promise<void> {
     do {
-      if (this.#ports.clock.now() - this.#answeredAtMs >= renewMs) await this.#renew();
+      if (this.#ports.clock.now() - this.#renewedAtMs >= renewMs) await this.#renew();
       if (this.#queue.size <= maxQueued / 2) return;
-      await this.#pause(underWayMs);
+      await this.#pause(maxChangeDelayMs);
     } while (!this.#isOver);
   }
 
   /** @param change with position 0 if a comparison has found it. @returns false if it could not be told. */
-  #take(change: KeyChange): boolean {
+  #apply(change: KeyChange): boolean {
     const { key, version, value, isDeleted, position } = change;
     if (this.#isOver) return false;
     const ballot = ballotOf(version);
@@ -444,15 +448,15 @@ export class OpenWatch<T> implements Watch<T> {
     if (position > 0 && position <= (this.#place?.position ?? 0)) return true;
     // The reader is too slow: it is read again when there is room.
     if (this.#queue.size >= maxQueued && !this.#queue.replaces(key)) {
-      this.#miss();
+      this.#markGap();
       return false;
     }
     const isOld = this.#isKnown(key, version, isDeleted);
-    this.#reach(position);
+    this.#advanceTo(position);
     if (compareBallots(ballot, this.#newest) > 0) this.#newest = ballot;
     if (isOld) return true;
     this.#known.set(key, isDeleted ? null : version);
-    this.#put(change);
+    this.#enqueue(change);
     return true;
   }
 
@@ -464,12 +468,12 @@ export class OpenWatch<T> implements Watch<T> {
     return this.#known.isComplete ? isDeleted : ballotOf(version).epoch < this.#epoch;
   }
 
-  #reach(position: number): void {
+  #advanceTo(position: number): void {
     if (this.#place !== null && position > this.#place.position)
       this.#place = { history: this.#place.history, position };
   }
 
-  #put(what: QueuedEvent["what"]): void {
+  #enqueue(what: QueuedEvent["what"]): void {
     this.#queue.add(what, this.#exactPlace());
     this.#notify();
   }
@@ -491,7 +495,7 @@ export class OpenWatch<T> implements Watch<T> {
     const { requests, watches, clock } = this.#ports;
     const renewal = await watches.share(this.id + JSON.stringify(more), () => {
       const { prefix, end } = this.#range;
-      const [lingerMs, latest] = [watches.lingerMs(this.id), !this.#isEvery];
+      const [lingerMs, latest] = [watches.lingerMs(this.id), !this.#keepsEveryChange];
       const value = toJsonBytes({
         id: this.id,
         start: startOf(this.#range),
@@ -503,12 +507,12 @@ export class OpenWatch<T> implements Watch<T> {
         ...more,
       });
       const command = commandOf(this.#ensemble, "watch", prefix, { value });
-      return requests.call(command, { timeoutMs: more.isOver === true ? goodbyeMs : timeoutMs }, (response) => {
+      return requests.call(command, { timeoutMs: more.isOver === true ? closeTimeoutMs : timeoutMs }, (response) => {
         throwFailure(response, command);
         return { epoch: response.epoch, ...(fromJsonBytes(response.value) as WatchAnswer) };
       });
     });
-    this.#answeredAtMs = clock.now();
+    this.#renewedAtMs = clock.now();
     return renewal;
   }
 
@@ -526,6 +530,6 @@ export class OpenWatch<T> implements Watch<T> {
   }
 }
 
-function decoded(change: MissedChange): KeyChange {
+function decodeMissed(change: MissedChange): KeyChange {
   return { ...change, value: change.value === null ? null : Buffer.from(change.value, "base64") };
 }
