@@ -1,7 +1,7 @@
 /** Traces and metrics of a client's requests, if the application has OpenTelemetry. Without it nothing is watched. */
 import type { Histogram, MeterProvider } from "@opentelemetry/api";
 import type { NodeName } from "#machines/protocol/identifiers";
-import type { Observe } from "#services/rpc/observers";
+import type { Observe } from "#services/rpc/sending/observers";
 
 type Api = typeof import("@opentelemetry/api");
 

@@ -32,7 +32,7 @@ export interface OperationRules {
   readonly options: readonly string[];
   /** The latency histogram that records the operation. It is `none` for operations that are not a plain read or write of one key. */
   readonly histogram: "read" | "write" | "none";
-  /** Which value counts against the client's limit of bytes in flight (services/rpc/byte-window.ts). */
+  /** Which value counts against the client's limit of bytes in flight (services/rpc/sending/byte-window.ts). */
   readonly throttledBy: "request" | "response" | "none";
 }
 

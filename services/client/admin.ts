@@ -12,11 +12,11 @@ import type { AccessRules, AdminClient, CallOptions, MemberChange } from "#machi
 import { checkName, checkOptions } from "../rpc/arguments.ts";
 import { checkChanges, checkNewEnsemble, checkRights, moveTimeoutMs } from "../cluster/cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
-import type { Deadlines } from "../rpc/deadlines.ts";
+import type { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { ensureEnsemble } from "../cluster/ensure-ensemble.ts";
 import * as callErrors from "../rpc/call-errors.ts";
 import { PendingCalls } from "../rpc/pending-calls.ts";
-import { commonFeatures, membershipIn, type Discovery } from "../rpc/discovery.ts";
+import { commonFeatures, membershipIn, type Discovery } from "../rpc/discovery/discovery.ts";
 
 /** The answer of a node that has itself waited until the timeout is still worth waiting for. */
 const graceMs = 500;

@@ -5,7 +5,13 @@ import { membersOf } from "#machines/protocol/fact";
 import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
 import type { PeerStatus } from "#machines/protocol/messages";
 import type { CallOptions, ClusterStatus, EnsembleStatus } from "#machines/protocol/public-types";
-import { type SurveyReplies, membershipIn, servingPeer, statusesOf, type Discovery } from "../rpc/discovery.ts";
+import {
+  type SurveyReplies,
+  membershipIn,
+  servingPeer,
+  statusesOf,
+  type Discovery,
+} from "../rpc/discovery/discovery.ts";
 
 /** The state shown of a member whose node did not answer. */
 const unansweredState = "offline";

@@ -8,8 +8,8 @@ import type { Clock, Log } from "#machines/protocol/ports";
 import type { LeaderEvent } from "#machines/protocol/public-types";
 import { checkListener } from "../rpc/arguments.ts";
 import { closed } from "../rpc/call-errors.ts";
-import type { Deadline, Deadlines } from "../rpc/deadlines.ts";
-import { type SurveyReplies, servingPeer, statusesOf, surveyMs, type Discovery } from "../rpc/discovery.ts";
+import type { Deadline, Deadlines } from "../rpc/timeouts/deadlines.ts";
+import { type SurveyReplies, servingPeer, statusesOf, surveyMs, type Discovery } from "../rpc/discovery/discovery.ts";
 
 /** Pause between questions: the first after a change, growing by half each time up to the second. */
 const minWatchPauseMs = 200;

@@ -3,7 +3,7 @@ import type { ErrorCode } from "#machines/protocol/errors";
 import type { Clock } from "#machines/protocol/ports";
 import type { Command } from "../rpc/command.ts";
 import type { ConnectionWatch } from "./connection-watch.ts";
-import type { Observers, RequestObserver } from "../rpc/observers.ts";
+import type { Observers, RequestObserver } from "../rpc/sending/observers.ts";
 import { counter, gauge, head, Histogram } from "../runtime/prometheus.ts";
 import { operations } from "#machines/protocol/operations";
 

@@ -5,7 +5,7 @@ import { checkName } from "../rpc/arguments.ts";
 import { hasStableViews } from "./cluster-view.ts";
 import { commandOf, throwFailure } from "../rpc/command.ts";
 import type { Requests } from "../rpc/requests.ts";
-import type { Discovery } from "../rpc/discovery.ts";
+import type { Discovery } from "../rpc/discovery/discovery.ts";
 
 type QuorumCalls = Pick<QuorateClient, "pingQuorum" | "checkQuorum" | "countQuorum" | "stableViews">;
 

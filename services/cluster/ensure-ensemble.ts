@@ -7,7 +7,7 @@ import { deletedName } from "#machines/protocol/root-operations";
 import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
 import { checkNewEnsemble } from "./cluster-arguments.ts";
 import type { CallOptions, NewEnsemble } from "#machines/protocol/public-types";
-import { type SurveyReplies, servingPeer, statusesOf, type Discovery } from "../rpc/discovery.ts";
+import { type SurveyReplies, servingPeer, statusesOf, type Discovery } from "../rpc/discovery/discovery.ts";
 
 export interface EnsurePorts {
   readonly clock: Clock;

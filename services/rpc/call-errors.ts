@@ -1,7 +1,7 @@
 /** How calls end when no answer settles them: the errors, in words that say what to do. */
 import { answerError, QuorateError } from "#machines/protocol/errors";
 import { type Command, formatCommand } from "./command.ts";
-import type { ClientOperation } from "./operation.ts";
+import type { ClientOperation } from "./sending/operation.ts";
 
 const retryableCodes: ReadonlySet<string> = new Set(["LOCK_LOST", "UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
 

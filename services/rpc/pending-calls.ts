@@ -3,7 +3,7 @@
  * Its users decide where a request goes, whether it is sent again, and which error ends it.
  */
 import { onAbort } from "./abort.ts";
-import type { Deadlines } from "./deadlines.ts";
+import type { Deadlines } from "./timeouts/deadlines.ts";
 
 interface PendingCall<State, Result> {
   readonly state: State;

@@ -19,12 +19,17 @@ import { onAbort } from "./abort.ts";
 import { checkOptions, invalid } from "./arguments.ts";
 import { elapsedBetween, type Instant, readInstant } from "../runtime/instant.ts";
 import type { CallOptions } from "#machines/protocol/public-types";
-import type { Deadlines } from "./deadlines.ts";
-import { type KnownLeader, type Locator, maxPauseMs, minPauseMs } from "./locator.ts";
-import { ByteWindow } from "./byte-window.ts";
+import type { Deadlines } from "./timeouts/deadlines.ts";
+import { type KnownLeader, type Locator, maxPauseMs, minPauseMs } from "./discovery/locator.ts";
+import { ByteWindow } from "./sending/byte-window.ts";
 import type { Command } from "./command.ts";
-import type { Observers } from "./observers.ts";
-import { type RequestAttempt, ClientOperation, type OperationListener, type PublishedRequests } from "./operation.ts";
+import type { Observers } from "./sending/observers.ts";
+import {
+  type RequestAttempt,
+  ClientOperation,
+  type OperationListener,
+  type PublishedRequests,
+} from "./sending/operation.ts";
 import * as callErrors from "./call-errors.ts";
 import { isWriteOp, operations } from "#machines/protocol/operations";
 import { ignoredByKeyReads, ignoredByKeyWrites } from "./shared-options.ts";

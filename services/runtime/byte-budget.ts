@@ -1,7 +1,7 @@
 /**
  * Limits the bytes that the leaders of one node replicate at a time. Heartbeats share the connection and the write
  * batches with these bytes, so the limit bounds the delay of heartbeats. Writes beyond the limit wait in order, which
- * applies backpressure to their clients (services/rpc/byte-window.ts).
+ * applies backpressure to their clients (services/rpc/sending/byte-window.ts).
  */
 import type { Clock } from "#machines/protocol/ports";
 

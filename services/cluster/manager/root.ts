@@ -7,12 +7,12 @@ import { emptyState, faultOfState, rootEnsemble, rootModifierName } from "#machi
 import { QuorateError } from "#machines/protocol/errors";
 import { applyRootCommand, type RootCommand } from "#machines/protocol/root-operations";
 import type { Batch, Bus, Clock, Random, Storage, Subscription } from "#machines/protocol/ports";
-import { Deadlines } from "../../rpc/deadlines.ts";
+import { Deadlines } from "../../rpc/timeouts/deadlines.ts";
 import { commandOf, throwFailure } from "../../rpc/command.ts";
-import { Locator } from "../../rpc/locator.ts";
+import { Locator } from "../../rpc/discovery/locator.ts";
 import { Requests } from "../../rpc/requests.ts";
-import { StoreFailures } from "../../rpc/store-failures.ts";
-import { Discovery } from "../../rpc/discovery.ts";
+import { StoreFailures } from "../../rpc/discovery/store-failures.ts";
+import { Discovery } from "../../rpc/discovery/discovery.ts";
 import { versionOf } from "../../consensus/leader/results.ts";
 import type { Gate } from "../../consensus/gate.ts";
 import { encodeModification, type ByteModifier } from "../../consensus/leader/modifiers.ts";

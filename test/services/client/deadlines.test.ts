@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Deadlines, slotMs } from "#services/rpc/deadlines";
+import { Deadlines, slotMs } from "#services/rpc/timeouts/deadlines";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 test("each fires once, never early, at most a slot late, in order; cancelled ones never", async () => {

@@ -1,7 +1,7 @@
 /** Two clusters of one name on one bus. Source: docs/decisions/0016-identity.md. */
 import { beforeAll, describe, expect, it } from "vitest";
 import { newCluster, type ClusterState } from "#machines/protocol/cluster-state";
-import { splitMs } from "#services/rpc/cluster-pin";
+import { splitMs } from "#services/rpc/discovery/cluster-pin";
 import type { QuorateClient } from "#machines/protocol/public-types";
 import { drawClusterId, isDuplicateCluster } from "#services/cluster/identity/split-cluster";
 import { type Member, TestCluster, textOf } from "../node/cluster.ts";

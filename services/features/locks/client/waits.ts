@@ -5,7 +5,7 @@ import type { Clock } from "#machines/protocol/ports";
 import { onAbort } from "../../../rpc/abort.ts";
 import { checkOptions } from "../../../rpc/arguments.ts";
 import { givenNames, ignoredByAll } from "../../../rpc/shared-options.ts";
-import type { Locator } from "../../../rpc/locator.ts";
+import type { Locator } from "../../../rpc/discovery/locator.ts";
 import type { CallOptions } from "#machines/protocol/public-types";
 
 export interface WaitPorts {

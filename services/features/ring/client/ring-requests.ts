@@ -10,8 +10,8 @@ import type { Located } from "#machines/protocol/messages";
 import type { RingReply, RingRequest, RingResponse } from "#machines/protocol/ring-messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import { QuorateError } from "#machines/protocol/errors";
-import { maxInFlightBytes, nextReadBytes, smallBytes } from "../../../rpc/byte-window.ts";
-import type { Deadline, Deadlines } from "../../../rpc/deadlines.ts";
+import { maxInFlightBytes, nextReadBytes, smallBytes } from "../../../rpc/sending/byte-window.ts";
+import type { Deadline, Deadlines } from "../../../rpc/timeouts/deadlines.ts";
 import * as callErrors from "../../../rpc/call-errors.ts";
 import { PendingCalls } from "../../../rpc/pending-calls.ts";
 

@@ -9,8 +9,8 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
 import type { Batch, Bus, Clock, Random } from "#machines/protocol/ports";
-import { type Instant, readInstant } from "../runtime/instant.ts";
-import type { Deadline, Deadlines } from "./deadlines.ts";
+import { type Instant, readInstant } from "../../runtime/instant.ts";
+import type { Deadline, Deadlines } from "../timeouts/deadlines.ts";
 import type { StoreFailures } from "./store-failures.ts";
 
 /** What a node does while its peer does not serve, by the state of the peer's chart. */

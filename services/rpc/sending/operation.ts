@@ -2,10 +2,10 @@
 import type { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { ClientResponse } from "#machines/protocol/messages";
-import type { Instant } from "../runtime/instant.ts";
-import type { Command } from "./command.ts";
-import type { Deadline } from "./deadlines.ts";
-import type { KnownLeader, LeaderWaiter } from "./locator.ts";
+import type { Instant } from "../../runtime/instant.ts";
+import type { Command } from "../command.ts";
+import type { Deadline } from "../timeouts/deadlines.ts";
+import type { KnownLeader, LeaderWaiter } from "../discovery/locator.ts";
 import type { RequestObserver } from "./observers.ts";
 import { isWriteOp } from "#machines/protocol/operations";
 

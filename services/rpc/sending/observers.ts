@@ -4,7 +4,7 @@
  */
 import type { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
-import type { Command } from "./command.ts";
+import type { Command } from "../command.ts";
 
 /** Sees one request. */
 export interface RequestObserver {

@@ -7,11 +7,11 @@ import { membersOf } from "#machines/protocol/fact";
 import type { Located, Membership, PeerStatus } from "#machines/protocol/messages";
 import type { Bus, Clock } from "#machines/protocol/ports";
 import type { CallOptions } from "#machines/protocol/public-types";
-import { checkOptions } from "./arguments.ts";
-import { ignoredByKeyReads } from "./shared-options.ts";
-import type { Deadlines } from "./deadlines.ts";
+import { checkOptions } from "../arguments.ts";
+import { ignoredByKeyReads } from "../shared-options.ts";
+import type { Deadlines } from "../timeouts/deadlines.ts";
 import type { StoreFailures } from "./store-failures.ts";
-import * as callErrors from "./call-errors.ts";
+import * as callErrors from "../call-errors.ts";
 
 /** How long answers are collected when not every node that should answer has. */
 export const surveyMs = 200;
