@@ -6,6 +6,8 @@
  * `layers`: other layers, as the start of a `#layer/path` specifier. `packages`: npm packages and `node:` modules, exact or
  * with a `/` prefix. The first entry whose path matches a file decides.
  */
+import { posix } from "node:path";
+
 const files = ["node:fs", "node:fs/promises"];
 
 /** @type {readonly { path: RegExp, name: string, layers: readonly string[], packages: readonly string[] | "any", up?: false }[]} */
@@ -110,6 +112,9 @@ export const layerTable = [
   { name: "test", path: /^(test|bench)\//, layers: ["#"], packages: "any" },
 ];
 
+/** The folders of services/. A folder imports only from folders after it in this list. */
+export const serviceOrder = ["node", "client", "cluster", "features", "consensus", "rpc", "storage", "runtime"];
+
 /** What is wrong with importing `specifier` in the file `path` (relative to the root), or undefined. */
 export function judgeImport(path, specifier) {
   const layer = layerTable.find((entry) => entry.path.test(path));
@@ -134,7 +139,16 @@ function judgeRelative(path, specifier, layer) {
   if (ups >= depth) return `${specifier} leaves the layer: write #layer/... instead`;
   if (!/\.(ts|tsx|css|svg|json)$/.test(specifier))
     return `${specifier}: a relative import names the file with its extension`;
-  return undefined;
+  return checkServiceOrder(path, posix.join(posix.dirname(path), specifier));
+}
+
+function checkServiceOrder(path, target) {
+  const [from, to] = [path, target].map((file) => /^services\/([^/]+)\//.exec(file)?.[1]);
+  if (from === undefined || from === to) return undefined;
+  if (!serviceOrder.includes(from) || !serviceOrder.includes(to))
+    return `${path} or ${target} is in no folder of serviceOrder`;
+  if (serviceOrder.indexOf(to) > serviceOrder.indexOf(from)) return undefined;
+  return `services/${from} may not import services/${to}: the order is ${serviceOrder.join(", ")}`;
 }
 
 const marker = "/test/fixtures/gates/";

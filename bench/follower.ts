@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import type { Put } from "#machines/protocol/messages";
 import type { Bus } from "#machines/protocol/ports";
 import { systemClock } from "#api/wiring/system-ports";
-import { replicate, type ReplicaPorts } from "#services/consensus/follower";
+import { replicate, type FollowerPorts } from "#services/consensus/follower";
 import { Outbox } from "#services/runtime/outbox";
 import { PeerObjects } from "#services/consensus/objects";
 import { contentHash } from "#services/storage/content-hash";
@@ -73,8 +73,8 @@ async function main(): Promise<void> {
     ...{ at: null, state: "following", serving: false, replicating: true, readable: true, exchanging: false },
     ...{ epoch: 1, leader: "n1", trusted: true },
   };
-  const ports: ReplicaPorts = {
-    objects: new PeerObjects("bench", storage, outbox, systemClock),
+  const ports: FollowerPorts = {
+    objects: new PeerObjects("bench", storage, outbox),
     gate: () => gate,
     reply: (to, req, body) => outbox.send({ type: "reply", ensemble: "bench", from: "n2", to, req, epoch: 1, body }),
     damaged: fail,

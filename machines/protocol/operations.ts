@@ -96,3 +96,8 @@ export const clientOps = Object.keys(rows) as readonly ClientOp[];
 export function isWriteOp(op: ClientOp): boolean {
   return operations[op].retry === "ifNotExecuted";
 }
+
+/** Whether the consensus core runs this operation without a feature. */
+export function isCoreOp(op: ClientOp): boolean {
+  return operations[op].owner === "core";
+}

@@ -27,7 +27,7 @@ export class CopyProgress {
     this.#log = log;
   }
 
-  /** An exchange that fails leaves the copy unfinished. The next exchange continues it. */
+  /** Whether a copy has begun and not completed. A failed exchange leaves it unfinished, and the next exchange continues it. */
   get isUnfinished(): boolean {
     return this.#copy !== null;
   }

@@ -1,7 +1,7 @@
-/** The known damage of one peer: finds it, restores what the peer's own data allows, and has the rest fetched from other members. */
+/** Tracks the known damage of one peer. It restores what the peer's own data allows, and has the rest fetched from other members. */
 import type { PeerEvent } from "#machines/peer/types";
 import type { Clock, DamageReport, Log, TimerHandle } from "#machines/protocol/ports";
-import { internalGet } from "./leader/results.ts";
+import { internalGet } from "./leader/operation.ts";
 import type { KvLeader } from "./leader/leader.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { PeerObjects } from "./objects.ts";
@@ -12,13 +12,13 @@ export interface PeerDamagePorts {
   readonly objects: PeerObjects;
   readonly log: Log;
   readonly metrics: Pick<Metrics, "damages" | "repairs">;
-  /** The data plane while this peer serves, else null. */
+  /** Returns the leader's data plane while this peer serves clients, and otherwise null. */
   leader(): KvLeader | null;
   /** Whether the ensemble has another member, which may hold a sound copy. */
   hasOtherMembers(): boolean;
   fetchTimeoutMs(): number;
   send(event: PeerEvent): void;
-  /** The set of damaged keys has changed without a step of the chart. */
+  /** Called when the set of damaged keys has changed outside a step of the chart. */
   changed(): void;
 }
 
@@ -27,10 +27,10 @@ const minRetryMs = 1000;
 const maxRetryMs = 30_000;
 
 export class PeerDamage {
-  /** The tree names these objects, and they fail their checksums. A follower's copy fetches them, and deletes them from the set. */
+  /** The keys that are in the tree, but whose objects fail their checksums. A follower's exchange fetches them, and removes them from this set. */
   readonly keys = new Set<string>();
   readonly #ports: PeerDamagePorts;
-  /** A leader's next fetch; null while a fetch runs, or none is needed. */
+  /** The timer for a leader's next fetch; null while a fetch runs, or none is needed. */
   #timer: TimerHandle | null = null;
   #isFetching = false;
   #retryMs = minRetryMs;
@@ -39,7 +39,7 @@ export class PeerDamage {
     this.#ports = ports;
   }
 
-  /** Whether objects are damaged that another member could supply. */
+  /** Whether there are damaged objects, and another member that could supply them. */
   get isRepairing(): boolean {
     return this.keys.size > 0 && this.#ports.hasOtherMembers();
   }
@@ -59,13 +59,16 @@ export class PeerDamage {
     for (const key of keys) this.keys.add(key);
   }
 
-  /** The tree is damaged. The peer checks all its data before it takes part again. */
+  /** Reports damage in the tree. The peer verifies all its data before it takes part again. */
   foundInTree(reason: string): void {
     this.#count(reason);
     this.#ports.send({ type: "treeCorrupted", reason });
   }
 
-  /** Another member has asked for a damaged object. A leader fetches it without stepping down (HAZARDS P11), a follower from its leader. */
+  /**
+   * Reports a damaged object that another member has requested. A leader fetches it without stepping down (HAZARDS P11); a follower fetches it from
+   * its leader.
+   */
   foundByReplica(key: string, what: string): void {
     const leader = this.#ports.leader();
     if (leader !== null) return leader.repairKey(key);
@@ -101,7 +104,7 @@ export class PeerDamage {
     if (leader === null || key === undefined) return;
     this.#isFetching = true;
     const timeoutMs = this.#ports.fetchTimeoutMs();
-    const answer = (): void => {
+    const respond = (): void => {
       this.#isFetching = false;
       const isRepaired = objects.read(key).kind !== "damaged";
       // A key that stays damaged moves to the end of the set, so that it does not block the others.
@@ -111,7 +114,7 @@ export class PeerDamage {
       this.#ports.changed();
     };
     const request = { ...internalGet, epoch: leader.epoch, key, timeoutMs };
-    leader.submit({ request, deadline: clock.now() + timeoutMs, respond: answer });
+    leader.submit({ request, deadline: clock.now() + timeoutMs, respond });
   }
 
   #count(what: string): void {

@@ -1,22 +1,22 @@
 /**
- * Lets only a few peers of a node stand for election at a time. Hundreds of elections at once make each other miss their timeouts, and begin again
- * for ever. A peer that waits here sends nothing, and still votes for others. See docs/decisions/0018.
+ * Limits how many peers of a node stand for election at a time. Hundreds of concurrent elections would make each other time out, and restart for
+ * ever. A queued peer sends nothing, but still votes for others. See decision 0018.
  */
 import type { Clock, Random, TimerHandle } from "#machines/protocol/ports";
 
-/** Elections, or handovers, that one node runs at a time. */
+/** The most elections, or handovers, that one node runs at a time. */
 export const maxElections = 8;
-/** Peers without a leader probe so seldom that one probe comes in this time. */
+/** The leaderless peers of a node together send about one probe in this interval. */
 const probeEveryMs = 4;
-/** A new leader may have much to read. Others do not wait for that. */
-const longestTurnMs = 2000;
+/** An election frees its slot after this time even if it has not ended, because a new leader's sync can take long. */
+const maxTurnMs = 2000;
 
-/** If elections take longer, the nodes have too much to do, and fewer run at a time. */
+/** An election that takes longer than this indicates overload, and lowers the concurrency limit. */
 const slowMs = 300;
-const fewestElections = 4;
+const minElections = 4;
 
 export interface Candidate {
-  /** A client waits for this ensemble. */
+  /** Whether a client is waiting for this candidate's ensemble. */
   isUrgent(): boolean;
 }
 
@@ -25,7 +25,7 @@ export class ElectionQueue {
   readonly #random: Random;
   readonly #probing = new Set<Candidate>();
   readonly #waiting = new Map<Candidate, () => void>();
-  /** With the timer that ends each one's turn. */
+  /** The running elections, each with the timer that frees its slot. */
   readonly #running = new Map<Candidate, { readonly sinceMs: number; readonly timer: TimerHandle }>();
   #limit = maxElections;
 
@@ -34,13 +34,13 @@ export class ElectionQueue {
     this.#random = random;
   }
 
-  /** Calls `begin` when it is the candidate's turn, unless it leaves the state `election` before. */
+  /** Queues a candidate. `begin` is called when a slot is free, unless the candidate has left the state `election` by then. */
   add(candidate: Candidate, begin: () => void): void {
     this.#waiting.set(candidate, begin);
     this.#next();
   }
 
-  /** A peer's state has changed. Its election ends when it serves, or gives up. */
+  /** Records a peer's new state. Its election frees the slot when the peer serves clients or gives up. */
   moved(candidate: Candidate, state: string, isServing: boolean): void {
     if (state !== "election") this.#waiting.delete(candidate);
     if (state === "probe" || state === "exchange") this.#probing.add(candidate);
@@ -48,7 +48,7 @@ export class ElectionQueue {
     const isRunning = state === "prepare" || state === "prelead" || (state === "leading" && !isServing);
     if (!isRunning) return this.#end(candidate);
     if (this.#running.has(candidate)) return;
-    const timer = this.#clock.setTimer(() => this.#end(candidate), longestTurnMs);
+    const timer = this.#clock.setTimer(() => this.#end(candidate), maxTurnMs);
     this.#running.set(candidate, { sinceMs: this.#clock.now(), timer });
   }
 
@@ -57,19 +57,19 @@ export class ElectionQueue {
     if (turn === undefined) return;
     this.#clock.clearTimer(turn.timer);
     const change = this.#clock.now() - turn.sinceMs > slowMs ? -1 : 0.25;
-    this.#limit = Math.min(maxElections, Math.max(fewestElections, this.#limit + change));
+    this.#limit = Math.min(maxElections, Math.max(minElections, this.#limit + change));
     this.#running.delete(candidate);
-    // Not within the step of another peer.
+    // The next candidate starts in a later turn, outside the step of this peer's chart.
     if (this.#waiting.size > 0) this.#clock.defer(() => this.#next());
   }
 
-  /** The pause before the next probe: `usualMs`, or longer while many peers probe. */
+  /** Returns the pause before a peer's next probe: `usualMs`, or a longer random time while many peers probe. */
   probeDelayMs(usualMs: number): number {
     const neededMs = this.#probing.size * probeEveryMs;
     return neededMs <= usualMs ? usualMs : usualMs + this.#random.below(neededMs);
   }
 
-  /** Many elections wait. Leaders then skip every second commit, which their followers allow. */
+  /** Whether many elections are queued. Leaders then skip every second commit message, which is within their followers' timeout. */
   get isCrowded(): boolean {
     return this.#waiting.size > maxElections;
   }
@@ -79,7 +79,7 @@ export class ElectionQueue {
       const all = [...this.#waiting.keys()];
       const urgent = all.filter((one) => one.isUrgent());
       const first = urgent.length > 0 ? urgent : all;
-      // At random, or else all nodes would choose the same ensembles.
+      // The choice is random, because otherwise all nodes would start elections in the same ensembles.
       const chosen = first[first.length === 1 ? 0 : this.#random.below(first.length)] as Candidate;
       const begin = this.#waiting.get(chosen);
       this.#waiting.delete(chosen);

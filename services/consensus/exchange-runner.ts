@@ -1,4 +1,7 @@
-/** Runs exchange charts for one peer: one at a time, each under the job number that the peer's chart gave it. */
+/**
+ * Runs one peer's exchanges, which compare its hash tree with other members' and fetch the differences. One exchange chart runs at a time, under the
+ * job number that the peer's chart has given it.
+ */
 import { compareBallots, sameBallot } from "#machines/protocol/ballot";
 import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
@@ -25,14 +28,14 @@ export interface ExchangeRunnerPorts {
   readonly clock: Clock;
   readonly objects: PeerObjects;
   readonly tracer: Tracer;
-  /** Objects that fail their checksums: fetched again, and taken out of the set. */
+  /** The keys of objects that fail their checksums. An exchange fetches them again, and removes them from this set. */
   readonly damagedKeys: Set<string>;
   timeoutMs(): number;
   ask(params: ExchangeAsk): void;
   whenDurable(callback: () => void): void;
-  /** A damaged object was fetched again. */
+  /** Called when a damaged object has been replaced by a fetched copy. */
   repaired?(): void;
-  /** Objects have arrived from another member. */
+  /** Called with the objects that have arrived from another member. */
   fetched?(objects: readonly StoredObject[]): void;
   complete(job: number): void;
   failed(job: number, reason: string): void;
@@ -40,17 +43,17 @@ export interface ExchangeRunnerPorts {
   crashed(error: unknown): void;
 }
 
-/** Pages of the tree in one question: about 64 KB. */
+/** The number of tree pages in one request. Their reply has about 64 KB. */
 const pages = 256;
-/** Request ids that one exchange may use. */
+/** The number of request ids that one exchange may use. */
 const reqsPerExchange = 2 ** 24;
-/** Exchanges before their ids begin again: with more, they would run into those of the data plane. */
+/** Request ids wrap around after this many exchanges, so that they stay below the range of the data plane. */
 const exchangesPerBoot = 2 ** 17;
 
-/** How often a question is put before the exchange's timeout. */
+/** An unanswered request is sent this many times within the exchange's timeout. */
 const triesBeforeTimeout = 4;
 
-/** Where the ids of the `count`th exchange begin. */
+/** Returns the first request id of the exchange with the number `count`. */
 export function firstReqOf(firstReq: number, count: number): number {
   return firstReq + (count % exchangesPerBoot) * reqsPerExchange;
 }
@@ -59,7 +62,7 @@ interface ExchangeJob {
   readonly job: number;
   readonly actor: Actor<typeof exchangeMachine>;
   readonly unfollow: () => void;
-  /** Damaged objects that the leader is to replace. */
+  /** The keys of the damaged objects that this exchange fetches from the leader. */
   readonly damagedKeys: ReadonlySet<string>;
 }
 
@@ -67,7 +70,7 @@ export class ExchangeRunner {
   readonly #ports: ExchangeRunnerPorts;
   readonly #firstReq: number;
   #count = 0;
-  #again: TimerHandle | null = null;
+  #resendTimer: TimerHandle | null = null;
   #running: ExchangeJob | null = null;
 
   constructor(ports: ExchangeRunnerPorts, firstReq: number) {
@@ -79,7 +82,7 @@ export class ExchangeRunner {
     this.cancel();
     const { ports, job } = { ports: this.#ports, job: params.job };
     this.#count += 1;
-    // A new leader fetches its damaged objects by another rule (services/consensus/leader/leader): one member may have an older one.
+    // A new leader repairs damaged objects through leader/fetch-newest.ts instead, because a single member may hold an outdated copy.
     const damagedKeys = new Set(params.sync ? [] : ports.damagedKeys);
     let running: ExchangeJob | null = null;
     const isRunning = () => running !== null && this.#running === running;
@@ -87,7 +90,7 @@ export class ExchangeRunner {
       actions: {
         ask: (_, ask: ExchangeAsk) => {
           ports.ask(ask);
-          this.#askAgain(ask, isRunning);
+          this.#scheduleResend(ask, isRunning);
         },
         verifyUpper: () => ports.clock.defer(() => isRunning() && this.#verifyUpper(isRunning)),
         readPages: (_, { question }: ReadParams) =>
@@ -120,7 +123,7 @@ export class ExchangeRunner {
       ended: () => {
         if (!isRunning()) return;
         this.#running = null;
-        this.#forgetAgain();
+        this.#cancelResend();
         running?.unfollow();
         const { value, context } = actor.getSnapshot();
         if (value === "complete") {
@@ -153,7 +156,7 @@ export class ExchangeRunner {
     const running = this.#running;
     if (running === null) return;
     this.#running = null;
-    this.#forgetAgain();
+    this.#cancelResend();
     running.actor.stop();
     running.unfollow();
   }
@@ -162,27 +165,27 @@ export class ExchangeRunner {
     this.#running?.actor.send({ type: "reply", from, req, epoch, body });
   }
 
-  /** The bus may lose a frame: asked again, with the same id, until answered. The chart decides when it has been too long. */
-  #askAgain(ask: ExchangeAsk, isRunning: () => boolean): void {
+  /** Resends a request with the same id until it is answered, because the bus can lose frames. The chart decides when to give up. */
+  #scheduleResend(ask: ExchangeAsk, isRunning: () => boolean): void {
     const { clock, timeoutMs } = this.#ports;
-    this.#forgetAgain();
-    this.#again = clock.setTimer(() => {
-      this.#again = null;
+    this.#cancelResend();
+    this.#resendTimer = clock.setTimer(() => {
+      this.#resendTimer = null;
       const running = this.#running;
       if (!isRunning() || running === null) return;
-      const to = stillAsked(running.actor.getSnapshot(), ask);
+      const to = unansweredPeers(running.actor.getSnapshot(), ask);
       if (to.length === 0) return;
       this.#ports.ask({ ...ask, to });
-      this.#askAgain(ask, isRunning);
+      this.#scheduleResend(ask, isRunning);
     }, timeoutMs() / triesBeforeTimeout);
   }
 
-  #forgetAgain(): void {
-    if (this.#again !== null) this.#ports.clock.clearTimer(this.#again);
-    this.#again = null;
+  #cancelResend(): void {
+    if (this.#resendTimer !== null) this.#ports.clock.clearTimer(this.#resendTimer);
+    this.#resendTimer = null;
   }
 
-  /** Source: riak_ensemble `verify_upper`: what is compared must be right. */
+  /** Verifies the inner pages of the local tree before they are compared. Source: riak_ensemble `verify_upper`. */
   #verifyUpper(isRunning: () => boolean): void {
     this.#ports.objects.verifyUpper().then(
       ([damage]) => {
@@ -205,7 +208,10 @@ export class ExchangeRunner {
         .segments(indices)
         .then(
           (read) =>
-            onRead(read, () => ({ kind: "segments", pages: read.kind === "pages" ? read.pages.map(this.#sound) : [] })),
+            onRead(read, () => ({
+              kind: "segments",
+              pages: read.kind === "pages" ? read.pages.map(this.#withoutDamaged) : [],
+            })),
           fail,
         );
     else
@@ -214,14 +220,14 @@ export class ExchangeRunner {
         .then((read) => onRead(read, () => ({ kind: "inner", pages: read.kind === "pages" ? read.pages : [] })), fail);
   }
 
-  /** Without damaged objects: the other peer then has something newer. */
-  readonly #sound = (page: SegmentPage): SegmentPage => {
+  /** Hides damaged objects from a local segment, so that the comparison finds them missing and fetches them. */
+  readonly #withoutDamaged = (page: SegmentPage): SegmentPage => {
     const hidden = this.#running?.damagedKeys;
     if (hidden === undefined || !page.entries.some(({ key }) => hidden.has(key))) return page;
     return { ...page, entries: page.entries.filter(({ key }) => !hidden.has(key)) };
   };
 
-  /** The leader does not have these either: they were never acknowledged by a quorum, or are deleted. */
+  /** Removes the damaged objects of earlier epochs that the leader does not have either. They never had a quorum, or have been deleted. */
   #forgetDamaged(keys: ReadonlySet<string>, epoch: number): void {
     const { damagedKeys, objects } = this.#ports;
     for (const key of keys) {
@@ -232,7 +238,7 @@ export class ExchangeRunner {
     }
   }
 
-  /** HAZARDS P21. What was written anew meanwhile stays. */
+  /** Removes the objects that the leader does not have (HAZARDS P21), unless their key has been written again since the comparison. */
   #delete(surplus: readonly ExchangeEntry[], isRunning: () => boolean): void {
     const { objects } = this.#ports;
     for (const { key, ballot } of surplus) {
@@ -246,7 +252,7 @@ export class ExchangeRunner {
     if (isRunning()) this.#running?.actor.send(event);
   }
 
-  /** Whether it takes the place of what the tree names here. */
+  /** Whether a fetched object should replace the local one. */
   #isWanted({ key, ballot }: StoredObject): boolean {
     const leaf = this.#ports.objects.leaf(key);
     const input = this.#running?.actor.getSnapshot().context.input;
@@ -254,14 +260,14 @@ export class ExchangeRunner {
     return input !== undefined && isReplaced(input, leaf.entry.ballot, ballot);
   }
 
-  /** The leader has written the key again since, and this peer may have acknowledged that: it is fetched again. */
+  /** Whether the leader has written the key again since this copy was fetched. This peer may have acknowledged that write, so it must fetch again. */
   #isOutdated({ key, ballot }: StoredObject): boolean {
     const leaf = this.#ports.objects.leaf(key);
     const epoch = this.#running?.actor.getSnapshot().context.input.epoch;
     return leaf.kind === "found" && leaf.entry.ballot.epoch === epoch && compareBallots(ballot, leaf.entry.ballot) < 0;
   }
 
-  /** PROTOCOL R18: never over something newer, which a leader may have sent meanwhile. */
+  /** Stores fetched objects. It never overwrites a newer one that the leader has sent meanwhile (PROTOCOL R18). */
   #store(objects: readonly StoredObject[], isRunning: () => boolean): void {
     for (const object of objects) {
       if (!hasHash(object))
@@ -285,8 +291,8 @@ export class ExchangeRunner {
   }
 }
 
-/** Who has not answered `ask` yet; nobody once the chart waits for something else. */
-function stillAsked(snapshot: SnapshotFrom<typeof exchangeMachine>, ask: ExchangeAsk): readonly PeerId[] {
+/** Returns the members that have not replied to `ask`. The list is empty once the chart waits for something else. */
+function unansweredPeers(snapshot: SnapshotFrom<typeof exchangeMachine>, ask: ExchangeAsk): readonly PeerId[] {
   const { round, req } = snapshot.context;
   if (req !== ask.req) return [];
   if (snapshot.matches({ comparing: "questioning" }) || snapshot.matches({ pulling: "fetching" })) return ask.to;

@@ -1,5 +1,6 @@
-/** The follower's side of the data plane: it stores what its leader sends, and shows its tree in an exchange. */
+/** The follower's data plane: it stores the objects that its leader sends, and serves tree pages and objects to other members. */
 import { compareBallots } from "#machines/protocol/ballot";
+import { invariant } from "#machines/protocol/errors";
 import type { CheckEpoch, Fetch, Put, Reap, ReapCheck, ReplyBody, TreeRequest } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import { treeHeight, treeWidth, type SegmentPage, type TreeDamage } from "#machines/protocol/tree";
@@ -11,15 +12,15 @@ import { heldOf, holdsExactly } from "./leader/reaper.ts";
 
 type Damaged = Extract<ReadResult, { kind: "damaged" }>;
 
-export interface ReplicaPorts {
+export interface FollowerPorts {
   readonly objects: PeerObjects;
   gate(): Gate;
-  /** Leaves when everything collected so far is durable (PROTOCOL R7, R15). */
+  /** Queues a reply, which is sent when all earlier writes are durable (PROTOCOL R7, R15). */
   reply(to: string, req: number, body: ReplyBody): void;
   damaged(reason: string): void;
-  /** A requested object does not verify. */
+  /** Reports that a requested object fails its checksum. */
   damagedKey(key: string, what: string): void;
-  /** Most bytes of values in one answer. */
+  /** The limit on the total size of the values in one reply. */
   maxReplyBytes(): number;
 }
 
@@ -27,8 +28,8 @@ export function hasHash(object: StoredObject): boolean {
   return hasContentHash(object.key, object.version, object.value, object.hash);
 }
 
-/** PROTOCOL R3, R18; HAZARDS P10, P15: the ack names the ballot and leaves after object and leaf are durable. */
-export function replicate(ports: ReplicaPorts, message: Put): void {
+/** Stores an object from the leader. The ack names the ballot, and is sent after object and leaf are durable (PROTOCOL R3, R18; HAZARDS P10, P15). */
+export function replicate(ports: FollowerPorts, message: Put): void {
   const { from, req, epoch, object } = message;
   const refusal = rejectLeaderReason(ports.gate(), from, epoch);
   if (refusal !== null) return ports.reply(from, req, { kind: "nack", reason: refusal });
@@ -38,39 +39,45 @@ export function replicate(ports: ReplicaPorts, message: Put): void {
   if (present.kind === "damaged") return refuseDamaged(ports, message, present);
   const order = present.kind === "absent" ? 1 : compareBallots(object.ballot, present.entry.ballot);
   if (order < 0) return ports.reply(from, req, { kind: "nack", reason: "state" });
-  // One ballot names one object for ever (PROTOCOL R5): an ack of this one would vote for content that is not stored.
+  // A ballot identifies one object for ever (PROTOCOL R5). An ack for other content under the same ballot would be a vote for data that is not
+  // stored.
   if (order === 0 && present.kind === "found" && !sameHash(object.hash, present.entry.hash))
     return ports.reply(from, req, { kind: "nack", reason: "foreign" });
-  // A newer one repairs a damaged copy by taking its place; the same one is stored only when it can be read (HAZARDS P15).
+  // A higher ballot simply overwrites a damaged copy. A repeated ballot is acknowledged only if the stored copy is readable (HAZARDS P15).
   const stored = order === 0 ? ports.objects.read(object.key) : null;
   if (stored?.kind === "damaged") return refuseDamaged(ports, message, stored);
-  if (order > 0) ports.objects.write(object, present);
+  invariant(
+    object.ballot.epoch === ports.gate().epoch,
+    "R3: a follower stores only ballots of the epoch that it has promised",
+  );
+  const isStored = order === 0 || ports.objects.write(object, present);
+  invariant(isStored, "R7, P15: a follower acknowledges only an object that it stores");
   return ports.reply(from, req, { kind: "stored", seq: object.ballot.seq });
 }
 
-function refuseDamaged(ports: ReplicaPorts, { from, req, object }: Put, damaged: Damaged): void {
+function refuseDamaged(ports: FollowerPorts, { from, req, object }: Put, damaged: Damaged): void {
   ports.reply(from, req, { kind: "nack", reason: "storage" });
   reportDamage(ports, object.key, damaged);
 }
 
-/** A damaged object is repaired alone. A damaged tree is repaired as a whole. */
-function reportDamage(ports: ReplicaPorts, key: string, { part, what }: Damaged): void {
+/** Starts the repair of one object or, if the damage is in the tree, of the whole tree. */
+function reportDamage(ports: FollowerPorts, key: string, { part, what }: Damaged): void {
   if (part === "tree") ports.damaged(what);
   else ports.damagedKey(key, what);
 }
 
-export function checkEpoch(ports: ReplicaPorts, message: CheckEpoch): void {
+export function checkEpoch(ports: FollowerPorts, message: CheckEpoch): void {
   const refusal = rejectLeaderReason(ports.gate(), message.from, message.epoch);
   ports.reply(message.from, message.req, refusal === null ? { kind: "ok" } : { kind: "nack", reason: refusal });
 }
 
-/** Pages of the tree, for an exchange; the first of them that fit, at least one. */
-export function showTree(ports: ReplicaPorts, message: TreeRequest): void {
+/** Replies to an exchange with the requested tree pages: as many as fit into one reply, and at least one. */
+export function showTree(ports: FollowerPorts, message: TreeRequest): void {
   const { from, req, epoch, level, indices } = message;
   const refusal = rejectReaderReason(ports.gate(), epoch);
   if (refusal !== null) return ports.reply(from, req, { kind: "nack", reason: refusal });
-  // The pages are read later: this peer may have lost its trust, or promised another epoch, by then.
-  const answer = (body: ReplyBody): void => {
+  // The pages are read asynchronously, and this peer may have lost its trust or promised another epoch by then.
+  const respond = (body: ReplyBody): void => {
     const late = rejectReaderReason(ports.gate(), epoch);
     ports.reply(from, req, late === null ? body : { kind: "nack", reason: late });
   };
@@ -86,7 +93,7 @@ export function showTree(ports: ReplicaPorts, message: TreeRequest): void {
       (read) => {
         if (read.kind === "damaged") return refuse(damageText(read.damage));
         const pages = fitting(read.pages, (page) => page.length + pageOverhead, ports.maxReplyBytes());
-        return answer({ kind: "pages", pages });
+        return respond({ kind: "pages", pages });
       },
       (error: unknown) => refuse(`pages: ${String(error)}`),
     );
@@ -96,7 +103,7 @@ export function showTree(ports: ReplicaPorts, message: TreeRequest): void {
     (read) => {
       if (read.kind === "damaged") return refuse(damageText(read.damage));
       const pages = fitting(read.pages, segmentBytes, ports.maxReplyBytes());
-      return answer({ kind: "segments", pages });
+      return respond({ kind: "segments", pages });
     },
     (error: unknown) => refuse(`segments: ${String(error)}`),
   );
@@ -107,9 +114,9 @@ export function damageText({ level, index, what }: TreeDamage): string {
   return `${level === treeHeight ? `segment ${index}` : `page ${index} of level ${level}`}: ${what}`;
 }
 
-/** Pages in one answer, whatever is asked for. */
+/** A reply holds at most this many pages, however many were requested. */
 const maxPages = 512;
-/** Bytes on the wire beside a page's content, a leaf's key, an object's key, version and value. */
+/** These are the estimated wire bytes of a page, a leaf and an object, in addition to their keys and contents. */
 const pageOverhead = 8;
 const leafOverhead = 64;
 const objectOverhead = 320;
@@ -118,15 +125,15 @@ function segmentBytes({ entries }: SegmentPage): number {
   return entries.reduce((bytes, { key }) => bytes + key.length * 3 + leafOverhead, 32);
 }
 
-/** The first of `items` that fit into `bytes`, at least one. */
+/** Returns the longest prefix of `items` that fits into `bytes`, but at least one item. */
 function fitting<T>(items: readonly T[], size: (item: T) => number, bytes: number): readonly T[] {
   let used = 0;
   const end = items.findIndex((item) => (used += size(item)) > bytes);
   return end === -1 ? items : items.slice(0, Math.max(1, end));
 }
 
-/** PROTOCOL R10: says what it holds only while nothing can bring anything older. */
-export function checkReap(ports: ReplicaPorts, message: ReapCheck): void {
+/** Tells the leader which of the tombstones this peer holds. It refuses while an exchange could still bring an older object (PROTOCOL R10). */
+export function checkReap(ports: FollowerPorts, message: ReapCheck): void {
   const { from, req, epoch, tombstones } = message;
   const gate = ports.gate();
   const refusal = rejectLeaderReason(gate, from, epoch) ?? (gate.exchanging || !gate.trusted ? "state" : null);
@@ -134,16 +141,18 @@ export function checkReap(ports: ReplicaPorts, message: ReapCheck): void {
   return ports.reply(from, req, { kind: "holding", keys: heldOf(ports.objects, tombstones) });
 }
 
-/** PROTOCOL R10: exactly that tombstone, and not while an exchange runs. A member that misses the message keeps its tombstone. */
-export function reap(ports: ReplicaPorts, message: Reap): void {
+/**
+ * Removes each tombstone whose ballot matches, unless an exchange is running (PROTOCOL R10). A member that misses this message keeps its tombstones.
+ */
+export function reap(ports: FollowerPorts, message: Reap): void {
   const gate = ports.gate();
   if (rejectLeaderReason(gate, message.from, message.epoch) !== null || gate.exchanging) return;
   for (const { key, ballot } of message.tombstones)
     if (holdsExactly(ports.objects, key, ballot)) ports.objects.remove(key);
 }
 
-/** As many of the objects as fit; the asker asks again for the rest. */
-export function answerFetch(ports: ReplicaPorts, message: Fetch): void {
+/** Replies with as many of the requested objects as fit. The requester fetches the rest with another request. */
+export function answerFetch(ports: FollowerPorts, message: Fetch): void {
   const { from, req, epoch, keys } = message;
   const gate = ports.gate();
   const refusal = rejectFetchReason(gate, epoch);
@@ -163,6 +172,6 @@ export function answerFetch(ports: ReplicaPorts, message: Fetch): void {
     if (result.kind === "damaged") damaged.push({ key, damage: result });
   }
   ports.reply(from, req, { kind: "objects", trusted: gate.trusted, objects, missing });
-  // Or else everybody who compares with this peer would fail on that key for ever (HAZARDS P9).
+  // Without a repair, every exchange with this peer would fail on that key for ever (HAZARDS P9).
   for (const { key, damage } of damaged) reportDamage(ports, key, damage);
 }

@@ -1,20 +1,20 @@
-/** What the data plane asks of the chart before and after each step. */
+/** The gate summarises the state of a peer's chart, so that the data plane can check its permissions without touching XState. */
 import type { PeerContext } from "#machines/peer/types";
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { NackReason } from "#machines/protocol/messages";
 
 export interface Gate {
-  /** The chart's state as it was when this was made; steps share it while they stay in the same states. */
+  /** The chart's state value. XState reuses that object while the states stay the same, so `gateOf` compares it by identity. */
   readonly at: unknown;
   /** The chart's top-level state. */
   readonly state: string;
-  /** Leads, and has synced: answers clients. */
+  /** The peer leads and has synced with a quorum, so it answers clients. */
   readonly serving: boolean;
-  /** Follows: accepts objects from `leader`. */
+  /** The peer follows `leader`, and accepts objects from it. */
   readonly replicating: boolean;
-  /** Its tree may be read by others. */
+  /** Other members may read this peer's objects and tree. */
   readonly readable: boolean;
-  /** Compares its tree with others. */
+  /** The peer is comparing its tree with that of another member. */
   readonly exchanging: boolean;
   /** The promised epoch (PROTOCOL R3). */
   readonly epoch: number;
@@ -34,14 +34,14 @@ export const closedGate: Gate = {
   trusted: false,
 };
 
-/** What a peer's snapshot has of it. */
+/** The parts of a chart's snapshot that determine the gate. */
 interface GateSnapshot {
   readonly value: string | object;
   readonly context: Pick<PeerContext, "promised" | "leader" | "trusted">;
   hasTag(tag: "serving" | "replicating" | "exchanging"): boolean;
 }
 
-/** @returns `before` as long as it is equal. */
+/** Derives the gate from a snapshot. @returns `before` itself if nothing has changed. */
 export function gateOf(before: Gate, snapshot: GateSnapshot): Gate {
   const { value: at, context } = snapshot;
   const { promised, leader, trusted } = context;
@@ -62,26 +62,29 @@ export function gateOf(before: Gate, snapshot: GateSnapshot): Gate {
   };
 }
 
-/** Whether those who wait for a peer to lead or follow should look again. */
+/** Whether state, leader, epoch or serving have changed, so that callers who wait for a leader have to check again. */
 export function hasMoved(before: Gate, after: Gate): boolean {
   const { state, leader, epoch, serving } = before;
   return state !== after.state || leader !== after.leader || epoch !== after.epoch || serving !== after.serving;
 }
 
-/** Why a message of its leader is refused, or null: PROTOCOL R3. */
+/** Returns the reason to refuse a message that only the current leader may send, or null to accept it (PROTOCOL R3). */
 export function rejectLeaderReason(gate: Gate, from: PeerId, epoch: number): NackReason | null {
   if (epoch !== gate.epoch) return "epoch";
   if (!gate.replicating) return "state";
   return from === gate.leader ? null : "leader";
 }
 
-/** Why this peer's objects may not be fetched with `epoch`, or null: PROTOCOL R3. */
+/** Returns the reason to refuse a fetch from `epoch`, or null to accept it (PROTOCOL R3). */
 export function rejectFetchReason(gate: Gate, epoch: number): NackReason | null {
   if (epoch < gate.epoch) return "epoch";
   return gate.readable ? null : "state";
 }
 
-/** Why this peer's tree may not be read, or null. Others rely on it to be complete: docs/decisions/0015. */
+/**
+ * Returns the reason to refuse a read of the tree, or null. The reader assumes that the tree is complete, so the peer must be trusted (decision
+ * 0015).
+ */
 export function rejectReaderReason(gate: Gate, epoch: number): NackReason | null {
   return rejectFetchReason(gate, epoch) ?? (gate.trusted ? null : "untrusted");
 }

@@ -1,7 +1,7 @@
-/** What runs for one peer may crash that peer only. */
+/** Confines exceptions in timers and deferred callbacks to the peer that has scheduled them. */
 import type { Clock } from "#machines/protocol/ports";
 
-/** A clock whose callbacks run through `guard`. */
+/** Wraps a clock so that each of its callbacks runs through `guard`. */
 export function guardedClock(clock: Clock, guard: (run: () => void) => void): Clock {
   return {
     now: () => clock.now(),

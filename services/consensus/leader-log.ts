@@ -1,10 +1,10 @@
-/** Tells operators who leads an ensemble, why nobody does any more, and who its members are. */
+/** Logs an ensemble's leader, the reason why it has lost its leader, and its members. */
 import type { PeerEvent } from "#machines/peer/types";
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";
 import type { PeerHost } from "./peer-host.ts";
 
-/** @returns what is to be called when a peer has moved. */
+/** @returns the function to call after each change of a peer's state. It logs only differences. */
 export function leaderLog(log: Log): (peer: PeerHost) => void {
   let last: PeerId | "" = "";
   let lastMembers = "";

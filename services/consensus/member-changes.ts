@@ -1,4 +1,4 @@
-/** Requests to change the members, from the host to its chart and back: the chart names them by number. */
+/** Tracks the callers of pending membership changes. The peer's chart holds no callbacks, so it refers to each caller by a number. */
 import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import type { MembersCode } from "#machines/protocol/messages";
 import type { ChangeAnswer } from "#machines/peer/types";
@@ -6,7 +6,7 @@ import type { ChangeAnswer } from "#machines/peer/types";
 export interface MembersOutcome {
   readonly code: MembersCode;
   readonly message: string;
-  /** Who leads, as far as this peer knows; empty when it does not. */
+  /** The leader as far as this peer knows, or "" if it knows none. */
   readonly leader: PeerId | "";
 }
 
@@ -27,21 +27,21 @@ export class MemberChanges {
     this.#leader = leader;
   }
 
-  /** @returns the number that the chart answers to. */
+  /** Registers a caller. @returns the id under which the chart reports the outcome. */
   open(answer: (outcome: MembersOutcome) => void): number {
     this.#last += 1;
     this.#waiting.set(this.#last, answer);
     return this.#last;
   }
 
-  /** Number 0 is nobody's: a change that an earlier leader began. */
+  /** Passes an outcome to its caller. The id 0 has no caller: it marks a change that an earlier leader began. */
   answer({ id, code, message }: ChangeAnswer): void {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
     waiting?.({ code, message, leader: this.#leader() });
   }
 
-  /** The peer is gone. */
+  /** Ends all pending changes with an unknown outcome, because the peer has stopped. */
   close(): void {
     const message = "the peer stopped while the change was under way: look at the views";
     for (const id of [...this.#waiting.keys()]) this.answer({ id, code: "UNKNOWN_OUTCOME", message });

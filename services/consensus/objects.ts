@@ -1,49 +1,44 @@
-/** One peer's objects and their tree, as they will be when everything collected so far is durable (PROTOCOL R7). */
+/** One peer's objects and their hash tree. Reads include the writes that are still in the outbox, as PROTOCOL R7 requires. */
 import { compareBallots } from "#machines/protocol/ballot";
 import { invariant } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { LeafEntry, StoredObject } from "#machines/protocol/object";
-import type { Clock, DamageReport, LeafResult, ReadResult, Storage } from "#machines/protocol/ports";
+import type {
+  DamageReport,
+  KeyScan,
+  LeafResult,
+  ReadResult,
+  ScannedKey,
+  SpillHandle,
+  Storage,
+} from "#machines/protocol/ports";
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/tree";
-import { RecentWrites, watchedKey } from "../features/watches/recent-writes.ts";
-import { backgroundWork, KeyIndex } from "../features/lists/key-index.ts";
-import { isTombstoneHash } from "../storage/content-hash.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import { listEntries } from "../storage/tree/listing.ts";
 import { segmentOf } from "../storage/tree/shape.ts";
+
+/** Observes the objects of one peer, whether it leads, follows or copies. */
+export interface ObjectObserver {
+  /** Called before the change enters the write batch. `after` is null if the key is removed, tombstone included. */
+  changed(key: string, before: LeafResult, after: StoredObject | null): void;
+  /** Any key may have changed: the peer has started, or has repaired its tree. @param isEmpty the peer has no objects. */
+  reset(isEmpty: boolean): void;
+}
 
 export class PeerObjects {
   readonly #ensemble: EnsembleName;
   readonly #storage: Storage;
   readonly #outbox: Outbox;
-  readonly recent = new RecentWrites(() => {
-    const leaf = this.leaf(watchedKey);
-    return leaf.kind === "found" && !isTombstoneHash(leaf.entry.hash);
-  });
+  #observer: ObjectObserver | null = null;
 
-  readonly index: KeyIndex;
-
-  /** @param background runs the index's work that nobody waits for. */
-  constructor(
-    ensemble: EnsembleName,
-    storage: Storage,
-    outbox: Outbox,
-    clock: Clock,
-    background = backgroundWork(clock),
-  ) {
+  constructor(ensemble: EnsembleName, storage: Storage, outbox: Outbox) {
     this.#ensemble = ensemble;
     this.#storage = storage;
     this.#outbox = outbox;
-    this.index = new KeyIndex({
-      clock,
-      background,
-      leaf: (key) => this.leaf(key),
-      read: (key) => this.read(key),
-      keep: (bytes) => storage.spill?.(bytes) ?? null,
-      leaves: (after, limit) => this.leaves(after, limit),
-      scan: (keys, visit) => this.#durably(() => storage.scan?.(ensemble, keys, visit)),
-      found: (ballot) => this.recent.see(ballot),
-    });
+  }
+
+  observe(observer: ObjectObserver): void {
+    this.#observer = observer;
   }
 
   read(key: string): ReadResult {
@@ -53,7 +48,7 @@ export class PeerObjects {
     return found.kind !== "absent" && this.#isDropped(key) ? { kind: "absent" } : found;
   }
 
-  /** What the key's leaf says: enough to order a write, and much cheaper than the object. */
+  /** Returns the key's ballot and content hash from the tree. That is enough to order a write, and much cheaper than reading the object. */
   leaf(key: string): LeafResult {
     const pending = this.#outbox.pending(this.#ensemble, key);
     if (pending !== undefined) return pending === null ? { kind: "absent" } : { kind: "found", entry: pending };
@@ -66,9 +61,9 @@ export class PeerObjects {
   }
 
   /**
-   * PROTOCOL R18: ballots rise. The caller has looked; this makes sure.
-   * @param present what the caller has seen of the key in this very turn.
-   * @returns false when the tree is damaged there: nothing is written, as it would not be found again.
+   * Adds an object to the write batch. The caller has checked that its ballot is higher than the stored one (PROTOCOL R18).
+   * @param present the key's leaf, if the caller has read it in this turn.
+   * @returns false if the key's segment is damaged. Nothing is written then, because a read could not find it.
    */
   write(object: StoredObject, present = this.leaf(object.key)): boolean {
     if (present.kind === "damaged") return false;
@@ -78,22 +73,18 @@ export class PeerObjects {
     return true;
   }
 
-  /** Stores a fetched object, whatever ballot the key has here: the exchange has decided. */
+  /** Stores an object without comparing ballots. An exchange uses this to replace a write that the leader does not have. */
   replace(object: StoredObject, present = this.leaf(object.key)): void {
-    if (present.kind === "found") this.recent.replace(present.entry, object);
-    this.recent.add(object);
-    this.index.change(object.key, present, object);
+    this.#observer?.changed(object.key, present, object);
     this.#outbox.writeObject(this.#ensemble, object);
   }
 
   remove(key: string): void {
-    const present = this.leaf(key);
-    if (present.kind === "found") this.recent.replace(present.entry, null);
-    this.index.change(key, present, null);
+    this.#observer?.changed(key, this.leaf(key), null);
     this.#outbox.removeObject(this.#ensemble, key);
   }
 
-  /** What the tree says of a key, whatever became of its object; undefined when it has no such key, or is damaged there. */
+  /** Returns the tree's entry for a key even if the object is damaged or lost; undefined if there is no entry, or the segment is damaged. */
   named(key: string): LeafEntry | undefined {
     const read = this.#storage.segments(this.#ensemble, [segmentOf(key)]);
     return read.kind === "pages" ? read.pages[0]?.entries.find((entry) => entry.key === key) : undefined;
@@ -103,14 +94,14 @@ export class PeerObjects {
     return this.#storage.segments(this.#ensemble, [segment]).kind === "damaged";
   }
 
-  /** Gives a damaged segment exactly these objects. */
+  /** Replaces the contents of a damaged segment by these objects. */
   replaceSegment(segment: number, objects: readonly StoredObject[]): void {
     this.#outbox.dropSegment(this.#ensemble, segment);
     for (const object of objects) this.#outbox.writeObject(this.#ensemble, object);
-    this.index.rebuild();
+    this.#observer?.reset(false);
   }
 
-  /** A page of leaves, in the order of services/storage/tree/listing, that includes every write collected before the call. */
+  /** Lists tree entries after the key `after`, in the order of services/storage/tree/listing.ts. The list includes all writes before the call. */
   leaves(after: string | null, limit: number): Promise<LeafEntry[]> {
     const { ensemble, storage } = { ensemble: this.#ensemble, storage: this.#storage };
     const tree = {
@@ -120,27 +111,40 @@ export class PeerObjects {
     return this.#durably(() => listEntries(tree, after, limit));
   }
 
-  /** Inner pages that include every write collected before the call; for another peer's question, or to compare with its answer. */
+  /** Reads inner pages of the tree for an exchange. The pages include all writes before the call. */
   pages(level: number, indices: readonly number[]): Promise<TreeRead<InnerPage>> {
     return this.#durably(() => this.#storage.pages(this.#ensemble, level, indices));
   }
 
-  /** As `pages`. */
+  /** Reads leaf segments of the tree for an exchange. The segments include all writes before the call. */
   segments(indices: readonly number[]): Promise<TreeRead<SegmentPage>> {
     return this.#durably(() => this.#storage.segments(this.#ensemble, indices));
+  }
+
+  /** Visits stored keys in key order, after all earlier writes are durable. It visits nothing if the store cannot scan. */
+  scan(keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void> {
+    return this.#durably(() => this.#storage.scan?.(this.#ensemble, keys, visit));
+  }
+
+  /** Moves cached bytes from memory to the store's scratch file. @returns null if the store has none. */
+  spill(bytes: Uint8Array): SpillHandle | null {
+    return this.#storage.spill?.(bytes) ?? null;
   }
 
   verifyUpper(): Promise<readonly TreeDamage[]> {
     return this.#durably(() => this.#storage.verifyUpper(this.#ensemble));
   }
 
-  /** What does not verify, once everything collected before the call is durable. */
+  /** Verifies all objects and the tree, after all earlier writes are durable, and reports the damage. */
   verify(): Promise<DamageReport> {
-    // The check may rebuild the tree from older segments.
-    return this.#durably(() => this.#storage.verify(this.#ensemble).finally(() => this.index.rebuild()));
+    // The verification may rebuild the tree from older segments, so the observer has to start over.
+    return this.#durably(() => this.#storage.verify(this.#ensemble).finally(() => this.#observer?.reset(false)));
   }
 
-  /** An error of the store rejects the promise. It must not reach the outbox, which runs the callback. */
+  /**
+   * Runs a read after all earlier writes are durable. A store error rejects the promise, because it must not reach the outbox, which runs the
+   * callback.
+   */
   #durably<T>(run: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#outbox.whenDurable(() => {

@@ -1,10 +1,8 @@
 /**
- * The peer host: carries out what one peer's chart decides, and gates its data plane by the chart's state.
+ * The peer host runs one peer's statechart, performs its effects, and lets the data plane work only in the states that allow it.
  *
- * Nothing here changes a lifecycle. Messages become events; effects become entries of the outbox; the lease, the exchange
- * and the leader's data plane live and die with the states that ask for them.
- *
- * One long file: it is the one place that knows all effects of the peer's chart; what any of them needs is in files of its own.
+ * The host makes no lifecycle decision. It turns messages into events of the chart, and the chart's effects into writes and messages in the outbox.
+ * The lease, the exchange and the leader's data plane exist only while the chart is in a state that needs them.
  */
 import type { Actor } from "xstate";
 import { leaseMachine } from "#machines/lease/machine";
@@ -18,10 +16,11 @@ import type {
   PeerContext,
   PeerEvent,
 } from "#machines/peer/types";
-import { initialFact, membersOf, noPromise, type Fact, type PeerRecord } from "#machines/protocol/fact";
+import { invariant } from "#machines/protocol/errors";
+import { initialFact, membersOf, noPromise, type Fact, type PeerRecord, type View } from "#machines/protocol/fact";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { ClientRequest, PeerMessage, PeerStatus, Reply, ReplyBody } from "#machines/protocol/messages";
-import type { Clock, DamageReport } from "#machines/protocol/ports";
+import type { Clock, DamageReport, Log, Storage } from "#machines/protocol/ports";
 import type { ExchangeAsk } from "#machines/exchange/types";
 import { castAll } from "#machines/protocol/quorum-messaging";
 import { drainTimeoutMs, type Settings } from "#machines/protocol/settings";
@@ -31,12 +30,20 @@ import { closedGate, gateOf, hasMoved, type Gate } from "./gate.ts";
 import { redirected, type Result } from "./leader/results.ts";
 import { KvLeader } from "./leader/leader.ts";
 import { leaderMessages } from "./leader/leader-ports.ts";
-import { checkEpoch, checkReap, answerFetch, reap, replicate, showTree, type ReplicaPorts } from "./follower.ts";
+import { checkEpoch, checkReap, answerFetch, reap, replicate, showTree, type FollowerPorts } from "./follower.ts";
 import type { Requester } from "./leader/operation.ts";
 import { Lease } from "./lease/lease.ts";
 import { readInstant, type Instant } from "../runtime/instant.ts";
 import { ExchangeRunner } from "./exchange-runner.ts";
-import type { PeerHostOptions } from "./host-options.ts";
+import type { PeerEnvironment, PeerFeatures } from "./feature-interfaces.ts";
+import type { ModifierTable } from "./leader/modifiers.ts";
+import type { NodeHeartbeats } from "./heartbeats/node-heartbeats.ts";
+import type { ByteBudget } from "../runtime/byte-budget.ts";
+import type { Metrics } from "../runtime/metrics.ts";
+import type { Outbox } from "../runtime/outbox.ts";
+import type { Tracer } from "../runtime/tracer.ts";
+import type { ElectionQueue } from "./election-queue.ts";
+import type { Timeouts } from "./timeouts.ts";
 import { guardedClock } from "./guarded-clock.ts";
 import { MemberChanges, type MembersOutcome } from "./member-changes.ts";
 import { PeerObjects } from "./objects.ts";
@@ -45,30 +52,68 @@ import { CopyProgress } from "./copy-progress.ts";
 import { PeerDamage } from "./damage.ts";
 import { isComplete, readinessOf, type Readiness } from "./readiness.ts";
 import { peerDelays } from "./ticks.ts";
-import { offlineNack } from "./offline.ts";
 
-/** Three ranges of request ids, so that a reply finds its round: the chart's, the exchange's, the data plane's. */
+export interface PeerHostOptions {
+  readonly ensemble: EnsembleName;
+  readonly self: PeerId;
+  readonly members: View;
+  /** The first members start with this promised epoch, so every leader has a higher one. The default is 0. */
+  readonly firstEpoch?: number;
+  readonly clock: Clock;
+  readonly outbox: Outbox;
+  readonly liveness: NodeHeartbeats;
+  readonly elections: ElectionQueue;
+  readonly timeouts: Timeouts;
+  readonly budget: ByteBudget;
+  /** Creates the peer's features. `() => noFeatures` runs the core alone. */
+  createFeatures(peer: PeerEnvironment): PeerFeatures;
+  readonly storage: Storage;
+  readonly tracer: Tracer;
+  readonly log: Log;
+  readonly metrics: Pick<Metrics, "elections" | "damages" | "repairs" | "quorumRounds">;
+  /** The reason why the store distrusts this peer's objects (damage or lost writes), or null. It overrides `trusted` in the peer's record. */
+  readonly distrusted: string | null;
+  /** An operator has recovered the ensemble from this peer. The peer verifies its data, and stays trusted even if some is missing. */
+  readonly isRecovered?: boolean;
+  /** The first request id of this peer. The host uses the 2^44 ids from here on. */
+  readonly firstReq: number;
+  readonly seed: number;
+  maxReplyBytes(): number;
+  /** The functions that a `modify` request can name. */
+  readonly modifiers: ModifierTable;
+  /** Whether all members support this protocol feature. See machines/protocol/features.ts. */
+  uses(feature: string): boolean;
+  settings(): Settings;
+  crashed(error: unknown): void;
+  /** Called when the peer's state, leader, epoch or readiness has changed. */
+  changed(): void;
+  /** Called when the peer has learned of its removal, and has stopped. Its stored record stays, because it must not forget its promises. */
+  removed(): void;
+}
+
+/** The chart, the exchange and the data plane each use their own range of request ids, so the id of a reply identifies its receiver. */
 const exchangeReqs = 2 ** 42;
 const kvReqs = 2 ** 43;
-/** Rounds whose sending time is remembered, for the lease of the commit among them. */
+/** The host keeps the send times of this many recent rounds, because a lease counts from the send time of its commit message. */
 const sentRounds = 8;
 
 export class PeerHost {
   readonly ensemble: EnsembleName;
   readonly self: PeerId;
   readonly label: string;
-  /** The event that the chart handles now; null for one of its timers. */
+  /** The event that the chart is handling, or null if a timer has caused the step. */
   cause: PeerEvent | null = null;
   readonly #options: PeerHostOptions;
-  /** The node's clock; what it runs for this peer may crash this peer only. */
+  /** The node's clock, wrapped so that an exception in a callback crashes only this peer. */
   readonly #clock: Clock;
   readonly #objects: PeerObjects;
+  readonly #features: PeerFeatures;
   readonly #lease: Lease;
   readonly #exchange: ExchangeRunner;
   readonly #actor: Actor<typeof peerMachine>;
   readonly #leaseActor: Actor<typeof leaseMachine>;
   readonly #unfollow: (() => void)[] = [];
-  readonly #replica: ReplicaPorts;
+  readonly #follower: FollowerPorts;
   readonly #beats: PeerBeats;
   readonly #damage: PeerDamage;
   readonly #copy: CopyProgress;
@@ -76,15 +121,15 @@ export class PeerHost {
   #kv: KvLeader | null = null;
   #gate: Gate = closedGate;
   #readiness: Readiness = "checking";
-  /** An operator has declared this peer's data the truth. Its next check of the data costs no trust, whatever it finds. */
+  /** True after an operator's recovery, until the next verification of the data. That verification keeps the peer trusted whatever it finds. */
   #isRecovering: boolean;
   #saved: PeerRecord | null = null;
-  /** The exchange that the chart waits for; none once it has cancelled it. */
+  /** The job number of the exchange that the chart has requested, or null after the chart has cancelled it. */
   #wantedJob: number | null = null;
   #sentAt: { readonly req: number; readonly at: Instant; readonly ask: AskParams["ask"] }[] = [];
   /** The last fact of this leader that a quorum has accepted. */
   #committed: Fact | null = null;
-  /** Of the newest fact that this peer had before it led. */
+  /** The epoch of the newest fact that this peer had before it became the leader. */
   #previousEpoch = 0;
   #nextKvReq: number;
   #stopped = false;
@@ -98,7 +143,16 @@ export class PeerHost {
     this.self = self;
     this.label = peerLabel(ensemble, self);
     this.#nextKvReq = options.firstReq + kvReqs;
-    this.#objects = new PeerObjects(ensemble, storage, outbox, clock, options.background);
+    this.#objects = new PeerObjects(ensemble, storage, outbox);
+    const { settings, maxReplyBytes } = options;
+    this.#features = options.createFeatures({
+      label: this.label,
+      clock,
+      objects: this.#objects,
+      settings,
+      maxReplyBytes,
+    });
+    this.#objects.observe(this.#features.objectObserver);
     this.#isRecovering = options.isRecovered === true;
     this.#copy = new CopyProgress(this.label, clock, options.log);
     this.#damage = new PeerDamage({
@@ -123,7 +177,7 @@ export class PeerHost {
       clock,
       crashed: (error) => this.#crash(error),
     });
-    this.#replica = {
+    this.#follower = {
       objects: this.#objects,
       gate: () => this.#gate,
       reply: (to, req, body) => this.#reply(to, req, this.#gate.epoch, body),
@@ -138,14 +192,13 @@ export class PeerHost {
     this.#unfollow.push(
       tracer.follow(`peer:${this.label}`, "peer", this.#actor, () => ({})),
       tracer.follow(`lease:${this.label}`, "lease", this.#leaseActor, () => ({ leader: this.#gate.leader })),
-      tracer.report(`locks:${this.label}`, "locks", () => this.#kv?.locks.report()),
     );
     this.#leaseActor.start();
     this.#actor.start();
     this.#stepped();
   }
 
-  /** Stops at once. Running operations end as in a crash, but their clients get an answer. */
+  /** Stops the peer at once. Running operations end as in a crash, but their clients get a response. */
   stop(): void {
     if (this.#stopped) return;
     this.#send({ type: "stop" });
@@ -161,8 +214,8 @@ export class PeerHost {
   }
 
   /**
-   * What this leader has had accepted by a quorum, views and all; null while it has not, or does not lead. Managers hear it: an old
-   * member may stop once they do, so nothing that only this leader knows belongs here.
+   * The newest fact that a quorum has accepted from this leader; null before the first one, and on a follower. Managers stop the peers that this fact
+   * no longer lists, so it must never be a fact that only the leader knows.
    */
   get committed(): Fact | null {
     return this.#committed;
@@ -172,7 +225,7 @@ export class PeerHost {
     return this.#gate;
   }
 
-  /** A leader that drains serves nobody, although its chart has not left `leading` yet. */
+  /** The peer's readiness. A draining leader counts as `leaderless`, although its chart is still in `leading`. */
   get readiness(): Readiness {
     return this.#kv?.isDraining === true ? "leaderless" : this.#readiness;
   }
@@ -182,12 +235,12 @@ export class PeerHost {
     return this.#options.timeouts.current();
   }
 
-  /** The successor a leader would name; empty when there is nobody else. */
+  /** The member to which this leader would hand over, or "" if there is no other member. */
   successor(): PeerId | "" {
     return successorOf(this.context);
   }
 
-  /** Once what it has begun for clients has ended. @returns false when it does not lead. */
+  /** Gives up the leadership after the running operations have ended. @returns false if this peer does not lead. */
   stepDown(reason: string): boolean {
     const { epoch, state } = this.#gate;
     if (state !== "leading") return false;
@@ -199,15 +252,15 @@ export class PeerHost {
   }
 
   /**
-   * Adds and removes members. Source: riak_ensemble `update_members`. `answer` is called once: `ok` when the new view stands
-   * alone, by a quorum; it goes on when nobody waits any more.
+   * Adds and removes members. `respond` is called once, with `ok` when a quorum has accepted the new view as the only one. The change continues even
+   * if its caller has stopped waiting. Source: riak_ensemble `update_members`.
    */
-  updateMembers(changes: readonly ViewChange[], answer: (outcome: MembersOutcome) => void): void {
+  updateMembers(changes: readonly ViewChange[], respond: (outcome: MembersOutcome) => void): void {
     if (this.#gate.state !== "leading") {
       const message = `${this.label} does not lead: it is ${this.#gate.state}`;
-      return answer({ code: "redirect", message, leader: this.#gate.leader });
+      return respond({ code: "redirect", message, leader: this.#gate.leader });
     }
-    return this.#guard(() => this.#send({ type: "updateMembers", id: this.#changes.open(answer), changes }));
+    return this.#guard(() => this.#send({ type: "updateMembers", id: this.#changes.open(respond), changes }));
   }
 
   settingsChanged(settings: Settings): void {
@@ -226,25 +279,25 @@ export class PeerHost {
   #receive(message: PeerMessage): void {
     switch (message.type) {
       case "put":
-        return replicate(this.#replica, message);
+        return replicate(this.#follower, message);
       case "reply":
         return this.#receiveReply(message);
       case "checkEpoch":
-        return checkEpoch(this.#replica, message);
+        return checkEpoch(this.#follower, message);
       case "tree":
-        return showTree(this.#replica, message);
+        return showTree(this.#follower, message);
       case "fetch":
-        return answerFetch(this.#replica, message);
+        return answerFetch(this.#follower, message);
       case "reapCheck":
-        return checkReap(this.#replica, message);
+        return checkReap(this.#follower, message);
       case "reap":
-        return reap(this.#replica, message);
+        return reap(this.#follower, message);
       default:
         return this.#send(this.#beats.eventOf(message));
     }
   }
 
-  /** The bus could not deliver `message` to anybody: an offline nack, and news about a leader. */
+  /** Handles a message for which the bus found no receiver. It counts as an `offline` nack and, if it was for the leader, as the leader's loss. */
   undelivered(message: PeerMessage): void {
     if (this.#stopped) return;
     const nack = offlineNack(message);
@@ -252,22 +305,22 @@ export class PeerHost {
     if (message.to === this.#gate.leader) this.#send({ type: "leaderGone", leader: message.to });
   }
 
-  /** A client's request. `answer` is called once, unless this peer crashes. */
-  request(request: ClientRequest, answer: (answer: Result) => void, requester: Requester = {}): void {
+  /** Passes a client's request to the data plane, or redirects it. `respond` is called once, unless this peer crashes. */
+  request(request: ClientRequest, respond: (result: Result) => void, requester: Requester = {}): void {
     const kv = this.#kv;
     if (kv === null) this.asked();
     if (kv === null || !this.#gate.serving || (request.epoch !== kv.epoch && request.op !== "get"))
-      return answer(redirected(`${this.label} does not serve this request: it is ${this.#gate.state}`));
+      return respond(redirected(`${this.label} does not serve this request: it is ${this.#gate.state}`));
     try {
       const { user = "", sendGrant, sendChange, writable } = requester;
       const deadline = this.#options.clock.now() + request.timeoutMs;
-      return kv.submit({ request, deadline, respond: answer, user, sendGrant, sendChange, writable });
+      return kv.submit({ request, deadline, respond, user, sendGrant, sendChange, writable });
     } catch (error) {
       return this.#crash(error);
     }
   }
 
-  /** A client looks for the leader of this ensemble. */
+  /** Records that a client is looking for this ensemble's leader, which gives its election priority. */
   asked(): void {
     this.#beats.asked();
   }
@@ -278,7 +331,7 @@ export class PeerHost {
     const options = this.#options;
     const machine = hosted(peerMachine, {
       actions: {
-        // A peer that crashed may have left a promise in the outbox: not before that is durable (PROTOCOL R7, R15).
+        // A crashed predecessor may have left a promise in the outbox, so the record is read only after that is durable (PROTOCOL R7, R15).
         open: () => this.#whenDurable(() => this.#begin()),
         close: () => {},
         ask: (_, params: AskParams) => this.#ask(params),
@@ -302,14 +355,14 @@ export class PeerHost {
         },
         drain: () => this.#kv?.drain(() => this.#send({ type: "drained" })),
         answerChange: (_, answer: ChangeAnswer) => this.#changes.answer(answer),
-        // Not within the chart's own step.
+        // The callback stops the chart, so it must not run within the chart's step.
         notifyRemoved: () => this.#clock.defer(() => options.removed()),
       },
       delays: peerDelays(this.#clock, options.elections, this.#options.timeouts),
     });
     return makeChart(machine, {
       id: `peer:${this.label}`,
-      // The one timer of the state `election` makes this peer a candidate.
+      // The timer of the state `election` makes this peer a candidate, so it waits in the node's election queue.
       clock: guardedClock(this.#clock, (run) =>
         this.#gate.state === "election" ? options.elections.add(this.#beats, () => this.#guard(run)) : run(),
       ),
@@ -320,14 +373,14 @@ export class PeerHost {
   }
 
   #send(event: PeerEvent): void {
-    // A peer that was removed has reached its end by itself, and is stopped by its node a moment later.
+    // The chart of a removed peer reaches its final state a moment before the node stops the host.
     if (this.#stopped || this.#actor.getSnapshot().status !== "active") return;
     this.cause ??= event;
     this.#actor.send(event);
     if (this.cause === event) this.cause = null;
   }
 
-  /** Whatever throws while it runs for this peer stops this peer, never its node. */
+  /** Runs code for this peer. An exception crashes this peer, and never its node. */
   #guard(run: () => void): void {
     if (this.#stopped) return;
     try {
@@ -341,12 +394,12 @@ export class PeerHost {
     this.#options.outbox.whenDurable(() => this.#guard(callback));
   }
 
-  /** What its chart knows. */
+  /** The current context of the peer's chart. */
   get context(): PeerContext {
     return this.#actor.getSnapshot().context;
   }
 
-  /** After each step: what the data plane may do now. */
+  /** Updates the gate, the data plane and the readiness after each step of the chart. */
   #stepped(): void {
     const snapshot = this.#actor.getSnapshot();
     const { fact, leadership } = snapshot.context;
@@ -377,15 +430,15 @@ export class PeerHost {
   }
 
   /**
-   * A peer that is not trusted checks all that it holds before it copies a leader: lost records leave entries without their objects
-   * (HAZARDS P9).
+   * Reads the peer's stored record, and passes it to the chart. An untrusted peer verifies all its data before it copies a leader, because lost
+   * records can leave tree entries without objects (HAZARDS P9).
    */
   #begin(): void {
     const { storage, members, distrusted, settings, firstEpoch = 0 } = this.#options;
     const found = storage.record(this.label);
-    // A new peer has acknowledged nothing. So it holds all that it should, unless it found somebody else's data here.
+    // A new peer has acknowledged nothing, so it lacks nothing and is trusted. That does not hold if it finds objects without a record.
     const isEmpty = storage.topHash(this.ensemble).every((byte) => byte === 0);
-    this.#objects.index.rebuild(isEmpty);
+    this.#features.objectObserver.reset(isEmpty);
     const promised = members.includes(this.self) ? { ...noPromise, epoch: firstEpoch } : noPromise;
     const record = found ?? { promised, fact: initialFact(members), trusted: isEmpty, restartWaitMs: 0 };
     this.#saved = record;
@@ -396,12 +449,13 @@ export class PeerHost {
       this.#send({ type: "treeCorrupted", reason: distrusted ?? "checked at the start" });
   }
 
-  /** The chart calls it whenever the record may have changed. It writes only if the record has changed. */
+  /** Adds the peer's record to the write batch, if it differs from the last saved one. */
   #saveRecord(context: PeerContext): void {
     const { promised, fact, trusted, restartWaitMs } = context;
     const saved = this.#saved;
+    invariant(promised.epoch >= (saved?.promised.epoch ?? 0), "R3, R15: the promised epoch never falls");
     const isSaved = saved !== null && saved.promised === promised && saved.fact === fact && saved.trusted === trusted;
-    // A shorter wait is not worth a write: the longer one does no harm.
+    // A shorter `restartWaitMs` is not worth a write, because the stored longer one is safe.
     if (isSaved && restartWaitMs <= saved.restartWaitMs) return;
     this.#saved = { promised, fact, trusted, restartWaitMs };
     this.#options.outbox.saveRecord(this.label, this.#saved);
@@ -431,46 +485,53 @@ export class PeerHost {
     }
   }
 
-  // ------------------------------------------------------------------------------------------------------- its effects
+  // ----------------------------------------------------------------------------------------------------------- effects
 
   #lead(context: PeerContext, epoch: number): void {
-    const { outbox, metrics } = this.#options;
+    const { outbox, metrics, log } = this.#options;
+    const { promised, trusted } = context;
+    invariant(this.#kv === null, "R6: the leader of the previous epoch has stopped");
+    invariant(promised.epoch === epoch && promised.candidate === this.self, "R15: a leader has its own promise");
+    invariant(trusted, "R21: only a trusted member leads");
     metrics.elections += 1;
     this.#kv = new KvLeader({
       self: this.self,
       epoch,
-      previousEpoch: this.#previousEpoch,
-      pages: this.#options.pages,
-      budget: this.#options.budget,
       views: dataViews(context.fact, context.leadership.committedSeq),
-      knowsViews: (peer) => holdsViews(this.context, peer),
       clock: this.#clock,
       lease: this.#lease,
       objects: this.#objects,
+      budget: this.#options.budget,
       modifiers: this.#options.modifiers,
-      settings: () => this.#options.settings(),
-      timeouts: () => this.timeouts,
-      maxReplyBytes: () => this.#options.maxReplyBytes(),
-      nextReq: () => {
+      chart: {
+        knowsViews: (peer) => holdsViews(this.context, peer),
+        isStable: () => this.#gate.serving && isStable(this.context),
+        isCopiedByAll: () => isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
+        higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
+        leaseLost: () => this.#send({ type: "leaseLost", epoch }),
+      },
+      messages: leaderMessages(outbox, { ensemble: this.ensemble, from: this.self, epoch }, () => {
         metrics.quorumRounds += 1;
         return this.#nextKvReq++;
+      }),
+      turn: {
+        currentBatchId: () => outbox.batchId,
+        whenDurable: (callback) => this.#whenDurable(callback),
+        guard: (run) => this.#guard(run),
       },
-      whenDurable: (callback) => this.#whenDurable(callback),
-      guard: (run) => this.#guard(run),
-      currentBatchId: () => outbox.batchId,
-      higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
-      leaseLost: () => this.#send({ type: "leaseLost", epoch }),
-      isSettled: () => this.#gate.serving && isStable(this.context),
-      isCopiedByAll: () => isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
-      reaped: (count) => this.#options.log.write("debug", "reaped tombstones", { peer: this.label, count }),
-      treeDamaged: (reason) => this.#damage.foundInTree(reason),
-      objectDamaged: (key, what) => this.#damage.foundByRead(key, what),
-      repaired: () => void (metrics.repairs += 1),
-      ...leaderMessages(outbox, this.ensemble, this.self, epoch),
+      reports: {
+        treeDamaged: (reason) => this.#damage.foundInTree(reason),
+        objectDamaged: (key, what) => this.#damage.foundByRead(key, what),
+        repaired: () => void (metrics.repairs += 1),
+        reaped: (count) => log.write("debug", "reaped tombstones", { peer: this.label, count }),
+      },
+      settings: () => this.#options.settings(),
+      timeouts: () => this.timeouts,
+      createFeatures: (leader) => this.#features.lead(leader, this.#previousEpoch),
     });
   }
 
-  /** PROTOCOL R6: at once. The lease goes first, so that nothing ended here is answered under it. */
+  /** Stops the data plane at once (PROTOCOL R6). The lease is released first, so that no aborted operation is answered under it. */
   #resign(): void {
     this.#lease.release();
     this.#leaseActor.send({ type: "released" });
@@ -529,9 +590,9 @@ export class PeerHost {
   #wantExchange(params: ExchangeParams): void {
     this.#wantedJob = params.job;
     this.#clock.defer(() => {
-      // The state that asked for it may be gone by now.
+      // The chart may have left the state that requested the exchange.
       if (this.#wantedJob !== params.job) return;
-      // A copy from before the first commit counts for nothing, so beats would never stand for this peer's commits.
+      // A copy that begins before the leader's first commit message does not count, so node heartbeats would never cover this peer.
       if (params.sync || this.context.copy.runningSeq > 0) this.#exchange.start(params);
       else this.#send({ type: "exchangeFailed", job: params.job, reason: "the leader has sent no commit yet" });
     });
@@ -542,7 +603,7 @@ export class PeerHost {
     this.#exchange.cancel();
   }
 
-  /** Damaged segments are made anew from their objects; damaged objects are fetched from the leader later. */
+  /** Verifies all data, and rebuilds damaged segments from their objects. Damaged objects are fetched from the leader later. */
   #repair(job: number): void {
     this.#objects.verify().then(
       (report) => this.#guard(() => this.#restore(job, report)),
@@ -569,7 +630,7 @@ export class PeerHost {
     this.#gate = closedGate;
     this.#cancelExchange();
     this.#resign();
-    this.#objects.index.close();
+    this.#features.close();
     this.#changes.close();
     this.#damage.close();
     this.#leaseActor.stop();
@@ -578,4 +639,11 @@ export class PeerHost {
     this.#options.elections.moved(this.#beats, closedGate.state, false);
     for (const unfollow of this.#unfollow) unfollow();
   }
+}
+
+/** Builds the nack that stands in for the reply of an offline receiver. @returns null if the message expects no reply. */
+function offlineNack(message: PeerMessage): Reply | null {
+  if (!("req" in message) || message.type === "reply") return null;
+  const { ensemble, from, to, req } = message;
+  return { type: "reply", ensemble, from: to, to: from, req, epoch: 0, body: { kind: "nack", reason: "offline" } };
 }

@@ -18,14 +18,14 @@ export type Readiness =
   | "leaderless"
   /** The peer fetches damaged objects from other members. */
   | "repairing"
-  /** A change of the ensemble's members is under way. */
+  /** A membership change of the ensemble is in progress. */
   | "changing";
 
 export interface PeerProgress {
   readonly ensemble: string;
   readonly gate: Gate;
   readonly context: PeerContext;
-  /** A copy has fetched objects, and has not finished. That stays so if its leader is lost. */
+  /** An exchange has fetched objects, and none has completed since. This stays true if the leader is lost. */
   readonly hasUnfinishedCopy: boolean;
   readonly isFetchingDamage: boolean;
 }
@@ -36,15 +36,15 @@ export function readinessOf({ ensemble, gate, context, hasUnfinishedCopy, isFetc
   // A new peer is trusted while it is empty, because it has acknowledged nothing (decision 0015).
   if (!gate.serving && !gate.replicating) return isMember(context.self, context.fact.views) ? "leaderless" : "copying";
   if (isFetchingDamage) return "repairing";
-  // A proposal changes nothing for the present members. It may wait for nodes that are gone, and be repeated for ever.
+  // A proposed change does not affect the current members. It may wait for nodes that are down, and be retried for ever.
   const stage = stageOf(context.fact);
   const isSettled = stage === "stable" || (stage === "proposed" && isMember(context.self, context.fact.views));
   return isSettled || (ensemble === rootEnsemble && onlyAddsOthers(context)) ? "ready" : "changing";
 }
 
 /**
- * The root ensemble adds a node by itself, some time after `join` has resolved. That must not make healthy nodes report a problem at a moment that no
- * caller can foresee. The node that is added is not ready until it is a member.
+ * Whether the pending change only adds other members. The root ensemble adds a node by itself, some time after `join` has resolved, and healthy nodes
+ * must not report a problem at that unforeseeable moment. The added node is not ready until it is a member.
  */
 function onlyAddsOthers({ self, fact: { views, pending } }: PeerContext): boolean {
   const oldest = views.at(-1) ?? [];
@@ -53,7 +53,7 @@ function onlyAddsOthers({ self, fact: { views, pending } }: PeerContext): boolea
   );
 }
 
-/** What a status shows as `trusted`: nothing but a leader may be missing for the peer to be ready. */
+/** Whether the peer is ready, or lacks only a leader. A status reports this as `trusted`. */
 export function isComplete(readiness: Readiness): boolean {
   return readiness === "ready" || readiness === "leaderless";
 }

@@ -1,6 +1,6 @@
 /**
- * When a leader's next tick is. All leaders of a node tick at the same moments, so that what they send is one message for each
- * other node, and not one for each ensemble: of many ensembles at rest that is most of the cost.
+ * The delays of a peer's chart. All leaders of a node tick at the same moments, so their commit messages share one frame for each other node. With
+ * many idle ensembles, frames are the main cost.
  */
 import { electionDelayMs } from "#machines/peer/context";
 import type { PeerContext } from "#machines/peer/types";
@@ -9,10 +9,10 @@ import { drainTimeoutMs } from "#machines/protocol/settings";
 import type { ElectionQueue } from "./election-queue.ts";
 import type { Timeouts } from "./timeouts.ts";
 
-/** A timer may fire a moment early, and its tick must not come again at once. */
+/** The next tick is at least this share of a period away, because a timer that fires early would otherwise tick twice. */
 const minShare = 1 / 4;
 
-/** Milliseconds from `nowMs` to the next whole multiple of `tickMs` that is not too near. */
+/** Returns the milliseconds from `nowMs` to the next multiple of `tickMs` that is at least a quarter of a period away. */
 export function pauseUntilTick(nowMs: number, tickMs: number): number {
   const left = tickMs - (nowMs % tickMs);
   return left < tickMs * minShare ? left + tickMs : left;
@@ -20,7 +20,7 @@ export function pauseUntilTick(nowMs: number, tickMs: number): number {
 
 type DelayArgs = { readonly context: PeerContext };
 
-/** The delays of a peer's chart that depend on its node. */
+/** Implements the chart's named delays that depend on the node's load, disk and other elections. */
 export function peerDelays(
   clock: Clock,
   elections: ElectionQueue,

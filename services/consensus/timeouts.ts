@@ -20,12 +20,12 @@ const stableBackoffs = 4;
 const busyLeaderMs = 3000;
 const maxExtensionMs = 30_000;
 
-/** How much longer a node waits whose durable writes take `writeMs`. */
+/** Returns the extension of the timeouts for a node whose durable writes take `writeMs`. */
 export function diskExtensionMs(writeMs: number): number {
   return Math.min(maxExtensionMs, Math.max(0, Math.ceil(writesPerRound * writeMs) - coveredDiskMs));
 }
 
-/** @returns `settings` itself if `extensionMs` is 0. */
+/** Adds `extensionMs` to the timeouts of the protocol. @returns `settings` itself if the extension is 0. */
 export function extendTimeouts(settings: Settings, extensionMs: number): Settings {
   if (extensionMs === 0) return settings;
   return {
@@ -44,7 +44,7 @@ export interface PeerTimeoutPorts {
   settings(): Settings;
   /** The expected duration of a durable write on this node. */
   writeMs(): number;
-  /** Whether this peer leads, and replies to it may wait behind the requests of clients. */
+  /** Whether this peer leads, and its members' replies may be queued behind clients' requests. */
   isBusyLeader(): boolean;
 }
 
@@ -54,9 +54,9 @@ export class PeerTimeouts {
   readonly #ports: PeerTimeoutPorts;
   #backoffMs = 0;
   #promisedEpoch: number | null = null;
-  /** The time at which this peer promised its epoch; null once the epoch's first commit has succeeded. */
+  /** The time at which this peer promised its epoch; null once the epoch's first commit message has been accepted. */
   #electingSinceMs: number | null = null;
-  /** Since when this peer has followed a leader that it has copied; else null. */
+  /** The time since which this peer has followed a leader whose data it has copied, or null. */
   #inSyncSinceMs: number | null = null;
 
   constructor(ports: PeerTimeoutPorts) {
@@ -69,8 +69,8 @@ export class PeerTimeouts {
   }
 
   /**
-   * How much longer than its random jitter this peer waits before it stands for election. Candidates collide if they stand within a write of
-   * each other, which on slow disks is longer than the jitter. So the members take turns, in an order that changes with each epoch.
+   * Returns the time that this peer waits, in addition to its random jitter, before it stands for election. Candidates collide if they start within
+   * one fsync of each other, and on slow disks that is longer than the jitter. So the members take turns, in an order that changes with each epoch.
    */
   candidacyDelayMs({ self, promised, fact }: PeerContext): number {
     const members = membersOf(fact.views);
@@ -79,8 +79,8 @@ export class PeerTimeouts {
   }
 
   /**
-   * Follows the peer's chart after each step. Each epoch that ends without a commit doubles the backoff.
-   * @param isInSync the peer follows a leader, and has copied it.
+   * Updates the backoff after each step of the chart. Each epoch that ends without an accepted commit message doubles it.
+   * @param isInSync the peer follows a leader, and has copied its data.
    */
   observe({ self, promised, fact, leadership }: PeerContext, isInSync: boolean): void {
     if (promised.epoch !== this.#promisedEpoch) {
@@ -94,7 +94,7 @@ export class PeerTimeouts {
     this.#inSyncSinceMs = isInSync ? (this.#inSyncSinceMs ?? this.#ports.clock.now()) : null;
   }
 
-  /** A reply to a round of an election has arrived. If it is late, it shows at once how long the timeouts must be. */
+  /** Records the round trip of a reply in an election. A reply that comes after the timeout raises the backoff to that round trip. */
   replied(roundTripMs: number): void {
     if (roundTripMs > this.current().quorumTimeoutMs)
       this.#backoffMs = Math.min(maxExtensionMs, Math.max(this.#backoffMs, Math.ceil(roundTripMs)));
@@ -106,7 +106,7 @@ export class PeerTimeouts {
     return this.#backoffMs + diskExtensionMs(writeMs()) + (isBusyLeader() ? busyLeaderMs : 0);
   }
 
-  /** A follower's timeouts decide how fast a lost leader is replaced, so they do not stay extended under a leader that lasts. */
+  /** Drops the backoff under a stable leader, because a follower's timeouts decide how fast a lost leader is replaced. */
   #expireBackoff(): void {
     if (this.#backoffMs === 0 || this.#inSyncSinceMs === null) return;
     if (this.#ports.clock.now() - this.#inSyncSinceMs > stableBackoffs * this.#backoffMs) this.#backoffMs = 0;
@@ -116,7 +116,10 @@ export class PeerTimeouts {
     this.#backoffMs = Math.min(maxExtensionMs, Math.max(firstBackoffMs, 2 * this.#backoffMs));
   }
 
-  /** A quick election shows that the earlier ones failed for another reason. After a slow one, later rounds need a margin too. */
+  /**
+   * Adjusts the backoff after a successful election. A fast one shows that the timeouts were not the problem; after a slow one, later rounds need a
+   * margin too.
+   */
   #elected(durationMs: number): void {
     this.#electingSinceMs = null;
     const wasSlow = durationMs > this.#ports.settings().quorumTimeoutMs;

@@ -30,23 +30,23 @@ export interface AccessPorts {
   readonly name: NodeName;
   readonly clock: Clock;
   settings(): Settings;
-  /** Undefined while it is not running. */
+  /** Returns the manager, or undefined while it is not running. */
   manager(): Pick<Manager, "access" | "state"> | undefined;
   /** Resolves when the manager has merged a linearizable read of the cluster state. */
   readRules(): Promise<unknown>;
-  /** The node has begun to serve clients. */
+  /** Called when the rules are confirmed, and the node starts to serve clients. */
   confirmed(): void;
 }
 
-/** Requests that wait for the rules. Each can be as large as a frame. */
+/** At most this many requests wait for the rules, because each can be as large as a frame. */
 const maxWaiting = 256;
 
 export class AccessControl {
   readonly #ports: AccessPorts;
-  /** The last rules of a manager. They stay while it restarts. */
+  /** The manager's last rules. They stay in force while the manager restarts. */
   #known: readonly AccessRule[] = [];
   #isCurrent = false;
-  /** Counts starts and stops of the manager. A read of the rules belongs to one start. */
+  /** Counts the starts and stops of the manager, so that a read of the rules from an earlier start is ignored. */
   #start = 0;
   readonly #timers = new Set<TimerHandle>();
   readonly #waiting = new Set<() => void>();
@@ -55,17 +55,17 @@ export class AccessControl {
     this.#ports = ports;
   }
 
-  /** Whether the rules may be used. Until then the node serves no client. */
+  /** Whether the rules are confirmed as current. Until then the node serves no client. */
   get isCurrent(): boolean {
     return this.#isCurrent;
   }
 
-  /** Why the node serves no client yet. */
+  /** The explanation for clients and operators while `isCurrent` is false. */
   get reason(): string {
     return `${this.#ports.name} has not read the access rules from the root ensemble since its start`;
   }
 
-  /** Empty while everybody may do everything. Another array after each change. */
+  /** The current rules. An empty list allows everything. Each change produces a new array, so callers can compare by identity. */
   get rules(): readonly AccessRule[] {
     this.#known = this.#ports.manager()?.access ?? this.#known;
     return this.#known;
@@ -74,22 +74,22 @@ export class AccessControl {
   managerStarted(): void {
     const { manager, settings } = this.#ports;
     const members = manager()?.state?.members.nodes.length ?? 0;
-    // A node in no cluster gets its rules when it joins. Nobody can change the rules of a lone node while it is down.
+    // No confirmation is needed here: a node outside a cluster gets its rules when it joins, and a lone node's rules cannot change while it is down.
     if (members <= 1) return this.#confirm();
     this.#read(this.#start);
-    // Meanwhile gossip brings the rules, if any node that runs knows some.
+    // During this wait gossip brings the rules, if any running node has some.
     return this.#after(settings().quorumTimeoutMs, () => {
       if (this.rules.length === 0) this.#confirm();
     });
   }
 
-  /** Call it while the manager can still be read. */
+  /** Keeps the manager's rules for the time of its restart. It must be called while the manager can still be read. */
   managerStopped(): void {
     this.#isCurrent &&= this.rules.length === 0;
     this.#endReading();
   }
 
-  /** Calls `then` once: when the rules may be used, or after `timeoutMs`, or at once if too many wait. */
+  /** Calls `then` once: when the rules are confirmed, after `timeoutMs`, or at once if too many requests are waiting. */
   whenCurrent(timeoutMs: number, then: () => void): void {
     if (this.#waiting.size >= maxWaiting) return then();
     const end = (): void => void (this.#waiting.delete(end) && then());
@@ -97,12 +97,12 @@ export class AccessControl {
     return this.#after(timeoutMs, end);
   }
 
-  /** Why the user may not do that; null if it may. */
+  /** Returns the reason why the user may not make this request, or null if it is allowed. */
   forbids(user: string, request: ClientRequest): string | null {
     const { rules } = this;
     const { ensemble, op, key, value } = request;
     const { access } = operations[op];
-    // The leader checks sessions and releases itself: only it knows what they hold (services/features/locks/session-rights.ts).
+    // The leader checks sessions and releases itself, because only it knows what they hold (services/features/locks/session-rights.ts).
     if (rules.length === 0 || access === "session" || access === "none") return null;
     const page = op === "list" ? readListRequest(value) : null;
     const right = page?.clears === true ? "write" : access;
@@ -129,17 +129,17 @@ export class AccessControl {
     return rules.length === 0 ? null : forbiddenBy(rules, user, right, ringKeyScope(request));
   }
 
-  /** A function that says what the user may write in the ensemble at the moment of each call. */
+  /** Returns a function that gives the key prefixes which the user may write, under the rules at the time of each call. */
   writable(user: string, ensemble: EnsembleName): () => Prefixes {
     return this.#following((rules) => prefixesOf(rules, user, "write", ensemble));
   }
 
-  /** A function that says whether the request would be allowed at the moment of each call. */
+  /** Returns a function that says whether the request is allowed, under the rules at the time of each call. */
   allows(user: string, request: ClientRequest): () => boolean {
     return this.#following(() => this.forbids(user, request) === null);
   }
 
-  /** Derives a value again only after the rules have changed. */
+  /** Memoises `derive` until the rules change. */
   #following<T>(derive: (rules: readonly AccessRule[]) => T): () => T {
     let last: { readonly rules: readonly AccessRule[]; readonly value: T } | undefined;
     return () => {

@@ -1,4 +1,4 @@
-/** How a node that starts comes into its cluster: it makes it, it joins it, or it is in it already. */
+/** Brings a starting node into its cluster, and waits until its peers are ready. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
@@ -6,18 +6,18 @@ import type { QuorateNode } from "#machines/protocol/public-types";
 
 export type JoinMode =
   | { readonly kind: "enable" }
-  /** Of one of them: the same list can be given to all nodes. */
+  /** The node joins through any one of these nodes, so all nodes can be given the same list. */
   | { readonly kind: "join"; readonly nodes: readonly NodeName[] }
-  /** By itself, with the members that it was started with. */
+  /** The node creates the cluster together with the `members` of its options. */
   | { readonly kind: "members" }
-  /** As it is: in the cluster that its directory says, or in none. */
+  /** The node stays in the cluster that its data directory records, or in none. */
   | { readonly kind: "stay" };
 
 const attemptMs = 2000;
 const pauseMs = 200;
-const longestMs = 2 ** 31 - 1;
-/** Ends that another attempt may change: the other node is starting too, or nobody can tell whether this one was taken in. */
-const passing = new Set([
+const maxTimeoutMs = 2 ** 31 - 1;
+/** The error codes after which another attempt can succeed: the other node is still starting, or the outcome is unknown. */
+const retryable = new Set([
   "NOT_ENABLED",
   "UNAVAILABLE",
   "UNKNOWN_OUTCOME",
@@ -26,37 +26,43 @@ const passing = new Set([
   "NO_SUCH_ENSEMBLE",
 ]);
 
-/** Waits as long as that takes. @throws QuorateError what no waiting changes; when the signal fires, whatever was under way. */
+/**
+ * Enables or joins the cluster, and retries without a time limit.
+ * @throws QuorateError an error that no retry can fix, or the current attempt's error when the signal fires.
+ */
 export async function enterCluster(
   node: QuorateNode,
-  entrance: JoinMode,
+  mode: JoinMode,
   signal: AbortSignal,
   clock: Clock,
 ): Promise<void> {
-  if (entrance.kind === "members") return node.whenJoined({ timeoutMs: longestMs, signal });
+  if (mode.kind === "members") return node.whenJoined({ timeoutMs: maxTimeoutMs, signal });
   const isIn = (): boolean => ["enabled", "leaving"].includes(node.status().membership.state);
-  const others = entrance.kind === "join" ? entrance.nodes.filter((other) => other !== node.name) : [];
-  for (let tries = 0; entrance.kind !== "stay" && !isIn(); tries += 1) {
+  const others = mode.kind === "join" ? mode.nodes.filter((other) => other !== node.name) : [];
+  for (let tries = 0; mode.kind !== "stay" && !isIn(); tries += 1) {
     try {
-      if (entrance.kind === "enable") await node.enable({ timeoutMs: attemptMs, signal });
+      if (mode.kind === "enable") await node.enable({ timeoutMs: attemptMs, signal });
       else await node.join(others[tries % others.length] ?? node.name, { timeoutMs: attemptMs, signal });
     } catch (error) {
       if (isIn()) return;
-      if (signal.aborted || !(error instanceof QuorateError) || !passing.has(error.code)) throw error;
+      if (signal.aborted || !(error instanceof QuorateError) || !retryable.has(error.code)) throw error;
       await new Promise<void>((resolve) => clock.setTimer(resolve, pauseMs));
     }
   }
 }
 
-/** Resolves when each of the node's peers is ready (services/consensus/readiness.ts): of `fixed` ensembles, and of those that the cluster has put here. */
+/**
+ * Resolves when all local peers are ready (services/consensus/readiness.ts): those of the `fixed` ensembles, and those that the cluster has placed
+ * here.
+ */
 export async function peersReady(node: QuorateNode, fixed: readonly string[], signal: AbortSignal): Promise<void> {
-  // Looked at again from time to time: an ensemble may go to other nodes meanwhile.
+  // Each wait is short, because the ensemble may move to other nodes meanwhile.
   const isReady = async (ensemble: EnsembleName): Promise<boolean> => {
     try {
       await node.ready(ensemble, { timeoutMs: attemptMs, signal });
       return true;
     } catch (error) {
-      if (signal.aborted || !(error instanceof QuorateError) || !passing.has(error.code)) throw error;
+      if (signal.aborted || !(error instanceof QuorateError) || !retryable.has(error.code)) throw error;
       return false;
     }
   };

@@ -1,4 +1,4 @@
-/** A change of members is done when the new members have their data: any one of the others may be lost right after it. */
+/** Delays the response to a membership change until the new members have their data, because the caller may stop another member right afterwards. */
 import { isMember } from "#machines/protocol/fact";
 import { getOrZero, type PeerId } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
@@ -10,16 +10,16 @@ import type { PeerHost } from "../consensus/peer-host.ts";
 export interface NewMembersPorts {
   readonly clock: Clock;
   settings(): Settings;
-  /** The peer that led when the members were changed; undefined once it is gone. */
+  /** Returns the peer that led the change, or undefined once it has stopped. */
   peer(): PeerHost | undefined;
 }
 
-/** Calls `answer` when each of the added peers has copied the leader, or answers it no more; at once if nothing was changed. */
-export function answerWhenCopied(
+/** Calls `respond` when each added peer has copied the leader or has stopped replying; at once if the change has failed or adds no peer. */
+export function respondWhenCopied(
   changes: readonly ViewChange[],
   ports: NewMembersPorts,
   outcome: MembersOutcome,
-  answer: (outcome: MembersOutcome) => void,
+  respond: (outcome: MembersOutcome) => void,
 ): void {
   const { clock, settings } = ports;
   const added = outcome.code === "ok" ? changes.flatMap(({ op, peer }) => (op === "add" ? [peer] : [])) : [];
@@ -27,7 +27,7 @@ export function answerWhenCopied(
   const isAwaited = (peer: PeerId, host: PeerHost): boolean => {
     const { fact, leadership } = host.context;
     const { copied, granted } = leadership;
-    // The new view stands alone from the fact after the one that made it joint with the old one. The copy began there.
+    // A copy counts if it began with the joint views, which are the fact before the one in which the new view stands alone.
     const since = Math.max(1, seqSince(fact, fact.viewVsn) - 1);
     if (!isMember(peer, fact.views) || getOrZero(copied, peer) >= since) return false;
     const req = getOrZero(granted, peer);
@@ -35,13 +35,13 @@ export function answerWhenCopied(
     if (last === undefined || last.req !== req) lastGrants.set(peer, { req, atMs: clock.now() });
     return clock.now() - (lastGrants.get(peer)?.atMs ?? 0) < 2 * host.timeouts.followerTimeoutMs;
   };
-  const look = (): void => {
+  const poll = (): void => {
     const host = ports.peer();
-    // One that is outside the new view has handed over to a member that is complete.
+    // A peer that no longer leads does not wait: a leader outside the new view hands over only to a member with complete data.
     const leads = host?.gate.state === "leading";
     const missing = leads ? added.filter((peer) => isAwaited(peer, host)) : [];
-    if (missing.length === 0) answer(outcome);
-    else clock.setTimer(look, settings().tickMs);
+    if (missing.length === 0) respond(outcome);
+    else clock.setTimer(poll, settings().tickMs);
   };
-  look();
+  poll();
 }

@@ -1,10 +1,8 @@
 /**
- * A node: its ports, its supervision tree and its public calls. Source: riak_ensemble "Process hierarchy".
+ * A node assembles its parts under one supervisor, and implements the public calls. Source: riak_ensemble "Process hierarchy".
  *
- *   node supervisor (rest for one): router -> storage -> peers -> manager -> ring
- *   a supervisor for each peer, so that the crash of one never takes another down
- *
- * One long file: its public calls, which check and hand on, take up much of it.
+ * The supervisor starts router, storage, peers, manager and ring in this order, with the strategy rest-for-one. Each peer has its own supervisor, so
+ * that its crash never stops another peer.
  */
 import { compareBallots } from "#machines/protocol/ballot";
 import { ensembleNamed, rootEnsemble, wantedPeers } from "#machines/protocol/cluster-state";
@@ -31,6 +29,7 @@ import { NodeWaits } from "./readiness.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { Outbox } from "../runtime/outbox.ts";
 import { PeerSet } from "./peer-set.ts";
+import { AdminRequests } from "./admin-requests.ts";
 import { PeerCommands } from "./peer-commands.ts";
 import { countCopying, type NodeFacts, notLoaded, problemsOf } from "./status.ts";
 import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "#machines/protocol/public-types";
@@ -44,10 +43,10 @@ import { isRemembered, SentFrames } from "../runtime/sent-frames.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import { publishTrace, Tracer } from "../runtime/tracer.ts";
 import type { NodeDeps, RunningNode, PeerToRun } from "./types.ts";
-import { answerWhenCopied } from "./new-members.ts";
+import { respondWhenCopied } from "./new-members.ts";
 import { modifierTable } from "./user-modifiers.ts";
 
-/** Errors that no restart can repair: the node's start fails with them. */
+/** The codes of errors that no restart can repair. They make the node's start fail. */
 const finalErrors = new Set([
   ...["LOCKED", "CORRUPT", "CONFIG"],
   ...["NOT_A_MEMBER", "DUPLICATE_NODE", "STALE_DATA", "SPLIT_CLUSTER"],
@@ -74,7 +73,7 @@ class Node implements RunningNode {
   readonly #ring: RingPart | null;
   readonly #root: RootClient;
   readonly #members: MembersClient;
-  /** Peers that commits have invited, or somebody has asked for, beside those of the configuration. */
+  /** The peers of ensembles with fixed members that this node has to run: from the configuration, from a leader's invitation, or from `want`. */
   readonly #wanted = new Map<EnsembleName, PeerToRun>();
   #runsPeers = false;
   readonly #sent = new SentFrames();
@@ -82,9 +81,11 @@ class Node implements RunningNode {
   #outbox: Outbox | null = null;
   #report: OpenReport = { fresh: true, distrusted: new Map() };
   #hasOpened = false;
-  /** Why the store is closed, from a failed write until it has opened again. */
+  /** The reason why the store is closed, from a failed write until it has opened again. */
   #storeFailure: string | null = null;
-  /** Since when this boot has owned the node's place: its directory is locked, and the cluster counts no other directory of its name. */
+  /**
+   * The time since which this boot has owned the node's name: it has locked the directory, and the cluster knows no other directory under that name.
+   */
   #ownsNameSinceMs: number | null = null;
   #connected = true;
   #finalError: QuorateError | null = null;
@@ -123,7 +124,7 @@ class Node implements RunningNode {
       modifiers: modifierTable(deps.modifiers ?? {}),
       maxFrameBytes: () => bus.maxFrameBytes,
       isBusy: () => this.#quota.isBusy,
-      // Nobody knows the versions of fixed members.
+      // Ensembles with fixed members use no optional feature, because no cluster state records their members' versions.
       uses: (ensemble, feature) => !this.#isFixed(ensemble) && this.#manager?.uses(feature) === true,
       report: () => this.#report,
       changed: () => this.#peersChanged(),
@@ -145,7 +146,7 @@ class Node implements RunningNode {
     this.#members = new MembersClient({
       ...{ self: name, bus, clock, manager },
       timeoutMs: () => this.#settings.changeTimeoutMs,
-      local: (ensemble, changes, answer) => this.changeMembers(ensemble, changes, answer),
+      local: (ensemble, changes, respond) => this.changeMembers(ensemble, changes, respond),
     });
     this.#calls = new ClusterCalls({
       ...{ self: name, clock, log, manager, settings, root: this.#root },
@@ -185,21 +186,27 @@ class Node implements RunningNode {
     const settings = (): Settings => this.#settings;
     return new Router({
       ...{ name, boot, clock, settings, bus: this.#identity.bus, identity: this.#identity, versions: this.#versions },
-      ...{ tracer: this.#tracer, liveness: this.#liveness, peers: this.#peers, calls: this.#calls },
+      ...{ tracer: this.#tracer, liveness: this.#liveness, peers: this.#peers },
       ring: () => this.#ring?.host ?? null,
       manager: () => this.#manager,
       outbox: () => this.#outbox,
       memories: new RequestMemories(() => new RequestDedup(clock, settings)),
       storeFailure: () => this.#storeFailure,
       uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
-      commands: new PeerCommands(name, this.#peers, this.#waits),
+      admin: new AdminRequests({
+        bus: this.#identity.bus,
+        calls: this.#calls,
+        commands: new PeerCommands(name, this.#peers, this.#waits),
+        outbox: () => this.#outbox,
+        storeFailure: () => this.#storeFailure,
+        changeMembers: (ensemble, changes, respond) => this.changeMembers(ensemble, changes, respond),
+      }),
       quota: this.#quota,
       access: this.#access,
       sent: this.#sent,
       metrics: this.#metrics,
       recordOf: (ensemble, peer) => (this.#outbox === null ? undefined : storage.record(peerLabel(ensemble, peer))),
       invited: (ensemble, peer) => this.#invited(ensemble, peer),
-      changeMembers: (ensemble, changes, answer) => this.changeMembers(ensemble, changes, answer),
       connected: (isConnected) => {
         if (this.#connected && !isConnected) this.#metrics.connectionLosses += 1;
         this.#connected = isConnected;
@@ -268,7 +275,7 @@ class Node implements RunningNode {
     return this.#peers.get(ensemble)?.gate.trusted === true;
   }
 
-  /** The settings, with timeouts that allow for this node's disk. */
+  /** Returns the settings, with timeouts that are extended for this node's disk. */
   #timeouts(): Settings {
     return extendTimeouts(this.#settings, diskExtensionMs(this.#outbox?.writeMs ?? 0));
   }
@@ -326,7 +333,7 @@ class Node implements RunningNode {
 
   // -------------------------------------------------------------------------------------------------------- lifecycle
 
-  /** Another process or directory has taken this node's place: nobody listens to it any more. */
+  /** Stops the node for good, because another process or directory has taken its name and the other nodes ignore it. */
   #refuse(error: QuorateError): void {
     if (this.#finalError !== null) return;
     this.#deps.log.write("error", error.message, { code: error.code });
@@ -346,12 +353,12 @@ class Node implements RunningNode {
   }
 
   async #leave(): Promise<void> {
-    // Later than this others stand for election anyhow.
+    // After this time the followers start an election even without a handover.
     const handOverTimeoutMs = drainTimeoutMs(this.#timeouts()) + this.#timeouts().followerTimeoutMs;
     const hasSuccessors = await this.#peers.handOver("the node stops", (condition) =>
       this.#waits.untilTimeout(condition, handOverTimeoutMs),
     );
-    // A successor may read this node's data before it serves. Without an answer it would step down.
+    // The node stays for one more tick, because a successor may need its data to sync, and would step down without a reply.
     if (hasSuccessors) await this.#waits.untilTimeout(() => false, this.#settings.tickMs);
     await this.#router.refuseRequests();
     if (this.#manager?.phase !== "removed") this.#identity.grow();
@@ -366,10 +373,10 @@ class Node implements RunningNode {
       this.#report = await storage.open();
       openedAtMs = clock.now();
       await this.#identity.begin(storage);
-      // Whoever hears that it has started could stop for it.
+      // A refused node must not announce itself, because the rightful owner of the name could stop in response.
       if (this.#finalError !== null) throw this.#finalError;
     } catch (error) {
-      // A disk that has worked may work again: it is full, or refuses for some seconds.
+      // An error of a disk that has worked before is retried, because the disk may only be full, or unavailable for some seconds.
       const mayPass = this.#hasOpened && error instanceof QuorateError && error.code === "CONFIG";
       if (!mayPass) this.#noteFinal(error);
       if (this.#hasOpened) this.#noteStoreFailure(error);
@@ -422,7 +429,7 @@ class Node implements RunningNode {
     const { ensembles, storage } = this.#deps;
     for (const [ensemble, { members }] of Object.entries(ensembles)) {
       const record = storage.record(peerLabel(ensemble, this.name));
-      // What the members were at first says nothing about a peer that has heard of a change since.
+      // The stored fact takes precedence over the configured members, since the membership may have changed.
       const isMine = record === undefined ? members.includes(this.name) : includesPeer(record.fact, this.name);
       if (isMine && !this.#wanted.has(ensemble)) this.#wanted.set(ensemble, { peer: this.name, members });
     }
@@ -447,11 +454,14 @@ class Node implements RunningNode {
     }
     if (running !== undefined) return;
     this.#wanted.set(ensemble, wanted);
-    // Otherwise it starts with the others, once the store is open.
+    // While the store is closed the peer is only recorded, and `#startPeers` starts it later.
     if (this.#runsPeers) this.#peers.start(ensemble, wanted.peer, wanted.members);
   }
 
-  /** Where the manager decides who runs, it knows by gossip who is to; it may have left out one that had been removed before. */
+  /**
+   * Starts a peer that a leader's commit message names. In a managed ensemble the cluster state must list it too. The manager may have skipped it,
+   * because it had been removed earlier.
+   */
   #invited(ensemble: EnsembleName, peer: PeerId): void {
     if (!this.#runsPeers) return;
     if (this.#isFixed(ensemble)) return this.want(ensemble, { peer, members: [] }, "start");
@@ -465,17 +475,17 @@ class Node implements RunningNode {
   changeMembers(
     ensemble: EnsembleName,
     changes: readonly PeerChange[],
-    answer: (outcome: MembersOutcome) => void,
+    respond: (outcome: MembersOutcome) => void,
   ): void {
     const peer = this.#peers.get(ensemble);
-    if (peer === undefined) return answer(noPeer(this.name, ensemble));
+    if (peer === undefined) return respond(noPeer(this.name, ensemble));
     const unknownNodeChange = changes.find((change) => change.op === "add" && !this.#knowsNode(ensemble, change.peer));
-    if (unknownNodeChange !== undefined) return answer(notInCluster(unknownNodeChange.peer, peer.gate.leader));
+    if (unknownNodeChange !== undefined) return respond(notInCluster(unknownNodeChange.peer, peer.gate.leader));
     const ports = { clock: this.#deps.clock, settings: () => this.#settings, peer: () => this.#peers.get(ensemble) };
-    return peer.updateMembers(changes, (outcome) => answerWhenCopied(changes, ports, outcome, answer));
+    return peer.updateMembers(changes, (outcome) => respondWhenCopied(changes, ports, outcome, respond));
   }
 
-  /** HAZARDS P12: only a node of the cluster may be given a peer. */
+  /** Whether this peer's node is in the cluster. No other node may become a member (HAZARDS P12). */
   #knowsNode(ensemble: EnsembleName, peer: PeerId): boolean {
     const { knowsNode = () => true } = this.#deps;
     if (this.#isFixed(ensemble)) return knowsNode(nodeOf(peer));
@@ -487,7 +497,7 @@ class Node implements RunningNode {
     const { name, clock, random, storage, log } = this.#deps;
     const outbox = this.#outbox;
     if (outbox === null) throw new QuorateError("CLOSED", "the store is closed");
-    // One that crashed may have left its state in the outbox.
+    // A crashed manager may have left its record in the outbox, so the new one starts after that is durable.
     await new Promise<void>((resolve) => outbox.whenDurable(resolve));
     const manager = new Manager({
       ...{ self: name, clock, random, outbox, log, tracer: this.#tracer, root: this.#root },
@@ -499,7 +509,7 @@ class Node implements RunningNode {
         start: (info, peer, members, vsn) => {
           if (this.#isFixed(info.name)) return;
           const record = storage.record(peerLabel(info.name, peer));
-          // One that was taken out does not come back by gossip that is older than its leaving.
+          // A removed peer is not restarted by gossip that is older than its removal.
           if (record !== undefined && !includesPeer(record.fact, peer) && compareBallots(vsn, record.fact) <= 0) return;
           this.#peers.start(info.name, peer, members, firstEpochIn(info.options) ?? 0);
         },
@@ -518,7 +528,7 @@ class Node implements RunningNode {
         this.#manager = undefined;
         this.#supervisor.failed("manager", error);
       },
-      // Another process may take its name. This one must not answer for it.
+      // A removed node stops listening, because another process may take its name.
       removed: () => {
         this.#router.close();
         this.#identity.close();

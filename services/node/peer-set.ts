@@ -1,4 +1,4 @@
-/** The peers of one node, each under a supervisor of its own, so that the crash of one never takes another down. */
+/** Runs the peers of one node. Each has its own supervisor, so that its crash never stops another peer. */
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { View } from "#machines/protocol/fact";
@@ -15,13 +15,10 @@ import { PeerTimeouts } from "../consensus/timeouts.ts";
 import { ByteBudget } from "../runtime/byte-budget.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
-import type { PeerHostOptions } from "../consensus/host-options.ts";
 import { leaderLog } from "../consensus/leader-log.ts";
-import { backgroundWork } from "../features/lists/key-index.ts";
-import { PageCache } from "../features/lists/page-cache.ts";
+import { nodeFeatures } from "./features.ts";
 import { ElectionQueue, maxElections } from "../consensus/election-queue.ts";
-import { PeerHost } from "../consensus/peer-host.ts";
-import type { Pacer } from "../runtime/pacer.ts";
+import { PeerHost, type PeerHostOptions } from "../consensus/peer-host.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 
@@ -34,19 +31,19 @@ export interface PeerSetOptions {
   readonly log: Log;
   readonly metrics: Metrics;
   readonly modifiers: ModifierTable;
-  /** It may change with each connection. */
+  /** Returns the bus's frame limit, which can change with each connection. */
   maxFrameBytes(): number;
-  /** Whether all members of the ensemble know this feature. */
+  /** Whether all members of the ensemble support this protocol feature. */
   uses(ensemble: EnsembleName, feature: string): boolean;
   settings(): Settings;
-  /** See `Quota.isBusy`. */
+  /** Whether the node is under heavy load from clients. See `Quota.isBusy`. */
   isBusy(): boolean;
-  /** Null while the store is closed. */
+  /** Returns the outbox, or null while the store is closed. */
   outbox(): Outbox | null;
   report(): OpenReport;
-  /** The peer has learned that it is a member no more, and has stopped. */
+  /** Called when a peer has learned of its removal, and has stopped. */
   removed(ensemble: EnsembleName, peer: PeerId): void;
-  /** A peer's state, leader, epoch, readiness or committed views changed, or a peer is gone. */
+  /** Called when a peer's state, leader, epoch, readiness or committed views have changed, or a peer has stopped. */
   changed(): void;
 }
 
@@ -55,7 +52,7 @@ interface SupervisedPeer {
   readonly supervisor: Supervisor;
 }
 
-/** After so many in a row, the other nodes seem to be gone, and a node that stops waits for them no more. */
+/** After this many failed handovers in a row, a stopping node assumes that the other nodes are down, and no longer waits for successors. */
 const maxFailedHandovers = 3;
 const reqsPerPeer = 2 ** 44;
 
@@ -63,19 +60,18 @@ export class PeerSet {
   readonly #options: PeerSetOptions;
   readonly #running = new Map<EnsembleName, SupervisedPeer>();
   readonly #hosts = new Map<EnsembleName, PeerHost>();
-  /** Labels of the peers that an operator has recovered, until they have started again. */
+  /** The labels of the peers that an operator has recovered, and that have not restarted since. */
   readonly #recovered = new Set<string>();
-  /** The store's findings at its last open that still apply, by label. */
+  /** The reasons, by peer label, for which the store distrusted peers when it was last opened, as far as they still apply. */
   #distrusted: { readonly report: OpenReport; readonly reasons: Map<string, string> } | null = null;
-  readonly #pages = new PageCache();
   readonly #budget: ByteBudget;
-  readonly #background: Pacer<() => void>;
+  readonly #createFeatures: PeerHostOptions["createFeatures"];
   readonly #elections: ElectionQueue;
 
   constructor(options: PeerSetOptions) {
     this.#elections = new ElectionQueue(options.clock, options.random);
     this.#budget = new ByteBudget(options.clock);
-    this.#background = backgroundWork(options.clock);
+    this.#createFeatures = nodeFeatures(options.clock, options.tracer);
     this.#options = options;
   }
 
@@ -83,12 +79,12 @@ export class PeerSet {
     return this.#hosts.get(ensemble);
   }
 
-  /** Those that are up. */
+  /** Returns the peers that are running now. */
   hosts(): Iterable<PeerHost> {
     return this.#hosts.values();
   }
 
-  /** What leaders here have had committed. */
+  /** Returns, for each local leader, the newest fact that a quorum has accepted. */
   placements(): readonly PeerPlacement[] {
     const placements: PeerPlacement[] = [];
     for (const { ensemble, self, committed } of this.#hosts.values())
@@ -96,12 +92,16 @@ export class PeerSet {
     return placements;
   }
 
-  /** Those that are to be up; one that is being stopped counts until it is gone. */
+  /** The peers that have a supervisor, by ensemble. A peer that is being stopped is listed until it has stopped. */
   get running(): ReadonlyMap<EnsembleName, PeerId> {
     return new Map([...this.#running].map(([ensemble, { peer }]) => [ensemble, peer]));
   }
 
-  /** @param members what a peer without a record begins from. @param firstEpoch leaders have higher ones. */
+  /**
+   * Starts a peer unless one is running.
+   * @param members the initial view of a peer without a stored record.
+   * @param firstEpoch its initial promised epoch.
+   */
   start(ensemble: EnsembleName, peer: PeerId, members: View, firstEpoch = 0): void {
     if (this.#running.has(ensemble)) return;
     const { clock, log, tracer, settings } = this.#options;
@@ -137,7 +137,7 @@ export class PeerSet {
     this.#options.changed();
   }
 
-  /** At once: its supervisor ends in its own time, and the peer may be started again by then. */
+  /** Stops a peer synchronously. Its supervisor stops later, and the peer can be started again before that. */
   drop(ensemble: EnsembleName): void {
     const running = this.#running.get(ensemble);
     const host = this.#hosts.get(ensemble);
@@ -149,9 +149,9 @@ export class PeerSet {
   }
 
   /**
-   * This node's member becomes the only one of its ensemble: an operator's word, when a quorum is gone for good. The peer checks its data
-   * before it serves.
-   * @throws QuorateError NO_SUCH_ENSEMBLE, INVALID_ARGUMENT (it serves).
+   * Makes this node's peer the only member of its ensemble. An operator does this when a quorum is lost for good. The peer verifies its data before
+   * it serves.
+   * @throws QuorateError NO_SUCH_ENSEMBLE, or INVALID_ARGUMENT if the peer is serving.
    */
   recover(ensemble: EnsembleName): void {
     const { storage, random, log } = this.#options;
@@ -164,7 +164,7 @@ export class PeerSet {
     this.drop(ensemble);
     const label = peerLabel(ensemble, running.peer);
     log.write("warn", "recovered an ensemble: this node's data is the truth now", { peer: label });
-    // The peer begins when this is durable.
+    // The restarted peer reads this record once it is durable.
     this.#options.outbox()?.saveRecord(label, recoveredRecord(record, running.peer, random.below(2 ** 20)));
     this.#recovered.add(label);
     this.#distrustReasons().delete(label);
@@ -172,13 +172,13 @@ export class PeerSet {
   }
 
   /**
-   * Leaders here end what they have begun, and hand over, a few at a time. They vote for their successors before they go.
-   * @param until waits for a condition, but not for long. It resolves with whether the condition holds.
-   * @returns whether any of them has a successor.
+   * Drains the local leaders, and hands their ensembles over, a few at a time. Each stays to vote for its successor.
+   * @param until waits for a condition with a timeout, and resolves with whether the condition holds.
+   * @returns whether any ensemble has a new leader.
    */
   async handOver(reason: string, until: (condition: () => boolean) => Promise<boolean>): Promise<boolean> {
     const asked = new Set<PeerHost>();
-    // A peer here may win an election meanwhile.
+    // The next leader is looked up each time, because a local peer may win an election meanwhile.
     const next = (): PeerHost | undefined =>
       [...this.hosts()].find((peer) => peer.gate.state === "leading" && !asked.has(peer));
     const handOverEach = async (): Promise<void> => {
@@ -221,19 +221,18 @@ export class PeerSet {
       tracer,
       liveness,
       elections: this.#elections,
-      pages: this.#pages,
       budget: this.#budget,
       timeouts: new PeerTimeouts({
         ...{ clock, settings },
         writeMs: () => outbox.writeMs,
         isBusyLeader: () => host.gate.state === "leading" && this.#options.isBusy(),
       }),
-      background: this.#background,
+      createFeatures: this.#createFeatures,
       log,
       metrics,
       distrusted: this.#distrustReasons().get(label) ?? null,
       isRecovered: this.#recovered.delete(label),
-      // A random start below 2^50, so that replies to an earlier boot meet no open request.
+      // The first id is random and below 2^50, so that replies to an earlier boot match no open request.
       firstReq: 1 + random.below(2 ** 5) * reqsPerPeer + random.below(2 ** 40),
       seed: random.below(2 ** 32),
       uses: (feature) => this.#options.uses(ensemble, feature),

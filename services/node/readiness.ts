@@ -1,4 +1,4 @@
-/** What callers of a node wait for. Nothing polls: whoever changes something runs the checks. */
+/** Implements the calls that wait for a node: `ready`, `whenJoined` and `whenRemoved`. Nothing polls; the node calls `check` after each change. */
 import { removedMessage } from "#machines/manager/context";
 import { ensembleNamed } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
@@ -17,16 +17,16 @@ export interface NodeWaitPorts {
   readonly clock: Clock;
   readonly peers: PeerSet;
   settings(): Settings;
-  /** Undefined while it is not running. */
+  /** Returns the manager, or undefined while it is not running. */
   manager(): Manager | undefined;
   /** Whether the ensemble has fixed members. */
   isFixed(ensemble: EnsembleName): boolean;
   isStopped(): boolean;
-  /** Why the node cannot go on. */
+  /** Returns the error that has stopped the node for good, or null. */
   refusal(): QuorateError | null;
-  /** Why the node serves no client although it runs; null if it does. */
+  /** Returns the reason why the running node serves no client yet, or null. */
   awaitsRules(): string | null;
-  /** Why the store is closed, if it has failed; else null. */
+  /** Returns the reason why the store has failed, or null. */
   storeFailure(): string | null;
 }
 
@@ -38,7 +38,7 @@ export class NodeWaits {
     this.#ports = ports;
   }
 
-  /** Something that is waited for may have come true. */
+  /** Evaluates the conditions of all pending waits. */
   check(): void {
     for (const check of this.#checks) check();
   }
@@ -56,7 +56,7 @@ export class NodeWaits {
     });
   }
 
-  /** @returns whether `condition` came to hold; false when the time was up or the signal fired before. */
+  /** Waits for `condition`, until the timeout or the signal. @returns whether the condition holds. */
   async untilTimeout(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean> {
     const { clock } = this.#ports;
     let isOver = signal?.aborted === true;
@@ -75,7 +75,7 @@ export class NodeWaits {
     return condition();
   }
 
-  /** See QuorateNode. */
+  /** Implements `QuorateNode.whenJoined`. */
   async joined(options: CallOptions = {}): Promise<void> {
     const { name, manager } = this.#ports;
     await this.#unlessOver(
@@ -88,13 +88,13 @@ export class NodeWaits {
     );
   }
 
-  /** See QuorateNode. */
+  /** Implements `QuorateNode.whenRemoved`. */
   async removed(): Promise<QuorateError> {
     await this.until(() => this.#end() !== null);
     return this.#end() as QuorateError;
   }
 
-  /** See QuorateNode. */
+  /** Implements `QuorateNode.ready`. */
   async ready(ensemble: EnsembleName, options: CallOptions = {}): Promise<void> {
     checkName("the ensemble", ensemble);
     const { name, peers, manager, isFixed } = this.#ports;
@@ -115,7 +115,7 @@ export class NodeWaits {
     const unknown = (): QuorateError =>
       new QuorateError("NO_SUCH_ENSEMBLE", `${name} holds no peer of an ensemble ${ensemble}`);
     checkOptions(options, 1);
-    // A member may hear of it later.
+    // Only a node outside a cluster fails at once, because a member may still learn of the ensemble through gossip.
     if (!isKnown() && (manager()?.state ?? null) === null && this.#ports.storeFailure() === null) throw unknown();
     await this.#unlessOver(isReady, options, (timeoutMs) =>
       isKnown() || this.#ports.storeFailure() !== null
@@ -127,7 +127,7 @@ export class NodeWaits {
     );
   }
 
-  /** Why the node takes part in nothing any more. */
+  /** Returns the error for a node that was removed or refused, or null while it takes part. */
   #end(): QuorateError | null {
     const { name, manager, refusal } = this.#ports;
     const now = manager();

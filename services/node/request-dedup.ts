@@ -1,12 +1,12 @@
 /**
- * What clients have asked in this boot (PROTOCOL R9, HAZARDS P20): a bus may deliver a frame twice, or late, and a write
- * must not run twice. A repeated request is answered from here; one below the client's floor was answered long ago.
+ * Deduplicates clients' writes within one boot, because the bus can deliver a frame twice or late (PROTOCOL R9, HAZARDS P20). A repeated request gets
+ * the stored response. A request below its client's _floor_, the lowest id that the client still waits for, is ignored.
  *
- * Each request names the node's time as its client last heard it. A write that is older than `clientMemoryMs` is not run. So a silent client can
- * be forgotten after that time. If more than `maxClients` come meanwhile, those that were silent for longest are forgotten earlier. From then on
- * no write runs that an unknown client may have sent before.
+ * Each request repeats the node's time from the client's last response. A write that is older than `clientMemoryMs` is not run, so a silent client
+ * can be forgotten after that time. With more than `maxClients` clients, the longest silent ones are forgotten earlier. From then on, no write runs
+ * that an unknown client may have sent before that moment.
  *
- * Each user has a memory of its own, so that one with many clients costs the others nothing.
+ * Each user has a separate table, so that a user with many clients does not evict those of others.
  */
 import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
 import type { Clock } from "#machines/protocol/ports";
@@ -15,38 +15,38 @@ import { InFlight } from "../runtime/in-flight.ts";
 
 interface ClientMemory {
   floor: number;
-  /** null while it runs, and when the answer is too large to be kept. */
-  readonly answers: InFlight<number, ClientResponse | null>;
-  /** By ensemble and key: requests with a lower id are never run any more. */
+  /** The response for each request id; null while the request runs, or if the response is too large to keep. */
+  readonly responses: InFlight<number, ClientResponse | null>;
+  /** For each ensemble and key, the id of the latest `settle`. Writes of that key with a lower id are never run. */
   readonly settled: Map<string, number>;
-  /** In the node's time, seconds: the client may have been forgotten then. What it sent until then is never run. */
+  /** The node time, in seconds, up to which an earlier record of this client may have been evicted. Its requests up to that time are never run. */
   readonly forgottenAt: number;
-  /** The same of requests that were refused for want of room. */
+  /** The node time, in seconds, up to which this client's requests were refused for lack of capacity. They are never run. */
   refusedAt: number;
   seenAt: number;
-  /** It has come again: a flood of clients that write once does not drive it out. */
+  /** Whether the client has sent more than one request. A flood of one-time clients does not evict such a client. */
   hasReturned: boolean;
 }
 
-/** Most requests of one user that may be open or unacknowledged at one node. */
+/** The most requests of one user that may be running or unacknowledged at one node. */
 const maxOpen = 500_000;
-/** Values above this are not kept to be answered again. */
+/** A response with a larger value is not kept, so a duplicate of its request gets no response. */
 const maxKeptBytes = 256;
-/** A client that was heard within this time is not forgotten: its next write is likely to name an old time. */
+/** A client that was active within this time is never evicted, because its next write would carry an older node time and be ignored. */
 const recentMs = 2000;
-/** So many times `maxClients` may be remembered when all of them were heard lately. */
+/** The table may grow to this many times `maxClients` while all its clients are recently active. */
 const burst = 10;
 
 export type Admission =
   | { readonly kind: "run" }
-  /** Seen before and answered: send this again. */
+  /** The request is a duplicate of one that has ended, and gets the same response. */
   | { readonly kind: "answered"; readonly response: ClientResponse }
-  /** Running, or too late: say nothing, the client ends it as unknown. */
+  /** The request is still running, or too old. It gets no response, and the client reports an unknown outcome. */
   | { readonly kind: "ignore" }
-  /** There is no room. It was not run, and never will be. */
+  /** The table is full. The request was not run, and never will be. */
   | { readonly kind: "refused" };
 
-/** Seconds on a node's clock. */
+/** Returns the node time: whole seconds on the node's monotonic clock. */
 export function nodeTimeOf(clock: Clock): number {
   return Math.floor(clock.now() / 1000);
 }
@@ -72,17 +72,17 @@ export class RequestMemories {
   }
 }
 
-/** The first number of clients at which silent ones are looked for. */
+/** The first eviction of silent clients runs when the table reaches this size. */
 const firstSweep = 256;
 
-/** Of one user. */
+/** The deduplication table for the clients of one user. */
 export class RequestDedup {
   #sweepAt: number;
   #sweptAt = -Infinity;
   #forgottenAt = -Infinity;
-  /** When clients were last refused for want of room. What they sent until then was not run, and never is. */
+  /** The node time up to which unknown clients were refused for lack of capacity. Their requests up to that time are never run. */
   #refusedAt = -Infinity;
-  /** Requests that are remembered, of all clients. */
+  /** The number of remembered requests of all clients. */
   #open = 0;
   readonly #clients = new Map<string, ClientMemory>();
   readonly #clock: Clock;
@@ -94,18 +94,18 @@ export class RequestDedup {
     this.#sweepAt = Math.min(firstSweep, limits().maxClients);
   }
 
-  /** Called once for each arriving write; `run` means that `answer` will be called for it. */
+  /** Decides whether an arriving write may run. After `run`, the caller must pass the write's response to `record`. */
   admit(client: string, request: ClientRequest): Admission {
     const ageMs = (nodeTimeOf(this.#clock) - request.nodeTime) * 1000;
     if (ageMs > this.#limits().clientMemoryMs) return { kind: "ignore" };
-    // What is not run needs no memory.
+    // A request that can never run gets no record.
     if (!this.#clients.has(client) && request.nodeTime <= Math.max(this.#forgottenAt, this.#refusedAt))
       return { kind: request.nodeTime <= this.#forgottenAt ? "ignore" : "refused" };
-    const memory = this.#recall(client, request);
+    const memory = this.#recordOf(client, request);
     if (memory === null) return this.#refuseUnknown(request);
     if (request.id < memory.floor || request.id < (memory.settled.get(placeOf(request)) ?? 0))
       return { kind: "ignore" };
-    const known = memory.answers.get(request.id);
+    const known = memory.responses.get(request.id);
     if (known === null) return { kind: "ignore" };
     if (known !== undefined) return { kind: "answered", response: known };
     if (request.nodeTime <= memory.forgottenAt) return { kind: "ignore" };
@@ -113,46 +113,46 @@ export class RequestDedup {
       memory.refusedAt = Math.max(memory.refusedAt, request.nodeTime);
       return { kind: "refused" };
     }
-    memory.answers.set(request.id, null);
+    memory.responses.set(request.id, null);
     this.#open += 1;
     return { kind: "run" };
   }
 
-  /** No earlier request of this client for the key will run, even if it is still on its way. */
+  /** Blocks all earlier writes of this client to the request's key, including those that are still in the network. */
   settle(client: string, request: ClientRequest): void {
-    const memory = this.#recall(client, request);
+    const memory = this.#recordOf(client, request);
     if (memory === null) return void this.#refuseUnknown(request);
     const place = placeOf(request);
     if (request.id > (memory.settled.get(place) ?? 0)) memory.settled.set(place, request.id);
     return undefined;
   }
 
-  answer(client: string, response: ClientResponse): void {
+  record(client: string, response: ClientResponse): void {
     const memory = this.#clients.get(client);
-    // Dropped by the floor, or with its client.
-    if (memory?.answers.has(response.id) !== true) return;
-    if ((response.value?.length ?? 0) <= maxKeptBytes) memory.answers.set(response.id, response);
+    // The request has dropped below the floor, or its client was evicted.
+    if (memory?.responses.has(response.id) !== true) return;
+    if ((response.value?.length ?? 0) <= maxKeptBytes) memory.responses.set(response.id, response);
   }
 
   get size(): number {
     return this.#clients.size;
   }
 
-  /** A client that is not remembered must not run later what is refused now. */
+  /** Refuses a client without a record, and remembers the time, so that a duplicate of this request cannot run later. */
   #refuseUnknown({ nodeTime }: ClientRequest): Admission {
     if (nodeTime <= this.#forgottenAt) return { kind: "ignore" };
     this.#refusedAt = Math.max(this.#refusedAt, Math.min(nodeTime, nodeTimeOf(this.#clock)));
     return { kind: "refused" };
   }
 
-  /** What is known of a client, from now on at the latest. Null when there is no room for another one. */
-  #recall(client: string, request: ClientRequest): ClientMemory | null {
+  /** Returns the client's record, and creates it if needed. The result is null if the table is full. */
+  #recordOf(client: string, request: ClientRequest): ClientMemory | null {
     const seenAt = this.#clock.now();
     let memory = this.#clients.get(client);
     if (memory === undefined) {
       if (!this.#hasCapacity(seenAt)) return null;
       memory = {
-        ...{ floor: 0, answers: new InFlight(), settled: new Map() },
+        ...{ floor: 0, responses: new InFlight(), settled: new Map() },
         ...{ forgottenAt: this.#forgottenAt, refusedAt: this.#refusedAt, seenAt, hasReturned: false },
       };
       this.#clients.set(client, memory);
@@ -163,17 +163,17 @@ export class RequestDedup {
   }
 
   #hasCapacity(now: number): boolean {
-    const most = burst * this.#limits().maxClients;
+    const limit = burst * this.#limits().maxClients;
     const isDue = this.#clients.size >= this.#sweepAt;
-    if (isDue || (this.#clients.size >= most && now - this.#sweptAt >= recentMs / 2)) this.#evict(now);
-    return this.#clients.size < most;
+    if (isDue || (this.#clients.size >= limit && now - this.#sweptAt >= recentMs / 2)) this.#evict(now);
+    return this.#clients.size < limit;
   }
 
-  /** Once for as many clients as are there: cheap, however many come. */
+  /** Evicts silent clients. It runs again only after the table has grown considerably, so its cost for each client is constant. */
   #evict(now: number): void {
     this.#sweptAt = now;
     const { maxClients, clientMemoryMs } = this.#limits();
-    // A second more, as the node's time is told in whole ones.
+    // The extra second allows for the rounding of the node time.
     this.#forget(now - clientMemoryMs - 1000, () => true);
     this.#forgetEarly(now, maxClients, (memory) => !memory.hasReturned);
     this.#forgetEarly(now, maxClients, (memory) => memory.hasReturned);
@@ -181,34 +181,34 @@ export class RequestDedup {
     this.#sweepAt = size < maxClients ? Math.min(maxClients, Math.max(firstSweep, 2 * size)) : size + maxClients;
   }
 
-  /** Of too many such clients, those that were silent for longest. */
-  #forgetEarly(now: number, most: number, isSuch: (memory: ClientMemory) => boolean): void {
-    const times = [...this.#clients.values()].filter(isSuch).map(({ seenAt }) => seenAt);
-    if (times.length < most) return;
+  /** If at least `limit` clients match, evicts the half of them that has been silent for longest. */
+  #forgetEarly(now: number, limit: number, matches: (memory: ClientMemory) => boolean): void {
+    const times = [...this.#clients.values()].filter(matches).map(({ seenAt }) => seenAt);
+    if (times.length < limit) return;
     times.sort((a, b) => a - b);
-    this.#forget(Math.min(times[times.length >> 1] ?? 0, now - recentMs), isSuch);
+    this.#forget(Math.min(times[times.length >> 1] ?? 0, now - recentMs), matches);
   }
 
-  #forget(silentSince: number, isSuch: (memory: ClientMemory) => boolean): void {
+  #forget(silentSince: number, matches: (memory: ClientMemory) => boolean): void {
     for (const [name, memory] of this.#clients) {
-      if (memory.seenAt > silentSince || !isSuch(memory)) continue;
+      if (memory.seenAt > silentSince || !matches(memory)) continue;
       this.#clients.delete(name);
-      this.#open -= memory.answers.size;
-      // Also where it is too old anyway: `clientMemoryMs` may be raised.
+      this.#open -= memory.responses.size;
+      // This is recorded even for a client that is too old anyway, because `clientMemoryMs` may be raised later.
       this.#forgottenAt = Math.max(this.#forgottenAt, Math.floor(memory.seenAt / 1000));
     }
   }
 
   #raiseFloor(memory: ClientMemory, floor: number): void {
     if (floor <= memory.floor) return;
-    const before = memory.answers.size;
-    // Ids were added in rising order but for reordered frames: look at all only when the way is longer than the list.
-    if (floor - memory.floor > memory.answers.size) {
-      for (const id of memory.answers.keys()) if (id < floor) memory.answers.delete(id);
+    const before = memory.responses.size;
+    // The cheaper of two loops is used: over the stored ids, or over the ids between the old and the new floor.
+    if (floor - memory.floor > memory.responses.size) {
+      for (const id of memory.responses.keys()) if (id < floor) memory.responses.delete(id);
     } else {
-      for (let id = memory.floor; id < floor; id += 1) memory.answers.delete(id);
+      for (let id = memory.floor; id < floor; id += 1) memory.responses.delete(id);
     }
-    this.#open -= before - memory.answers.size;
+    this.#open -= before - memory.responses.size;
     memory.floor = floor;
     for (const [place, id] of memory.settled) if (id <= floor) memory.settled.delete(place);
   }

@@ -1,4 +1,4 @@
-/** What a node makes of single messages: whose they are, and why a request cannot be served. */
+/** Validates the requests and peer messages that reach a node, and builds the response to a request. */
 import { compareFacts, type PeerRecord } from "#machines/protocol/fact";
 import { isExpiring, valueIn } from "#machines/protocol/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
@@ -13,30 +13,33 @@ import type { Result } from "../consensus/leader/results.ts";
 import { closedGate } from "../consensus/gate.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 
-/** What a put, a fetched object or a response carries at most beside key and value, encoded. */
+/** An upper bound for the encoded size of a put, a fetched object or a response, without its key and value. */
 const messageOverheadBytes = 1280;
 
-/** What a guarded write carries beside its value, at most. */
+/** An upper bound for the encoded size of a guarded write, without its value. */
 const guardBytes = 8192;
 
-/** Why a request cannot be served, or null. Before it gets a ballot: later its outcome would be unknown. */
+/**
+ * Returns the reason why a request is invalid, or null. The check comes before the write gets a ballot, because afterwards its outcome would be
+ * unknown.
+ */
 export function validateRequest(request: ClientRequest, maxValueBytes: number, maxMessageBytes: number): string | null {
   const { key: keyKind } = operations[request.op];
   if (keyKind === "none" || keyKind === "prefix") return null;
   if (request.key === "") return "a key has at least one character";
   if (isLockKey(request.key) !== (keyKind === "lock")) return "the operation does not fit this kind of key";
   const bytes = request.value?.length ?? 0;
-  // A modification carries an argument beside the value that it begins from.
+  // A `modify` request carries an argument in addition to its initial value, and a guarded write carries its lock.
   const besides = request.op === "modify" ? maxValueBytes : request.op === "guarded" ? guardBytes : 0;
   const valueBytes = isExpiring(request.value) ? valueIn(request.value).length : bytes;
   if (valueBytes > maxValueBytes + besides) return valueTooLarge(valueBytes, maxValueBytes);
-  // A UTF-16 code unit takes at most three bytes, so small requests need no count.
+  // A UTF-16 code unit takes at most three bytes, so the key of a small request need not be measured.
   if (bytes + 3 * request.key.length + messageOverheadBytes <= maxMessageBytes) return null;
-  const most = maxMessageBytes - messageOverheadBytes - Buffer.byteLength(request.key);
-  return bytes > most ? `with this key a value may have at most ${Math.max(0, most)} bytes` : null;
+  const maxBytes = maxMessageBytes - messageOverheadBytes - Buffer.byteLength(request.key);
+  return bytes > maxBytes ? `with this key a value may have at most ${Math.max(0, maxBytes)} bytes` : null;
 }
 
-/** Why a sound request must wait until every node runs this version, or null: older ones could not read what it says. */
+/** Returns the reason why a valid request has to wait until all nodes run this version, or null. Older nodes could not read what it would store. */
 export function checkFeatureGate(
   { op, key, value }: ClientRequest,
   maxFrameBytes: number,
@@ -65,8 +68,8 @@ export function isSender(sender: string, message: PeerMessage): boolean {
 }
 
 /**
- * A commit that names its receiver, as a member or as one that is to become one. An old commit that comes late must not bring
- * back a peer that has been told of a newer one.
+ * Whether a commit message names its receiver as a current or future member. A delayed older one must not restart a peer that has already stored its
+ * removal.
  */
 export function isInvitation(message: PeerMessage, known: () => PeerRecord | undefined): boolean {
   if (message.type !== "commit" || !includesPeer(message.fact, message.to)) return false;
@@ -74,14 +77,14 @@ export function isInvitation(message: PeerMessage, known: () => PeerRecord | und
   return record === undefined || includesPeer(record.fact, message.to) || compareFacts(message.fact, record.fact) > 0;
 }
 
-/** @param nodeTime seconds on this node's clock. */
+/** Builds the response to a request, with the leader that this node knows. @param nodeTime the seconds on this node's monotonic clock. */
 export function responseTo(
   request: ClientRequest,
-  answer: Result,
+  result: Result,
   peer: PeerHost | undefined,
   nodeTime: number,
 ): ClientResponse {
-  const { code, value, version, message } = answer;
+  const { code, value, version, message } = result;
   const { leader, epoch } = peer?.gate ?? closedGate;
   const leads = leader === "" ? "" : nodeOf(leader);
   return { type: "response", id: request.id, code, value, version, message, leader: leads, epoch, nodeTime };

@@ -1,4 +1,4 @@
-/** What a node says of itself. */
+/** Derives a node's problems and its readiness from the states of its peers and its manager. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { MembershipStatus, NodeStatus } from "#machines/protocol/public-types";
 import type { PeerHost } from "../consensus/peer-host.ts";
@@ -7,27 +7,24 @@ type PeerFacts = Pick<PeerHost, "ensemble" | "readiness" | "gate">;
 
 export interface NodeFacts extends Pick<NodeStatus, "node" | "connected" | "membership"> {
   readonly peers: readonly PeerFacts[];
-  /** The ensembles with fixed members of which this node is one. */
+  /** The ensembles with fixed members in which this node is a member. */
   readonly fixed: readonly EnsembleName[];
-  /** Why the node serves no client although it runs; null if it does. */
+  /** The reason why the running node serves no client yet, or null if it serves clients. */
   readonly awaitsRules: string | null;
 }
 
-/** While no manager runs. */
+/** The membership status that a node reports while its manager is not running. */
 export const notLoaded: MembershipStatus = {
   ...{ state: "loading", id: null, incarnation: 0, waitsFor: "" },
   ...{ nodes: [], ensembles: [], holds: [] },
 };
 
-/**
- * Why a node could not take over now: what `/ready` says, and what a rolling restart waits for.
- * @returns a sentence for each reason; none when the node is ready.
- */
+/** Lists the reasons why a node could not take over from another one. `/ready` reports them, and a rolling restart waits until there are none. */
 export function problemsOf(facts: NodeFacts): string[] {
   const { node, connected, peers, membership } = facts;
   const { state, waitsFor } = membership;
   const isIn = state === "enabled" || state === "leaving";
-  // Ensembles with fixed members need no cluster.
+  // A node that runs only ensembles with fixed members needs no cluster.
   const isAlone = state === "disabled" && peers.length > 0;
   return [
     ...(connected ? [] : [`${node} has no connection to NATS`]),
@@ -38,13 +35,13 @@ export function problemsOf(facts: NodeFacts): string[] {
   ];
 }
 
-/** The number of ensembles whose data the node should have, and does not have in full. */
+/** Counts the ensembles whose data this node should hold, but does not hold completely. */
 export function countCopying(facts: NodeFacts): number {
   const lacking = facts.peers.filter(({ readiness }) => readiness === "copying" || readiness === "repairing");
   return notRunning(facts).length + lacking.length;
 }
 
-/** Why a peer is not ready; null if it is. */
+/** Returns the reason why a peer is not ready, or null if it is ready. */
 export function problemOf({ ensemble, readiness, gate }: PeerFacts): string | null {
   const noLeader = `${ensemble} has no leader here (state ${gate.state}): are most of its members up?`;
   switch (readiness) {

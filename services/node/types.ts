@@ -1,4 +1,4 @@
-/** What a node is made of, and what it gives: the public calls, and those of whoever runs it. */
+/** The dependencies of a node, and the calls that it offers in addition to the public `QuorateNode`. */
 import type { EnsembleName, NodeName, PeerId } from "#machines/protocol/identifiers";
 import type { View } from "#machines/protocol/fact";
 import type { Bus, Clock, Log, Random, Storage } from "#machines/protocol/ports";
@@ -13,11 +13,11 @@ import type { MembersOutcome } from "../consensus/member-changes.ts";
 export interface NodeDeps {
   readonly name: NodeName;
   readonly cluster: string;
-  /** Different at every start of the node. */
+  /** The boot id, which differs at every start of the node. */
   readonly boot: string;
-  /** The nodes that make the cluster together; none unless given. */
+  /** The nodes that create the cluster together. By default there are none. */
   readonly members?: readonly NodeName[];
-  /** With a fixed membership, beside those of the cluster. */
+  /** Ensembles with fixed members, which run in addition to those in the cluster state. */
   readonly ensembles: Readonly<Record<EnsembleName, EnsembleConfig>>;
   readonly modifiers?: Readonly<Record<string, Modifier>>;
   readonly settings: Settings;
@@ -25,45 +25,45 @@ export interface NodeDeps {
   readonly random: Random;
   readonly bus: Bus;
   readonly storage: Storage;
-  /** Where the node's vnodes keep what they hold; without it the node has no part in the ring. */
+  /** The store of the node's vnodes. Without it the node takes no part in the ring. */
   readonly vnodes?: VnodeStore;
-  /** Gives up the data directory. Called once, when the node has stopped for whatever reason and its stores are closed. */
+  /** Unlocks the data directory. It is called once, when the node has stopped for any reason and its stores are closed. */
   readonly releaseDirectory?: (() => Promise<void>) | undefined;
   readonly log: Log;
-  /** What this node knows; all of it unless a test plays an older version. */
+  /** The frame versions and features that this node supports. Only a test of an older version passes fewer than all. */
   readonly versions?: Versions;
-  /** How the members of an ensemble are changed; what is there by itself unless given. */
+  /** Replaces the client through which the node changes the members of an ensemble. */
   readonly membership?: PeerMembership;
-  /** Sees every trace record, watched or not. */
+  /** Receives every trace record, even while no inspector is attached. */
   readonly trace?: (record: TraceRecord) => void;
-  /** Whether a node may be given a peer of an ensemble of `ensembles` (HAZARDS P12). Any unless given. */
+  /** Whether a node may become a member of an ensemble with fixed members (HAZARDS P12). By default any node may. */
   readonly knowsNode?: (node: NodeName) => boolean;
 }
 
 /** A peer that this node is to run. */
 export interface PeerToRun {
   readonly peer: PeerId;
-  /** What the ensemble began with; empty when it is older than this peer, whose leader then says what its views are. */
+  /** The ensemble's first members. The list is empty for a peer that joins later, which learns the views from its leader. */
   readonly members: View;
 }
 
-/** What `createNode` gives: the public node, and what the composition root needs beside. */
+/** The result of `createNode`: the public node, with the additional calls for its wiring, the simulator and tests. */
 export interface RunningNode extends QuorateNode {
-  /** Resolves when storage is open and all peers have been started. @throws QuorateError LOCKED, CORRUPT, CONFIG, NOT_A_MEMBER. */
+  /** Resolves when the store is open and all peers have been started. @throws QuorateError LOCKED, CORRUPT, CONFIG, NOT_A_MEMBER. */
   start(): Promise<void>;
   /** Whether the protocol trusts this node's peer (decision 0015). A status shows a peer as trusted only when it also has all its data. */
   isTrusted(ensemble: EnsembleName): boolean;
-  /** Settings may be changed at run time. @throws QuorateError CONFIG. */
+  /** Changes settings while the node runs. It is not part of the public API. @throws QuorateError CONFIG. */
   configure(settings: Partial<Settings>): void;
   /**
-   * Starts or stops a peer of this node. Without a manager, a peer is started by the first commit that names it, and stopped
-   * when it has learned that it was removed. What a stopped peer has promised stays on disk.
+   * Starts or stops a peer of this node. In an ensemble with fixed members, the first commit message that names a peer starts it, and it stops when
+   * it learns of its removal. A stopped peer's promises stay on disk.
    */
   want(ensemble: EnsembleName, wanted: PeerToRun, what: "start" | "stop"): void;
-  /** As PeerHost.updateMembers, of the peer that this node runs. */
+  /** Calls `PeerHost.updateMembers` on this node's peer of the ensemble. */
   changeMembers(
     ensemble: EnsembleName,
     changes: readonly PeerChange[],
-    answer: (outcome: MembersOutcome) => void,
+    respond: (outcome: MembersOutcome) => void,
   ): void;
 }

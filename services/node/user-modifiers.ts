@@ -1,4 +1,4 @@
-/** Modifiers as users write them, over values; the data plane knows bytes alone. */
+/** Adapts users' modifiers, which work on decoded values, to the data plane, which knows only bytes. */
 import { defaultMaxValueBytes } from "#machines/protocol/object";
 import { decodeValue, encodeValue } from "../rpc/values/values.ts";
 import { rootModifierName } from "#machines/protocol/cluster-state";
@@ -6,7 +6,7 @@ import { rootModifier } from "../cluster/manager/root.ts";
 import type { ByteModifier } from "../consensus/leader/modifiers.ts";
 import type { Modifier } from "#machines/protocol/public-types";
 
-/** What a value may take here; the leader checks the node's own limit once more. */
+/** A generous limit for encoding a modifier's output. The leader then checks the node's `maxValueBytes`. */
 const maxBytes = 64 * defaultMaxValueBytes;
 
 function userModifier(modifier: Modifier): ByteModifier {
@@ -14,10 +14,10 @@ function userModifier(modifier: Modifier): ByteModifier {
     encodeValue(modifier(decodeValue(value, "the key"), decodeValue(argument, "the argument")), maxBytes);
 }
 
-/** What clients may name. */
+/** Builds the table of the modifiers that clients can name. */
 export function modifierTable(modifiers: Readonly<Record<string, Modifier>>): ReadonlyMap<string, ByteModifier> {
   return new Map(Object.entries(modifiers).map(([name, modifier]) => [name, userModifier(modifier)] as const));
 }
 
-/** What changes the cluster state, in the root ensemble alone. No client can write there. */
+/** The root ensemble's only modifier, which changes the cluster state. Clients cannot write to that ensemble. */
 export const rootModifiers: ReadonlyMap<string, ByteModifier> = new Map([[rootModifierName, rootModifier]]);

@@ -4,7 +4,10 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import { defaultMaxValueBytes } from "#machines/protocol/object";
 import type { Settings } from "#machines/protocol/settings";
 
-/** A small `maxValueBytes` is meant for users' values. Applied to the cluster state, it would keep nodes from joining and from being removed. */
+/**
+ * Returns the settings for an ensemble. The root ensemble ignores a small `maxValueBytes`, which would keep nodes from joining and from being
+ * removed.
+ */
 export function settingsFor(ensemble: EnsembleName, settings: Settings): Settings {
   const isTooSmall = ensemble === rootEnsemble && settings.maxValueBytes < defaultMaxValueBytes;
   return isTooSmall ? { ...settings, maxValueBytes: defaultMaxValueBytes } : settings;

@@ -12,7 +12,7 @@ import type { ViewChange } from "#machines/protocol/views";
 import type { AskParams, AnswerParams } from "#machines/peer/types";
 import type { Sut, Wanted, PlanStep } from "#coverage/coverage";
 import { ByteBudget } from "#services/runtime/byte-budget";
-import { PageCache } from "#services/features/lists/page-cache";
+import { nodeFeatures } from "#services/node/features";
 import { bucketOf, Buckets, textOf } from "#services/consensus/heartbeats/commit-sums";
 import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";
 import { Outbox } from "#services/runtime/outbox";
@@ -210,7 +210,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
       const host: PeerHost = new PeerHost({
         // The plan advances time by the chart's own delays. test/scenarios/slow-disks.test.ts covers their extension.
         timeouts: { current: () => host.context.settings, candidacyDelayMs: () => 0, observe() {}, replied() {} },
-        pages: new PageCache(),
+        createFeatures: nodeFeatures(clock, tracer),
         budget: new ByteBudget(clock),
         ensemble: "demo",
         self: "a",

@@ -1,13 +1,13 @@
 /**
- * A set of commits as 64 sums, so that two nodes can compare theirs at a price that does not depend on how many ensembles they share. Equal
- * sums mean equal sets.
+ * Summarises a set of commit messages as 64 XOR checksums. Two nodes compare their sets at a cost that does not depend on the number of ensembles
+ * that they share.
  */
 import { hash } from "node:crypto";
 import type { Ballot } from "#machines/protocol/ballot";
 import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import { beatBuckets, beatSumBytes } from "#machines/protocol/messages";
 
-/** A leader's commit that one member has acknowledged. */
+/** Identifies a leader's commit message that one member has acknowledged. */
 export interface CarriedCommit {
   readonly ensemble: EnsembleName;
   readonly leader: PeerId;
@@ -15,21 +15,21 @@ export interface CarriedCommit {
   readonly ballot: Ballot;
 }
 
-/** Names have no line breaks, so no two commits give the same text. */
+/** Serialises a commit for hashing. Names contain no line breaks, so different commits give different texts. */
 export function textOf({ ensemble, leader, member, ballot }: CarriedCommit): string {
   return [ensemble, leader, member, ballot.epoch, ballot.seq].join("\n");
 }
 
-/** In which bucket the commits of an ensemble are. */
+/** Returns the index of the checksum that covers this ensemble. */
 export function bucketOf(ensemble: EnsembleName): number {
   return Number.parseInt(hash("sha256", ensemble, "hex").slice(0, 2), 16) % beatBuckets;
 }
 
 export class Buckets {
-  /** One after the other. */
+  /** The checksums of all buckets, concatenated. */
   readonly sums = new Uint8Array(beatBuckets * beatSumBytes);
 
-  /** Adds a commit by the hash of its text, or takes it away when it was added before: these sums have no carry. */
+  /** XORs the hash of a commit into its bucket. A second call with the same text removes the commit again. */
   toggle(bucket: number, text: string): void {
     const hashed = Buffer.from(hash("sha256", text, "hex"), "hex");
     const from = bucket * beatSumBytes;
@@ -37,10 +37,10 @@ export class Buckets {
       this.sums[from + at] = (this.sums[from + at] ?? 0) ^ (hashed[at] as number);
   }
 
-  /** @returns which buckets have the same sum in `sums`: a bit each. */
+  /** Compares with another node's checksums. @returns a bit set of the buckets that are equal. */
   equalTo(sums: Uint8Array): Uint8Array {
     const equal = new Uint8Array(beatBuckets / 8);
-    // At rest all of them are, and that is seen at once.
+    // While the ensembles are idle all buckets are equal, and one comparison shows that.
     if (Buffer.compare(this.sums, sums) === 0) return equal.fill(255);
     for (let bucket = 0; bucket < beatBuckets; bucket += 1)
       if (this.#isEqual(bucket, sums)) equal[bucket >> 3] = (equal[bucket >> 3] ?? 0) | (1 << (bucket & 7));
@@ -54,7 +54,7 @@ export class Buckets {
   }
 }
 
-/** @param equal as `equalTo` gives it. */
+/** Tests a bucket's bit in the result of `equalTo`. */
 export function isEqualIn(equal: Uint8Array, bucket: number): boolean {
   return ((equal[bucket >> 3] ?? 0) & (1 << (bucket & 7))) !== 0;
 }

@@ -1,13 +1,13 @@
-/** The ensembles that this node follows under leaders on one other node, and that beats of that node stand for. */
+/** The follower's side of node heartbeats: the ensembles that this node follows under leaders on one other node, and that its heartbeats cover. */
 import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import { beatBuckets } from "#machines/protocol/messages";
 import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./commit-sums.ts";
 
 export interface Follower {
   readonly ensemble: EnsembleName;
-  /** When its leader last sent it a commit of its own. */
+  /** The time of the last commit message that the peer's leader sent for this ensemble alone. */
   commitAt(): number;
-  /** When a client last looked for its leader. */
+  /** The time at which a client last looked for this ensemble's leader. */
   askedAt(): number;
   leaderSilent(): void;
 }
@@ -20,18 +20,15 @@ interface FollowedEnsemble {
 }
 
 export interface Contact {
-  /** When a beat last stood for the commits of this bucket. */
+  /** The time of the last heartbeat whose checksum for this bucket matched. */
   readonly at: number;
-  /** Until then its peers promise nobody but their leaders (PROTOCOL R11). */
+  /** Until this time, the peers of this bucket promise no other candidate (PROTOCOL R11). */
   readonly promisedUntil: number;
 }
 
 const never: Contact = { at: -Infinity, promisedUntil: -Infinity };
 
-/**
- * So many peers look for another leader in one tick. All at once would be in each other's way; those that clients are asking for
- * come first.
- */
+/** At most this many peers start an election in one tick, since more would make each other time out. Ensembles with waiting clients go first. */
 const maxAtOnce = 50;
 const joiningBeats = 4;
 
@@ -39,15 +36,15 @@ export class FollowedEnsembles {
   readonly #buckets = new Buckets();
   readonly #entries = new Map<EnsembleName, FollowedEnsemble>();
   readonly #contacts: Contact[] = Array.from({ length: beatBuckets }, () => never);
-  /** How many entries each leader has. */
+  /** The number of entries for each leader. */
   readonly #leaders = new Map<PeerId, number>();
-  /** The other node is gone: no leader is there any more. */
+  /** The entries whose leader is lost, because its node has stopped or restarted. */
   readonly #lost = new Set<FollowedEnsemble>();
-  /** The newest entries, whose leaders may not have heard of them yet, and for how many more beats that is believed. */
+  /** New entries that their leaders may not have added yet, each with the number of heartbeats for which that is still tolerated. */
   readonly #joining = new Map<FollowedEnsemble, number>();
   #beatAt = -Infinity;
 
-  /** Whether peers here rely on beats, and none has come since then. */
+  /** Whether local peers rely on the other node's heartbeats, and none has arrived since `sinceMs`. */
   missesBeat(sinceMs: number): boolean {
     return this.#entries.size > this.#lost.size && this.#beatAt < sinceMs;
   }
@@ -56,7 +53,7 @@ export class FollowedEnsembles {
     return this.#leaders.keys();
   }
 
-  /** The peer has accepted this commit, and says so. */
+  /** Registers a peer that has accepted and acknowledged this commit message. */
   add(follower: Follower, commit: CarriedCommit): void {
     this.remove(follower.ensemble);
     const { ensemble, leader } = commit;
@@ -79,20 +76,20 @@ export class FollowedEnsembles {
     else this.#leaders.delete(entry.leader);
   }
 
-  /** Of the peer's leader by beats; null while they do not stand for its commits. */
+  /** Returns the peer's last contact with its leader through heartbeats, or null if heartbeats do not cover the ensemble. */
   contactOf(ensemble: EnsembleName): Contact | null {
     const entry = this.#entries.get(ensemble);
     return entry === undefined ? null : (this.#contacts[entry.bucket] ?? never);
   }
 
-  /** A beat has come. @returns for which buckets it stands: their peers grant their leaders a lease of `leaseMs` by it. */
+  /** Handles a heartbeat. @returns a bit set of the matching buckets. The peers in them grant their leaders a lease of `leaseMs`. */
   compare(sums: Uint8Array, now: number, leaseMs: number): Uint8Array {
     const equal = this.#equalTo(sums);
     this.#beatAt = now;
     const contact: Contact = { at: now, promisedUntil: now + leaseMs };
     for (let bucket = 0; bucket < beatBuckets; bucket += 1) {
       if (!isEqualIn(equal, bucket)) continue;
-      // An earlier promise may have been for longer.
+      // An earlier promise stays in force if it ends later.
       const { promisedUntil } = this.#contacts[bucket] ?? never;
       this.#contacts[bucket] = promisedUntil <= contact.promisedUntil ? contact : { at: now, promisedUntil };
     }
@@ -100,8 +97,9 @@ export class FollowedEnsembles {
   }
 
   /**
-   * A peer joins its set a moment before its leader hears of it. So a bucket also counts if it is equal without its newest entries: all that
-   * the beat stands for is followed here. Otherwise each election would make all neighbours in the bucket send commits.
+   * Compares the checksums. A follower adds its entry a moment before its leader does, so a bucket also matches if it is equal without its newest
+   * entries: every commit in the heartbeat is then followed here. Otherwise each election would make all other leaders in the bucket send commit
+   * messages.
    */
   #equalTo(sums: Uint8Array): Uint8Array {
     const equal = this.#buckets.equalTo(sums);
@@ -120,12 +118,12 @@ export class FollowedEnsembles {
     return equal;
   }
 
-  /** The other node is gone, or was restarted. */
+  /** Marks all leaders on the other node as lost, because that node has stopped or restarted. */
   lose(): void {
     for (const entry of this.#entries.values()) this.#lost.add(entry);
   }
 
-  /** Tells peers whose leaders were silent for `timeoutMs`: neither a beat nor a commit of their own has come. */
+  /** Notifies the peers whose leader is lost, or has sent neither a matching heartbeat nor a commit message for `timeoutMs`. */
   sweep(now: number, timeoutMs: number): void {
     if (this.#entries.size === 0) return;
     const isLate = (at: number): boolean => now - at >= timeoutMs;

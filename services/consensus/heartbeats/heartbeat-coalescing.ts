@@ -1,6 +1,6 @@
 /**
- * What beats between nodes mean for one peer: they stand for the commits that it sends as a leader, or gets as a follower.
- * PROTOCOL R11, R22; docs/decisions/0018.
+ * Connects one peer to the node heartbeats. While its ensemble is idle, they replace the periodic commit messages that the peer would send as a
+ * leader or receive as a follower. See PROTOCOL R11, R22 and decision 0018.
  */
 import { carriedMembers } from "#machines/peer/members";
 import type { Leadership, PeerContext, PeerEvent } from "#machines/peer/types";
@@ -8,18 +8,18 @@ import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import type { Lease } from "../lease/lease.ts";
 import type { NodeHeartbeats } from "./node-heartbeats.ts";
-import { eventOf, type ChartMessage } from "../chart-events.ts";
+import type { PeerMessage } from "#machines/protocol/messages";
 import { LeasePromiseTimer } from "../lease/lease-promise.ts";
 
 export interface PeerBeatsOptions {
   readonly ensemble: EnsembleName;
   readonly self: PeerId;
-  /** What it runs for this peer may crash this peer only. */
+  /** An exception in a callback of this clock crashes only this peer. */
   readonly clock: Clock;
   readonly liveness: NodeHeartbeats;
-  /** What the peer's chart knows. */
+  /** The current context of the peer's chart. */
   context(): PeerContext;
-  /** Tells the chart. What throws there stops this peer only. */
+  /** Sends an event to the peer's chart. An exception there crashes only this peer. */
   send(event: PeerEvent): void;
 }
 
@@ -28,7 +28,7 @@ const urgentMs = 2000;
 export class PeerBeats {
   readonly #options: PeerBeatsOptions;
   readonly #leasePromise: LeasePromiseTimer;
-  /** What beats stand for, of a leader: as it was told last. */
+  /** The leader's state as it was last passed to the node heartbeats; null while this peer does not lead. */
   #led: (Pick<PeerContext, "fact"> & Pick<Leadership, "ackedSeqByPeer" | "copied">) | null = null;
   /** When a client last asked for this ensemble while this peer did not serve it. */
   #askedAt = 0;
@@ -38,15 +38,17 @@ export class PeerBeats {
     this.#leasePromise = new LeasePromiseTimer(options.clock, (id) => options.send({ type: "leasePromiseEnded", id }));
   }
 
-  /** The peer is no more. */
+  /** Unregisters the peer when it stops. */
   close(): void {
     this.#options.liveness.unfollow(this.#options.ensemble);
     this.#leasePromise.close();
   }
 
-  // ---------------------------------------------------------------------------------------------------------- of a leader
+  // ------------------------------------------------------------------------------------------------ leader side
 
-  /** After each step of a leader: beats stand for its commits as soon as they can. */
+  /**
+   * Registers the leader's current fact after each step of its chart, so that heartbeats cover each member as soon as it has acknowledged the fact.
+   */
   lead(context: PeerContext): void {
     const { ensemble, self, clock, liveness } = this.#options;
     const { fact } = context;
@@ -54,7 +56,7 @@ export class PeerBeats {
     const known = this.#led;
     if (known?.fact === fact && known.ackedSeqByPeer === ackedSeqByPeer && known.copied === copied) return;
     this.#led = { fact, ackedSeqByPeer, copied };
-    // A new leader has not heard yet who is silent.
+    // A new leader has not been told yet which nodes are silent.
     if (known === null && liveness.silentNodes().length > 0) clock.defer(() => this.#commitDue());
     liveness.lead(
       { ensemble, commitDue: (when) => this.#commitDue(when !== undefined) },
@@ -69,7 +71,7 @@ export class PeerBeats {
     this.#options.liveness.resign(this.#options.ensemble);
   }
 
-  /** A read has found the lease expired: beats may have granted another one meanwhile. */
+  /** Renews an expired lease, if replies to node heartbeats have granted a newer one. */
   renew(lease: Lease): void {
     if (this.#led === null) return;
     const { ensemble, liveness, context } = this.#options;
@@ -85,13 +87,13 @@ export class PeerBeats {
     send({ type: "commitDue", silentNodes });
   }
 
-  // -------------------------------------------------------------------------------------------------------- of a follower
+  // ---------------------------------------------------------------------------------------------- follower side
 
   promiseLease(id: number, ms: number): void {
     this.#leasePromise.promiseLease(id, ms);
   }
 
-  /** From now on beats stand for its leader's commits. */
+  /** Lets node heartbeats replace the commit messages of this peer's leader. */
   join({ fact, leader }: PeerContext): void {
     const { ensemble, self, liveness, context, send } = this.#options;
     this.#leasePromise.hold();
@@ -104,7 +106,7 @@ export class PeerBeats {
     liveness.follow(follower, { ensemble, leader, member: self, ballot: fact });
   }
 
-  /** They do so no more. What they have promised the leader stands (PROTOCOL R11). */
+  /** Stops relying on node heartbeats. The lease that they have promised to the leader stays in force (PROTOCOL R11). */
   leave(): void {
     const { ensemble, liveness } = this.#options;
     const promisedUntil = liveness.contactOf(ensemble)?.promisedUntil ?? 0;
@@ -112,21 +114,51 @@ export class PeerBeats {
     this.#leasePromise.release(promisedUntil);
   }
 
-  /** A client looks for the leader. */
+  /** Records that a client is looking for the leader. */
   asked(): void {
     this.#askedAt = this.#options.clock.now();
   }
 
-  /** Whether a client has looked for the leader lately. */
+  /** Whether a client has recently looked for the leader, which gives this peer's election priority. */
   isUrgent(): boolean {
     return this.#askedAt > 0 && this.#options.clock.now() - this.#askedAt < urgentMs;
   }
 
-  /** A message as an event for the chart, with what beats have said meanwhile. */
+  /** Converts a message into an event of the chart, and adds the last leader contact through heartbeats. */
   eventOf(message: ChartMessage): PeerEvent {
     const { ensemble, clock, liveness } = this.#options;
     const contact = liveness.contactOf(ensemble);
     if (message.type === "prepare") this.#leasePromise.check(contact?.promisedUntil ?? 0);
     return eventOf(message, clock.now(), contact?.at ?? 0);
+  }
+}
+
+/** The messages between peers that the chart handles. The data plane handles all others. */
+export type ChartMessage = Exclude<
+  PeerMessage,
+  { readonly type: "put" | "reply" | "checkEpoch" | "tree" | "fetch" | "reapCheck" | "reap" }
+>;
+
+/**
+ * Converts a message into an event of the chart.
+ * @param at the arrival time on the peer's clock.
+ * @param contactAt the time of the last node heartbeat that covered this ensemble.
+ */
+function eventOf(message: ChartMessage, at: number, contactAt: number): PeerEvent {
+  switch (message.type) {
+    case "probe":
+      return { type: "probe", from: message.from, req: message.req, at, contactAt };
+    case "prepare":
+      return { type: "prepare", from: message.from, req: message.req, epoch: message.epoch, at };
+    case "newEpoch":
+      return { type: "newEpoch", from: message.from, req: message.req, epoch: message.epoch, at };
+    case "commit":
+      return { type: "commit", from: message.from, req: message.req, fact: message.fact, at };
+    case "exchange": {
+      const { from, req, epoch, sync, joined } = message;
+      return { type: "exchange", from, req, epoch, sync, joined, at };
+    }
+    case "handover":
+      return { type: "handover", from: message.from, epoch: message.epoch, successor: message.successor };
   }
 }

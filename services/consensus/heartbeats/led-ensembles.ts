@@ -1,6 +1,6 @@
 /**
- * The ensembles that this node leads with a member on one other node. A beat stands for the commits of those whose member has acknowledged the
- * leader's present fact.
+ * The leader's side of node heartbeats: the ensembles that this node leads with a member on one other node. A heartbeat covers those whose member has
+ * acknowledged the leader's current fact.
  */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { beatBuckets } from "#machines/protocol/messages";
@@ -11,24 +11,24 @@ import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./comm
 
 export interface CarriedLeader {
   readonly ensemble: EnsembleName;
-  /** Beats do not stand for its commits at some member now. */
+  /** Called when node heartbeats no longer cover a member, or a node has become silent. The leader must send its own commit message. */
   commitDue(when?: "if silence is news"): void;
 }
 
 interface LedEnsemble {
   readonly leader: CarriedLeader;
   readonly bucket: number;
-  /** Null while the member has not acknowledged the present fact. */
+  /** The serialised commit that the member has acknowledged; null while it has not acknowledged the current fact. */
   readonly commit: string | null;
-  /** The first beat that stands for it: an earlier one says nothing about the member (PROTOCOL R22). */
+  /** The number of the first heartbeat that includes this entry. A reply to an earlier one says nothing about the member (PROTOCOL R22). */
   readonly since: number;
-  /** The last beat after which its leader was to send a commit. */
+  /** The number of the last heartbeat after which this leader was told to send a commit message. */
   dueAt: number;
 }
 
-/** Beats whose sending time is remembered. */
+/** The send times of this many recent heartbeats are kept. */
 const remembered = 16;
-/** So many leaders at a time send a commit of their own. Hundreds at once would miss their timeouts. */
+/** At most this many leaders are told to send a commit message at a time. Hundreds at once would miss their timeouts. */
 export const maxDue = 16;
 
 export class LedEnsembles {
@@ -36,7 +36,7 @@ export class LedEnsembles {
   readonly #buckets = new Buckets();
   readonly #entries = new Map<EnsembleName, LedEnsemble>();
   readonly #sent = new Map<number, Instant>();
-  /** By bucket: what the other node has granted with its last answer that found the bucket equal, and the beat that it answered. */
+  /** For each bucket, the lease from the newest reply that matched it, with the number of that heartbeat. */
   readonly #granted = new Map<number, { readonly number: number; readonly grant: Grant }>();
 
   constructor(clock: Clock) {
@@ -51,7 +51,11 @@ export class LedEnsembles {
     return [...this.#entries.values()].map(({ leader }) => leader);
   }
 
-  /** @param commit what the member has acknowledged; null when that is not the present fact. @param next the number of the next beat. */
+  /**
+   * Adds or updates an ensemble.
+   * @param commit the current fact if the member has acknowledged it, and otherwise null.
+   * @param next the number of the next heartbeat.
+   */
   set(leader: CarriedLeader, commit: CarriedCommit | null, next: number): void {
     const { ensemble } = leader;
     const text = commit === null ? null : textOf(commit);
@@ -69,19 +73,19 @@ export class LedEnsembles {
     this.#entries.delete(ensemble);
   }
 
-  /** @returns the sums for the beat of this number, which is sent now. */
+  /** Records the send time of a heartbeat. @returns the checksums to send. */
   beat(number: number): Uint8Array {
     this.#sent.set(number, readInstant(this.#clock));
     this.#sent.delete(number - remembered);
     return this.#buckets.sums.slice();
   }
 
-  /** @returns the leaders that the beat did not stand for after all. If they are many, they take turns, bucket by bucket. */
+  /** Handles the reply to a heartbeat. @returns the leaders whose bucket did not match: at most `maxDue`, those that have waited longest first. */
   answered(number: number, leaseMs: number, equal: Uint8Array): readonly CarriedLeader[] {
     const sent = this.#sent.get(number);
     if (sent === undefined) return [];
     this.#sent.delete(number);
-    // PROTOCOL R19: the lease counts from the time at which the beat was sent.
+    // The lease counts from the time at which the heartbeat was sent (PROTOCOL R19).
     const granted = { number, grant: { sent, leaseMs } };
     for (let bucket = 0; bucket < beatBuckets; bucket += 1)
       if (isEqualIn(equal, bucket) && (this.#granted.get(bucket)?.number ?? 0) < number)
@@ -95,7 +99,7 @@ export class LedEnsembles {
     return due.map(({ leader }) => leader);
   }
 
-  /** What the member of this ensemble has granted; null when no beat has stood for the present fact yet. */
+  /** Returns the lease that this ensemble's member has granted, or null if no answered heartbeat has covered the current fact yet. */
   grantOf(ensemble: EnsembleName): Grant | null {
     const entry = this.#entries.get(ensemble);
     if (entry === undefined || entry.commit === null) return null;

@@ -1,11 +1,10 @@
 /**
- * Liveness between pairs of nodes: one message between two nodes stands for the commits of all idle ensembles between them, so that these cost
- * nothing. PROTOCOL R22; docs/decisions/0018 says why that is safe.
+ * Node heartbeats: one message between two nodes replaces the periodic commit messages of all idle ensembles that they share. PROTOCOL R22 is the
+ * rule, and decision 0018 explains why it is safe.
  *
- *   beat       each tick, to each node that holds a member of an ensemble that is led here: sums over those commits
- *   beatReply  which sums equal those of what is followed there; each peer in such a bucket grants its leader a lease
- *
- * A leader sends commits of its own for whatever a beat does not stand for.
+ * In each tick a node sends a `beat` to every node with a member of an ensemble that it leads. The message holds checksums over the acknowledged
+ * commits. The `beatReply` says which checksums match, and each follower in a matching bucket grants its leader a lease. A leader that is not covered
+ * sends its own commit messages.
  */
 import type { Actor } from "xstate";
 import { livenessMachine } from "#machines/liveness/machine";
@@ -26,48 +25,48 @@ import type { CarriedCommit } from "./commit-sums.ts";
 import { FollowedEnsembles, type Contact, type Follower } from "./followed-ensembles.ts";
 import { LedEnsembles, maxDue, type CarriedLeader } from "./led-ensembles.ts";
 
-export interface LivenessOptions {
+export interface NodeHeartbeatsOptions {
   readonly name: NodeName;
   readonly boot: string;
   readonly clock: Clock;
   readonly tracer: Tracer;
   settings(): Settings;
-  /** Null while the store is closed. */
+  /** Returns the node's outbox, or null while the store is closed. */
   outbox(): Outbox | null;
   crashed(error: unknown): void;
 }
 
-/** What this node and another one have to do with each other. */
+/** The heartbeat state between this node and one other node. */
 interface Pair {
   readonly node: NodeName;
   readonly led: LedEnsembles;
   readonly followed: FollowedEnsembles;
   readonly actor: Actor<typeof livenessMachine>;
   readonly unfollow: () => void;
-  /** The number of the last beat that was sent before an answer came. A node that answers late is not silent. */
+  /** The number of the newest heartbeat at the time of the last reply. Any reply resets it, so a node that replies late does not count as silent. */
   answered: number;
 }
 
-/** So many beats in a row may stay without an answer. */
+/** A node counts as silent when more than this many heartbeats in a row have no reply. */
 const maxUnanswered = 2;
-/** A beat is late after so many ticks. */
+/** An expected heartbeat counts as missing after this many ticks. */
 const lateTicks = 1.2;
-/** Each later tick notifies this many leaders that a node is silent or back. Elections are more urgent. */
+/** When a node becomes silent or returns, this many of the remaining leaders are notified in each tick. The limit leaves time for elections. */
 const noticesPerTick = 4;
 
 export class NodeHeartbeats {
-  readonly #options: LivenessOptions;
+  readonly #options: NodeHeartbeatsOptions;
   readonly #clock: Clock;
   readonly #pairs = new Map<NodeName, Pair>();
-  /** The present start of each other node. */
+  /** The current boot id of each other node. */
   readonly #boots = new Map<NodeName, string>();
-  /** These leaders do not know yet that a node is silent or back. */
+  /** The leaders that have not been notified yet that a node is silent or has returned. */
   readonly #leadersToNotify = new Map<EnsembleName, CarriedLeader>();
   #timer: TimerHandle | null = null;
-  /** Of the last beat. */
+  /** The number of the last heartbeat that was sent. */
   #number = 0;
 
-  constructor(options: LivenessOptions) {
+  constructor(options: NodeHeartbeatsOptions) {
     this.#options = options;
     this.#clock = guardedClock(options.clock, (run) => this.#guard(run));
   }
@@ -87,9 +86,12 @@ export class NodeHeartbeats {
     this.#leadersToNotify.clear();
   }
 
-  // ---------------------------------------------------------------------------------------------------- of leaders here
+  // ---------------------------------------------------------------------------------------------------- local leaders
 
-  /** @param acked the members that have acknowledged exactly this fact, and nothing is changing. */
+  /**
+   * Registers or updates an ensemble that this node leads.
+   * @param acked the members that have acknowledged exactly this fact. It is empty during a membership change.
+   */
   lead(leader: CarriedLeader, self: PeerId, fact: Fact, acked: readonly PeerId[]): void {
     const { ensemble } = leader;
     const others = new Map(newestView(fact).map((peer) => [nodeOf(peer), peer]));
@@ -101,19 +103,19 @@ export class NodeHeartbeats {
     }
   }
 
-  /** It leads no more. */
+  /** Unregisters an ensemble that this node no longer leads. */
   resign(ensemble: EnsembleName): void {
     for (const { led } of this.#pairs.values()) led.remove(ensemble);
   }
 
-  /** Nodes that answer no beats. */
+  /** Returns the nodes that do not reply to heartbeats. */
   silentNodes(): readonly NodeName[] {
     return [...this.#pairs.values()].filter((pair) => isIn(pair, "silent")).map(({ node }) => node);
   }
 
   /**
-   * What a quorum has granted the leader of `fact` by beats; null without one. Beats stand for no commit while the members change: only then
-   * may the leader be no member of the newest view.
+   * Returns the lease that a quorum has granted through heartbeats, or null. Heartbeats grant none during a membership change, which is the only time
+   * at which the leader can be outside the newest view. So the leader's own grant always counts.
    */
   grantOf(ensemble: EnsembleName, fact: Fact): Grant | null {
     if (stageOf(fact) !== "stable") return null;
@@ -127,19 +129,19 @@ export class NodeHeartbeats {
     return commonGrant(own, grants, Math.floor(view.length / 2));
   }
 
-  // -------------------------------------------------------------------------------------------------- of followers here
+  // -------------------------------------------------------------------------------------------------- local followers
 
-  /** It has accepted this commit, and beats may stand for the next ones. */
+  /** Registers a follower that has accepted this commit message. Heartbeats may replace the following ones. */
   follow(follower: Follower, commit: CarriedCommit): void {
     this.#pair(nodeOf(commit.leader)).followed.add(follower, commit);
   }
 
-  /** Beats do not stand for its leader's commits any more. */
+  /** Unregisters a follower, which then needs its leader's own commit messages again. */
   unfollow(ensemble: EnsembleName): void {
     for (const { followed } of this.#pairs.values()) followed.remove(ensemble);
   }
 
-  /** Of the ensemble's leader, by beats; null while they do not stand for its commits. */
+  /** Returns a follower's last contact with its leader through heartbeats, or null if heartbeats do not cover the ensemble. */
   contactOf(ensemble: EnsembleName): Contact | null {
     for (const { followed } of this.#pairs.values()) {
       const contact = followed.contactOf(ensemble);
@@ -148,14 +150,14 @@ export class NodeHeartbeats {
     return null;
   }
 
-  /** The leaders at a node that peers here follow by its beats. */
+  /** Returns the leaders on `node` that local peers follow through heartbeats. */
   leadersAt(node: NodeName): Iterable<PeerId> {
     return this.#pairs.get(node)?.followed.leaders() ?? [];
   }
 
   // --------------------------------------------------------------------------------------------------------- other nodes
 
-  /** Something came from this start of a node: what an earlier one led is led no more. */
+  /** Records the boot id of a frame's sender. A new id means that the node has restarted, and has lost all its leaderships. */
   seen({ sender, boot }: Pick<Batch, "sender" | "boot">): void {
     if (this.#boots.get(sender) === boot) return;
     this.#boots.set(sender, boot);
@@ -163,20 +165,22 @@ export class NodeHeartbeats {
   }
 
   receive(batch: Batch, message: Beat | BeatReply): void {
-    // Without peers nothing is led or followed here.
+    // The heartbeats are closed, so this node leads and follows nothing.
     if (this.#timer === null) return;
-    this.#guard(() => (message.type === "beat" ? this.#answer(batch, message) : this.#answered(batch, message)));
+    this.#guard(() =>
+      message.type === "beat" ? this.#receiveBeat(batch, message) : this.#receiveReply(batch, message),
+    );
   }
 
-  #answer({ sender, boot }: Batch, { number, sums }: Beat): void {
+  #receiveBeat({ sender, boot }: Batch, { number, sums }: Beat): void {
     const { leaseMs } = this.#options.settings();
     const equal = this.#pair(sender).followed.compare(sums, this.#clock.now(), leaseMs);
-    // Whole milliseconds travel; the peers promise at least as much.
+    // The wire format has whole milliseconds. Rounding down grants the leader no more than the followers have promised.
     this.#send(sender, { type: "beatReply", boot, number, leaseMs: Math.floor(leaseMs), equal });
   }
 
-  #answered({ sender }: Batch, { boot, number, leaseMs, equal }: BeatReply): void {
-    // Numbers begin anew with each start of this node.
+  #receiveReply({ sender }: Batch, { boot, number, leaseMs, equal }: BeatReply): void {
+    // Heartbeat numbers restart with each boot of this node, so a reply to an earlier boot is ignored.
     const pair = this.#pairs.get(sender);
     if (boot !== this.#options.boot || pair === undefined) return;
     pair.answered = this.#number;
@@ -184,7 +188,7 @@ export class NodeHeartbeats {
     for (const leader of pair.led.answered(number, leaseMs, equal)) leader.commitDue();
   }
 
-  /** Nobody listens at that node. */
+  /** Handles the bus's report that `node` has no subscriber. */
   undelivered(node: NodeName): void {
     const pair = this.#pairs.get(node);
     if (pair === undefined) return;
@@ -199,7 +203,7 @@ export class NodeHeartbeats {
     const led = new LedEnsembles(clock);
     const machine = hosted(livenessMachine, {
       actions: {
-        // Not within the chart's own step: the leaders ask who is silent.
+        // The leaders read this chart's state, so they are notified after its step has ended.
         notifyLeaders: () =>
           this.#clock.defer(() => {
             for (const leader of led.leaders()) this.#leadersToNotify.set(leader.ensemble, leader);
@@ -216,7 +220,7 @@ export class NodeHeartbeats {
     return pair;
   }
 
-  /** What fails here is no single peer's: all peers of the node start again. */
+  /** An exception in the heartbeats belongs to no single peer, so it restarts all peers of the node. */
   #guard(run: () => void): void {
     try {
       run();
@@ -235,15 +239,15 @@ export class NodeHeartbeats {
     this.#arm();
     this.#number += 1;
     for (const pair of this.#pairs.values()) this.#beat(pair);
-    // After a pause of this node, beats that have waited are read first.
+    // The sweep is deferred, so that after a pause of this process the queued heartbeats are read first.
     this.#clock.defer(() => {
       for (const { followed } of this.#pairs.values()) followed.sweep(this.#clock.now(), followerTimeoutMs);
       if (this.#leadersToNotify.size > 0) this.#notifySome(noticesPerTick);
     });
   }
 
-  #notifySome(most: number): void {
-    for (const leader of [...this.#leadersToNotify.values()].slice(0, most)) {
+  #notifySome(limit: number): void {
+    for (const leader of [...this.#leadersToNotify.values()].slice(0, limit)) {
       this.#leadersToNotify.delete(leader.ensemble);
       leader.commitDue("if silence is news");
     }
@@ -254,7 +258,7 @@ export class NodeHeartbeats {
     const number = this.#number;
     if (led.isEmpty) {
       if (!isIn(pair, "unused")) actor.send({ type: "ended" });
-      // If that node is gone, the bus says so at once. Then its followers need not wait for their timeout.
+      // The bus reports at once if that node is gone, so this probe saves the local followers their timeout.
       if (pair.followed.missesBeat(this.#clock.now() - lateTicks * this.#options.settings().tickMs))
         this.#send(node, { type: "beat", number, sums: led.beat(number) });
       return;
@@ -267,7 +271,7 @@ export class NodeHeartbeats {
     this.#send(node, { type: "beat", number, sums: led.beat(number) });
   }
 
-  /** Once all that was written before is durable: an answer may promise what is in there, and a node with a hung disk falls silent. */
+  /** Sends after all earlier writes are durable, because a reply may depend on them. A node with a hung disk therefore becomes silent. */
   #send(node: NodeName, message: Message): void {
     this.#options.outbox()?.publish({ kind: "peer", node }, message);
   }

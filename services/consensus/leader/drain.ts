@@ -1,9 +1,9 @@
-/** Waits until a leader that begins nothing more has ended what it has begun, but not for ever. */
+/** Waits, with a timeout, until a leader that is stepping down has finished its running operations. */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 
 export interface DrainPorts {
   readonly clock: Clock;
-  /** Nothing that was begun is under way. */
+  /** Whether the leader has no running operation. */
   isIdle(): boolean;
   timeoutMs(): number;
 }
@@ -12,24 +12,24 @@ export class Drain {
   readonly #ports: DrainPorts;
   #drained: (() => void) | null = null;
   #timer: TimerHandle | null = null;
-  /** From its begin to the end of this leader. */
-  isUnderWay = false;
+  /** True from the call of `begin` on. A drain cannot be undone. */
+  hasBegun = false;
 
   constructor(ports: DrainPorts) {
     this.#ports = ports;
   }
 
-  /** @param drained called once, after the present turn; not at all when it was begun before, or is stopped. */
+  /** Starts the drain; a second call does nothing. @param drained called once, in a later turn, unless `stop` is called first. */
   begin(drained: () => void): void {
-    if (this.isUnderWay) return;
-    this.isUnderWay = true;
+    if (this.hasBegun) return;
+    this.hasBegun = true;
     this.#drained = drained;
     this.#timer = this.#ports.clock.setTimer(() => this.#end(), this.#ports.timeoutMs());
-    this.note();
+    this.checkIdle();
   }
 
-  /** Something has ended. */
-  note(): void {
+  /** Completes the drain if the leader is idle. The leader calls this after each operation. */
+  checkIdle(): void {
     if (this.#drained !== null && this.#ports.isIdle()) this.#end();
   }
 
@@ -42,7 +42,7 @@ export class Drain {
   #end(): void {
     const drained = this.#drained;
     this.stop();
-    // Whoever is told ends this leader: not from within the step that told it to drain, or that ended the last operation.
+    // The callback stops the leader, so it must not run within the chart's step or within the last operation.
     if (drained !== null) this.#ports.clock.defer(drained);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Epoch checks: do a quorum still follow this leader? One at a time; whoever asks while one is under way waits for the
- * next, because only a check *begun after the read arrived* proves anything about it (PROTOCOL R19).
+ * An epoch check asks a quorum whether it still follows this leader. One check runs at a time. A read that arrives during a check waits for the next
+ * one, because only a check that began after the read arrived proves that the read is current (PROTOCOL R19).
  */
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
@@ -8,7 +8,7 @@ import type { Electorate } from "#machines/protocol/quorum";
 import type { RoundResult, QuorumRounds } from "./quorum-rounds.ts";
 
 export interface EpochCheckPorts {
-  /** Of a check that begins now. */
+  /** The voters under the current views. */
   electorate(): Electorate;
   readonly rounds: QuorumRounds;
   readonly clock: Clock;
@@ -30,10 +30,10 @@ export class EpochChecks {
     this.#ports = ports;
   }
 
-  ask(waiter: EpochCheckCallback): void {
+  request(waiter: EpochCheckCallback): void {
     if (this.#stopped) return waiter("stopped");
     this.#waiting.push(waiter);
-    // Begun at the end of the turn, so that all reads of one turn share a check.
+    // The check starts at the end of the turn, so that all reads of one turn share it.
     if (this.#isRunning || this.#isDeferred) return undefined;
     this.#isDeferred = true;
     this.#ports.clock.defer(() => {

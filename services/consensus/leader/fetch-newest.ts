@@ -1,7 +1,9 @@
 /**
- * Fetches an object whose copy here is damaged. The very object that the tree still names is what was here, whoever has a copy of it. Otherwise only
- * a majority of *others*, trusted and with verified copies, is sure to include what a quorum acknowledged: a damaged copy does not count in its own
- * fetch, here or there, nor does what is left at a peer that has lost some (PROTOCOL R21).
+ * Fetches an object whose local copy is damaged (PROTOCOL R21).
+ *
+ * If the local tree still has the key's ballot and hash, any member's copy that matches them ends the fetch. Otherwise the fetch takes the newest
+ * copy from a majority of the other members, since only that is sure to include every acknowledged write. Damaged copies and untrusted members do not
+ * count towards that majority.
  */
 import { compareBallots, sameBallot } from "#machines/protocol/ballot";
 import type { StoredObject } from "#machines/protocol/object";
@@ -12,7 +14,7 @@ import { hasHash } from "../follower.ts";
 import type { RoundResult, QuorumRounds } from "./quorum-rounds.ts";
 
 export function fetchNewest(
-  { objects, settings, sendFetch }: Pick<LeaderPorts, "objects" | "settings" | "sendFetch">,
+  { objects, settings, messages }: Pick<LeaderPorts, "objects" | "settings" | "messages">,
   rounds: QuorumRounds,
   electorate: Electorate,
   key: string,
@@ -30,11 +32,11 @@ export function fetchNewest(
   rounds.start({
     electorate,
     countsSelf: false,
-    // A moment before the client gives up, so that it hears why.
+    // The round ends a tick before the client's timeout, so that the client receives the cause.
     deadline: deadline - settings().tickMs,
     retries: true,
-    keepsViews: true,
-    send: (to, req) => sendFetch(to, req, key),
+    ignoresViewChanges: true,
+    send: (to, req) => messages.sendFetch(to, req, key),
     decides: (body) => {
       const found = body.kind === "objects" ? body.objects.find(isNamed) : undefined;
       if (found !== undefined) newest = found;

@@ -1,18 +1,18 @@
 /**
- * One lane a key: operations on one key run one after the other, in order of arrival; keys run side by side (PROTOCOL R2).
- * A lane exists only while its key has something to do.
+ * A FIFO queue for each key. Operations on one key run one at a time, and different keys run concurrently (PROTOCOL R2). A queue exists only while
+ * its key has an operation.
  */
 import { InFlight } from "../../runtime/in-flight.ts";
 
 export class KeyQueue<T> {
   readonly key: string;
-  /** Of those that came while another one ran; made when the first comes. */
+  /** The operations behind the running one. The array is allocated only when one has to wait. */
   waiting: T[] | null = null;
-  /** The next of `waiting`. */
+  /** The index of the next operation in `waiting`. */
   head = 0;
-  /** One that was begun has not ended. */
+  /** `begin` has returned, and its operation has not ended yet. */
   running = false;
-  /** Its end came before `begin` returned. */
+  /** The current operation has ended synchronously, within `begin`. */
   ended = false;
 
   constructor(key: string) {
@@ -21,97 +21,97 @@ export class KeyQueue<T> {
 }
 
 export class KeyQueues<T> {
-  readonly #lanes = new InFlight<string, KeyQueue<T>>();
-  readonly #begin: (operation: T, lane: KeyQueue<T>) => void;
+  readonly #queues = new InFlight<string, KeyQueue<T>>();
+  readonly #begin: (operation: T, queue: KeyQueue<T>) => void;
 
-  /** `begin` starts an operation; `done` is to be called once with the lane, then or later. */
-  constructor(begin: (operation: T, lane: KeyQueue<T>) => void) {
+  /** @param begin starts an operation. It must call `done` with the same queue exactly once, synchronously or later. */
+  constructor(begin: (operation: T, queue: KeyQueue<T>) => void) {
     this.#begin = begin;
   }
 
-  /** @returns false when `most` operations wait already: it was not taken. */
-  add(key: string, operation: T, most: number): boolean {
-    const lane = this.#lanes.get(key);
-    if (lane === undefined) {
+  /** Starts the operation, or appends it to its key's queue. @returns false if `maxWaiting` operations are already waiting there. */
+  add(key: string, operation: T, maxWaiting: number): boolean {
+    const queue = this.#queues.get(key);
+    if (queue === undefined) {
       const fresh = new KeyQueue<T>(key);
-      this.#lanes.set(key, fresh);
+      this.#queues.set(key, fresh);
       this.#run(fresh, operation);
       return true;
     }
-    if (lane.waiting === null) lane.waiting = [operation];
-    else if (lane.waiting.length - lane.head >= most) return false;
-    else lane.waiting.push(operation);
+    if (queue.waiting === null) queue.waiting = [operation];
+    else if (queue.waiting.length - queue.head >= maxWaiting) return false;
+    else queue.waiting.push(operation);
     return true;
   }
 
-  /** The operation that was begun in that lane has ended. */
-  done(lane: KeyQueue<T>): void {
-    if (!lane.running) {
-      lane.ended = true;
+  /** Marks the queue's running operation as ended, and starts the next one. */
+  done(queue: KeyQueue<T>): void {
+    if (!queue.running) {
+      queue.ended = true;
       return;
     }
-    lane.running = false;
-    const next = this.#next(lane);
-    if (next === undefined) this.#end(lane);
-    else this.#run(lane, next);
+    queue.running = false;
+    const next = this.#next(queue);
+    if (next === undefined) this.#end(queue);
+    else this.#run(queue, next);
   }
 
-  /** Whether something runs or waits there. */
+  /** Whether this key has a running or waiting operation. */
   isBusy(key: string): boolean {
-    return this.#lanes.has(key);
+    return this.#queues.has(key);
   }
 
   get isIdle(): boolean {
-    return this.#lanes.size === 0;
+    return this.#queues.size === 0;
   }
 
-  /** @returns what was waiting, which is forgotten; what runs goes on. */
+  /** Removes and returns all waiting operations. Running operations continue. */
   takeWaiting(): T[] {
     const waiting: T[] = [];
-    for (const lane of this.#lanes.values()) {
-      if (lane.waiting !== null) waiting.push(...lane.waiting.slice(lane.head));
-      lane.waiting = null;
-      lane.head = 0;
+    for (const queue of this.#queues.values()) {
+      if (queue.waiting !== null) waiting.push(...queue.waiting.slice(queue.head));
+      queue.waiting = null;
+      queue.head = 0;
     }
     return waiting;
   }
 
-  /** Forgets all lanes. @returns what was waiting; what runs ends by its round. */
+  /** Removes all queues, and returns the waiting operations. Running operations end when their rounds are stopped. */
   clear(): T[] {
     const waiting = this.takeWaiting();
-    this.#lanes.clear();
+    this.#queues.clear();
     return waiting;
   }
 
-  /** A loop, not a recursion: operations that end at once must not pile up on the stack. */
-  #run(lane: KeyQueue<T>, first: T): void {
-    for (let operation: T | undefined = first; operation !== undefined; operation = this.#next(lane)) {
-      lane.ended = false;
-      this.#begin(operation, lane);
-      if (!lane.ended) {
-        lane.running = true;
+  /** Runs operations until one does not end synchronously. It loops, because recursion over a long queue would overflow the stack. */
+  #run(queue: KeyQueue<T>, first: T): void {
+    for (let operation: T | undefined = first; operation !== undefined; operation = this.#next(queue)) {
+      queue.ended = false;
+      this.#begin(operation, queue);
+      if (!queue.ended) {
+        queue.running = true;
         return;
       }
     }
-    this.#end(lane);
+    this.#end(queue);
   }
 
-  #next(lane: KeyQueue<T>): T | undefined {
-    const { waiting } = lane;
+  #next(queue: KeyQueue<T>): T | undefined {
+    const { waiting } = queue;
     if (waiting === null) return undefined;
-    const next = waiting[lane.head];
-    lane.head += 1;
-    if (lane.head >= waiting.length) {
-      lane.waiting = null;
-      lane.head = 0;
-    } else if (lane.head > 64 && lane.head * 2 > waiting.length) {
-      lane.waiting = waiting.slice(lane.head);
-      lane.head = 0;
+    const next = waiting[queue.head];
+    queue.head += 1;
+    if (queue.head >= waiting.length) {
+      queue.waiting = null;
+      queue.head = 0;
+    } else if (queue.head > 64 && queue.head * 2 > waiting.length) {
+      queue.waiting = waiting.slice(queue.head);
+      queue.head = 0;
     }
     return next;
   }
 
-  #end(lane: KeyQueue<T>): void {
-    if (this.#lanes.get(lane.key) === lane) this.#lanes.delete(lane.key);
+  #end(queue: KeyQueue<T>): void {
+    if (this.#queues.get(queue.key) === queue) this.#queues.delete(queue.key);
   }
 }

@@ -1,78 +1,94 @@
-/** What a leader's data plane needs from its peer. */
+/** The dependencies of a leader's data plane. The peer host provides them for one epoch. */
+import type { Views } from "#machines/protocol/fact";
 import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
-import type { Views } from "#machines/protocol/fact";
 import type { Settings } from "#machines/protocol/settings";
-import type { PeerObjects } from "../objects.ts";
 import type { ByteBudget } from "../../runtime/byte-budget.ts";
 import type { Outbox } from "../../runtime/outbox.ts";
+import type { LeaderContext, LeaderFeatures } from "../feature-interfaces.ts";
 import type { Lease } from "../lease/lease.ts";
+import type { PeerObjects } from "../objects.ts";
 import type { ModifierTable } from "./modifiers.ts";
-import type { PageCache } from "../../features/lists/page-cache.ts";
 import type { Tombstone } from "./reaper.ts";
 
 export interface LeaderPorts {
   readonly self: PeerId;
   readonly epoch: number;
-  /** The last epoch before this one in which a quorum can have stored a write. */
-  readonly previousEpoch: number;
-  readonly pages: PageCache;
-  /** Shared by all leaders of the node. */
-  readonly budget: ByteBudget;
-  /** The number of the write after which another epoch has to begin; `lastSeq` of ballots unless given. */
-  readonly lastSeq?: number;
-  /** In force when it begins. */
+  /** The views at the start of the epoch. Later ones arrive through `changeViews`. */
   readonly views: Views;
+  /** The leader steps down when it assigns this seq. The default is the highest seq that a ballot can hold. */
+  readonly lastSeq?: number;
   readonly clock: Clock;
   readonly lease: Lease;
   readonly objects: PeerObjects;
+  /** Limits the bytes in replication. All leaders of a node share one budget. */
+  readonly budget: ByteBudget;
   readonly modifiers: ModifierTable;
+  readonly chart: LeaderChart;
+  readonly messages: LeaderMessages;
+  readonly turn: LeaderTurn;
+  readonly reports: LeaderReports;
   settings(): Settings;
-  /** The settings with the timeouts that apply now (services/consensus/timeouts.ts). It costs more than `settings`. */
+  /** The settings with the adaptive timeouts of services/consensus/timeouts.ts. It is slower than `settings`. */
   timeouts(): Settings;
+  createFeatures(context: LeaderContext): LeaderFeatures;
+}
+
+/** What the data plane reads from the peer's chart, and the events that it sends there. */
+export interface LeaderChart {
   /**
-   * Whether a member has taken the views in force, in this epoch. Nothing is replicated to one that has not: should it lose
-   * its data, it must know whom to fetch from what it acknowledged.
+   * Whether a member has accepted the current views in this epoch. The leader replicates nothing to a member before that: a member that loses its
+   * data must know from whom to fetch the writes that it has acknowledged.
    */
   knowsViews(peer: PeerId): boolean;
+  /** Whether the leader has synced, has a single view, and no membership change is pending (PROTOCOL R10). */
+  isStable(): boolean;
+  /** Whether every member holds exactly this leader's objects of earlier epochs (PROTOCOL R17). */
+  isCopiedByAll(): boolean;
+  higherEpochSeen(epoch: number): void;
+  leaseLost(): void;
+}
+
+/** The requests that a leader sends to the other members. `req` is the id that their replies repeat. */
+export interface LeaderMessages {
   nextReq(): number;
-  /** Runs code for this peer. An error in it stops this peer only. */
-  guard(run: () => void): void;
-  /** Leaves before this leader's own disk has it: see Outbox.sendEarly. */
+  /** A put is sent before the leader's own fsync, so that all disks write in parallel. */
   sendPut(to: PeerId, req: number, object: StoredObject): void;
   sendCheck(to: PeerId, req: number): void;
   sendFetch(to: PeerId, req: number, key: string): void;
-  whenDurable(callback: () => void): void;
-  /** Most bytes of values in one answer. */
-  maxReplyBytes(): number;
-  /** Id of the open write batch. Writes with equal ids are fsynced together. */
-  currentBatchId(): number;
-  higherEpochSeen(epoch: number): void;
-  leaseLost(): void;
-  /** One view, no change pending, synced: what reaping needs (PROTOCOL R10). */
-  isSettled(): boolean;
-  /** Every member holds exactly this leader's objects of earlier epochs (PROTOCOL R17). */
-  isCopiedByAll(): boolean;
   sendReapCheck(to: PeerId, req: number, tombstones: readonly Tombstone[]): void;
   sendReap(to: PeerId, tombstones: readonly Tombstone[]): void;
-  reaped(count: number): void;
-  /** The tree does not say what a key holds: this peer cannot lead on. */
-  treeDamaged(reason: string): void;
-  /** The leader's own copy of a key is damaged, and is about to be fetched from others. */
-  objectDamaged(key: string, what: string): void;
-  /** It was fetched. */
-  repaired?(): void;
 }
 
-/** The ports that send messages to the other members. */
+/** The leader's access to the node's group commit. */
+export interface LeaderTurn {
+  /** The id of the open write batch. Writes with equal ids are fsynced together. */
+  currentBatchId(): number;
+  /** Calls back when all writes so far are fsynced. */
+  whenDurable(callback: () => void): void;
+  /** Runs a callback from shared code so that an exception crashes only this peer. */
+  guard(run: () => void): void;
+}
+
+/** Damage and maintenance that a leader reports to its peer. */
+export interface LeaderReports {
+  /** The hash tree cannot say what a key holds, so this peer has to step down. */
+  treeDamaged(reason: string): void;
+  /** The leader's copy of a key is damaged, and the leader is about to fetch it from other members. */
+  objectDamaged(key: string, what: string): void;
+  /** The leader has fetched a sound copy of a damaged object. */
+  repaired(): void;
+  reaped(count: number): void;
+}
+
 export function leaderMessages(
   outbox: Outbox,
-  ensemble: EnsembleName,
-  from: PeerId,
-  epoch: number,
-): Pick<LeaderPorts, keyof LeaderPorts & `send${string}`> {
+  { ensemble, from, epoch }: { readonly ensemble: EnsembleName; readonly from: PeerId; readonly epoch: number },
+  nextReq: () => number,
+): LeaderMessages {
   return {
+    nextReq,
     sendPut: (to, req, object) => outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object }),
     sendCheck: (to, req) => outbox.send({ type: "checkEpoch", ensemble, from, to, req, epoch }),
     sendFetch: (to, req, key) => outbox.send({ type: "fetch", ensemble, from, to, req, epoch, keys: [key] }),

@@ -1,169 +1,152 @@
 /**
- * The leader's side of the data plane. It lives exactly as long as one epoch of one leader: made when the chart enters
- * `leading`, stopped when it leaves, so nothing evaluated is ever carried into another epoch (PROTOCOL R6).
+ * The leader's data plane: it orders, replicates and answers the operations on keys.
  *
- * Operations on one key run one at a time, reads too (R2); keys run side by side. An object is answered from only when it is
- * settled: its ballot is of this epoch and a quorum has acknowledged it (R1). One of an earlier epoch is re-stamped first,
- * unless all members hold it (R17). One whose own round failed is sent again.
+ * An instance serves one epoch. The peer host creates it when the chart enters `leading` and stops it when the chart leaves, so no evaluated state
+ * reaches another epoch (PROTOCOL R6).
+ *
+ * Operations on one key run one at a time, reads included (R2). A response is based only on a _settled_ object: one whose ballot a quorum has
+ * acknowledged in this epoch (R1). An object of an earlier epoch is first replicated under a new ballot, unless all members hold it (R17). An object
+ * whose round failed is replicated again.
  *
  * Source: riak_ensemble "Get path", "Put path", "Overwrite path".
- *
- * One long file: the paths share the settled objects and the lanes, and their safety is argued across them.
  */
-import { lastSeq, type Ballot } from "#machines/protocol/ballot";
-import { expiryIn, isExpiring, valueIn, withExpiry } from "#machines/protocol/expiry";
-import type { PeerId } from "#machines/protocol/identifiers";
-import type { ClientRequest } from "#machines/protocol/messages";
-import type { StoredObject } from "#machines/protocol/object";
-import { makeElectorate, targetsOf, type Electorate } from "#machines/protocol/quorum";
+import { type Ballot, lastSeq } from "#machines/protocol/ballot";
+import { invariant } from "#machines/protocol/errors";
+import { valueIn } from "#machines/protocol/expiry";
 import type { Views } from "#machines/protocol/fact";
-import { exchangeViews } from "#machines/protocol/views";
+import type { PeerId } from "#machines/protocol/identifiers";
+import type { ReplyBody } from "#machines/protocol/messages";
+import type { StoredObject } from "#machines/protocol/object";
+import { isCoreOp, isWriteOp } from "#machines/protocol/operations";
+import { type Electorate, makeElectorate, targetsOf } from "#machines/protocol/quorum";
 import { drainTimeoutMs } from "#machines/protocol/settings";
+import { exchangeViews } from "#machines/protocol/views";
+import { objectOverheadBytes } from "../../runtime/byte-budget.ts";
+import { InFlight } from "../../runtime/in-flight.ts";
 import { contentHash } from "../../storage/content-hash.ts";
+import type { InternalRequest, LeaderFeatures, WritePurpose } from "../feature-interfaces.ts";
+import { Drain } from "./drain.ts";
+import { EpochChecks } from "./epoch-checks.ts";
+import { fetchNewest } from "./fetch-newest.ts";
+import { type KeyQueue, KeyQueues } from "./key-queues.ts";
+import type { LeaderPorts } from "./leader-ports.ts";
+import { decodeModification, runModifier } from "./modifiers.ts";
+import { type HoldCallback, internalGet, type Operation } from "./operation.ts";
+import { checkQuorum, countQuorum } from "./quorum-checks.ts";
+import { QuorumRounds, type RoundResult } from "./quorum-rounds.ts";
+import { repairDivergent } from "./read-repair.ts";
+import { Reaper } from "./reaper.ts";
+import { Replication, type ReplicationPorts } from "./replication.ts";
 import {
   corrupt,
   damagedForGood,
   inDoubt,
-  internalGet,
+  invalidArgument,
   notRepaired,
   readResult,
   refused,
+  type Result,
   steppedDown,
   treeDamaged,
   unavailable,
   versionOf,
 } from "./results.ts";
-import type { Result } from "./results.ts";
-import { decodeModification, runModifier } from "./modifiers.ts";
-import { Drain } from "./drain.ts";
-import { EpochChecks } from "./epoch-checks.ts";
-import { Expiries } from "../../features/expiry/expiries.ts";
-import { fetchNewest } from "./fetch-newest.ts";
-import { type KeyQueue, KeyQueues } from "./key-queues.ts";
-import type { LeaderPorts } from "./leader-ports.ts";
-import type { Operation } from "./operation.ts";
-import { Lists } from "../../features/lists/lists.ts";
-import { LockOperations } from "../../features/locks/lock-operations.ts";
-import { Watches } from "../../features/watches/watches.ts";
-import { checkQuorum, countQuorum } from "./quorum-checks.ts";
-import { Reaper } from "./reaper.ts";
-import { repairDivergent } from "./read-repair.ts";
-import { Replication } from "./replication.ts";
-import { type RoundResult, QuorumRounds } from "./quorum-rounds.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
-import { isWriteOp } from "#machines/protocol/operations";
-import { objectOverheadBytes } from "../../runtime/byte-budget.ts";
-import { InFlight } from "../../runtime/in-flight.ts";
 
-/** How a write of the leader's went. `damaged`: it was not begun. */
-type ReplicationResult = "met" | "doubt" | "damaged";
+/** The outcome of replicating one object. `damaged` means that the local tree is damaged, and nothing was written or sent. */
+type ReplicationResult = "quorum" | "unknown" | "damaged";
 
-/** Why a leader sends an object. A `resend` is stored here already. Watchers get no `restamp`: they compare old objects. */
-type Purpose = "write" | "expiry" | "restamp" | "resend";
-
-/** What a key holds, once it may be answered from. */
+/** The settled state of a key, or the reason why it could not be settled. */
 type Settled =
   | { readonly kind: "object"; readonly object: StoredObject }
   | { readonly kind: "absent" }
-  | { readonly kind: "failed"; readonly answer: Result };
+  | { readonly kind: "failed"; readonly result: Result };
+
+/** Responds to the client, and starts the next operation on the key. */
+type Finish = (result: Result) => void;
 
 export class KvLeader {
   readonly #ports: LeaderPorts;
+  readonly #replicationPorts: ReplicationPorts;
   #views: Views;
   #electorate: Electorate;
   readonly #rounds: QuorumRounds;
   readonly #checks: EpochChecks;
-  readonly #lanes: KeyQueues<Operation>;
+  readonly #queues: KeyQueues<Operation>;
   readonly #reaper: Reaper;
-  /** Keys whose last ballot of this epoch has not been acknowledged by a quorum, with its seq. */
+  readonly #drain: Drain;
+  readonly #features: LeaderFeatures;
+  /** Maps each key whose latest ballot of this epoch has no quorum yet to the seq of that ballot. */
   readonly #unsettled = new InFlight<string, number>();
-  /** Keys that are being repaired without a client asking. */
+  /** The keys for which `repairKey` has queued a read. */
   readonly #repairing = new Set<string>();
   #seq = 0;
-  /** This leader's share of the node's budget. */
+  /** The bytes that this leader has charged to the node's budget. */
   #replicatingBytes = 0;
-  /** Rounds whose own write becomes durable with what is being collected. */
-  #voting: { readonly number: number; readonly reqs: number[] } | null = null;
-  readonly #drain: Drain;
-  readonly locks: LockOperations;
-  readonly #expiries: Expiries;
-  readonly #lists: Lists;
-  readonly #watches: Watches;
+  /** The rounds that get the leader's own vote when this write batch is fsynced. */
+  #pendingVotes: { readonly batchId: number; readonly reqs: number[] } | null = null;
   #stopped = false;
 
   constructor(ports: LeaderPorts) {
+    const { self, epoch, clock, chart, messages, reports } = ports;
+    const timeoutMs = (): number => ports.timeouts().quorumTimeoutMs;
     this.#ports = ports;
+    this.#replicationPorts = { knowsViews: chart.knowsViews, sendPut: messages.sendPut };
     this.#views = ports.views;
-    this.#electorate = makeElectorate(ports.self, ports.views, "quorum");
+    this.#electorate = makeElectorate(self, ports.views, "quorum");
     this.#rounds = new QuorumRounds({
-      clock: ports.clock,
-      epoch: ports.epoch,
-      nextReq: () => ports.nextReq(),
-      timeoutMs: () => ports.timeouts().quorumTimeoutMs,
+      clock,
+      epoch,
+      nextReq: messages.nextReq,
+      timeoutMs,
       sweepMs: () => ports.settings().tickMs / 2,
-      higherEpochSeen: (epoch) => ports.higherEpochSeen(epoch),
+      higherEpochSeen: chart.higherEpochSeen,
     });
     this.#checks = new EpochChecks({
       electorate: () => this.#electorate,
       rounds: this.#rounds,
-      clock: ports.clock,
-      timeoutMs: () => ports.timeouts().quorumTimeoutMs,
-      send: (to, req) => ports.sendCheck(to, req),
+      clock,
+      timeoutMs,
+      send: messages.sendCheck,
       failed: () => {
-        if (!ports.lease.isValid()) ports.leaseLost();
+        if (!ports.lease.isValid()) chart.leaseLost();
       },
     });
-    this.#lanes = new KeyQueues<Operation>((operation, lane) => this.#begin(operation, lane));
+    this.#queues = new KeyQueues<Operation>((operation, queue) => this.#begin(operation, queue));
+    this.#drain = new Drain({
+      clock,
+      isIdle: () => this.#queues.isIdle,
+      timeoutMs: () => drainTimeoutMs(ports.timeouts()),
+    });
     this.#reaper = new Reaper({
-      self: ports.self,
-      epoch: ports.epoch,
-      clock: ports.clock,
+      self,
+      epoch,
+      clock,
       objects: ports.objects,
       rounds: this.#rounds,
-      electorate: () => (ports.isSettled() ? this.#electorate : null),
-      isBusy: (key) => this.#lanes.isBusy(key) || this.#unsettled.has(key),
+      electorate: () => (chart.isStable() ? this.#electorate : null),
+      isBusy: (key) => this.#queues.isBusy(key) || this.#unsettled.has(key),
       pauseMs: () => ports.settings().tickMs,
-      timeoutMs: () => ports.timeouts().quorumTimeoutMs,
-      sendCheck: (to, req, tombstones) => ports.sendReapCheck(to, req, tombstones),
-      sendReap: (to, tombstones) => ports.sendReap(to, tombstones),
-      reaped: (count) => ports.reaped(count),
+      timeoutMs,
+      sendCheck: messages.sendReapCheck,
+      sendReap: messages.sendReap,
+      reaped: reports.reaped,
     });
     this.#reaper.start();
-    this.locks = new LockOperations({
-      ...ports,
-      entriesOf: (session) => this.#expiries.entriesOf(session),
-      submit: (request, answer) => this.#submitOwn(request, answer),
-    });
-    this.#expiries = new Expiries({
-      ...ports,
-      isSessionAlive: (name, ttlMs) => this.locks.isSessionAlive(name, ttlMs),
-      look: (key, done) => this.#submitOwn({ key }, done),
-      put: (key, answer) => this.#submitOwn({ key, op: "put", value: new Uint8Array() }, answer),
-    });
-    this.#expiries.start();
-    const reading = {
-      unsettled: this.#unsettled,
-      shown: this.#expiries.shown.bind(this.#expiries),
-      hold: this.#hold.bind(this),
-      repairKey: this.repairKey.bind(this),
-      answer: (operation: Operation, answer: Result) =>
-        this.#confirmLeadership(answer, (sure) => operation.respond(sure)),
-      ...ports,
-    };
-    this.#lists = new Lists({
-      ...reading,
-      isSettled: (object) => this.#settlementOf(object) === "settled" && !this.#expiries.isOver(object),
-    });
-    this.#watches = new Watches({
-      seq: () => this.#seq,
-      whenLoaded: (operation, then) => this.#lists.whenLoaded(operation, then),
-      write: (op, key) => this.#submitOwn({ op, key, value: new Uint8Array() }, () => undefined),
-      ...reading,
-    });
-    this.#drain = new Drain({
-      clock: ports.clock,
-      isIdle: () => this.#lanes.isIdle,
-      timeoutMs: () => drainTimeoutMs(ports.timeouts()),
+    this.#features = ports.createFeatures({
+      epoch,
+      replication: {
+        seq: () => this.#seq,
+        unsettled: this.#unsettled,
+        isSettled: (object) => this.#settlementOf(object) === "settled",
+        isCopiedByAll: chart.isCopiedByAll,
+        isStable: chart.isStable,
+      },
+      submit: (request, respond) => this.#submitInternal(request, respond),
+      hold: (key, deadline, hold) => this.#hold(key, deadline, hold),
+      respondConfirmed: (operation, result) => this.#confirmLeadership(result, (final) => operation.respond(final)),
+      repairKey: (key) => this.repairKey(key),
+      treeDamaged: reports.treeDamaged,
     });
   }
 
@@ -171,169 +154,165 @@ export class KvLeader {
     return this.#ports.epoch;
   }
 
-  reply(from: PeerId, req: number, epoch: number, body: Parameters<QuorumRounds["reply"]>[3]): boolean {
+  /** Counts a member's reply in the round with the id `req`. @returns false if that round is not open. */
+  reply(from: PeerId, req: number, epoch: number, body: ReplyBody): boolean {
     return this.#rounds.reply(from, req, epoch, body);
   }
 
-  /** The chart went on: these views are in force from now on, and more members may have taken them. */
+  /** Called after each step of the chart: the views may have changed, and more members may have accepted them. */
   changeViews(views: Views): void {
     if (views !== this.#views) {
       this.#views = views;
       this.#electorate = makeElectorate(this.#ports.self, views, "quorum");
       this.#rounds.changeViews(views);
     }
-    this.#rounds.release();
+    this.#rounds.sendWithheld();
   }
 
   get isDraining(): boolean {
-    return this.#drain.isUnderWay;
+    return this.#drain.hasBegun;
   }
 
   /**
-   * Begins no more operations. New and waiting requests are refused, so their clients ask again.
-   * @param drained called when the running operations have ended, or take too long. Not called if this leader stops before.
+   * Refuses new and queued operations with a retryable error, and lets the running ones finish.
+   * @param drained called when the running operations have ended or timed out. It is not called if this leader stops first.
    */
   drain(drained: () => void): void {
     this.#reaper.stop();
-    for (const operation of this.#lanes.takeWaiting()) operation.respond(steppedDown);
+    for (const operation of this.#queues.takeWaiting()) operation.respond(steppedDown);
     this.#ports.budget.cancel(this);
     this.#drain.begin(drained);
   }
 
+  /** Takes a client's operation. `operation.respond` is called exactly once, unless the peer crashes. */
   submit(operation: Operation): void {
     if (this.isDraining) return operation.respond(steppedDown);
     const { op, key } = operation.request;
     if (op === "pingQuorum" || op === "checkQuorum") return checkQuorum(operation, this.#checks);
     if (op === "countQuorum") return countQuorum(operation, this.#ports, this.#electorate, this.#rounds);
-    if (op === "list") return this.#lists.list(operation);
-    if (op === "watch") return this.#watches.watch(operation);
-    if (op === "renew")
-      return this.#confirmLeadership(this.locks.renew(operation), (answer) => operation.respond(answer));
-    if (!this.#lanes.add(key, operation, this.#ports.settings().maxQueuedPerKey)) {
+    if (!isCoreOp(op) && this.#features.operations.serve(operation)) return undefined;
+    if (!this.#queues.add(key, operation, this.#ports.settings().maxQueuedPerKey))
       operation.respond(unavailable("too many requests wait for this key; ask again later"));
-    }
     return undefined;
   }
 
-  /** Reads a key without a client. That repairs a damaged copy, and settles a write in doubt. */
+  /** Reads a key in the background. The read repairs a damaged copy, and resolves a write whose outcome is unknown. */
   repairKey(key: string): void {
     if (this.#repairing.has(key)) return;
     this.#repairing.add(key);
-    this.#submitOwn({ key }, () => void this.#repairing.delete(key));
+    this.#submitInternal({ key }, () => void this.#repairing.delete(key));
   }
 
-  /** An operation that no client has asked for; a read unless it says otherwise. */
-  #submitOwn(parts: Partial<ClientRequest> & { readonly key: string }, answer: (answer: Result) => void): void {
-    if (this.#stopped || this.isDraining) return answer(steppedDown);
-    const { clock, timeouts, epoch } = this.#ports;
-    // Not for long: requests for the key wait behind it.
-    const { quorumTimeoutMs, tickMs, maxQueuedPerKey } = timeouts();
-    const timeoutMs = quorumTimeoutMs + tickMs;
-    const request = { ...internalGet, epoch, timeoutMs, ...parts };
-    const operation: Operation = { request, deadline: clock.now() + timeoutMs, respond: answer };
-    if (!this.#lanes.add(request.key, operation, maxQueuedPerKey)) answer(unavailable("too many requests wait"));
-    return undefined;
-  }
-
-  /** PROTOCOL R6, R8: rounds in flight end in doubt, waiting requests end as never begun. */
+  /** Ends the epoch. Writes in replication end with an unknown outcome, and queued operations as not applied (PROTOCOL R6, R8). */
   stop(): void {
-    // All at once, because a leader that has crashed may never end its rounds.
-    this.#release(this.#replicatingBytes);
+    // The whole charge is released here, because the rounds of a crashed leader may never end.
+    this.#releaseBudget(this.#replicatingBytes);
     this.#stopped = true;
     this.#drain.stop();
-    this.locks.close();
-    this.#expiries.close();
-    this.#lists.close();
-    this.#watches.close();
+    this.#features.close();
     this.#reaper.stop();
-    for (const operation of this.#lanes.clear()) operation.respond(steppedDown);
+    for (const operation of this.#queues.clear()) operation.respond(steppedDown);
     this.#ports.budget.cancel(this);
     this.#checks.stop();
     this.#rounds.stop();
   }
 
-  // ------------------------------------------------------------------------------------------------------- operations
+  // --------------------------------------------------------------------------------------------------------- queueing
 
-  #hold(key: string, deadline: number, hold: NonNullable<Operation["hold"]>): boolean {
-    // Another leader may have written the key since: nothing is begun in an epoch that is over (PROTOCOL R6).
+  #submitInternal(parts: InternalRequest, respond: (result: Result) => void): void {
+    if (this.#stopped || this.isDraining) return respond(steppedDown);
+    const { clock, timeouts, epoch } = this.#ports;
+    // The timeout is short, because clients' requests for the key wait behind this operation.
+    const { quorumTimeoutMs, tickMs, maxQueuedPerKey } = timeouts();
+    const timeoutMs = quorumTimeoutMs + tickMs;
+    const request = { ...internalGet, epoch, timeoutMs, ...parts };
+    const operation: Operation = { request, deadline: clock.now() + timeoutMs, respond };
+    if (!this.#queues.add(request.key, operation, maxQueuedPerKey)) respond(unavailable("too many requests wait"));
+    return undefined;
+  }
+
+  #hold(key: string, deadline: number, hold: HoldCallback): boolean {
+    const respond = (failed: Result): void => hold({ failed }, () => undefined);
+    // Nothing begins after the epoch has ended, because another leader may have written the key since (PROTOCOL R6).
     if (this.#stopped || this.isDraining) {
-      hold({ failed: steppedDown }, () => undefined);
+      respond(steppedDown);
       return true;
     }
     const request = { ...internalGet, epoch: this.#ports.epoch, key };
-    const answer = (failed: Result): void => hold({ failed }, () => undefined);
-    return this.#lanes.add(key, { request, deadline, respond: answer, hold }, this.#ports.settings().maxQueuedPerKey);
+    return this.#queues.add(key, { request, deadline, respond, hold }, this.#ports.settings().maxQueuedPerKey);
   }
 
-  #begin(operation: Operation, lane: KeyQueue<Operation>): void {
+  /** Starts the operation that has reached the head of its key's queue. */
+  #begin(operation: Operation, queue: KeyQueue<Operation>): void {
     const { hold } = operation;
     if (hold !== undefined)
       return this.#settle(operation, (settled) =>
         hold(
           settled.kind === "failed"
-            ? { failed: settled.answer }
+            ? { failed: settled.result }
             : { object: settled.kind === "object" ? settled.object : null },
-          () => {
-            this.#lanes.done(lane);
-            this.#drain.note();
-          },
+          () => this.#dequeue(queue),
         ),
       );
-    const finish = (answer: Result): void => {
-      this.#watches.answerWhenSent(operation, answer);
-      this.#lanes.done(lane);
-      this.#drain.note();
+    const finish: Finish = (result) => {
+      this.#features.writes.respond(operation, result);
+      this.#dequeue(queue);
     };
-    // A lock does not wait behind bulk writes, because its holder's session could end meanwhile.
+    // A lock command does not wait behind bulk writes, because the holder's session could expire meanwhile.
     const { op } = operation.request;
     if (!this.#ports.budget.isExhausted || !isWriteOp(op) || op === "lock") return this.#execute(operation, finish);
     return this.#awaitBudget((isAdmitted) => (isAdmitted ? this.#execute(operation, finish) : finish(steppedDown)));
   }
 
-  /** The operation keeps its lane while it waits, so nothing else writes its key. */
+  #dequeue(queue: KeyQueue<Operation>): void {
+    this.#queues.done(queue);
+    this.#drain.checkIdle();
+  }
+
+  /** Waits for room in the replication budget. The operation stays at the head of its queue, so nothing else writes its key. */
   #awaitBudget(then: (isAdmitted: boolean) => void): void {
     if (this.#stopped || this.isDraining) return then(false);
     return this.#ports.budget.wait(this, (isAdmitted) =>
-      isAdmitted ? this.#ports.guard(() => then(true)) : then(false),
+      isAdmitted ? this.#ports.turn.guard(() => then(true)) : then(false),
     );
   }
 
-  #execute(operation: Operation, finish: (answer: Result) => void): void {
-    const { request } = operation;
+  // ------------------------------------------------------------------------------------------------------- operations
+
+  #execute(operation: Operation, finish: Finish): void {
     if (this.#ports.clock.now() >= operation.deadline)
       return finish(unavailable("the request waited longer than its timeout"));
-    if (request.op === "guarded")
-      return this.locks.guard(operation, (guarded) => {
-        if ("code" in guarded) finish(guarded);
-        else this.#run(guarded, finish);
-      });
-    return this.#run(operation, finish);
+    if (isCoreOp(operation.request.op)) return this.#run(operation, finish);
+    return this.#features.operations.prepare(operation, (prepared) =>
+      "code" in prepared ? finish(prepared) : this.#run(prepared, finish),
+    );
   }
 
-  #run(operation: Operation, finish: (answer: Result) => void): void {
+  #run(operation: Operation, finish: Finish): void {
     const { request } = operation;
-    // A blind write needs no settled object: it goes ahead with a higher ballot (R1, R17).
+    // A blind write does not depend on the stored object, so it needs only a higher ballot (PROTOCOL R1, R17).
     if (request.op === "put" || request.op === "delete") return this.#write(operation, finish);
     return this.#settle(operation, (settled) => {
-      if (settled.kind === "failed") return finish(settled.answer);
+      if (settled.kind === "failed") return finish(settled.result);
       return this.#decide(operation, settled.kind === "object" ? settled.object : null, finish);
     });
   }
 
-  #decide(operation: Operation, object: StoredObject | null, finish: (answer: Result) => void): void {
+  /** Evaluates an operation against the key's settled object. */
+  #decide(operation: Operation, object: StoredObject | null, finish: Finish): void {
+    invariant(object === null || !this.#unsettled.has(object.key), "R1: a response is based on a settled object");
     const { op, version } = operation.request;
     const exists = object !== null && object.value !== null;
     switch (op) {
       case "get": {
-        const answer = this.#answerFrom(object);
-        const confirm = (): void => this.#confirmLeadership(answer, finish);
-        if (!operation.request.readRepair || object === null) return confirm();
-        return this.#repair(object, operation, confirm, finish);
+        const result = this.#readResult(object);
+        if (!operation.request.readRepair || object === null) return this.#confirmLeadership(result, finish);
+        return this.#readRepair(object, operation.deadline, result, finish);
       }
       case "settle":
         // No member holds anything newer than a settled object. An old tombstone may be reaped, so an absent key gets one of this epoch.
         if (!exists && object?.ballot.epoch !== this.#ports.epoch) return this.#write(operation, finish);
-        return this.#confirmLeadership(this.#answerFrom(object), finish);
+        return this.#confirmLeadership(this.#readResult(object), finish);
       case "create":
         if (!exists) return this.#write(operation, finish);
         return this.#confirmLeadership(refused("the key exists", object), finish);
@@ -344,251 +323,242 @@ export class KvLeader {
           refused(exists ? "the version is another" : "the key is absent", object),
           finish,
         );
-      case "touch":
-        if (exists) return this.#touch(operation, object, finish);
-        return this.#confirmLeadership(refused("the key is absent", object), finish);
       case "modify":
         return this.#modify(operation, exists ? object : null, finish);
-      case "holders":
-      case "lock":
-        return this.#lock(operation, object?.value ?? null, finish);
       default:
-        return finish({ code: "INVALID_ARGUMENT", value: null, version: "", message: `unknown operation ${op}` });
+        return this.#decideInFeature(operation, object, finish);
     }
   }
 
-  #lock(operation: Operation, present: Uint8Array | null, finish: (answer: Result) => void): void {
-    const { request } = operation;
-    // The ballot that `#write` will give it, in this same turn.
-    const ballot = { epoch: this.#ports.epoch, seq: this.#seq + 1 };
-    const { answer, value, written } = this.locks.decide(operation, present, ballot);
-    if (value === undefined) return this.#confirmLeadership(answer, finish);
-    return this.#write({ ...operation, request: { ...request, value } }, (end) => {
+  #decideInFeature(operation: Operation, object: StoredObject | null, finish: Finish): void {
+    const { result, value, version, written } = this.#features.operations.decide(operation, object, this.#peekBallot());
+    if (value === undefined) return this.#confirmLeadership(result, finish);
+    const ended: Finish = (end) => {
       written?.(end.code === "ok");
-      finish(end.code === "ok" ? answer : end);
-    });
-  }
-
-  /** Repairs the members whose copy differs. The read goes on even if that fails. */
-  #repair(object: StoredObject, operation: Operation, then: () => void, finish: (answer: Result) => void): void {
-    const { self, sendFetch, sendPut } = this.#ports;
-    const ports = {
-      self,
-      electorate: this.#electorate,
-      rounds: this.#rounds,
-      deadline: operation.deadline,
-      sendFetch,
-      sendPut,
+      finish(end.code === "ok" ? result : end);
     };
-    repairDivergent(ports, object, (end) => (end === "stopped" ? finish(steppedDown) : then()));
-  }
-
-  /** PROTOCOL R19: what was read is answered under a valid lease, or after a quorum said that this leader still leads. */
-  #confirmLeadership(answer: Result, finish: (answer: Result) => void): void {
-    if (this.#ports.settings().trustLease && this.#ports.lease.isValid()) return finish(answer);
-    return this.#checks.ask((end) =>
-      finish(end === "met" ? answer : unavailable("no quorum confirmed the leader; ask again")),
-    );
-  }
-
-  #write(operation: Operation, finish: (answer: Result) => void): void {
-    const { request, deadline } = operation;
-    if (this.#ports.clock.now() >= deadline)
-      return finish(unavailable("the request's timeout ended before its write began"));
-    const refusal = operation.refusedBy?.() ?? null;
-    // A newer leader may have granted the lock.
-    if (refusal !== null) return this.#confirmLeadership(refusal, finish);
-    const isSettle = request.op === "settle";
-    const value = request.op === "delete" || request.op === "safeDelete" || isSettle ? null : request.value;
-    const isMarking = this.#expiries.needsMarker(value, (failed) =>
-      failed === null ? this.#write(operation, finish) : finish(failed),
-    );
-    if (isMarking) return undefined;
-    const object = this.#objectOf(request.key, value, request.op === "touch" ? request.version : undefined);
-    const { version } = object;
-    this.#expiries.written(request.key, value);
-    return this.#replicate(object, deadline, "write", (end) => {
-      if (end === "damaged") return finish(treeDamaged);
-      if (end === "met") this.#expiries.written(request.key, value);
-      if (end === "met" && isSettle) return finish(readResult(object));
-      return finish(end === "met" ? { code: "ok", value: null, version, message: "" } : inDoubt);
-    });
-  }
-
-  /** A new one. A version says when the value was written: another expiry leaves it. */
-  #objectOf(key: string, value: Uint8Array | null, kept?: string): StoredObject {
-    const ballot = this.#nextBallot();
-    const version = kept ?? versionOf(ballot);
-    return { key, value, version, ballot, hash: contentHash(key, version, value) };
-  }
-
-  #answerFrom(object: StoredObject | null): Result {
-    const answer = readResult(object);
-    return object !== null && isExpiring(answer.value) ? { ...answer, value: this.#expiries.shown(object) } : answer;
-  }
-
-  /** Writes the same value with another expiry. */
-  #touch(operation: Operation, object: StoredObject, finish: (answer: Result) => void): void {
-    const { request } = operation;
-    const wanted = expiryIn(request.value);
-    if (wanted === null || object.value === null)
-      return finish({ code: "INVALID_ARGUMENT", value: null, version: "", message: "the expiry is malformed" });
-    const before = expiryIn(object.value) ?? { session: "", sessionTtlMs: 0 };
-    const value = withExpiry({ ...before, ttlMs: wanted.ttlMs }, valueIn(object.value));
-    return this.#write({ ...operation, request: { ...request, value, version: object.version } }, finish);
-  }
-
-  /** Its time is over: it is gone for everybody once a quorum has its tombstone. */
-  #expire(key: string, deadline: number, then: (settled: Settled) => void): void {
-    this.#expiries.written(key, null);
-    this.#settleWith(this.#objectOf(key, null), deadline, "expiry", then);
+    return this.#write({ ...operation, request: { ...operation.request, value } }, ended, version);
   }
 
   /**
-   * The modifier runs once, on the settled value; what it makes is written like any other value. That it refused, or changed
-   * nothing, is an answer read from that value, and needs the same authority as a read. Source: riak_ensemble `do_kmodify`.
+   * Runs a modifier once on the settled value, and writes its output like any other value. If the modifier refuses or changes nothing, the response
+   * is a read of that value, so the leadership has to be confirmed. Source: riak_ensemble `do_kmodify`.
    */
-  #modify(operation: Operation, object: StoredObject | null, finish: (answer: Result) => void): void {
+  #modify(operation: Operation, object: StoredObject | null, finish: Finish): void {
     const { request } = operation;
-    const { epoch, modifiers, settings } = this.#ports;
     const modification = decodeModification(request.value);
-    if (modification === null)
-      return finish({ code: "INVALID_ARGUMENT", value: null, version: "", message: "the modification is malformed" });
-    // The ballot that `#write` will give it, in this same turn.
-    const vsn = { epoch, seq: this.#seq + 1 };
+    if (modification === null) return finish(invalidArgument("the modification is malformed"));
     const present = object === null || object.value === null ? null : valueIn(object.value);
-    const end = runModifier(modifiers, modification, present, vsn);
+    const end = runModifier(this.#ports.modifiers, modification, present, this.#peekBallot());
     if (end.kind === "refused")
       return this.#confirmLeadership({ code: end.code, value: null, version: "", message: end.message }, finish);
     if (end.kind === "unchanged" && object !== null)
       return this.#confirmLeadership({ code: "ok", value: present, version: object.version, message: "" }, finish);
     const { value } = end;
-    const { maxValueBytes } = settings();
+    const { maxValueBytes } = this.#ports.settings();
     if (value.length > maxValueBytes) {
-      const message = `modifier ${modification.name} made a value of ${value.length} bytes; at most ${maxValueBytes} are allowed`;
-      return finish({ code: "INVALID_ARGUMENT", value: null, version: "", message });
+      const size = `a value of ${value.length} bytes; at most ${maxValueBytes} are allowed`;
+      return finish(invalidArgument(`modifier ${modification.name} made ${size}`));
     }
-    return this.#write({ ...operation, request: { ...request, value } }, (answer) =>
-      finish(answer.code === "ok" ? { ...answer, value } : answer),
+    return this.#write({ ...operation, request: { ...request, value } }, (result) =>
+      finish(result.code === "ok" ? { ...result, value } : result),
     );
+  }
+
+  #readResult(object: StoredObject | null): Result {
+    const result = readResult(object);
+    const value = object === null ? null : this.#features.expiry.visibleValue(object);
+    return value === result.value ? result : { ...result, value };
+  }
+
+  /** Sends the object to the members whose copy differs, and then responds. A failed repair does not fail the read. */
+  #readRepair(object: StoredObject, deadline: number, result: Result, finish: Finish): void {
+    const { self, messages } = this.#ports;
+    const { sendFetch, sendPut } = messages;
+    const ports = { self, electorate: this.#electorate, rounds: this.#rounds, deadline, sendFetch, sendPut };
+    repairDivergent(ports, object, (end) =>
+      end === "stopped" ? finish(steppedDown) : this.#confirmLeadership(result, finish),
+    );
+  }
+
+  /** Releases a result that was read from local state: at once under a valid lease, and otherwise after an epoch check (PROTOCOL R19). */
+  #confirmLeadership(result: Result, finish: Finish): void {
+    if (this.#ports.settings().trustLease && this.#ports.lease.isValid()) return finish(result);
+    return this.#checks.request((end) =>
+      finish(end === "quorum" ? result : unavailable("no quorum confirmed the leader; ask again")),
+    );
+  }
+
+  /**
+   * Gives the request's value the next ballot, and replicates it.
+   * @param keptVersion the version of the new object, if it is not to be derived from the ballot.
+   */
+  #write(operation: Operation, finish: Finish, keptVersion?: string): void {
+    const { request, deadline } = operation;
+    const { expiry } = this.#features;
+    if (this.#ports.clock.now() >= deadline)
+      return finish(unavailable("the request's timeout ended before its write began"));
+    const refusal = operation.precondition?.() ?? null;
+    // A refusal is a read of local state, which a newer leader may have changed.
+    if (refusal !== null) return this.#confirmLeadership(refusal, finish);
+    const isSettle = request.op === "settle";
+    const value = request.op === "delete" || request.op === "safeDelete" || isSettle ? null : request.value;
+    const isDelayed = expiry.delaysWrite(value, (failed) =>
+      failed === null ? this.#write(operation, finish, keptVersion) : finish(failed),
+    );
+    if (isDelayed) return undefined;
+    const object = this.#newObject(request.key, value, keptVersion);
+    expiry.written(request.key, value);
+    return this.#replicate(object, deadline, "write", (end) => {
+      if (end === "damaged") return finish(treeDamaged);
+      if (end === "unknown") return finish(inDoubt);
+      expiry.written(request.key, value);
+      return finish(isSettle ? readResult(object) : { code: "ok", value: null, version: object.version, message: "" });
+    });
+  }
+
+  #newObject(key: string, value: Uint8Array | null, keptVersion?: string): StoredObject {
+    const ballot = this.#nextBallot();
+    const version = keptVersion ?? versionOf(ballot);
+    return { key, value, version, ballot, hash: contentHash(key, version, value) };
+  }
+
+  /** The ballot that the next write in this turn will get. */
+  #peekBallot(): Ballot {
+    return { epoch: this.#ports.epoch, seq: this.#seq + 1 };
+  }
+
+  #nextBallot(): Ballot {
+    this.#seq += 1;
+    // The epoch has run out of seqs. Stepping down is deferred, because it would stop this leader in the middle of the write.
+    if (this.#seq === (this.#ports.lastSeq ?? lastSeq)) this.#ports.clock.defer(() => this.#ports.chart.leaseLost());
+    return { epoch: this.#ports.epoch, seq: this.#seq };
   }
 
   // --------------------------------------------------------------------------------------------------------- settling
 
-  /** PROTOCOL R1, R17: makes the key's object one that a quorum has acknowledged in this epoch. */
+  /**
+   * Reads the key's object, and replicates it first if it is not settled (PROTOCOL R1, R17).
+   * @param isAdmitted the operation has already waited for the replication budget.
+   */
   #settle(operation: Operation, then: (settled: Settled) => void, isAdmitted = false): void {
     const { key, readRepair } = operation.request;
     const { deadline } = operation;
-    const result = this.#ports.objects.read(key);
-    if (result.kind === "absent") return then({ kind: "absent" });
-    if (result.kind === "damaged" && result.part === "tree") {
-      then({ kind: "failed", answer: treeDamaged });
-      return this.#ports.treeDamaged(result.what);
+    const read = this.#ports.objects.read(key);
+    if (read.kind === "absent") return then({ kind: "absent" });
+    if (read.kind === "damaged" && read.part === "tree") {
+      then({ kind: "failed", result: treeDamaged });
+      return this.#ports.reports.treeDamaged(read.what);
     }
-    if (result.kind === "damaged") {
-      this.#ports.objectDamaged(key, result.what);
+    if (read.kind === "damaged") {
+      this.#ports.reports.objectDamaged(key, read.what);
       return this.#fetchAndSettle(key, deadline, then);
     }
-    const { object } = result;
-    if (this.#expiries.isOver(object)) return this.#expire(key, deadline, then);
+    const { object } = read;
+    if (this.#features.expiry.isExpired(object)) return this.#expire(key, deadline, then);
     const settlement = this.#settlementOf(object, readRepair);
     if (settlement === "settled") return then({ kind: "object", object });
-    // After a change of leader every read may have to write its object again.
+    // Reads wait for the budget too, because after an election each of them may have to replicate its object.
     if (!isAdmitted && this.#ports.budget.isExhausted)
       return this.#awaitBudget((mayRun) =>
         mayRun && this.#ports.clock.now() < deadline
           ? this.#settle(operation, then, true)
-          : then({ kind: "failed", answer: unavailable("the leader was too busy to settle the key; ask again") }),
+          : then({ kind: "failed", result: unavailable("the leader was too busy to settle the key; ask again") }),
       );
     const settling = settlement === "resend" ? object : { ...object, ballot: this.#nextBallot() };
     return this.#settleWith(settling, deadline, settlement, then);
   }
 
-  /** @param isSentAgain a read repair sends it to members, which take only ballots of this epoch. */
-  #settlementOf({ key, ballot }: StoredObject, isSentAgain = false): Settlement {
+  /** @param needsOwnBallot a read repair will send the object to members, and they accept only ballots of this epoch. */
+  #settlementOf({ key, ballot }: StoredObject, needsOwnBallot = false): Settlement {
     const settlement = settlementOf(ballot, this.#ports.epoch, this.#unsettled.has(key));
-    return settlement === "restamp" && !isSentAgain && this.#ports.isCopiedByAll() ? "settled" : settlement;
+    return settlement === "restamp" && !needsOwnBallot && this.#ports.chart.isCopiedByAll() ? "settled" : settlement;
   }
 
-  #settleWith(object: StoredObject, deadline: number, purpose: Purpose, then: (settled: Settled) => void): void {
-    const failed = unavailable("the stored object could not be settled by a quorum; ask again");
-    const ended = (end: ReplicationResult): void =>
-      then(end === "met" ? { kind: "object", object } : { kind: "failed", answer: failed });
-    this.#replicate(object, deadline, purpose, ended);
+  #settleWith(object: StoredObject, deadline: number, purpose: WritePurpose, then: (settled: Settled) => void): void {
+    const result = unavailable("the stored object could not be settled by a quorum; ask again");
+    this.#replicate(object, deadline, purpose, (end) =>
+      then(end === "quorum" ? { kind: "object", object } : { kind: "failed", result }),
+    );
   }
 
-  /** A damaged local object is fetched from others (PROTOCOL R21). */
+  /** Replaces an expired entry by a tombstone. No client sees the key as absent before a quorum has that tombstone. */
+  #expire(key: string, deadline: number, then: (settled: Settled) => void): void {
+    this.#features.expiry.written(key, null);
+    this.#settleWith(this.#newObject(key, null), deadline, "expiry", then);
+  }
+
+  /** Fetches a damaged object from the other members, and replicates it under a new ballot (PROTOCOL R21). */
   #fetchAndSettle(key: string, deadline: number, then: (settled: Settled) => void): void {
-    // While views are joint, the old view alone has everything (PROTOCOL R14). What it has of this key stays so: nobody
-    // writes it while it is repaired.
+    // During a membership change only the old view has all objects (PROTOCOL R14). The key cannot change during the fetch, because this operation
+    // is at the head of its queue.
     const electorate = makeElectorate(this.#ports.self, exchangeViews(this.#views), "other");
     // An ensemble with one member has no other copy.
-    if (targetsOf(electorate).length === 0) return then({ kind: "failed", answer: damagedForGood });
+    if (targetsOf(electorate).length === 0) return then({ kind: "failed", result: damagedForGood });
     return fetchNewest(this.#ports, this.#rounds, electorate, key, deadline, (end, newest) => {
-      if (end !== "met" || newest === null)
-        return then({ kind: "failed", answer: (end === "stopped" ? unavailable : corrupt)(notRepaired) });
-      this.#ports.repaired?.();
-      if (this.#expiries.isOver(newest)) return this.#expire(key, deadline, then);
+      if (end !== "quorum" || newest === null)
+        return then({ kind: "failed", result: (end === "stopped" ? unavailable : corrupt)(notRepaired) });
+      this.#ports.reports.repaired();
+      if (this.#features.expiry.isExpired(newest)) return this.#expire(key, deadline, then);
       const repaired: StoredObject = { ...newest, ballot: this.#nextBallot() };
       return this.#settleWith(repaired, deadline, "write", then);
     });
   }
 
-  #replicate(object: StoredObject, deadline: number, purpose: Purpose, then: (end: ReplicationResult) => void): void {
-    const { key } = object;
-    const present = purpose === "resend" ? null : this.#ports.objects.leaf(key);
-    if (present !== null && !this.#ports.objects.write(object, present)) {
+  // ------------------------------------------------------------------------------------------------------ replication
+
+  /** Adds the object to the local write batch, sends it to all members, and waits until a quorum of each view has fsynced it. */
+  #replicate(
+    object: StoredObject,
+    deadline: number,
+    purpose: WritePurpose,
+    then: (end: ReplicationResult) => void,
+  ): void {
+    const { key, ballot } = object;
+    const { objects, epoch, budget } = this.#ports;
+    const { writes } = this.#features;
+    invariant(!this.#stopped, "R6: nothing is written after the epoch has ended");
+    invariant(this.#queues.isBusy(key), "R2: a write runs in the queue of its key");
+    invariant(ballot.epoch === epoch && ballot.seq <= this.#seq, "R5, R17: a leader sends only its own ballots");
+    const present = purpose === "resend" ? null : objects.leaf(key);
+    if (present !== null && !objects.write(object, present)) {
       then("damaged");
-      return this.#ports.treeDamaged(`the segment of key ${JSON.stringify(key)}`);
+      return this.#ports.reports.treeDamaged(`the segment of key ${JSON.stringify(key)}`);
     }
-    this.#unsettled.set(key, object.ballot.seq);
-    if (present?.kind === "absent") this.#lists.created(key);
-    this.#watches.written(object);
+    this.#unsettled.set(key, ballot.seq);
+    writes.began(object, present?.kind === "absent");
     const bytes = objectOverheadBytes + (object.value?.length ?? 0);
-    this.#charge(bytes);
+    this.#replicatingBytes += bytes;
+    budget.charge(bytes);
     const ended = (end: RoundResult): void => {
-      this.#release(bytes);
-      if (end === "met") {
+      this.#releaseBudget(bytes);
+      if (end === "quorum") {
         this.#unsettled.delete(key);
-        this.#lists.settled(key);
-        if (purpose !== "restamp") this.#watches.settled(object, purpose === "expiry");
-      } else this.#watches.doubted(key);
-      then(end === "met" ? "met" : "doubt");
+        writes.reachedQuorum(object, purpose);
+      } else writes.outcomeUnknown(key);
+      then(end === "quorum" ? "quorum" : "unknown");
     };
-    const req = this.#rounds.start(new Replication(this.#ports, this.#electorate, object, deadline, ended));
+    const req = this.#rounds.start(new Replication(this.#replicationPorts, this.#electorate, object, deadline, ended));
     return this.#voteWhenDurable(req);
   }
 
-  #charge(bytes: number): void {
-    if (this.#stopped) return;
-    this.#replicatingBytes += bytes;
-    this.#ports.budget.charge(bytes);
-  }
-
-  #release(bytes: number): void {
+  #releaseBudget(bytes: number): void {
     if (this.#stopped) return;
     this.#replicatingBytes -= bytes;
     this.#ports.budget.release(bytes);
   }
 
-  /** Its own vote is its disk's: not before this write is durable (R7, R15). One callback for all that becomes durable together. */
+  /** Casts the leader's own vote once its write is fsynced (PROTOCOL R7). All writes of one batch share one callback. */
   #voteWhenDurable(req: number): void {
-    const number = this.#ports.currentBatchId();
-    if (this.#voting !== null && this.#voting.number === number) {
-      this.#voting.reqs.push(req);
+    const batchId = this.#ports.turn.currentBatchId();
+    if (this.#pendingVotes !== null && this.#pendingVotes.batchId === batchId) {
+      this.#pendingVotes.reqs.push(req);
       return;
     }
     const reqs = [req];
-    this.#voting = { number, reqs };
-    this.#ports.whenDurable(() => {
+    this.#pendingVotes = { batchId, reqs };
+    this.#ports.turn.whenDurable(() => {
       for (const one of reqs) if (!this.#stopped) this.#rounds.voteSelf(one);
     });
-  }
-
-  #nextBallot(): Ballot {
-    this.#seq += 1;
-    // Not within the write: this leader ends with its epoch.
-    if (this.#seq === (this.#ports.lastSeq ?? lastSeq)) this.#ports.clock.defer(() => this.#ports.leaseLost());
-    return { epoch: this.#ports.epoch, seq: this.#seq };
   }
 }

@@ -1,27 +1,26 @@
 /**
- * Modifiers: functions that a key's leader applies to what the key holds. Source: riak_ensemble `kmodify`, which sends the
- * function itself; here names travel and every node brings its own functions, so that nothing that arrives is ever run.
+ * A modifier is a function that the leader applies to a key's value. A request carries only its name, and each node registers the functions itself,
+ * so no code from the network is ever run. Source: riak_ensemble `kmodify`, which sends the function.
  *
- * A modifier must be deterministic and quick: it runs once, on the settled value, within the leader's turn.
+ * A modifier must be deterministic and fast. It runs once, on the settled value, within the leader's turn.
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { QuorateError, type ErrorCode } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import { responseCodes, type ResponseCode } from "#machines/protocol/messages";
 
-/** What a `modify` request carries as its value. */
+/** The payload of a `modify` request. */
 export interface Modification {
-  /** Which modifier. */
+  /** The name under which the modifier is registered. */
   readonly name: string;
   readonly argument: Uint8Array;
-  /** What the modifier gets where the key holds nothing. */
+  /** The modifier's input if the key is absent. */
   readonly initial: Uint8Array;
 }
 
 /**
- * From what the key holds (or `initial`) to what it will hold; the very same bytes when nothing is to change. `vsn` is the
- * ballot that the result will be written with. A QuorateError with a code that says "not applied" is answered as it is;
- * whatever else it throws is INVALID_ARGUMENT.
+ * Maps a key's value to its next value. Returning the same array means "no change". `vsn` is the ballot that the result will get. A thrown
+ * QuorateError keeps its code if that code means "not applied"; any other exception becomes INVALID_ARGUMENT.
  */
 export type ByteModifier = (value: Uint8Array, argument: Uint8Array, vsn: Ballot) => Uint8Array;
 
@@ -32,12 +31,12 @@ export type ModifierEnd =
   | { readonly kind: "unchanged"; readonly value: Uint8Array }
   | { readonly kind: "refused"; readonly code: ResponseCode; readonly message: string };
 
-/** Codes that a modifier may refuse with: none that would leave open whether it was applied. */
+/** Whether a modifier may refuse with this code. Codes that leave the outcome unknown are excluded. */
 function isRefusal(code: ErrorCode): code is ErrorCode & ResponseCode {
   return code !== "UNKNOWN_OUTCOME" && code !== "TIMEOUT" && (responseCodes as readonly string[]).includes(code);
 }
 
-/** Never throws. */
+/** Looks up a modifier and runs it. An unknown name or an exception becomes a `refused` result. */
 export function runModifier(
   table: ModifierTable,
   modification: Modification,
@@ -68,7 +67,7 @@ function refused(code: ResponseCode, message: string): ModifierEnd {
 
 // ---------------------------------------------------------------------------------------------------------------- bytes
 
-/** Length of the name (8 bits), name, length of the argument (32 bits), argument; the rest is `initial`. */
+/** The layout is: length of the name (8 bits), name, length of the argument (32 bits), argument, and `initial` in the remaining bytes. */
 export function encodeModification({ name, argument, initial }: Modification): Uint8Array {
   if (!isName(name)) throw new QuorateError("INVALID_ARGUMENT", `${JSON.stringify(name)} cannot name a modifier`);
   const bytes = new Uint8Array(5 + name.length + argument.length + initial.length);
@@ -81,7 +80,7 @@ export function encodeModification({ name, argument, initial }: Modification): U
   return bytes;
 }
 
-/** Null when the bytes are no modification: they come from a bus. */
+/** Decodes the payload of a request. @returns null if it is malformed. */
 export function decodeModification(bytes: Uint8Array | null): Modification | null {
   const nameLength = bytes?.[0];
   if (bytes === null || nameLength === undefined || bytes.length < 5 + nameLength) return null;

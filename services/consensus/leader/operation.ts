@@ -1,4 +1,4 @@
-/** One client request on its way through the leader. */
+/** An operation is a request inside the leader, with its deadline and its callbacks. A hold is an operation that locks a key for a feature. */
 import type { Prefixes } from "#machines/protocol/access";
 import type { LockGranted } from "#machines/protocol/lock";
 import type { ClientRequest } from "#machines/protocol/messages";
@@ -6,7 +6,7 @@ import type { StoredObject } from "#machines/protocol/object";
 import type { Change } from "#machines/protocol/watch";
 import { type Result, unavailable } from "./results.ts";
 
-/** What a key holds while nothing is written to it; or why that is not known. */
+/** The settled object of a held key (null if the key is absent), or the reason why the key could not be settled. */
 export type Held = { readonly object: StoredObject | null } | { readonly failed: Result };
 
 /** Notifies a client that it has the lock that it waited for. */
@@ -14,28 +14,48 @@ export type SendGrant = (grant: Omit<LockGranted, "ensemble">) => void;
 /** Sends a client a change of a key that it watches. */
 export type SendChange = (change: Omit<Change, "ensemble">) => void;
 
-/** Who asks, and how later messages reach it. */
+/** The user behind a request, and the callbacks for later messages to that client. */
 export type Requester = Pick<Operation, "sendGrant" | "sendChange" | "user" | "writable">;
 
 export interface Operation {
   readonly request: ClientRequest;
-  /** On the leader's clock. */
+  /** The time on the leader's monotonic clock at which the operation times out. */
   readonly deadline: number;
-  respond(respond: Result): void;
-  /** Who asked. */
+  respond(result: Result): void;
+  /** The name of the requesting user. Internal operations have none. */
   readonly user?: string;
-  /** What that user may write in this ensemble at the moment of each call. Only requests about locks and sessions have it. */
+  /** Returns the key prefixes that the user may currently write. Only requests about locks and sessions have it. */
   readonly writable?: (() => Prefixes) | undefined;
   readonly sendGrant?: SendGrant | undefined;
   readonly sendChange?: SendChange | undefined;
-  /** Instead of an operation: has the key for itself until `release`. */
-  readonly hold?: (held: Held, release: () => void) => void;
-  /** Why it may not be written any more, or null: asked in the turn in which it gets its ballot. */
-  readonly refusedBy?: () => Result | null;
+  /** If present, the operation is a hold: the leader settles the key, and passes it to this callback instead of running the request. */
+  readonly hold?: HoldCallback;
+  /** Checked in the turn in which the write gets its ballot. It returns a refusal, or null to allow the write. */
+  readonly precondition?: () => Result | null;
 }
 
-/** Calls `held` when it is the key's turn. The next operation on it waits for `release`. @returns false when too many wait for the key. */
-export type Hold = (key: string, deadline: number, held: NonNullable<Operation["hold"]>) => boolean;
+/** The template for the requests that a leader issues itself. Only these have the id 0. */
+export const internalGet: ClientRequest = {
+  type: "request",
+  id: 0,
+  floor: 0,
+  ensemble: "",
+  boot: "",
+  nodeTime: 0,
+  epoch: 0,
+  op: "get",
+  key: "",
+  value: null,
+  version: "",
+  readRepair: false,
+  timeoutMs: 0,
+};
+
+/** Receives a held key. The next operation on that key waits until `release` is called. */
+export type HoldCallback = (held: Held, release: () => void) => void;
+
+/** Queues a hold on a key: `held` gets the settled object, and exclusive use of the key. @returns false if the key's queue is full. */
+export type Hold = (key: string, deadline: number, held: HoldCallback) => boolean;
 
 /** Settles these keys, and calls `use` while nothing is written to any of them. */
 export function holdAll(

@@ -1,4 +1,4 @@
-/** What clients ask about a leader's quorum, and not about keys. */
+/** The operations that report on a leader's quorum instead of a key: `pingQuorum`, `checkQuorum` and `countQuorum`. */
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { Electorate } from "#machines/protocol/quorum";
 import { notLeaderAnyMore, unavailable } from "./results.ts";
@@ -7,10 +7,12 @@ import type { LeaderPorts } from "./leader-ports.ts";
 import type { Operation } from "./operation.ts";
 import type { QuorumRounds } from "./quorum-rounds.ts";
 
-/** Source: riak_ensemble `count_quorum`: whoever answers in time counts, so it takes that time when somebody does not. */
+/**
+ * Counts the members that reply within the quorum timeout. If one is down, the call takes the whole timeout. Source: riak_ensemble `count_quorum`.
+ */
 export function countQuorum(
   operation: Operation,
-  { clock, timeouts, self, sendCheck }: LeaderPorts,
+  { clock, timeouts, self, messages }: LeaderPorts,
   electorate: Electorate,
   rounds: QuorumRounds,
 ): void {
@@ -20,7 +22,7 @@ export function countQuorum(
     countsSelf: true,
     deadline: Math.min(operation.deadline, clock.now() + timeouts().quorumTimeoutMs),
     retries: true,
-    send: (to, req) => sendCheck(to, req),
+    send: messages.sendCheck,
     isVote: (body) => body.kind === "ok",
     onReply: (from) => void responders.add(from),
     ended: (end) => {
@@ -32,10 +34,10 @@ export function countQuorum(
 }
 
 export function checkQuorum(operation: Operation, checks: EpochChecks): void {
-  checks.ask((end) => {
+  checks.request((end) => {
     if (end === "stopped") return operation.respond(notLeaderAnyMore);
     return operation.respond(
-      end === "met"
+      end === "quorum"
         ? { code: "ok", value: null, version: "", message: "" }
         : unavailable("no quorum answered the leader"),
     );

@@ -1,9 +1,10 @@
 /**
- * The leader's rounds: one message to every other member, votes counted until a quorum in every view has agreed.
+ * A round sends one request to every other member, and counts the replies until a quorum of each view has voted for it.
  *
- * A round that cannot be met now (refusals, silence) is tried again with the same content until its deadline: an ack is for
- * a ballot, and acks of all tries count together (PROTOCOL R1 "sends the same ballot again"). Source: riak_ensemble_msg.
+ * After nacks or a timeout, a round can resend the same request until its deadline. An ack refers to a ballot and not to an attempt, so the acks of
+ * all attempts add up (PROTOCOL R1). Source: riak_ensemble_msg.
  */
+import { invariant } from "#machines/protocol/errors";
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
@@ -11,25 +12,25 @@ import type { Views } from "#machines/protocol/fact";
 import { bitOf, countDurableVotes, maxMembers, widenElectorate, type Electorate } from "#machines/protocol/quorum";
 import { InFlight } from "../../runtime/in-flight.ts";
 
-/** How a round ended. `stopped`: leadership ended first. */
-export type RoundResult = "met" | "failed" | "stopped";
+/** The outcome of a round. `stopped` means that the leadership ended before the round did. */
+export type RoundResult = "quorum" | "failed" | "stopped";
 
 export interface RoundTask {
   readonly electorate: Electorate;
-  /** False for writes: the asker's own vote waits for its disk and comes through `voteSelf`. */
+  /** Whether the leader's own vote counts from the start. A write sets this to false, and votes through `voteSelf` after its fsync. */
   readonly countsSelf: boolean;
   readonly deadline: number;
-  /** False: refusals or one timeout end it. */
+  /** If false, the round fails at its first timeout, or when nacks make a quorum impossible. */
   readonly retries: boolean;
-  /** Views that come while it is under way have to agree as well (PROTOCOL R13), unless this says that they need not. */
-  readonly keepsViews?: boolean;
-  /** Whether a member may be asked yet; it is asked as soon as `release` finds that it may. Anybody unless given. */
-  mayAsk?(peer: PeerId): boolean;
+  /** If true, the round ignores membership changes. By default each new view needs a quorum too (PROTOCOL R13). */
+  readonly ignoresViewChanges?: boolean;
+  /** Whether the request may be sent to this member yet. `sendWithheld` checks again later. By default it is sent to all members. */
+  maySend?(peer: PeerId): boolean;
   send(to: PeerId, req: number): void;
   isVote(body: ReplyBody): boolean;
-  /** Sees each valid reply. */
+  /** Called for each reply that counts as a vote. */
   onReply?(from: PeerId, body: ReplyBody): void;
-  /** This reply ends the round, even if it is no vote. `onReply` does not see it. */
+  /** Whether this reply alone completes the round, without a quorum. `onReply` is not called for such a reply. */
   decides?(body: ReplyBody): boolean;
   ended(end: RoundResult): void;
 }
@@ -37,12 +38,12 @@ export interface RoundTask {
 interface OpenRound {
   readonly task: RoundTask;
   electorate: Electorate;
-  /** Members that were not asked yet: bits. */
-  held: number;
+  /** A bit set of the members to which the request has not been sent yet. */
+  withheld: number;
   valid: number;
   nacks: number;
   sentAt: number;
-  /** Refused by too many: waits for its next try. */
+  /** Nacks have made a quorum impossible in this attempt, so the next sweep retries. */
   stuck: boolean;
 }
 
@@ -50,9 +51,9 @@ export interface RoundPorts {
   readonly clock: Clock;
   nextReq(): number;
   timeoutMs(): number;
-  /** Pause before a refused round is tried again, and how often deadlines are looked at. */
+  /** The interval at which deadlines are checked and refused rounds are retried. */
   sweepMs(): number;
-  /** The epoch that replies must be from. */
+  /** The leader's epoch. Only replies from this epoch are votes. */
   readonly epoch: number;
   higherEpochSeen(epoch: number): void;
 }
@@ -71,68 +72,74 @@ export class QuorumRounds {
     return this.#open.size;
   }
 
-  /** @returns the round's request id, for `voteSelf`. */
+  /** Opens a round, and sends its request. @returns the request id, which `voteSelf` takes. */
   start(task: RoundTask): number {
     const req = this.#ports.nextReq();
     const { electorate } = task;
     const round: OpenRound = {
       task,
       electorate,
-      held: 0,
+      withheld: 0,
       valid: task.countsSelf ? electorate.selfBit : 0,
       nacks: 0,
       sentAt: this.#ports.clock.now(),
       stuck: false,
     };
     this.#open.set(req, round);
-    for (const peer of electorate.members) if (peer !== electorate.self) this.#ask(req, round, peer);
+    for (const peer of electorate.members) if (peer !== electorate.self) this.#send(req, round, peer);
     if (task.countsSelf) this.#count(req, round);
     this.#arm();
     return req;
   }
 
-  /** The asker's own disk has it. */
+  /** Counts the leader's own vote, after the leader has fsynced the write. */
   voteSelf(req: number): void {
     const round = this.#open.get(req);
     if (round === undefined) return;
+    invariant(!round.task.countsSelf, "R7: the leader's disk votes only in a round that waits for it");
     round.valid |= round.electorate.selfBit;
     this.#count(req, round);
   }
 
-  /** PROTOCOL R13: a round is counted under the views of its sending and of its answer. */
+  /** Adds new views to the open rounds, which then need a quorum in the old and in the new views (PROTOCOL R13). */
   changeViews(views: Views): void {
     for (const [req, round] of this.#open) {
-      if (round.task.keepsViews === true) continue;
+      if (round.task.ignoresViewChanges === true) continue;
       const { members: before } = round.electorate;
       if (new Set([...before, ...views.flat()]).size > maxMembers) {
         this.#end(req, round, "failed");
         continue;
       }
       round.electorate = widenElectorate(round.electorate, views);
-      for (const peer of round.electorate.members) if (!before.includes(peer)) this.#ask(req, round, peer);
-    }
-  }
-
-  /** Somebody may be asked now who might not before. */
-  release(): void {
-    for (const [req, round] of this.#open) {
-      if (round.held === 0) continue;
       const { members } = round.electorate;
-      for (const peer of members) if ((round.held & bitOf(members, peer)) !== 0) this.#ask(req, round, peer);
+      invariant(
+        before.every((peer, at) => members[at] === peer),
+        "R13: new views leave each counted vote with its member",
+      );
+      for (const peer of members) if (!before.includes(peer)) this.#send(req, round, peer);
     }
   }
 
-  /** @returns whether the reply belongs to a round here. */
+  /** Sends open requests to the members that `maySend` refused earlier and allows now. */
+  sendWithheld(): void {
+    for (const [req, round] of this.#open) {
+      if (round.withheld === 0) continue;
+      const { members } = round.electorate;
+      for (const peer of members) if ((round.withheld & bitOf(members, peer)) !== 0) this.#send(req, round, peer);
+    }
+  }
+
+  /** Counts a member's reply. @returns false if no open round has this request id. */
   reply(from: PeerId, req: number, epoch: number, body: ReplyBody): boolean {
     const round = this.#open.get(req);
     if (round === undefined) return false;
     const { electorate } = round;
     const bit = bitOf(electorate.members, from);
-    // HAZARDS P14: one vote a sender; the asker votes by its disk alone.
+    // Each member has one vote (HAZARDS P14), and the leader's own vote never comes from a message.
     if (bit === 0 || bit === electorate.selfBit || (round.valid & bit) !== 0) return true;
     if (epoch > this.#ports.epoch) this.#ports.higherEpochSeen(epoch);
     if (epoch === this.#ports.epoch && round.task.decides?.(body) === true) {
-      this.#end(req, round, "met");
+      this.#end(req, round, "quorum");
       return true;
     }
     if (epoch === this.#ports.epoch && round.task.isVote(body)) {
@@ -146,7 +153,7 @@ export class QuorumRounds {
     return true;
   }
 
-  /** PROTOCOL R6: leadership has ended, and with it every round. */
+  /** Ends all rounds as `stopped`, because the leadership has ended (PROTOCOL R6). */
   stop(): void {
     this.#stopped = true;
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
@@ -157,9 +164,10 @@ export class QuorumRounds {
   }
 
   #count(req: number, round: OpenRound): void {
+    invariant((round.valid & round.nacks) === 0, "P14: a member has one vote in a round");
     const verdict = countDurableVotes(round.electorate, round.valid, round.nacks);
     if (verdict === "waiting") return;
-    if (verdict === "met") this.#end(req, round, "met");
+    if (verdict === "met") this.#end(req, round, "quorum");
     else if (round.task.retries) round.stuck = true;
     else this.#end(req, round, "failed");
   }
@@ -184,29 +192,29 @@ export class QuorumRounds {
     for (const [req, round] of this.#open) {
       const isSilent = now - round.sentAt >= timeoutMs;
       if (now >= round.task.deadline || (isSilent && !round.task.retries)) this.#end(req, round, "failed");
-      else if (isSilent || round.stuck) this.#again(req, round, now);
+      else if (isSilent || round.stuck) this.#retry(req, round, now);
       if (this.#stopped) return;
     }
   }
 
-  #again(req: number, round: OpenRound, now: number): void {
+  #retry(req: number, round: OpenRound, now: number): void {
     round.sentAt = now;
     round.stuck = false;
     round.nacks = 0;
     const { electorate } = round;
     for (const peer of electorate.members) {
       if (peer !== electorate.self && (round.valid & bitOf(electorate.members, peer)) === 0)
-        this.#ask(req, round, peer);
+        this.#send(req, round, peer);
     }
   }
 
-  #ask(req: number, round: OpenRound, peer: PeerId): void {
+  #send(req: number, round: OpenRound, peer: PeerId): void {
     const bit = bitOf(round.electorate.members, peer);
-    if (round.task.mayAsk?.(peer) === false) {
-      round.held |= bit;
+    if (round.task.maySend?.(peer) === false) {
+      round.withheld |= bit;
       return;
     }
-    round.held &= ~bit;
+    round.withheld &= ~bit;
     round.task.send(peer, req);
   }
 }

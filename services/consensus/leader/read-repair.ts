@@ -1,6 +1,6 @@
 /**
- * A read that repairs on its way: every member shows its copy, and those whose copy is missing or older get the settled object.
- * Nobody else is written to. Source: riak_ensemble "Get path" (`read_repair`), with its note that only the divergent should be.
+ * Read repair: the leader fetches every member's copy of a key, and sends the settled object only to the members whose copy is missing, damaged or
+ * older. Source: riak_ensemble "Get path" (`read_repair`).
  */
 import { compareBallots } from "#machines/protocol/ballot";
 import type { PeerId } from "#machines/protocol/identifiers";
@@ -18,7 +18,7 @@ export interface RepairPorts {
   sendPut(to: PeerId, req: number, object: StoredObject): void;
 }
 
-/** `done` is called once the divergent have it, refuse, or are silent; with `stopped` when leadership has ended first. */
+/** Calls `done` when all divergent members have stored the object, or one has refused or timed out, or the leadership has ended (`stopped`). */
 export function repairDivergent(ports: RepairPorts, object: StoredObject, done: (end: RoundResult) => void): void {
   const { rounds, electorate, deadline } = ports;
   const divergent: PeerId[] = [];

@@ -1,11 +1,11 @@
 /**
- * The leader removes tombstones that no member needs any more: PROTOCOL R10, HAZARDS P7, P21.
+ * The reaper removes tombstones that no member needs any more (PROTOCOL R10; HAZARDS P7, P21).
  *
- * Only those of earlier epochs, only while no change of members is under way, and only when each member says, in this epoch, trusted
- * and while it copies nothing, that it holds exactly that tombstone. So no member holds anything older (docs/decisions/0015). A member
- * that misses the order keeps its tombstone, which does no harm.
+ * It removes only tombstones of earlier epochs, and none during a membership change. Every member must be trusted, must not be copying, and must
+ * confirm in this epoch that it holds exactly that tombstone. Then no member holds an older object that could bring the key back (decision 0015). A
+ * member that misses the `reap` message keeps its tombstone, which is harmless.
  *
- * One walk over the tree an epoch, a page at a time with pauses: everything deleted later has a ballot of this epoch.
+ * The reaper walks the tree once in each epoch, a page at a time. One walk is enough, because later deletions get ballots of this epoch.
  */
 import { sameBallot, type Ballot } from "#machines/protocol/ballot";
 import type { PeerId } from "#machines/protocol/identifiers";
@@ -16,7 +16,7 @@ import type { PeerObjects } from "../objects.ts";
 import { isTombstoneHash } from "../../storage/content-hash.ts";
 import type { QuorumRounds } from "./quorum-rounds.ts";
 
-/** A tombstone by its key and ballot. */
+/** Identifies a tombstone by its key and ballot. */
 export interface Tombstone {
   readonly key: string;
   readonly ballot: Ballot;
@@ -28,7 +28,7 @@ export interface ReaperPorts {
   readonly clock: Clock;
   readonly objects: PeerObjects;
   readonly rounds: QuorumRounds;
-  /** Of the one view in force and settled, for an answer of all; null while members change or this leader has not synced. */
+  /** The members of the single current view; null during a membership change, and before the leader has synced. */
   electorate(): Electorate | null;
   /** Whether an operation on the key is under way. */
   isBusy(key: string): boolean;
@@ -39,7 +39,7 @@ export interface ReaperPorts {
   reaped(count: number): void;
 }
 
-/** Entries looked at between two pauses, and tombstones in one round. */
+/** The number of tree entries that the reaper reads between two pauses. It also limits the tombstones in one round. */
 const pageEntries = 256;
 
 export class Reaper {
@@ -53,7 +53,7 @@ export class Reaper {
   }
 
   start(): void {
-    this.#later();
+    this.#schedule();
   }
 
   stop(): void {
@@ -61,41 +61,41 @@ export class Reaper {
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
   }
 
-  #later(): void {
+  #schedule(): void {
     if (this.#isStopped) return;
     this.#timer = this.#ports.clock.setTimer(() => {
       this.#timer = null;
-      this.#page();
+      this.#readPage();
     }, this.#ports.pauseMs());
   }
 
-  #page(): void {
-    if (this.#ports.electorate() === null) return this.#later();
+  #readPage(): void {
+    if (this.#ports.electorate() === null) return this.#schedule();
     this.#ports.objects.leaves(this.#after, pageEntries).then(
-      (entries) => this.#walked(entries),
-      // A damaged tree is noticed, and repaired, by those that read it.
+      (entries) => this.#checkPage(entries),
+      // The reaper leaves a damaged tree to the next read, which starts the repair.
       () => this.stop(),
     );
     return undefined;
   }
 
-  #walked(entries: readonly LeafEntry[]): void {
+  #checkPage(entries: readonly LeafEntry[]): void {
     if (this.#isStopped || entries.length === 0) return undefined;
     const { epoch } = this.#ports;
     const tombstones = entries
       .filter(({ hash, ballot }) => isTombstoneHash(hash) && ballot.epoch < epoch)
       .map(({ key, ballot }) => ({ key, ballot }));
     const next = entries.at(-1)?.key ?? this.#after;
-    if (tombstones.length > 0) return this.#ask(tombstones, next);
+    if (tombstones.length > 0) return this.#askMembers(tombstones, next);
     this.#after = next;
-    return this.#later();
+    return this.#schedule();
   }
 
-  #ask(tombstones: readonly Tombstone[], next: string | null): void {
+  #askMembers(tombstones: readonly Tombstone[], next: string | null): void {
     const { rounds, clock, sendCheck, timeoutMs } = this.#ports;
     const electorate = this.#ports.electorate();
-    if (electorate === null) return this.#later();
-    /** Keys that every member heard so far holds exactly so. */
+    if (electorate === null) return this.#schedule();
+    /** The keys whose tombstones all replies so far have confirmed. */
     let held = new Set(tombstones.map(({ key }) => key));
     rounds.start({
       electorate: { ...electorate, required: "all" },
@@ -109,22 +109,22 @@ export class Reaper {
       },
       ended: (end) => {
         if (this.#isStopped || end === "stopped") return;
-        // With a member away nothing is reaped; asked again later.
+        // If a member is down, nothing is reaped, and the same page is tried again later.
         if (
-          end === "met" &&
+          end === "quorum" &&
           this.#reap(
             electorate,
             tombstones.filter(({ key }) => held.has(key)),
           )
         )
           this.#after = next;
-        this.#later();
+        this.#schedule();
       },
     });
     return undefined;
   }
 
-  /** @returns false when the members have changed meanwhile. */
+  /** Removes the confirmed tombstones here and on the other members. @returns false if the members have changed since the check. */
   #reap(electorate: Electorate, held: readonly Tombstone[]): boolean {
     const { objects, self, isBusy, sendReap, reaped } = this.#ports;
     if (this.#ports.electorate() !== electorate) return false;
@@ -142,7 +142,7 @@ export function holdsExactly(objects: PeerObjects, key: string, ballot: Ballot):
   return found.kind === "found" && found.object.value === null && sameBallot(found.object.ballot, ballot);
 }
 
-/** Of tombstones asked about, the keys whose tombstone is held here exactly so. */
+/** Returns the keys of those tombstones that this peer holds with the same ballot. */
 export function heldOf(objects: PeerObjects, tombstones: readonly Tombstone[]): string[] {
   return tombstones.filter(({ key, ballot }) => holdsExactly(objects, key, ballot)).map(({ key }) => key);
 }

@@ -1,4 +1,4 @@
-/** The round of one write of the leader's: one object for all that a round asks of it, since there are thousands a second. */
+/** The round that replicates one write. It is a class instead of a set of closures, because a leader starts thousands in a second. */
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
@@ -33,7 +33,7 @@ export class Replication implements RoundTask {
     this.ended = ended;
   }
 
-  mayAsk(peer: PeerId): boolean {
+  maySend(peer: PeerId): boolean {
     return this.#ports.knowsViews(peer);
   }
 
@@ -41,7 +41,7 @@ export class Replication implements RoundTask {
     this.#ports.sendPut(to, req, this.#object);
   }
 
-  /** PROTOCOL R18, HAZARDS P15: the ack names the ballot. */
+  /** Only an ack for this object's ballot is a vote (PROTOCOL R18, HAZARDS P15). */
   isVote(body: ReplyBody): boolean {
     return body.kind === "stored" && body.seq === this.#object.ballot.seq;
   }

@@ -1,6 +1,6 @@
-/** How a leader answers clients when it cannot do what they ask. */
+/** The results with which a leader responds to an operation. */
 import type { Ballot } from "#machines/protocol/ballot";
-import type { ClientRequest, ResponseCode } from "#machines/protocol/messages";
+import type { ResponseCode } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 
 export interface Result {
@@ -15,11 +15,12 @@ const without = (code: ResponseCode) => (message: string) => ({ code, value: nul
 export const unavailable = without("UNAVAILABLE");
 export const unknown = without("UNKNOWN_OUTCOME");
 export const redirected = without("redirect");
+export const invalidArgument = without("INVALID_ARGUMENT");
 export const corrupt = without("CORRUPT");
 
 export const treeDamaged = unavailable("the leader's tree is damaged there and another peer takes over; ask again");
 export const steppedDown = unavailable("the leader stepped down before the request began; ask again");
-/** To a question about the quorum, for which UNAVAILABLE would be an answer. */
+/** The result of a quorum check on a leader that has stopped. It is a redirect, because UNAVAILABLE would mean "there is no quorum". */
 export const notLeaderAnyMore: Result = { ...steppedDown, code: "redirect" };
 export const inDoubt = unknown(
   "the leader stepped down, or no quorum acknowledged the write in time; read before you write again",
@@ -31,23 +32,6 @@ export const damagedForGood = corrupt(
 export const notRepaired =
   "the leader's copy is damaged and not enough replicas hold a verified one; bring them back and ask again";
 
-/** What repairs a key that no client asks for. */
-export const internalGet: ClientRequest = {
-  type: "request",
-  id: 0,
-  floor: 0,
-  ensemble: "",
-  boot: "",
-  nodeTime: 0,
-  epoch: 0,
-  op: "get",
-  key: "",
-  value: null,
-  version: "",
-  readRepair: false,
-  timeoutMs: 0,
-};
-
 export function readResult(object: StoredObject | null): Result {
   if (object === null || object.value === null) return { code: "absent", value: null, version: "", message: "" };
   return { code: "ok", value: object.value, version: object.version, message: "" };
@@ -57,7 +41,7 @@ export function refused(why: string, object: StoredObject | null): Result {
   return { code: "PRECONDITION_FAILED", value: null, version: object?.version ?? "", message: why };
 }
 
-/** What users compare: unique for ever, because an epoch has one leader and its seq only rises (HAZARDS P16, P21). */
+/** Derives the version that users compare. It never repeats, because an epoch has one leader and its seq only rises (HAZARDS P16, P21). */
 export function versionOf(ballot: Ballot): string {
   return `${ballot.epoch.toString(36)}.${ballot.seq.toString(36)}`;
 }

@@ -1,4 +1,4 @@
-/** The time until which a peer keeps its promise to a leader's lease. PROTOCOL R11; docs/decisions/0003. */
+/** Times a follower's lease promise: until it ends, the peer promises no other candidate. See PROTOCOL R11 and decision 0003. */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 
 export class LeasePromiseTimer {
@@ -6,41 +6,41 @@ export class LeasePromiseTimer {
   readonly #passed: (id: number) => void;
   #leasePromise: { id: number; until: number } | null = null;
   #timer: TimerHandle | null = null;
-  /** Beats renew the lease: it has no timer, and whoever needs to know asks. */
+  /** True while node heartbeats renew the promise. No timer runs then, and `check` tests the deadline on demand. */
   #isHeld = false;
 
-  /** `passed` gets the newest id that the promise was given. */
+  /** @param passed called when the promise has ended, with the id of its latest renewal. */
   constructor(clock: Clock, passed: (id: number) => void) {
     this.#clock = clock;
     this.#passed = passed;
   }
 
-  /** The longest deadline stands. */
+  /** Extends the promise to at least `ms` from now. It is never shortened. */
   promiseLease(id: number, ms: number): void {
     if (ms <= 0) return;
     const until = Math.max(this.#clock.now() + ms, this.#leasePromise?.until ?? 0);
     this.#leasePromise = { id, until };
-    if (!this.#isHeld) this.#timer ??= this.#clock.setTimer(() => this.#settle(), ms);
+    if (!this.#isHeld) this.#timer ??= this.#clock.setTimer(() => this.#onTimer(), ms);
   }
 
-  /** From now on beats renew the lease. */
+  /** Stops the timer, because node heartbeats renew the promise from now on. */
   hold(): void {
     this.#isHeld = true;
     this.#clear();
   }
 
-  /** They do so no more; they have promised it until then. */
+  /** Restarts the timer when heartbeats no longer renew the promise. @param until the deadline that they have promised. */
   release(until: number): void {
     this.#isHeld = false;
     if (this.#leasePromise === null) return;
     this.#leasePromise.until = Math.max(this.#leasePromise.until, until);
     this.#timer ??= this.#clock.setTimer(
-      () => this.#settle(),
+      () => this.#onTimer(),
       Math.max(0, this.#leasePromise.until - this.#clock.now()),
     );
   }
 
-  /** While beats renew the lease, which they have promised until then: says so when it has ended. */
+  /** Ends a held promise if its deadline has passed. @param until the deadline that heartbeats have promised. */
   check(until: number): void {
     if (!this.#isHeld || this.#leasePromise === null) return;
     if (Math.max(this.#leasePromise.until, until) > this.#clock.now()) return;
@@ -59,12 +59,12 @@ export class LeasePromiseTimer {
     this.#timer = null;
   }
 
-  #settle(): void {
+  #onTimer(): void {
     this.#timer = null;
     if (this.#leasePromise === null) return;
     const left = this.#leasePromise.until - this.#clock.now();
     if (left > 0) {
-      this.#timer = this.#clock.setTimer(() => this.#settle(), left);
+      this.#timer = this.#clock.setTimer(() => this.#onTimer(), left);
       return;
     }
     const { id } = this.#leasePromise;

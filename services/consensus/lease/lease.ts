@@ -1,21 +1,21 @@
 /**
- * A leader's lease as two numbers: the truth that reads rely on. The lease machine beside it is what is drawn.
+ * A leader's lease: a start time and a duration. Reads check this class; machines/lease mirrors its state for the inspector.
  *
- * It runs from the moment the commit was *sent* (HAZARDS P4), for the least that the quorum granted, less what two clocks
- * may drift apart (PROTOCOL R11, R19); elapsed time is the larger of what the monotonic and the wall clock say, because the
- * monotonic one stands still while a machine is suspended (HAZARDS P23).
+ * The lease starts when the commit message was sent (HAZARDS P4). It lasts for the shortest time that a member of the quorum has granted, minus the
+ * allowed clock drift (PROTOCOL R11, R19). Elapsed time is the larger of the monotonic and the wall clock's, because the monotonic clock stops while
+ * a machine is suspended (HAZARDS P23).
  */
 import type { Clock } from "#machines/protocol/ports";
 import { countedLeaseMs } from "#machines/protocol/settings";
 import { elapsedMs, type Instant } from "../../runtime/instant.ts";
 
-/** What one member has granted: `leaseMs` from the time at which it was asked. */
+/** One member's grant of a lease: `leaseMs`, counted from the time at which the leader sent its request. */
 export interface Grant {
   readonly sent: Instant;
   readonly leaseMs: number;
 }
 
-/** @returns what the leader itself and the best `count` of the others all grant; null when there are fewer. */
+/** Returns the lease that the leader's own grant and the `count` longest other grants all cover; null if there are too few grants. */
 export function commonGrant(own: Grant, others: readonly Grant[], count: number): Grant | null {
   if (others.length < count) return null;
   const endOf = ({ sent, leaseMs }: Grant): number => sent.now + leaseMs;
@@ -32,13 +32,13 @@ export class Lease {
   #sent: Instant = { now: 0, wall: 0 };
   #durationMs = 0;
 
-  /** @param expired is called when a read finds the lease expired: beats may have granted another one, and then it calls `renew`. */
+  /** @param expired called when a read finds the lease expired. It may call `renew` with a lease that node heartbeats have granted since. */
   constructor(clock: Clock, expired: () => void = () => undefined) {
     this.#clock = clock;
     this.#expired = expired;
   }
 
-  /** @returns what is left of it in ms; 0 when the confirmation came too late to grant anything. */
+  /** Starts a new lease. @returns its remaining milliseconds, or 0 if the grant has already expired. */
   renew(sent: Instant, grantedMs: number, clockDrift: number): number {
     const durationMs = countedLeaseMs(grantedMs, clockDrift);
     const left = durationMs - elapsedMs(this.#clock, sent);

@@ -1,60 +1,59 @@
 /**
- * Entries that expire. The leader measures their time, and only with its own clock that never jumps. When the time of an entry is over, the leader
- * deletes it like any other: an answer says that it is gone only once a quorum knows (docs/decisions/0020-expiry.md).
+ * Expiring entries. Only the leader measures their lifetime, with its monotonic clock. It replicates a tombstone for an expired entry like any other
+ * delete, so a client sees the key as absent only after a quorum has that tombstone (decision 0020).
  *
- * A new leader does not know when entries were written. It gives each one its full time from the moment at which it began to serve.
+ * A new leader does not know when entries were written, so it gives each one its full lifetime from the start of its epoch.
  */
 import { expiryIn, isExpiring, valueIn, withExpiry } from "#machines/protocol/expiry";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { PeerObjects } from "../../consensus/objects.ts";
-import { type Result, unavailable } from "../../consensus/leader/results.ts";
+import type { Decision, ExpiryPolicy, LeaderContext } from "../../consensus/feature-interfaces.ts";
+import type { Operation } from "../../consensus/leader/operation.ts";
+import { invalidArgument, refused, type Result, unavailable } from "../../consensus/leader/results.ts";
 
 export interface ExpiryPorts {
   readonly clock: Clock;
   readonly objects: PeerObjects;
   settings(): Settings;
-  /** Whether this leader has read a majority, and no change of members is under way. */
-  isSettled(): boolean;
-  /** @param ttlMs of a session that this leader has not heard of yet. */
+  /** Whether the leader has synced with a quorum, and no membership change is in progress. */
+  isStable(): boolean;
+  /** Whether a session is still valid. @param ttlMs the lifetime to assume if this leader has seen no renewal of the session. */
   isSessionAlive(name: string, ttlMs: number): boolean;
-  /** Looks at a key as a read does, which deletes what is overdue. */
-  look(key: string, done: () => void): void;
-  /** Writes a key of the leader's own. */
-  put(key: string, answer: (answer: Result) => void): void;
+  readonly submit: LeaderContext["submit"];
 }
 
-/** An ensemble that has this key may hold entries that expire: a new leader looks for them. */
+/** The presence of this key marks an ensemble that may hold expiring entries. Only then does a new leader scan for them. */
 export const markerKey = "\u0000expiring";
 
 const stepMs = 100;
-/** Deletions at a time. Requests of clients run between them. */
+/** The most deletions that run at a time, so that clients' requests are served between them. */
 const maxAtOnce = 128;
-/** Entries read between two pauses, when a new leader looks for those that expire. */
+/** The number of entries that a new leader's scan reads between two pauses. */
 const readAtOnce = 100;
 const readPauseMs = 10;
 
-/** When an entry ends. */
+/** The conditions under which an entry expires. */
 interface ExpiryTime {
-  /** Null: with its session only. */
+  /** The deadline on the leader's clock, or null if the entry expires only with its session. */
   readonly atMs: number | null;
   readonly session: string;
   readonly sessionTtlMs: number;
 }
 
-export class Expiries {
+export class Expiries implements ExpiryPolicy {
   readonly #ports: ExpiryPorts;
   readonly #sinceMs: number;
   readonly #entries = new Map<string, ExpiryTime>();
-  /** Keys by the step in which they end, and by their session. */
+  /** Two indexes of the expiring keys: by the timer step of their deadline, and by their session. */
   readonly #bySteps = new Map<number, Set<string>>();
   readonly #bySession = new Map<string, Set<string>>();
-  /** Sets of keys, and how far each was worked through. A million keys are not even counted in one turn. */
+  /** Expired keys, with an iterator for each set. Deletion continues in later turns, so that it does not block requests. */
   readonly #overdue = new Map<Set<string>, Iterator<string>>();
-  readonly #looking = new Set<string>();
-  /** Could not be deleted: the next step tries again. */
-  #again = new Set<string>();
+  readonly #deleting = new Set<string>();
+  /** Expired keys whose deletion has failed. The next timer step tries them again. */
+  #retries = new Set<string>();
   #nextStep: number;
   #timer: TimerHandle | null = null;
   #isWorkDue = false;
@@ -67,14 +66,14 @@ export class Expiries {
     this.#nextStep = stepOf(this.#sinceMs);
   }
 
-  /** Looks for entries that an earlier leader accepted, once this leader has all that others have. */
+  /** Scans for the expiring entries of earlier epochs, as soon as this leader has synced with a quorum. */
   start(): void {
-    const { clock, objects, isSettled } = this.#ports;
+    const { clock, objects, isStable } = this.#ports;
     if (this.#isClosed) return;
-    if (!isSettled()) return void clock.setTimer(() => this.start(), stepMs);
+    if (!isStable()) return void clock.setTimer(() => this.start(), stepMs);
     if (objects.read(markerKey).kind === "absent") return;
     this.#hasMarker = true;
-    this.#find(null);
+    this.#scan(null);
   }
 
   close(): void {
@@ -82,8 +81,8 @@ export class Expiries {
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
   }
 
-  /** Whether its time is over. Then it must be deleted before anybody is told so. */
-  isOver({ key, value }: StoredObject): boolean {
+  /** Whether the entry has expired. The leader must then delete it before it reports the key as absent. */
+  isExpired({ key, value }: StoredObject): boolean {
     if (!isExpiring(value)) return false;
     const due = this.#entries.get(key) ?? this.#dueOf(value, this.#sinceMs);
     return this.#hasEnded(due);
@@ -95,36 +94,36 @@ export class Expiries {
   }
 
   /**
-   * Before the first entry that expires, others must be able to see that there are some.
-   * @returns true when `then` is called later, with null or why it failed.
+   * Writes the marker key before the ensemble's first expiring entry, so that later leaders know that they have to scan.
+   * @returns true if the write has to wait. `then` is called later, with null or with a refusal.
    */
-  needsMarker(value: Uint8Array | null, then: (failed: Result | null) => void): boolean {
+  delaysWrite(value: Uint8Array | null, then: (failed: Result | null) => void): boolean {
     if (this.#hasMarker || !isExpiring(value)) return false;
-    this.#ports.put(markerKey, (answer) => {
-      this.#hasMarker ||= answer.code === "ok";
-      then(answer.code === "ok" ? null : unavailable("the write was not begun; ask again"));
+    this.#ports.submit({ key: markerKey, op: "put", value: new Uint8Array() }, (result) => {
+      this.#hasMarker ||= result.code === "ok";
+      then(result.code === "ok" ? null : unavailable("the write was not begun; ask again"));
     });
     return true;
   }
 
-  /** Its time begins: when a write begins, and once more when a quorum has it. */
+  /** Starts the lifetime of the key's value. It is called when a write begins, and again when that write has a quorum. */
   written(key: string, value: Uint8Array | null): void {
     if (this.#entries.size === 0 && !isExpiring(value)) return;
     this.#set(key, this.#dueOf(value, this.#ports.clock.now()));
   }
 
-  /** What a client gets to see: the value with the time that it has left. Copies leave out what ends with a session. */
-  shown({ key, value }: Pick<StoredObject, "key" | "value">): Uint8Array | null {
+  /** Returns the value as a client receives it: with the remaining lifetime, and a flag if it belongs to a session, so that backups can omit it. */
+  visibleValue({ key, value }: Pick<StoredObject, "key" | "value">): Uint8Array | null {
     if (!isExpiring(value)) return value;
     const due = this.#entries.get(key) ?? this.#dueOf(value, this.#sinceMs);
     if (due === null) return valueIn(value);
     const { atMs, session } = due;
     const ttlMs = atMs === null ? 0 : Math.max(1, Math.round(atMs - this.#ports.clock.now()));
-    // Whoever knows the name of a session can end it. So readers learn only that there is one.
+    // A client that knows a session's name can end it, so readers learn only that the entry has a session.
     return withExpiry({ ttlMs, session: session && "hidden", sessionTtlMs: 0 }, valueIn(value));
   }
 
-  /** The keys of the entries that end with this session, as far as this leader has found them. */
+  /** Returns the keys of the entries that expire with this session, as far as this leader's scan has found them. */
   entriesOf(session: string): Iterable<string> {
     return this.#bySession.get(session) ?? [];
   }
@@ -137,7 +136,7 @@ export class Expiries {
     const expiry = expiryIn(value);
     if (expiry === null) return null;
     const { ttlMs, session, sessionTtlMs } = expiry;
-    // This clock may run fast: nothing ends early by another one.
+    // The lifetime is extended by the allowed drift, so that a fast clock on the leader expires nothing early.
     const atMs = ttlMs === 0 ? null : fromMs + ttlMs * (1 + this.#ports.settings().clockDrift);
     return { atMs, session, sessionTtlMs };
   }
@@ -152,8 +151,8 @@ export class Expiries {
     if (due === null) return;
     this.#entries.set(key, due);
     if (due.atMs !== null) add(this.#bySteps, stepOf(due.atMs), key);
-    // A new leader can find an entry after its step.
-    if (due.atMs !== null && stepOf(due.atMs) < this.#nextStep) this.#again.add(key);
+    // The scan of a new leader can find an entry whose timer step has already passed.
+    if (due.atMs !== null && stepOf(due.atMs) < this.#nextStep) this.#retries.add(key);
     if (due.session !== "") add(this.#bySession, due.session, key);
     if (this.#timer === null && !this.#isClosed) {
       this.#nextStep = Math.min(this.#nextStep, stepOf(this.#ports.clock.now()));
@@ -165,53 +164,53 @@ export class Expiries {
     const { clock } = this.#ports;
     this.#timer = this.#entries.size === 0 ? null : clock.setTimer(() => this.#step(), stepMs);
     const step = stepOf(clock.now());
-    // After a long pause there may be more steps than keys.
+    // After a long pause, iterating over the occupied steps is cheaper than iterating over all elapsed ones.
     if (step - this.#nextStep > this.#bySteps.size) {
-      for (const [of, keys] of this.#bySteps) if (of < step) this.#end(keys);
-    } else for (let of = this.#nextStep; of < step; of += 1) this.#end(this.#bySteps.get(of));
+      for (const [of, keys] of this.#bySteps) if (of < step) this.#markOverdue(keys);
+    } else for (let of = this.#nextStep; of < step; of += 1) this.#markOverdue(this.#bySteps.get(of));
     this.#nextStep = step;
-    this.#end(this.#again);
-    this.#again = new Set();
+    this.#markOverdue(this.#retries);
+    this.#retries = new Set();
     for (const keys of this.#bySession.values()) {
       const [first = ""] = keys;
       const due = this.#entries.get(first);
-      if (due !== undefined && !this.#isSessionAlive(due)) this.#end(keys);
+      if (due !== undefined && !this.#isSessionAlive(due)) this.#markOverdue(keys);
     }
     this.#work();
   }
 
-  #end(keys: Set<string> | undefined): void {
+  #markOverdue(keys: Set<string> | undefined): void {
     if (keys !== undefined && keys.size > 0 && !this.#overdue.has(keys)) this.#overdue.set(keys, keys.values());
   }
 
   #work(): void {
     this.#isWorkDue = false;
-    let left = maxAtOnce - this.#looking.size;
+    let left = maxAtOnce - this.#deleting.size;
     for (const [keys, rest] of this.#overdue) {
       while (this.#overdue.has(keys)) {
         if (left === 0 || this.#isClosed) return;
         left -= 1;
         const next = rest.next();
         if (next.done === true) this.#overdue.delete(keys);
-        else this.#look(next.value);
+        else this.#delete(next.value);
       }
     }
   }
 
-  #look(key: string): void {
-    if (this.#looking.has(key)) return;
-    this.#looking.add(key);
-    this.#ports.look(key, () => {
-      this.#looking.delete(key);
-      if (this.#hasEnded(this.#entries.get(key) ?? null)) this.#again.add(key);
+  #delete(key: string): void {
+    if (this.#deleting.has(key)) return;
+    this.#deleting.add(key);
+    this.#ports.submit({ key }, () => {
+      this.#deleting.delete(key);
+      if (this.#hasEnded(this.#entries.get(key) ?? null)) this.#retries.add(key);
       if (this.#overdue.size === 0 || this.#isWorkDue) return;
-      // In a turn of its own: requests that wait come first.
+      // The next deletions start in a later turn, so that waiting requests run first.
       this.#isWorkDue = true;
       this.#ports.clock.defer(() => this.#work());
     });
   }
 
-  #find(after: string | null): void {
+  #scan(after: string | null): void {
     const { clock, objects } = this.#ports;
     objects.leaves(after, readAtOnce).then(
       (leaves) => {
@@ -223,12 +222,23 @@ export class Expiries {
           if (read.kind === "found" && isExpiring(read.object.value))
             this.#set(key, this.#dueOf(read.object.value, this.#sinceMs));
         }
-        clock.setTimer(() => this.#find(last.key), readPauseMs);
+        clock.setTimer(() => this.#scan(last.key), readPauseMs);
       },
-      // Whoever reads a damaged tree notices it, and repairs it.
+      // The scan leaves a damaged tree to the next read, which starts the repair.
       () => undefined,
     );
   }
+}
+
+/** Gives an entry another lifetime, and keeps its value, version and session. */
+export function decideTouch({ request }: Operation, object: StoredObject | null): Decision {
+  if (object === null || object.value === null) return { result: refused("the key is absent", object) };
+  const wanted = expiryIn(request.value);
+  if (wanted === null) return { result: invalidArgument("the expiry is malformed") };
+  const before = expiryIn(object.value) ?? { session: "", sessionTtlMs: 0 };
+  const value = withExpiry({ ...before, ttlMs: wanted.ttlMs }, valueIn(object.value));
+  const { version } = object;
+  return { result: { code: "ok", value: null, version, message: "" }, value, version };
 }
 
 function stepOf(ms: number): number {

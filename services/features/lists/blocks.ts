@@ -1,6 +1,6 @@
 /**
- * A block is a copy of the entries of one range, encoded as a page. A leader joins blocks into pages without looking at their entries.
- * That takes a tenth of the time that LevelDB needs for the same entries. A block can be missing at any time.
+ * A block caches the entries of one key range, encoded as a page. A leader concatenates blocks into pages without decoding them, in a tenth of the
+ * time that LevelDB needs for the same entries. A block can be evicted at any time.
  */
 import { isExpiring } from "#machines/protocol/expiry";
 import { compareKeys } from "#machines/protocol/key-order";
@@ -8,23 +8,23 @@ import { decodePage, encodePage, type ListedEntry, openPage } from "#machines/pr
 import type { SpillHandle, ScannedKey } from "#machines/protocol/ports";
 import type { KeySource } from "./key-source.ts";
 
-/** After more writes, a new scan is cheaper. */
+/** A block is dropped after writes to more keys than this, because a new scan is then cheaper than patching it. */
 const maxOutdated = 8;
-/** With larger values, the time goes into their bytes, and a block saves little. */
+/** A range with larger values on average gets no block, because copying the bytes dominates and a block saves little. */
 const maxValueBytes = 1024;
 const maxBlockBytes = 128 * 1024;
 
 export class Block {
-  #kept: SpillHandle | null;
-  /** Keys that were written since the copy was made. */
+  #handle: SpillHandle | null;
+  /** The keys that were written since the block was encoded. */
   #outdated: string[];
 
-  private constructor(kept: SpillHandle | null, outdated: string[]) {
-    this.#kept = kept;
+  private constructor(handle: SpillHandle | null, outdated: string[]) {
+    this.#handle = handle;
     this.#outdated = outdated;
   }
 
-  /** @param keys all keys of a range, in their order. @returns null if they do not suit a block. */
+  /** Encodes a block. @param keys all keys of a range, in key order. @returns null if the entries are too large, expiring, or mostly unread. */
   static of(keys: readonly ScannedKey[], source: KeySource): Block | null {
     const entries: ListedEntry[] = [];
     const unread: string[] = [];
@@ -34,26 +34,26 @@ export class Block {
       else entries.push(object);
     }
     const bytes = unread.length > maxOutdated ? null : encode(entries);
-    return bytes === null ? null : new Block(source.keep(bytes), unread);
+    return bytes === null ? null : new Block(source.spill(bytes), unread);
   }
 
   get isLost(): boolean {
-    return this.#kept === null;
+    return this.#handle === null;
   }
 
   noteWrite(key: string): void {
-    if (this.#kept === null || this.#outdated.includes(key)) return;
-    if (this.#outdated.push(key) > maxOutdated) [this.#kept, this.#outdated] = [null, []];
+    if (this.#handle === null || this.#outdated.includes(key)) return;
+    if (this.#outdated.push(key) > maxOutdated) [this.#handle, this.#outdated] = [null, []];
   }
 
-  /** The entries as they are now; null if the block is lost. */
+  /** Returns the encoded entries, patched with later writes; null if the block was evicted or dropped. */
   read(source: KeySource): Uint8Array | null {
-    let bytes = this.#kept?.() ?? null;
+    let bytes = this.#handle?.() ?? null;
     if (bytes !== null && this.#outdated.length > 0) {
       bytes = updated(bytes, this.#outdated, source);
-      [this.#kept, this.#outdated] = [bytes && source.keep(bytes), []];
+      [this.#handle, this.#outdated] = [bytes && source.spill(bytes), []];
     }
-    if (bytes === null) this.#kept = null;
+    if (bytes === null) this.#handle = null;
     return bytes;
   }
 }
@@ -72,7 +72,7 @@ function updated(bytes: Uint8Array, outdated: readonly string[], source: KeySour
   return encode(entries);
 }
 
-/** An entry that expires shows the time that it has left, so it cannot be copied. */
+/** Encodes entries as a block, or returns null. An expiring entry cannot be cached, because its encoding includes the remaining lifetime. */
 function encode(entries: readonly ListedEntry[]): Uint8Array | null {
   const valueBytes = entries.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
   if (valueBytes > maxValueBytes * entries.length || entries.some(({ value }) => isExpiring(value))) return null;

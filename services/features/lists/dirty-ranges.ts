@@ -1,21 +1,21 @@
 /**
- * The ranges that have got new keys since their last scan. A member scans them in the background, so that they are cut and have blocks before the
- * first list. While writes go on, it scans only ranges whose keys are mostly new.
+ * Tracks the key ranges that have gained keys since their last scan. A member scans them in the background, so that they are split and have blocks
+ * before the first list. While writes continue, it scans only ranges whose keys are mostly new.
  */
 import { keysAtOnce, maxListed } from "#machines/protocol/list";
 import type { KeyRange, KeyRanges } from "./key-ranges.ts";
 
-/** A block can take so many new keys without a scan. */
+/** A range can gain this many keys without a new scan. */
 const fewKeys = 8;
-/** After so many steps without a write, each range is due. */
+/** After this many background steps without a write, every dirty range is scanned. */
 const quietSteps = 20;
-/** Ranges that one step looks at. */
+/** The most ranges that one background step examines. */
 const maxTried = 64;
 
 export class DirtyRanges {
-  /** With one of the new keys. */
+  /** Maps each dirty range to one of its new keys, by which its position is found again. */
   readonly #ranges = new Map<KeyRange, string>();
-  /** Of the index, at the last step. */
+  /** The revision of the key index at the last step. */
   #revision = 0;
   #stepsSinceWrite = 0;
 
@@ -23,13 +23,13 @@ export class DirtyRanges {
     return this.#ranges.size === 0;
   }
 
-  /** A new key was written. Small ensembles need no scans. */
+  /** Records a new key in a range. Small ensembles are never marked, because they need no background scans. */
   add(ranges: KeyRanges, range: KeyRange, key: string): void {
     range.added += 1;
     if (range.added > fewKeys && (ranges.length > 4 || range.count >= keysAtOnce)) this.#ranges.set(range, key);
   }
 
-  /** The keys to scan now, if any. */
+  /** Removes the next ranges that are due. @returns the bounds of the keys to scan, or null if none is due. */
   take(ranges: KeyRanges, revision: number): { readonly start: string; readonly end: string } | null {
     const before = this.#revision;
     this.#revision = revision;
@@ -41,7 +41,7 @@ export class DirtyRanges {
       if ((tried -= 1) < 0) break;
       this.#ranges.delete(range);
       const first = ranges.indexOf(key);
-      // A list has scanned it meanwhile.
+      // The range object was replaced, so a list has scanned it meanwhile.
       if (ranges.at(first) !== range) continue;
       if (!isDue(range)) {
         this.#ranges.set(range, key);

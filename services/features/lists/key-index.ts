@@ -1,8 +1,8 @@
 /**
- * Reads the keys of a peer in their order, and proves that none is missing. See docs/decisions/0024-lists.md.
+ * Reads a peer's keys in key order, and proves that none is missing. See decision 0024.
  *
- * The store has the keys in order, but can lose one. The hash tree notices that, but has another order. So each member keeps a checksum for each
- * range of keys. It builds them from its tree after a start, and each write keeps them up to date.
+ * The store has the keys in order, but can lose one. The hash tree detects a loss, but is ordered by hash. So each member keeps a checksum for each
+ * range of keys. It builds the checksums from its tree after a start, and updates them with each write.
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { afterAllKeys, compareKeys, keyAfter } from "#machines/protocol/key-order";
@@ -19,13 +19,13 @@ import { RangeBuilder } from "./range-builder.ts";
 import { scanRanges, settledRanges, type SliceRequest } from "./range-scan.ts";
 
 export interface KeyIndexPorts extends KeySource {
-  /** Runs the work that nobody waits for. All peers of a node share it. */
+  /** Paces background work, for which no client is waiting. All peers of a node share it. */
   readonly background: Pacer<() => void>;
-  /** The tree has a key with this ballot. */
+  /** Called with the ballot of each key that the build finds in the tree. */
   found(ballot: Ballot): void;
 }
 
-/** Runs 100 steps a second. A step takes one to ten milliseconds. */
+/** Creates the pacer for background work. It runs 100 steps a second, and a step takes one to ten milliseconds. */
 export function backgroundWork(clock: Clock): Pacer<() => void> {
   return new Pacer(clock, { perMs: 0.1, maxBurst: 1, maxTokens: 1 }, (step) => step());
 }
@@ -38,30 +38,30 @@ const scanInBackground = {
 
 export class KeyIndex {
   readonly #ports: KeyIndexPorts;
-  /** Null until the build has ended. */
+  /** The ranges with their checksums; null until the build has completed. */
   #ranges: KeyRanges | null = null;
   #builder: RangeBuilder | null = null;
-  #grown = new DirtyRanges();
+  #dirty = new DirtyRanges();
   readonly #waiting: { readonly ready: () => void; readonly onDamage: OnDamage }[] = [];
   readonly #slices = new Set<KeySlice>();
-  /** Reads run one at a time, because each one cuts ranges anew. The first one is running. */
+  /** The queue of reads, with the running one first. Reads run one at a time, because each one moves the boundaries of ranges. */
   readonly #reads: (() => void)[] = [];
   #builtRevision = 0;
   #isScanning = false;
   #isClosed = false;
-  /** Grows with each change. */
+  /** A counter that rises with each change of a key. */
   revision = 0;
 
   constructor(ports: KeyIndexPorts) {
     this.#ports = ports;
   }
 
-  /** Forgets all sums, and builds them from the tree in the background. */
+  /** Discards all checksums, and rebuilds them from the tree in the background. */
   rebuild(isEmpty = false): void {
     this.#forget();
     if (isEmpty) this.#complete(new KeyRanges([]));
     else this.#builder = new RangeBuilder();
-    this.#goOn();
+    this.#schedule();
   }
 
   close(): void {
@@ -69,7 +69,7 @@ export class KeyIndex {
     this.#ports.background.delete(this.#step);
   }
 
-  /** Call it for each write. @param before what the tree had. @param after null for a removal. */
+  /** Updates the index for one write. @param before the key's leaf before the write. @param after null if the key is removed. */
   change(key: string, before: LeafResult, after: LeafEntry | null): void {
     if (before.kind === "damaged") return this.rebuild();
     for (const slice of this.#slices) slice.noteWrite(key, after && scannedKeyOf(after));
@@ -82,32 +82,32 @@ export class KeyIndex {
     range.block?.noteWrite(key);
     this.revision += 1;
     range.revision = this.revision;
-    // A read that is running relies on the positions of the ranges.
+    // An empty range is dropped only while no read runs, because a read relies on the positions of the ranges.
     if (range.count === 0 && this.#reads.length === 0) ranges.drop(index);
     if (before.kind === "absent" && after !== null) {
-      const wasIdle = this.#grown.isEmpty;
-      this.#grown.add(ranges, range, key);
-      if (wasIdle && !this.#grown.isEmpty) this.#ports.clock.defer(() => this.#goOn());
+      const wasIdle = this.#dirty.isEmpty;
+      this.#dirty.add(ranges, range, key);
+      if (wasIdle && !this.#dirty.isEmpty) this.#ports.clock.defer(() => this.#schedule());
     }
     return undefined;
   }
 
-  /** False if no key from `start` up to `end` has changed since that revision. */
+  /** Returns false only if no key from `start` to `end` has changed since `revision`. */
   mayHaveChanged(start: string, end: string, revision: number): boolean {
     if (this.#ranges === null || revision < this.#builtRevision) return true;
     return this.#ranges.revisionOf(...this.#ranges.span(start, end)) > revision;
   }
 
-  /** For each span, whether its keys with a value have this sum. False can also mean that the index cannot say. */
+  /** Returns for each span whether its live keys have the given checksum. False can also mean that the index cannot compare the span. */
   matches(spans: readonly SpanSum[]): boolean[] {
     return this.#ranges?.matches(spans) ?? spans.map(() => false);
   }
 
-  /** Calls `ready` when the index has seen each key of the tree. Until then, it builds at full speed. */
+  /** Calls `ready` when the index has seen each key of the tree. While a caller waits, the build runs without pacing. */
   whenReady(ready: () => void, onDamage: OnDamage): void {
     if (this.#ranges !== null) return ready();
     this.#waiting.push({ ready, onDamage });
-    return this.#builder === null ? this.rebuild() : this.#goOn();
+    return this.#builder === null ? this.rebuild() : this.#schedule();
   }
 
   /** Reads the first keys of a selection, in whole ranges. The slice stays up to date until `release`. */
@@ -140,7 +140,7 @@ export class KeyIndex {
     };
     const run = (): void => {
       const { start, end } = request;
-      // The tree finds a single key by itself.
+      // A selection of a single key needs no scan, because the tree can look it up.
       const leaf = end === keyAfter(start) ? this.#ports.leaf(start) : null;
       if (leaf === null || leaf.kind === "damaged") return this.whenReady(scan, failed);
       return done(this.#open(start, end).fill(leaf.kind === "found" ? [scannedKeyOf(leaf.entry)] : []));
@@ -153,8 +153,8 @@ export class KeyIndex {
   }
 
   /**
-   * The blocks of the first ranges of a selection, as they are now.
-   * @returns also the first key behind them. Null if the selection does not begin with a settled range that has a block.
+   * Returns the current blocks of the first ranges of a selection, and the first key after them. The result is null unless the selection starts with
+   * a settled range that has a block.
    */
   readBlocks(request: SliceRequest): { readonly blocks: Uint8Array[]; readonly end: string } | null {
     const ranges = this.#ranges;
@@ -183,21 +183,21 @@ export class KeyIndex {
     return slice;
   }
 
-  #goOn(): void {
+  #schedule(): void {
     if (this.#isClosed) return;
     if (this.#waiting.length > 0) this.#step();
-    else if (this.#builder !== null || !this.#grown.isEmpty) this.#ports.background.add(this.#step);
+    else if (this.#builder !== null || !this.#dirty.isEmpty) this.#ports.background.add(this.#step);
   }
 
   readonly #step = (): void => {
-    if (this.#builder !== null) return this.#buildOn(this.#builder);
+    if (this.#builder !== null) return this.#buildStep(this.#builder);
     if (this.#ranges === null || this.#isScanning) return undefined;
-    const bounds = this.#grown.take(this.#ranges, this.revision);
-    if (bounds === null) return this.#ports.clock.defer(() => this.#goOn());
+    const bounds = this.#dirty.take(this.#ranges, this.revision);
+    if (bounds === null) return this.#ports.clock.defer(() => this.#schedule());
     this.#isScanning = true;
     const end = (): void => {
       this.#isScanning = false;
-      this.#goOn();
+      this.#schedule();
     };
     const scanned = (slice: KeySlice): void => {
       this.release(slice);
@@ -206,7 +206,7 @@ export class KeyIndex {
     return this.read({ ...bounds, ...scanInBackground }, scanned, end);
   };
 
-  #buildOn(builder: RangeBuilder): void {
+  #buildStep(builder: RangeBuilder): void {
     if (builder.isReading) return;
     builder.isReading = true;
     const slice = this.#open("", afterAllKeys);
@@ -217,7 +217,7 @@ export class KeyIndex {
       for (const { ballot } of keys) this.#ports.found(ballot);
       const ranges = builder.take(slice.fill(keys).keys(), last);
       if (ranges !== null) this.#complete(ranges);
-      this.#goOn();
+      this.#schedule();
     };
     const limit = this.#waiting.length > 0 ? keysAtOnce : keysInBackground;
     readLeaves(this.#ports, { after: builder.after, limit }, take, (error) => {
@@ -228,18 +228,18 @@ export class KeyIndex {
 
   #complete(ranges: KeyRanges): void {
     [this.#ranges, this.#builder] = [ranges, null];
-    // Writes during the build have not all left a revision.
+    // The revision rises here, because writes during the build have not all raised it.
     this.revision += 1;
     this.#builtRevision = this.revision;
     for (const { ready, onDamage } of this.#waiting.splice(0)) this.whenReady(ready, onDamage);
   }
 
   #forget(): void {
-    [this.#ranges, this.#builder, this.#grown] = [null, null, new DirtyRanges()];
+    [this.#ranges, this.#builder, this.#dirty] = [null, null, new DirtyRanges()];
     for (const slice of this.#slices) slice.isStale = true;
   }
 
-  /** The tree is damaged. A repair builds the index again. So does the next reader, which then reports the damage. */
+  /** Discards the index because the tree is damaged. A repair rebuilds it, and so does the next reader, which then reports the damage. */
   #abandon(error: unknown): void {
     this.#forget();
     for (const { onDamage } of this.#waiting.splice(0)) onDamage(error);

@@ -1,4 +1,4 @@
-/** All possible keys, cut into ranges in their order. A range has the checksums of its stored keys, and not the keys themselves. */
+/** Partitions the key space into ordered ranges. A range holds the checksums of its stored keys, and not the keys themselves. */
 import type { Ballot } from "#machines/protocol/ballot";
 import { afterAllKeys, compareKeys, keyAfter } from "#machines/protocol/key-order";
 import type { SpanSum } from "#machines/protocol/list";
@@ -6,20 +6,20 @@ import type { ScannedKey } from "#machines/protocol/ports";
 import type { Block } from "./blocks.ts";
 import { isBoundary, KeySum, keysPerRange } from "./key-sum.ts";
 
-/** A range without a boundary key is cut after so many keys. */
+/** A range is split after this many keys even if none of them is a boundary key. */
 const maxKeys = 8 * keysPerRange;
 
 export class KeyRange {
-  /** It has the keys from this one up to the start of the next range. */
+  /** The inclusive start of the range. It ends at the start of the next range. */
   start: string;
-  /** Of keys that have a value, and of tombstones. */
+  /** The checksums of the keys with a value, and of the tombstones. */
   readonly live = new KeySum();
   readonly deleted = new KeySum();
-  /** None of its ballots has a lower one. */
+  /** A lower bound for the epochs of the ballots in this range. */
   oldestEpoch = Infinity;
-  /** The revision of its last change. */
+  /** The revision of the key index at this range's last change. */
   revision: number;
-  /** New keys since its last scan. */
+  /** The number of keys that were added since the range's last scan. */
   added = 0;
   block: Block | null = null;
 
@@ -41,7 +41,7 @@ export class KeyRange {
 export class KeyRanges {
   readonly #all: KeyRange[];
 
-  /** @param boundaries the last keys of the first ranges, in any order. */
+  /** @param boundaries the last key of each range but the final one, in any order. */
   constructor(boundaries: readonly string[]) {
     this.#all = ["", ...boundaries.toSorted(compareKeys).map(keyAfter)].map((start) => new KeyRange(start, 0));
   }
@@ -54,12 +54,12 @@ export class KeyRanges {
     return this.#all[index] as KeyRange;
   }
 
-  /** The first key behind that range. */
+  /** Returns the exclusive end of a range. */
   endOf(index: number): string {
     return this.#all[index + 1]?.start ?? afterAllKeys;
   }
 
-  /** Of these two ranges and all between them. */
+  /** Returns the bounds that enclose the ranges `a` and `b`, in either order. */
   boundsOf(a: number, b: number): { readonly start: string; readonly end: string } {
     return { start: this.at(Math.min(a, b)).start, end: this.endOf(Math.max(a, b)) };
   }
@@ -74,20 +74,20 @@ export class KeyRanges {
     return low;
   }
 
-  /** The ranges that can have keys from `start` up to, but without, `end`. */
+  /** Returns the first and the last range that overlap the keys from `start` to the exclusive `end`. */
   span(start: string, end: string): [first: number, last: number] {
     const [first, last] = [this.indexOf(start), this.indexOf(end)];
     return [first, Math.max(first, this.at(last).start === end ? last - 1 : last)];
   }
 
-  /** The revision of the last change in these ranges. */
+  /** Returns the revision of the latest change in the ranges from `first` to `last`. */
   revisionOf(first: number, last: number): number {
     let revision = 0;
     for (let index = first; index <= last; index += 1) revision = Math.max(revision, this.at(index).revision);
     return revision;
   }
 
-  /** Gives the keys of an empty range to the next one. */
+  /** Merges an empty range into the next one. */
   drop(index: number): void {
     const next = this.#all[index + 1];
     if (next === undefined) return;
@@ -98,10 +98,10 @@ export class KeyRanges {
   }
 
   /**
-   * Cuts these ranges anew, if they have exactly these keys.
-   * @param keys in their order.
-   * @param isFromTree the keys are certain, and replace the sums.
-   * @returns false if the sums differ, and nothing was changed.
+   * Verifies scanned keys against the checksums of the ranges from `first` to `last`, and splits those ranges again at their boundary keys.
+   * @param keys the keys in key order.
+   * @param isFromTree the keys come from the hash tree, so they replace the checksums.
+   * @returns false if the checksums differ. Nothing is changed then.
    */
   recut(first: number, last: number, keys: readonly ScannedKey[], isFromTree = false): boolean {
     const [revision, end] = [this.revisionOf(first, last), this.endOf(last)];
@@ -116,7 +116,7 @@ export class KeyRanges {
     const isSame = (kind: "live" | "deleted"): boolean => sumOf(old, kind).equals(sumOf(cut, kind));
     const isConfirmed = isSame("live") && isSame("deleted");
     if (!isFromTree && !isConfirmed) return false;
-    // A block is good for one start and one end only: it may have noted a write of any key between them.
+    // A block is kept only for a range with the same bounds, because it may have recorded a write of any key between them.
     const boundsAt = (ranges: readonly KeyRange[], at: number): string =>
       JSON.stringify([ranges[at]?.start, ranges[at + 1]?.start ?? end]);
     const blocks = new Map(isConfirmed ? old.map(({ block }, at) => [boundsAt(old, at), block]) : []);
@@ -125,7 +125,7 @@ export class KeyRanges {
     return true;
   }
 
-  /** For each span, whether it has the same sum here. Neighbours that share a range are compared together. */
+  /** Returns for each span whether its checksum equals the local one. Adjacent spans within one range are compared together. */
   matches(spans: readonly SpanSum[]): boolean[] {
     const results = spans.map(() => false);
     let open: { readonly at: number; readonly first: number; readonly sum: KeySum } | null = null;

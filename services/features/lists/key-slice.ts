@@ -1,16 +1,16 @@
-/** The keys between two bounds. A read from disk takes time, so the slice also collects the writes that happen meanwhile. */
+/** A current view of the keys between two bounds. A disk read is asynchronous, so the slice also collects the writes that happen meanwhile. */
 import { compareKeys, isBetween } from "#machines/protocol/key-order";
 import type { ScannedKey } from "#machines/protocol/ports";
 
 export class KeySlice {
-  /** It has the keys from `start` up to, but without, `end`. */
+  /** The slice covers the keys from `start` to the exclusive `end`. */
   start: string;
   end: string;
-  /** The index was given up meanwhile, so changes may be missing. */
+  /** The key index was discarded after the slice was opened, so the slice may have missed changes. */
   isStale = false;
-  /** Some keys that the tree has, and whose record the store has lost. */
+  /** Some of the keys that are in the tree, but whose record the store has lost. */
   lost: readonly string[] = [];
-  /** The last write of each key; null for a removal. */
+  /** The latest write of each key since the slice was opened; null for a removal. */
   readonly #written = new Map<string, ScannedKey | null>();
   #read: readonly ScannedKey[] = [];
 
@@ -27,13 +27,13 @@ export class KeySlice {
     if (isBetween(key, this.start, this.end)) this.#written.set(key, now);
   }
 
-  /** @param read what the disk had at some time after the slice was opened. */
+  /** Sets the result of the disk read. @param read the keys on disk at some time after the slice was opened. */
   fill(read: readonly ScannedKey[]): this {
     this.#read = read;
     return this;
   }
 
-  /** The keys as they are now. They keep their order, or are sorted if some were written. */
+  /** Returns the keys from disk, merged with later writes. They are sorted if there were writes, and otherwise keep the order of the read. */
   keys(): readonly ScannedKey[] {
     if (this.#written.size === 0) return this.#read;
     const kept = this.#read.filter(({ key }) => !this.#written.has(key));

@@ -1,21 +1,33 @@
-/** Where a key index reads keys: the store, which has them in order, and the hash tree, which knows all of them. */
+/** The two sources of a key index: the store, which has the keys in order, and the hash tree, which is known to be complete. */
 import type { LeafEntry } from "#machines/protocol/object";
 import type { Clock, SpillHandle, KeyScan, LeafResult, ReadResult, ScannedKey } from "#machines/protocol/ports";
+import type { PeerObjects } from "../../consensus/objects.ts";
 import { isTombstoneHash } from "../../storage/content-hash.ts";
 
-/** Each call sees all writes that were made before it. */
+/** Read access to one peer's objects. Each call sees all writes that were made before it. */
 export interface KeySource {
   readonly clock: Clock;
   read(key: string): ReadResult;
   leaf(key: string): LeafResult;
-  /** In the order of the tree. */
+  /** Lists tree entries after the key `after`, in the tree's hash order. */
   leaves(after: string | null, limit: number): Promise<LeafEntry[]>;
-  /** `Storage.scan` and `Storage.keep`. */
+  /** Visits stored keys in key order, until `visit` returns false. See `Storage.scan`. */
   scan(keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void>;
-  keep(bytes: Uint8Array): SpillHandle | null;
+  spill(bytes: Uint8Array): SpillHandle | null;
 }
 
-/** The tree is damaged. */
+export function keySourceOf(objects: PeerObjects, clock: Clock): KeySource {
+  return {
+    clock,
+    read: (key) => objects.read(key),
+    leaf: (key) => objects.leaf(key),
+    leaves: (after, limit) => objects.leaves(after, limit),
+    scan: (keys, visit) => objects.scan(keys, visit),
+    spill: (bytes) => objects.spill(bytes),
+  };
+}
+
+/** Called with the error when the tree turns out to be damaged. */
 export type OnDamage = (error: unknown) => void;
 
 export function scannedKeyOf({ key, ballot, hash }: LeafEntry): ScannedKey {
@@ -23,8 +35,8 @@ export function scannedKeyOf({ key, ballot, hash }: LeafEntry): ScannedKey {
 }
 
 /**
- * Reads the next keys of the tree. It calls back in a turn of its own: what throws there ends this peer, and not its node.
- * @param take also gets the key after which the tree has more, or null at its end.
+ * Reads the next keys of the tree. The callbacks run through the peer's clock, so an exception in them crashes only this peer.
+ * @param take gets the keys, and the key after which to continue, or null at the end of the tree.
  */
 export function readLeaves(
   source: KeySource,

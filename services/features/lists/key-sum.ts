@@ -1,13 +1,13 @@
-/** Checksums over ranges of keys. Members and clients compute the same ones, so they can compare many keys with one number. */
+/** Checksums over ranges of keys. Members and clients compute the same ones, so they can compare many keys by one number. */
 import type { Ballot } from "#machines/protocol/ballot";
 import { segmentCount } from "#machines/protocol/tree";
 import { segmentOf } from "../../storage/tree/shape.ts";
 
-/** One key in so many ends a range, on average. */
+/** The average number of keys in a range. */
 export const keysPerRange = 64;
 
 /**
- * Whether a range ends with this key. The key alone decides, so all processes cut at the same places.
+ * Whether a range ends with this key. That depends only on the key's hash, so all processes split at the same keys.
  * @param keys the average size of a range: `keysPerRange`, or a multiple of it.
  */
 export function isBoundary(key: string, keys = keysPerRange): boolean {
@@ -15,8 +15,8 @@ export function isBoundary(key: string, keys = keysPerRange): boolean {
 }
 
 /**
- * The number of some keys, and the sum of a 64-bit hash of each key with its ballot. The order does not matter, and a key can be taken out again.
- * It finds accidents. It is no protection against a writer who chooses keys to make two sums equal.
+ * The count of a set of keys, and the sum of a 64-bit hash of each key with its ballot. The sum is independent of order, and a key can be subtracted
+ * again. It detects accidental differences, but not keys that were chosen to collide.
  */
 export class KeySum {
   count = 0;

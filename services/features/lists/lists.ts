@@ -1,6 +1,6 @@
 /**
- * Answers requests for pages of a list. Each page shows one moment: it is put together in one turn. If some of its keys are not settled, all of
- * them are held first. See docs/decisions/0024-lists.md.
+ * Serves the pages of lists on a leader. A page is a consistent snapshot, because it is assembled within one turn. If some of its keys are not
+ * settled, the leader first holds all keys of the page. See decision 0024.
  */
 import { isExpiring } from "#machines/protocol/expiry";
 import { afterAllKeys, compareKeys, isBetween, keyAfter } from "#machines/protocol/key-order";
@@ -19,59 +19,51 @@ import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, ScannedKey } from "#machines/protocol/ports";
 import { afterInternalKeys, firstPlainKey } from "#machines/protocol/stored-key";
 import { type Result, steppedDown, treeDamaged, unavailable } from "../../consensus/leader/results.ts";
-import { type Hold, holdAll, type Operation } from "../../consensus/leader/operation.ts";
+import { holdAll, type Operation } from "../../consensus/leader/operation.ts";
 import type { PeerObjects } from "../../consensus/objects.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
+import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
+import type { KeyIndex } from "./key-index.ts";
 import type { KeySlice } from "./key-slice.ts";
 import type { PageCache } from "./page-cache.ts";
 import { pageDigest } from "./page-digest.ts";
 import type { SliceRequest } from "./range-scan.ts";
 
-/** A request for a page. `start` and `end` include its prefix and its cursor. */
+/** A decoded request for a page. `start` and `end` already account for its prefix and its cursor. */
 interface PageRequest extends ListRequest {
   readonly operation: Operation;
-  /** In the cache. */
+  /** The page's key in the page cache. */
   readonly name: string;
 }
 
 export interface ListPorts {
   readonly clock: Clock;
-  readonly epoch: number;
-  readonly objects: PeerObjects;
-  /** Most bytes of values in one answer. */
-  maxReplyBytes(): number;
-  /** Keys whose last write no quorum has yet. */
-  readonly unsettled: Pick<InFlight<string, number>, "keys">;
-  /** Whether the leader may answer from it, and nothing is written to its key. */
-  isSettled(object: StoredObject): boolean;
-  /** Whether objects of earlier epochs are settled (PROTOCOL R17). */
-  isCopiedByAll(): boolean;
-  readonly hold: Hold;
+  readonly leader: LeaderContext;
+  readonly objects: Pick<PeerObjects, "read">;
+  readonly index: KeyIndex;
   readonly pages: PageCache;
-  /** The value as clients see it. */
-  shown(object: StoredObject): Uint8Array | null;
-  /** Answers with the authority of a read. */
-  answer(operation: Operation, answer: Result): void;
-  repairKey(key: string): void;
-  /** This peer cannot say which keys there are. */
-  treeDamaged(what: string): void;
+  /** The limit on the total size of the values in one reply. */
+  maxReplyBytes(): number;
+  /** The value as a client receives it. */
+  visibleValue(object: StoredObject): Uint8Array | null;
+  isExpired(object: StoredObject): boolean;
 }
 
 const maxPageBytes = 256 * 1024;
-/** A page without values reads and checks them too, and others wait meanwhile. */
+/** The limit on the bytes that one page reads. A page without values still reads and verifies them, and blocks other pages meanwhile. */
 const maxReadBytes = 4 * 2 ** 20;
-/** What an entry takes beside its key and value, and a character of its key, at most. */
+/** Upper bounds for the encoded size of an entry without key and value, and of one character of a key. */
 const entryBytes = 48;
 const characterBytes = 6;
-/** A page begins anew when a key that is written to has come before all others meanwhile. */
+/** A page is retried at most this often. A retry is needed if a new unsettled key has appeared before all held keys. */
 const maxTries = 8;
 
 export class Lists {
   readonly #ports: ListPorts;
   readonly #owner: number;
-  /** Pages that are asked for. The first one is being read. */
+  /** The queue of page requests. The first one is being read. */
   readonly #waiting: PageRequest[] = [];
-  /** Keys that were absent, and whose first write has not met its quorum. A list need not wait for them. Null until the first list. */
+  /** New keys whose first write has no quorum yet. A list treats them as absent instead of waiting. The map is created at the first list. */
   #created: InFlight<string, true> | null = null;
   #isClosed = false;
 
@@ -84,12 +76,12 @@ export class Lists {
     this.#isClosed = true;
   }
 
-  /** The first write of an absent key has begun. */
+  /** Records that the first write of an absent key has begun. */
   created(key: string): void {
     this.#created?.set(key, true);
   }
 
-  /** A quorum has the last write of this key. */
+  /** Records that the latest write of this key has reached a quorum. */
   settled(key: string): void {
     this.#created?.delete(key);
   }
@@ -99,53 +91,53 @@ export class Lists {
     if (asked === null) return operation.respond(malformed);
     const [start, end] = boundsOf(operation.request.key, asked);
     const { reverse, limit, values, unless, joined, spans } = asked;
-    if (spans !== undefined) return this.whenLoaded(operation, () => this.#compare(operation, spans, start, end));
+    if (spans !== undefined) return this.whenIndexed(operation, () => this.#compare(operation, spans, start, end));
     this.#created ??= new InFlight();
     const name = JSON.stringify([this.#owner, start, end, reverse, limit, values, unless, joined === true]);
     if (this.#waiting.push({ ...asked, start, end, operation, name }) === 1) this.#nextPage();
     return undefined;
   }
 
-  /** Calls `then` when the leader has seen each key of its tree. If it cannot, it answers the operation. */
-  whenLoaded(operation: Operation, then: () => void): void {
-    this.#ports.objects.index.whenReady(
+  /** Calls `then` when the key index has seen each key of the tree. If that fails, it responds to the operation with an error instead. */
+  whenIndexed(operation: Operation, then: () => void): void {
+    this.#ports.index.whenReady(
       () => (this.#isClosed ? operation.respond(steppedDown) : then()),
       (error) => this.#fail(operation, error),
     );
   }
 
   /**
-   * Names the spans that may differ. It settles nothing: an equal sum says only that the watch needs no news of that span.
-   * A span outside the selection counts as different, because only the selection's rights were checked.
+   * Compares a watch's checksums with the index, and responds with the spans that may differ. It settles no key, because an equal checksum means only
+   * that the watch has nothing to fetch. A span outside the selection counts as different, because only the selection's access rights were checked.
    */
   #compare(operation: Operation, spans: readonly SpanSum[], start: string, end: string): void {
     const isInside = ([after, last]: SpanSum): boolean => isBetween(after, start, end) && isBetween(last, start, end);
-    const matches = spans.every(isInside) ? this.#ports.objects.index.matches(spans) : [];
+    const matches = spans.every(isInside) ? this.#ports.index.matches(spans) : [];
     const entries = spans.flatMap(([, key], at) => (matches[at] === true ? [] : { key, version: "", value: null }));
     this.#send(operation, encodePage({ entries, next: "", isSame: true }, true));
   }
 
-  /** One page at a time, however many are asked for at once. */
+  /** Serves the first request of the queue. Pages are read one at a time. */
   #nextPage(): void {
-    const { clock, objects } = this.#ports;
+    const { clock, index } = this.#ports;
     const wanted = this.#waiting[0] as PageRequest;
     const { operation } = wanted;
     const goOn = (): void => {
       this.#waiting.shift();
       if (this.#waiting.length > 0) clock.defer(() => this.#nextPage());
     };
-    const refusal = this.#refusalOf(wanted);
+    const refusal = this.#rejectReason(wanted);
     const ready = refusal === null ? (this.#fromCache(wanted) ?? this.#fromBlocks(wanted)) : null;
     if (refusal !== null) operation.respond(refusal);
     if (ready !== null) this.#send(operation, ready);
     if (refusal !== null || ready !== null) return goOn();
-    return objects.index.read(
+    return index.read(
       this.#sliceFor(wanted, wanted.values ? maxPageBytes : maxReadBytes),
       (slice) => {
         goOn();
-        // Otherwise each scan of their range would read the whole tree.
-        for (const key of slice.lost) this.#ports.repairKey(key);
-        this.#collect(wanted, slice, maxTries, () => objects.index.release(slice));
+        // Lost records are repaired at once, because until then each scan of their range has to read the whole tree.
+        for (const key of slice.lost) this.#ports.leader.repairKey(key);
+        this.#collect(wanted, slice, maxTries, () => index.release(slice));
       },
       (error) => {
         goOn();
@@ -155,19 +147,19 @@ export class Lists {
   }
 
   #fromCache({ name }: PageRequest): Uint8Array | null {
-    const { objects, pages } = this.#ports;
+    const { index, pages } = this.#ports;
     const page = pages.get(name);
-    return page === undefined || objects.index.mayHaveChanged(page.start, page.end, page.revision) ? null : page.bytes;
+    return page === undefined || index.mayHaveChanged(page.start, page.end, page.revision) ? null : page.bytes;
   }
 
   #fromBlocks(wanted: PageRequest): Uint8Array | null {
     if (!wanted.values || wanted.joined !== true || wanted.unless !== undefined) return null;
     const maxBytes = Math.min(maxPageBytes, this.#ports.maxReplyBytes());
-    const found = this.#ports.objects.index.readBlocks(this.#sliceFor(wanted, maxBytes));
+    const found = this.#ports.index.readBlocks(this.#sliceFor(wanted, maxBytes));
     return found && joinPages(found.blocks, found.end === wanted.end ? "" : found.end.slice(0, -1));
   }
 
-  #refusalOf({ operation }: PageRequest): Result | null {
+  #rejectReason({ operation }: PageRequest): Result | null {
     if (this.#isClosed) return steppedDown;
     return this.#ports.clock.now() < operation.deadline
       ? null
@@ -175,17 +167,17 @@ export class Lists {
   }
 
   #sliceFor({ start, end, reverse, limit }: PageRequest, maxBytes: number): SliceRequest {
-    const { epoch, isCopiedByAll } = this.#ports;
+    const { epoch, replication } = this.#ports.leader;
     return {
       ...{ start, end, reverse, limit, maxBytes },
-      unsettled: () => [...this.#ports.unsettled.keys()],
-      settledEpoch: () => (isCopiedByAll() ? 0 : epoch),
+      unsettled: () => [...replication.unsettled.keys()],
+      settledEpoch: () => (replication.isCopiedByAll() ? 0 : epoch),
     };
   }
 
   #fail(operation: Operation, error: unknown): void {
     operation.respond(this.#isClosed ? steppedDown : treeDamaged);
-    if (!this.#isClosed) this.#ports.treeDamaged(`the keys cannot be listed: ${String(error)}`);
+    if (!this.#isClosed) this.#ports.leader.treeDamaged(`the keys cannot be listed: ${String(error)}`);
   }
 
   #collect(wanted: PageRequest, slice: KeySlice, triesLeft: number, release: () => void): void {
@@ -193,13 +185,13 @@ export class Lists {
     const end = (result: ReadPage | Result): void => {
       release();
       if ("code" in result) operation.respond(result);
-      else this.#answer(wanted, result);
+      else this.#respond(wanted, result);
     };
-    const refusal = this.#refusalOf(wanted) ?? (triesLeft === 0 || slice.isStale ? alwaysWritten : null);
+    const refusal = this.#rejectReason(wanted) ?? (triesLeft === 0 || slice.isStale ? alwaysWritten : null);
     if (refusal !== null) return end(refusal);
     const first = this.#readPage(wanted, slice, new Map());
     if (first.isWhole) return end(first);
-    return holdAll(this.#ports.hold, first.keys, operation.deadline, (held) => {
+    return holdAll(this.#ports.leader.hold, first.keys, operation.deadline, (held) => {
       if ("failed" in held) return end(held.failed);
       const page = this.#readPage(wanted, slice, held);
       if (!slice.isStale && (page.isWhole || page.next !== "")) return end(page);
@@ -207,22 +199,22 @@ export class Lists {
     });
   }
 
-  #answer(wanted: PageRequest, page: ReadPage): void {
+  #respond(wanted: PageRequest, page: ReadPage): void {
     const { unless, reverse, name, operation } = wanted;
     const isSame = unless !== undefined && unless === pageDigest(page.entries);
     const bytes = encodePage(isSame ? { entries: [], next: page.next, isSame } : page, wanted.joined === true);
     const start = reverse && page.next !== "" ? page.next : wanted.start;
     const end = !reverse && page.next !== "" ? keyAfter(page.next) : wanted.end;
-    const { revision } = this.#ports.objects.index;
+    const { revision } = this.#ports.index;
     if (page.isWhole && page.isStable) this.#ports.pages.set(name, { bytes, start, end, revision });
     this.#send(operation, bytes);
   }
 
   #send(operation: Operation, value: Uint8Array): void {
-    this.#ports.answer(operation, { code: "ok", value, version: "", message: "" });
+    this.#ports.leader.respondConfirmed(operation, { code: "ok", value, version: "", message: "" });
   }
 
-  /** Reads as many keys as fit into a page. @param held what the keys have that are held. */
+  /** Reads as many keys as fit into a page. @param held the settled objects of the keys that are held. */
   #readPage(wanted: PageRequest, slice: KeySlice, held: ReadonlyMap<string, StoredObject | null>): ReadPage {
     const page = { keys: [] as string[], entries: [] as ListedEntry[], next: "", isWhole: true, isStable: true };
     const candidates = selected(slice, wanted);
@@ -236,17 +228,16 @@ export class Lists {
       const isCreated = this.#created?.has(key) === true;
       const known = isCreated ? null : held.get(key);
       const object = known === undefined ? (found.object ?? this.#read(key)) : known;
-      const isSettled =
-        known !== undefined || object === null || (object !== undefined && this.#ports.isSettled(object));
+      const isSettled = known !== undefined || object === null || (object !== undefined && this.#isReadable(object));
       const value = object?.value ?? null;
-      // A settled tombstone takes no room, and need not be held.
+      // A settled tombstone takes no room in the page, and need not be held.
       const isListed = value !== null || !isSettled;
       if (isListed) bytesLeft -= entryBytes + characterBytes * key.length + (wanted.values ? (value?.length ?? 0) : 0);
       readBytes += value?.length ?? 0;
       if (found.object === undefined) slowKeys += 1;
       const isFull = page.keys.length > 0 && (bytesLeft < 0 || readBytes > maxReadBytes);
       if (slowKeys > keysAtOnce || isFull || (isListed && withValue === wanted.limit)) break;
-      // Each key that is held is read once more.
+      // A page that needs holds is kept small, because each held key is read a second time.
       if (page.keys.length >= keysAtOnce && !(page.isWhole && isSettled)) break;
       taken += 1;
       if (isListed) page.keys.push(key);
@@ -256,13 +247,22 @@ export class Lists {
       page.next = key;
       page.isStable &&= !isCreated && !isExpiring(value);
       if (object !== null && object !== undefined && value !== null)
-        page.entries.push({ key, version: object.version, value: wanted.values ? this.#ports.shown(object) : null });
+        page.entries.push({
+          key,
+          version: object.version,
+          value: wanted.values ? this.#ports.visibleValue(object) : null,
+        });
     }
     if (page.isWhole && taken === candidates.length) page.next = behind(slice, wanted);
     return page;
   }
 
-  /** Null if the key is absent, undefined if it is damaged. */
+  /** Whether a page may include this object without holding its key first. */
+  #isReadable(object: StoredObject): boolean {
+    return this.#ports.leader.replication.isSettled(object) && !this.#ports.isExpired(object);
+  }
+
+  /** Returns the key's object: null if the key is absent, and undefined if it is damaged. */
   #read(key: string): StoredObject | null | undefined {
     const read = this.#ports.objects.read(key);
     return read.kind === "found" ? read.object : read.kind === "absent" ? null : undefined;
@@ -272,9 +272,9 @@ export class Lists {
 interface ReadPage extends ListPage {
   /** The keys that fit into the page, without settled tombstones. */
   readonly keys: readonly string[];
-  /** All of them are settled. Otherwise the entries end before the first one that is not, and the next page begins with that. */
+  /** Whether all keys are settled. If not, `entries` ends before the first unsettled key, and the next page starts with that key. */
   readonly isWhole: boolean;
-  /** It changes only with a write. That is not so if an entry expires, or if a key's first write is under way. */
+  /** Whether the page may be cached, because only a write can change it. An expiring entry or a key's pending first write prevents that. */
   readonly isStable: boolean;
 }
 
@@ -286,24 +286,24 @@ const malformed: Result = {
 };
 const alwaysWritten = unavailable("the keys of the list are written to all the time; ask again");
 
-/** The keys of the slice that were asked for, in the order of the list. */
+/** Returns the slice's keys that the request selects, in the order of the list. */
 function selected(slice: KeySlice, { start, end, reverse }: PageRequest): ScannedKey[] {
   const isInside = compareKeys(start, slice.start) <= 0 && compareKeys(slice.end, end) <= 0;
   const keys = slice.keys().filter(({ key }) => isData(key) && (isInside || isBetween(key, start, end)));
   return reverse ? keys.reverse() : keys;
 }
 
-/** `next` of a page that has all keys of its slice. A range ends with `keyAfter` of a key, so the next page begins with a whole range. */
+/** Returns the cursor after a page that includes its whole slice. Slices end at range boundaries, so the next page starts with a whole range. */
 function behind(slice: KeySlice, { start, end, reverse }: PageRequest): string {
   if (reverse ? compareKeys(slice.start, start) <= 0 : slice.end === afterAllKeys || compareKeys(slice.end, end) >= 0)
     return "";
   const edge = reverse ? slice.start : slice.end.slice(0, -1);
   if (isData(edge)) return edge;
-  // Keys of locks and sessions are secret. They lie between those of counters and those of users.
+  // A cursor must not reveal the keys of locks and sessions, which sort between those of counters and those of users.
   return reverse ? countersStart + afterAllKeys : afterInternalKeys;
 }
 
-/** The first key that the page may have, and the first one that it may not have. */
+/** Returns the inclusive start and the exclusive end of the keys that the page may contain. */
 function boundsOf(prefix: string, { start, end, after, reverse }: ListRequest): [start: string, end: string] {
   const starts = [
     start || prefix || firstPlainKey,

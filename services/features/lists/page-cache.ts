@@ -1,15 +1,15 @@
-/** The pages of lists that the leaders of one node have sent lately. Many clients list the same keys, above all after a failure. */
+/** Caches the list pages that the leaders of one node have recently sent. Many clients list the same keys, especially after a failure. */
 import { LruCache } from "../../storage/tree/lru-cache.ts";
 
 export interface CachedPage {
   readonly bytes: Uint8Array;
-  /** It is good until a key from `start` up to `end` changes after this revision of the index. */
+  /** The page is valid until a key from `start` to `end` changes after `revision` of the key index. */
   readonly start: string;
   readonly end: string;
   readonly revision: number;
 }
 
-/** The cache holds up to twice as much. */
+/** The size of one generation of the cache. It holds up to two generations. */
 const generationBytes = 2 * 2 ** 20;
 const pageOverhead = 500;
 
@@ -17,7 +17,7 @@ export class PageCache {
   readonly #pages = new LruCache<string, CachedPage>(generationBytes, generationBytes / 4);
   #owners = 0;
 
-  /** A number that begins the names of one leader's pages. */
+  /** Returns a new prefix for cache keys. Each leader takes one, so that it never gets another leader's pages. */
   nextOwner(): number {
     this.#owners += 1;
     return this.#owners;

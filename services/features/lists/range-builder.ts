@@ -1,4 +1,4 @@
-/** Builds the ranges of a key index from the hash tree, a step at a time, while writes go on. */
+/** Builds the ranges of a key index from the hash tree, in small steps, while writes continue. */
 import { compareKeys } from "#machines/protocol/key-order";
 import type { ScannedKey } from "#machines/protocol/ports";
 import { segmentOf } from "../../storage/tree/shape.ts";
@@ -6,20 +6,21 @@ import { KeyRanges } from "./key-ranges.ts";
 import { isBoundary } from "./key-sum.ts";
 
 export class RangeBuilder {
-  /** Null during the first pass, which collects the boundaries. The tree lists them before all other keys. */
+  /** The ranges that the second pass fills. They are null during the first pass, which collects the boundary keys from the start of the tree. */
   #ranges: KeyRanges | null = null;
   readonly #boundaries: string[] = [];
-  /** The last key that was taken, in the order of the tree. */
+  /** The last key that the current pass has taken, in the tree's hash order. */
   after: string | null = null;
   isReading = false;
 
-  /** The ranges, if they have counted this key already. Then a write of the key must update them. */
+  /** Returns the ranges if they already include this key, so that a write of the key must update them; otherwise null. */
   rangesWith(key: string): KeyRanges | null {
     return isListed(key, this.after) ? this.#ranges : null;
   }
 
   /**
-   * @param keys those behind `after` up to `last`, as they are now. Others among them are ignored.
+   * Takes the next keys of the tree.
+   * @param keys the current keys after `after` up to `last`. Keys outside those bounds are ignored.
    * @param last null at the end of the tree.
    * @returns the ranges once they are complete.
    */
@@ -37,7 +38,7 @@ export class RangeBuilder {
   }
 }
 
-/** Whether the tree lists this key before `last`, or it is `last`. */
+/** Whether this key is `last`, or comes before it in the tree's hash order. */
 function isListed(key: string, last: string | null): boolean {
   return last !== null && (segmentOf(key) - segmentOf(last) || compareKeys(key, last)) <= 0;
 }

@@ -1,4 +1,4 @@
-/** Reads whole ranges from the store, and checks them against their sums. On the way it cuts them anew, and makes their blocks. */
+/** Reads whole key ranges from the store, and verifies them against their checksums. It also splits the ranges, and builds their blocks. */
 import { compareKeys, isBetween } from "#machines/protocol/key-order";
 import { keysAtOnce, maxListed } from "#machines/protocol/list";
 import { firstUserKey } from "#machines/protocol/stored-key";
@@ -9,20 +9,20 @@ import { byKey, type KeySlice } from "./key-slice.ts";
 import { type KeySource, type OnDamage, readLeaves, scannedKeyOf } from "./key-source.ts";
 
 export interface SliceRequest extends KeyScan {
-  /** Keys with a value that the reader wants, and the bytes of their values. */
+  /** The limits on the number of live keys that the reader wants, and on the bytes of their values. */
   readonly limit: number;
   readonly maxBytes: number;
-  /** The reader may not answer from these keys, nor from a ballot below this epoch. */
+  /** The keys with a write that has no quorum yet. Objects with a ballot below `settledEpoch` are unsettled too. */
   unsettled(): readonly string[];
   settledEpoch(): number;
 }
 
-/** A value that a scan does not read lies in the value log. It has at least so many bytes. */
+/** A scan does not read values that are in the value log. It counts this lower bound for their size. */
 const unreadBytes = 8192;
-/** A slice of tombstones ends after so many keys. */
+/** A slice ends after this many keys even if all of them are tombstones. */
 const maxScanned = 4 * maxListed;
 
-/** Gives the slice its bounds and its keys. No other scan may run meanwhile. */
+/** Scans the ranges for a request, and sets the slice's bounds and keys. No other scan of these ranges may run meanwhile. */
 export function scanRanges(
   source: KeySource,
   ranges: KeyRanges,
@@ -33,7 +33,7 @@ export function scanRanges(
 ): void {
   const { reverse, maxBytes } = request;
   const { near, from, to } = chooseRanges(ranges, request);
-  // The slice also gets the writes to the ranges that are skipped.
+  // The slice also collects writes to the leading ranges that the scan skips.
   slice.narrow(ranges.boundsOf(near, to));
   const found: ScannedKey[] = [];
   let bytes = 0;
@@ -41,7 +41,7 @@ export function scanRanges(
   let bounds = ranges.boundsOf(from, to);
   const visit = (one: ScannedKey): boolean => {
     if (bytes > maxBytes) {
-      // That is enough for a page. The rest of this range is read for its sum only.
+      // The page has enough bytes. The rest of this range is read only to verify its checksum.
       if (!isBetween(one.key, bounds.start, bounds.end)) return false;
       found.push({ key: one.key, ballot: one.ballot, isDeleted: one.isDeleted });
       return true;
@@ -65,7 +65,7 @@ export function scanRanges(
   const check = (): void => {
     slice.narrow(ranges.boundsOf(near, reached));
     if (accept(reverse ? found.toReversed() : found)) return done();
-    // The tree corrects records that are damaged, old or left over. Only a lost record needs the whole tree.
+    // Lookups in the tree correct records that are damaged, outdated or surplus. Only a lost record needs a walk of the whole tree.
     if (accept(found.flatMap(({ key }) => inTree(source, key)).sort(byKey))) return done();
     const all: ScannedKey[] = [];
     const take = (keys: readonly ScannedKey[], after: string | null): void => {
@@ -79,7 +79,7 @@ export function scanRanges(
     };
     return readLeaves(source, { after: null, limit: keysAtOnce }, take, onDamage);
   };
-  // If the scan fails, the sums show that keys are missing.
+  // A failed scan needs no handling of its own, because the checksums then show that keys are missing.
   const scanned = (): void => source.clock.defer(check);
   source.scan({ ...bounds, reverse }, visit).then(scanned, scanned);
 }
@@ -89,7 +89,7 @@ function inTree(source: KeySource, key: string): ScannedKey[] {
   return leaf.kind === "found" ? [scannedKeyOf(leaf.entry)] : [];
 }
 
-/** Gives a block to each range of users' keys that lacks one. @param keys all keys of some neighbouring ranges. */
+/** Builds a block for each range of users' keys that lacks one. @param keys all keys of some adjacent ranges. */
 function makeBlocks(source: KeySource, ranges: KeyRanges, keys: readonly ScannedKey[]): void {
   for (let at = 0; at < keys.length;) {
     const range = ranges.at(ranges.indexOf((keys[at] as ScannedKey).key));
@@ -98,7 +98,7 @@ function makeBlocks(source: KeySource, ranges: KeyRanges, keys: readonly Scanned
   }
 }
 
-/** Says in this turn whether the reader may answer from all keys of a range. */
+/** Returns a test for whether all keys of a range are settled. The test is valid only in the current turn. */
 export function settledRanges(ranges: KeyRanges, request: SliceRequest): (index: number) => boolean {
   const epoch = request.settledEpoch();
   let unsettled: Set<number> | undefined;
@@ -108,7 +108,7 @@ export function settledRanges(ranges: KeyRanges, request: SliceRequest): (index:
   };
 }
 
-/** In the direction of the request: the first range of the selection, the first one that is read, and the last one. */
+/** Chooses the ranges to scan, in the direction of the request: `near` is the selection's first range, and `from` to `to` are read. */
 function chooseRanges(ranges: KeyRanges, request: SliceRequest): { near: number; from: number; to: number } {
   const { start, end, reverse, limit } = request;
   const [first, last] = ranges.span(start, end);
@@ -117,14 +117,14 @@ function chooseRanges(ranges: KeyRanges, request: SliceRequest): { near: number;
   const isUseless = (at: number): boolean => ranges.at(at).live.count === 0 && isSettled(at);
   let from = near;
   while (from !== far && isUseless(from)) from += step;
-  // If the selection begins inside the first range, it may have none of its keys.
+  // If the selection starts inside the first range, it may include none of that range's keys.
   const isWhole = reverse ? compareKeys(ranges.endOf(from), end) <= 0 : compareKeys(start, ranges.at(from).start) <= 0;
   const uncertain = isWhole ? 0 : ranges.at(from).live.count;
   let [to, live, all, useless] = [from, ranges.at(from).live.count, ranges.at(from).count, 0];
   while (to !== far && all < maxScanned) {
     const next = ranges.at(to + step);
     if (live - uncertain >= Math.min(limit, keysAtOnce) && live + next.live.count > limit) break;
-    // The next page skips a long run of tombstones.
+    // The page ends at a long run of tombstones, which the next page skips without reading it.
     useless = isUseless(to + step) ? useless + next.count : 0;
     if (useless > keysAtOnce) break;
     [to, live, all] = [to + step, live + next.live.count, all + next.count];

@@ -1,12 +1,12 @@
-/** Counters: additions run at the leader, so that any number of clients can count at once. */
+/** The stored record of a counter. The leader applies each addition, so concurrent clients never conflict. */
 import { fromJsonBytes, toJsonBytes, type LockCommand } from "#machines/protocol/lock";
 
-/** How long a repeated addition is recognised, by the leader's wall clock. */
+/** A repeated addition with the same id is recognised for this long, by the leader's wall clock. */
 const rememberedMs = 24 * 3600 * 1000;
 
 interface Counted {
   readonly count: number;
-  /** Additions with an id of their own, oldest first: id, what the count was then, when. */
+  /** The recent additions that have an id, oldest first, each with the count after it and its time. */
   readonly once: readonly (readonly [id: string, count: number, wallMs: number])[];
 }
 
@@ -14,7 +14,10 @@ export function countIn(value: Uint8Array | null): number {
   return value === null ? 0 : (fromJsonBytes(value) as Counted).count;
 }
 
-/** @returns the new count, and what to write; null when nothing changes. Undefined when the count would be above what a number can hold. */
+/**
+ * Applies an addition.
+ * @returns the new count and the record to write (null if nothing changes), or undefined if the count would not be a safe integer.
+ */
 export function addTo(
   value: Uint8Array | null,
   { by, once }: LockCommand & { do: "add" },

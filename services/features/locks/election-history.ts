@@ -1,7 +1,7 @@
-/** The last changes of elections at one leader. An observer that asks from time to time gets those that it has missed. */
+/** The recent winners of users' elections at one leader. An observer that polls gets the changes that it has missed. */
 import type { ShownHolder } from "#machines/protocol/lock";
 
-/** Of all elections of an ensemble together. */
+/** The limit on the changes that are kept, for all elections of an ensemble together. */
 const maxChanges = 1000;
 
 export class ElectionHistory {
@@ -17,14 +17,14 @@ export class ElectionHistory {
     return `${this.#epoch}.${this.#count}`;
   }
 
-  /** A quorum has stored who leads this election; null for nobody. */
+  /** Records an election's new holder after a quorum has stored it. Null means that the election has none. */
   add(key: string, holder: ShownHolder | null): void {
     this.#count += 1;
     this.#changes.push({ count: this.#count, key, holder });
     if (this.#changes.length > maxChanges) this.#changes.shift();
   }
 
-  /** Oldest first. The oldest ones are left out if all take more than `maxBytes`. */
+  /** Returns an election's changes after `cursor`, oldest first. If they exceed `maxBytes`, the oldest ones are left out. */
   since(key: string, cursor: string, maxBytes: number): (ShownHolder | null)[] {
     const [epoch, count = 0] = cursor.split(".").map(Number);
     const after = epoch === this.#epoch ? count : 0;

@@ -1,4 +1,4 @@
-/** What clients ask a leader about locks and counters, from their bytes to the answer. */
+/** Decodes and validates the requests about locks, sessions and counters that reach a leader, and encodes their results. */
 import { allKeys, coversKey, keyScope, missingRight } from "#machines/protocol/access";
 import type { Ballot } from "#machines/protocol/ballot";
 import { QuorateError } from "#machines/protocol/errors";
@@ -16,12 +16,13 @@ import {
   readRenewal,
   toJsonBytes,
 } from "#machines/protocol/lock";
-import { type ClientRequest, type ResponseCode, responseCodes } from "#machines/protocol/messages";
+import { type ResponseCode, responseCodes } from "#machines/protocol/messages";
 import { valueTooLarge } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { LocksReport } from "#machines/protocol/trace";
 import { type Result, lockLost, unavailable } from "../../consensus/leader/results.ts";
+import type { Decision, LeaderContext } from "../../consensus/feature-interfaces.ts";
 import { addTo, countIn } from "./counter.ts";
 import type { Operation } from "../../consensus/leader/operation.ts";
 import { Locks } from "./locks.ts";
@@ -29,29 +30,20 @@ import { SessionRights } from "./session-rights.ts";
 
 export interface LockOperationsPorts {
   readonly clock: Clock;
-  readonly epoch: number;
+  readonly leader: Pick<LeaderContext, "epoch" | "submit">;
   settings(): Settings;
-  /** Most bytes of values in one answer. */
+  /** The limit on the total size of the values in one reply. */
   maxReplyBytes(): number;
-  /** The keys of the entries that end with this session. */
+  /** Returns the keys of the entries that expire with this session. */
   entriesOf(session: string): Iterable<string>;
-  /** An operation of the leader's own, in the lane of its key. */
-  submit(request: Partial<ClientRequest> & { readonly key: string }, answer: (answer: Result) => void): void;
-}
-
-/** What to answer, after this was written, if anything: null removes the object. */
-interface Decision {
-  readonly answer: Result;
-  readonly value?: Uint8Array | null;
-  written?(isDone: boolean): void;
 }
 
 const malformed = refusal("INVALID_ARGUMENT", "the command about a lock is malformed");
 
 export class LockOperations {
   readonly #ports: LockOperationsPorts;
-  /** Nothing is kept while nobody uses locks. */
-  #made: Locks | null = null;
+  /** The lock table is created at the first lock request, so an ensemble without locks pays nothing for it. */
+  #lazyLocks: Locks | null = null;
   readonly #sweeping = new Set<string>();
   readonly #sinceMs: number;
   readonly #rights: SessionRights;
@@ -63,12 +55,12 @@ export class LockOperations {
   }
 
   close(): void {
-    this.#made?.close();
+    this.#lazyLocks?.close();
   }
 
-  /** Undefined while nobody has used a lock in this epoch. */
+  /** Describes the locks for the inspector; undefined while no client has used a lock in this epoch. */
   report(): LocksReport | undefined {
-    return this.#made?.report();
+    return this.#lazyLocks?.report();
   }
 
   renew({ request, sendGrant = () => undefined, user = "", writable }: Operation): Result {
@@ -84,43 +76,43 @@ export class LockOperations {
     return ok(prefixes === allKeys ? renewed : { ...renewed, writable: prefixes });
   }
 
-  /** Who holds a lock, or what a counter has counted. */
-  #look(key: string, present: Uint8Array | null, cursor: string): Decision {
-    if (kindOfLock(key) === "counter") return { answer: ok({ state: "counted", count: countIn(present) }) };
-    if (!isHoldable(key)) return { answer: malformed };
-    return { answer: ok(this.#locks.holdersOf(key, present, cursor)), ...this.#locks.removeEnded(key) };
+  /** Handles a `holders` request: it returns the holders of a lock, or the value of a counter. */
+  #inspect(key: string, present: Uint8Array | null, cursor: string): Decision {
+    if (kindOfLock(key) === "counter") return { result: ok({ state: "counted", count: countIn(present) }) };
+    if (!isHoldable(key)) return { result: malformed };
+    return { result: ok(this.#locks.holdersOf(key, present, cursor)), ...this.#locks.removeEnded(key) };
   }
 
-  /** @param ballot what a write in this turn will have. */
+  /** Evaluates a lock command against the stored record. @param ballot the ballot that the resulting write will get. */
   decide({ request, user = "", writable }: Operation, present: Uint8Array | null, ballot: Ballot): Decision {
     const { ensemble, op, key, value, version, id } = request;
-    if (op === "holders") return this.#look(key, present, version);
-    // Only a leader's own requests have no number.
+    if (op === "holders") return this.#inspect(key, present, version);
+    // The id 0 marks the leader's own request, which is always a sweep.
     const command = id === 0 ? ({ do: "sweep" } as const) : readLockCommand(value);
-    if (command === null || !isFitting(command, kindOfLock(key))) return { answer: malformed };
-    // A user without the right may give up a claim that it has, and cause no other write.
+    if (command === null || !isFitting(command, kindOfLock(key))) return { result: malformed };
+    // A user who has lost the write right may still release an existing claim, but must cause no other write.
     const isAllowed = command.do !== "release" || coversKey(writable?.() ?? allKeys, nameOfLock(key));
     if (!isAllowed && !this.#locks.isClaimed(key, present, command))
-      return { answer: forbidden(user, ensemble, nameOfLock(key)) };
-    // A sweep grants once, and may then ask for the next sweep.
+      return { result: forbidden(user, ensemble, nameOfLock(key)) };
+    // A sweep makes at most one grant, and may then schedule the next sweep.
     if (command.do === "sweep") this.#sweeping.delete(key);
     if (command.do === "add") {
       const sum = addTo(present, command, this.#ports.clock.wall());
       if (sum === undefined)
-        return { answer: refusal("INVALID_ARGUMENT", "the counter would leave the range of safe integers") };
+        return { result: refusal("INVALID_ARGUMENT", "the counter would leave the range of safe integers") };
       if ((sum.value?.length ?? 0) > this.#maxBytes())
         return {
-          answer: unavailable("the counter remembers too many additions of the last 24 hours; ask again later"),
+          result: unavailable("the counter remembers too many additions of the last 24 hours; ask again later"),
         };
-      const answer = ok({ state: "counted", count: sum.count });
-      return sum.value === null ? { answer } : { answer, value: sum.value };
+      const result = ok({ state: "counted", count: sum.count });
+      return sum.value === null ? { result } : { result, value: sum.value };
     }
     try {
       const { outcome, ...rest } = this.#locks.decide(key, present, command, ballot);
-      return { answer: ok(outcome), ...rest };
+      return { result: ok(outcome), ...rest };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      return { answer: refusal(isResponseCode(error.code) ? error.code : "INVALID_ARGUMENT", error.message) };
+      return { result: refusal(isResponseCode(error.code) ? error.code : "INVALID_ARGUMENT", error.message) };
     }
   }
 
@@ -128,7 +120,10 @@ export class LockOperations {
     return this.#locks.isSessionAlive(session, ttlMs);
   }
 
-  /** Looks at the lock first, if that has not happened in this epoch. `then` gets the write, or why it is refused. */
+  /**
+   * Unwraps a guarded write, and makes it conditional on its lock. The lock's record is read first if this leader has not read it yet. `then` gets
+   * the write, or a refusal.
+   */
   guard(operation: Operation, then: (guarded: Operation | Result) => void): void {
     const read = decodeGuarded(operation.request.value);
     if (read === null) return then(malformed);
@@ -136,33 +131,34 @@ export class LockOperations {
     const { maxValueBytes } = this.#ports.settings();
     const bytes = read.value === null ? 0 : valueIn(read.value).length;
     if (bytes > maxValueBytes) return then(refusal("INVALID_ARGUMENT", valueTooLarge(bytes, maxValueBytes)));
-    const refusedBy = (): Result | null => {
+    const precondition = (): Result | null => {
       if (this.#locks.isHeldBy(lock, id) === true) return null;
       return this.#locks.isDoubtful(lock) ? unavailable("a write of the lock is in doubt; ask again") : lockLost;
     };
     const write: Operation = {
       ...operation,
       request: { ...operation.request, op, version, value: read.value },
-      refusedBy,
+      precondition,
     };
     if (this.#locks.isHeldBy(lock, id) !== undefined) return then(write);
-    return this.#ports.submit({ key: lock, op: "holders" }, ({ code, message }) =>
+    return this.#ports.leader.submit({ key: lock, op: "holders" }, ({ code, message }) =>
       then(code === "ok" ? write : unavailable(`the lock could not be read: ${message}`)),
     );
   }
 
   get #locks(): Locks {
-    this.#made ??= new Locks({
-      ...this.#ports,
+    this.#lazyLocks ??= new Locks({
+      clock: this.#ports.clock,
+      epoch: this.#ports.leader.epoch,
       sinceMs: this.#sinceMs,
       clockDrift: this.#ports.settings().clockDrift,
       maxBytes: () => this.#maxBytes(),
       sweep: (key) => this.#sweep(key),
     });
-    return this.#made;
+    return this.#lazyLocks;
   }
 
-  /** What is stored of a lock or a counter has to fit into a message. */
+  /** The size limit of a lock's or a counter's record, which has to fit into one message. */
   #maxBytes(): number {
     return Math.min(256 * 1024, this.#ports.maxReplyBytes());
   }
@@ -170,12 +166,14 @@ export class LockOperations {
   #sweep(key: string): void {
     if (this.#sweeping.has(key)) return;
     this.#sweeping.add(key);
-    // Not within the operation that asks for it.
-    this.#ports.clock.defer(() => this.#ports.submit({ key, op: "lock" }, () => void this.#sweeping.delete(key)));
+    // The sweep is deferred, so that it does not start within the operation that has requested it.
+    this.#ports.clock.defer(() =>
+      this.#ports.leader.submit({ key, op: "lock" }, () => void this.#sweeping.delete(key)),
+    );
   }
 }
 
-/** What is stored of a counter is no lock. Only a semaphore has another number of permits than all others. */
+/** Whether the command applies to this kind of key. Only counters take `add`, and only semaphores have their own number of permits. */
 function isFitting(command: LockCommand, kind: LockKind | null): boolean {
   if (command.do === "add") return kind === "counter";
   if (command.do === "resize") return kind === "semaphore";

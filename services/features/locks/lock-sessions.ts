@@ -1,8 +1,8 @@
 /**
- * The sessions that a leader knows. A session is only a name that its client renews: nothing of it is stored. A new leader does not know when a
- * session was renewed last, so each one has its full time from the moment at which that leader began to serve.
+ * The sessions at one leader. A session is only a name that its client renews, and is not stored. A new leader does not know when a session was last
+ * renewed, so it gives each one its full lifetime from the start of its epoch.
  *
- * A session never ends early. While the process stands still its clock hardly counts, since renewals may be waiting to be read.
+ * A session never expires early. A pause of the leader's process hardly counts towards its age, because renewals may be waiting in the socket.
  */
 import { allKeys, type Prefixes } from "#machines/protocol/access";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
@@ -11,15 +11,15 @@ import { maxSessionMs, type LockGranted, type SessionRenewal, type Renewed } fro
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { PerUserLimit } from "../../runtime/per-user-limit.ts";
 
-/** A claim in the queue of a lock. */
+/** A claim that waits in the queue of a lock. */
 export interface Waiter {
-  /** Of the lock. */
+  /** The stored key of the lock. */
   readonly key: string;
   readonly session: string;
   readonly user: string;
   readonly id: string;
   readonly ttlMs: number;
-  /** Of the semaphore, as far as this leader knows. */
+  /** The size of the semaphore, as far as this leader knows it. */
   permits: number;
   readonly weight: number;
   readonly value: string;
@@ -27,39 +27,39 @@ export interface Waiter {
 }
 
 export interface LockSession {
-  /** Whose it is. */
+  /** The user who has opened the session. */
   readonly user: string;
   ttlMs: number;
-  /** On the clock of the sessions. */
+  /** The time of the last renewal, on the session clock (`#elapsedMs`). */
   renewedMs: number;
-  /** Its places in queues, by claim. */
+  /** The session's waiting claims, by their ids. */
   readonly places: Map<string, Waiter>;
-  /** Claims that its client has given up: a request that comes late must not bring them back. */
+  /** The ids of claims that the client has released. A delayed `acquire` must not bring them back. */
   readonly closed: Set<string>;
-  /** Grants from the queue that its client has not confirmed yet. */
+  /** The grants to waiting claims that the client has not confirmed yet. */
   readonly granted: Map<string, Token>;
   notify: (grant: Omit<LockGranted, "ensemble">) => void;
-  /** What its user may write at the moment of the call. */
+  /** Returns the key prefixes that the session's user may currently write. */
   writable: () => Prefixes;
 }
 
-/** How often time is looked at: sessions end so much later at most. */
+/** The interval of the timer that expires sessions. A session expires at most this much late. */
 export const stepMs = 100;
-/** A longer pause between two looks is one of the process: it counts as so much. */
-const longestStepMs = 3 * stepMs;
-/** Of one user. */
+/** A longer gap between timer ticks means that the process was paused. At most this much of it is counted. */
+const maxStepMs = 3 * stepMs;
+/** The most sessions that one user may have at a leader. */
 const maxSessions = 100_000;
 const maxClosed = 10_000;
-/** How long a message of a session that was ended may still be on its way. */
+/** A message of a closed session is assumed to arrive at most this much later. */
 const lateMs = 10_000;
-/** How long after a change of leader clients may come back to their places in queues. */
+/** For this long after an election, clients may take their earlier positions in the queues again. */
 const returnMs = 10_000;
 
 export interface SessionTime {
   readonly clock: Clock;
-  /** When this leader began, by its clock. */
+  /** The start of this leader's epoch, on its monotonic clock. */
   readonly sinceMs: number;
-  /** The setting of that name. */
+  /** The setting `clockDrift`: the share by which two clocks' rates may differ. */
   readonly clockDrift: number;
 }
 
@@ -67,28 +67,28 @@ export class LockSessions {
   readonly #clock: Clock;
   readonly #stepped: () => void;
   readonly #lost: (session: LockSession) => void;
-  /** All of them have time left. */
+  /** The live sessions by name. */
   readonly #sessions = new Map<string, LockSession>();
-  /** Those that their clients have ended, and until when that matters: as unknown ones they would have time left. */
+  /** Sessions that their clients have closed, each with the time until which that is remembered. An unknown session would count as alive. */
   readonly #ended = new Map<string, number>();
-  readonly #shares = new PerUserLimit(maxSessions);
-  /** Claims that were given up before this leader heard of their sessions. */
+  readonly #perUser = new PerUserLimit(maxSessions);
+  /** The ids of claims that were released before this leader saw a renewal of their session. */
   readonly #closed = new Set<string>();
-  /** Clients allow for the default drift. Where clocks may drift more, the time of sessions passes more slowly. */
+  /** The rate of the session clock. Clients allow for the default drift, so with a larger configured drift this clock runs slower. */
   readonly #rate: number;
   #timer: TimerHandle;
   #lastMs: number;
-  /** Since this leader began to serve. */
+  /** The session clock: the time since the start of the epoch, without long pauses of the process. */
   #elapsedMs: number;
 
-  /** @param stepped time has passed. @param lost a session has ended, one way or the other. */
+  /** @param stepped called after each timer tick. @param lost called when a session has expired or was closed. */
   constructor({ clock, sinceMs, clockDrift }: SessionTime, stepped: () => void, lost: (session: LockSession) => void) {
     this.#clock = clock;
     this.#stepped = stepped;
     this.#lost = lost;
     this.#rate = Math.min(1, countedLeaseMs(1, clockDrift) / countedLeaseMs(1, defaultSettings.clockDrift));
     this.#lastMs = clock.now();
-    // No renewal was confirmed in this time, so it has passed for every client too.
+    // No renewal was confirmed before this table was created, so that time has passed for every client too.
     this.#elapsedMs = (this.#lastMs - sinceMs) * this.#rate;
     this.#timer = clock.setTimer(() => this.#step(), stepMs);
   }
@@ -106,17 +106,17 @@ export class LockSessions {
     return this.#sessions.get(name);
   }
 
-  /** @param ttlMs of a session that this leader has not heard of yet. */
+  /** Whether a session is still valid. @param ttlMs the lifetime to assume if this leader has seen no renewal of the session. */
   isAlive(name: string, ttlMs: number): boolean {
     return this.#sessions.has(name) || (!this.#ended.has(name) && this.#elapsedMs < ttlMs);
   }
 
-  /** Whether clients may still come back to places that an earlier leader gave them. */
+  /** Whether clients may still present tickets that an earlier leader gave them. */
   get mayReturn(): boolean {
     return this.#elapsedMs < returnMs;
   }
 
-  /** @returns null when this user has too many. */
+  /** Opens or renews a session; a `ttlMs` of 0 closes it. @returns null if its user has too many sessions. */
   renew(
     name: string,
     { ttlMs, knownGrants }: SessionRenewal,
@@ -125,11 +125,11 @@ export class LockSessions {
     writable = (): Prefixes => allKeys,
   ): Renewed | null {
     if (ttlMs === 0) this.#end(name);
-    // A renewal that comes late does not bring it back.
+    // A delayed renewal does not reopen a closed session.
     if (this.#ended.has(name)) return { granted: [] };
     let session = this.#sessions.get(name);
     if (session === undefined) {
-      if (!this.#shares.acquire(user)) return null;
+      if (!this.#perUser.acquire(user)) return null;
       const claims = { places: new Map(), closed: new Set<string>(), granted: new Map() };
       session = { user, ttlMs, renewedMs: 0, ...claims, notify, writable };
       this.#sessions.set(name, session);
@@ -137,7 +137,7 @@ export class LockSessions {
     session.ttlMs = ttlMs;
     session.notify = notify;
     session.writable = writable;
-    // What has passed since the last step counts, too: the next step adds it to the age of every session.
+    // The time since the last tick is included, because the next tick adds it to the age of every session.
     session.renewedMs = this.#elapsedMs + this.#sinceStep();
     for (const id of knownGrants) session.granted.delete(id);
     const granted = [...session.granted].map(([id, token]) => ({ id, token }));
@@ -145,7 +145,7 @@ export class LockSessions {
     return oversized.length === 0 ? { granted } : { granted, oversized: oversized.map(({ id }) => id) };
   }
 
-  /** Its client has given this claim up. */
+  /** Records that the client has released this claim. */
   closeClaim(name: string, id: string): void {
     const session = this.#sessions.get(name);
     session?.granted.delete(id);
@@ -168,12 +168,12 @@ export class LockSessions {
 
   #forget(name: string, session: LockSession): void {
     this.#sessions.delete(name);
-    this.#shares.release(session.user);
+    this.#perUser.release(session.user);
     this.#lost(session);
   }
 
   #sinceStep(): number {
-    return Math.min(this.#clock.now() - this.#lastMs, longestStepMs) * this.#rate;
+    return Math.min(this.#clock.now() - this.#lastMs, maxStepMs) * this.#rate;
   }
 
   #step(): void {

@@ -1,8 +1,8 @@
 /**
- * The locks of one leader. What is stored of a lock is who holds it. Who waits for it is known by the leader alone: a client names its place again
- * to the next leader. So waiting costs no write, and a release writes the next holder in the place of the last one.
+ * The lock table of one leader. Only a lock's holders are stored. Its queue of waiters is in the leader's memory, and each client repeats its ticket
+ * to the next leader. So waiting costs no write, and a release stores the next holder in the same write.
  *
- * Made when a client first asks for a lock, and gone with the leader's epoch.
+ * The table is created at the first lock request, and ends with the leader's epoch.
  */
 import { allKeys, coversKey, type Prefixes } from "#machines/protocol/access";
 import type { Ballot } from "#machines/protocol/ballot";
@@ -37,43 +37,43 @@ interface Holder {
   readonly value: string;
 }
 
-/** What is stored. */
+/** The stored value of a lock. */
 interface LockRecord {
   readonly permits: number;
   readonly holders: readonly Holder[];
 }
 
-/** What a command comes to. */
+/** The effect of a lock command. */
 export interface LockDecision {
   readonly outcome: LockOutcome;
-  /** To be written before the outcome is told; null removes the object; undefined writes nothing. */
+  /** The record to replicate before the client gets the outcome. Null deletes the key, and undefined writes nothing. */
   readonly value?: Uint8Array | null;
-  /** Called once the write has ended. */
+  /** Called when the write has ended. `isDone` is false if it failed or its outcome is unknown. */
   written?(isDone: boolean): void;
 }
 
 export interface LockPorts extends SessionTime {
   readonly epoch: number;
-  /** What is stored of a lock has to fit into a message. */
+  /** The size limit of a lock's record, which has to fit into one message. */
   maxBytes(): number;
-  /** Has the lock of this key looked at, in its turn: a `sweep`. */
+  /** Queues a `sweep` command on this key, which removes expired holders and grants the lock to the next waiter. */
   sweep(key: string): void;
 }
 
-/** Places in queues, of one user. */
+/** The most claims that one user may have waiting at a leader. */
 const maxWaiting = 100_000;
-/** Places that a leader gives are higher than those of all before it. */
-const placesOfEpoch = 2 ** 21;
-/** What a holder takes beside what it publishes. */
+/** Tickets start at the epoch times this number, so they are higher than the tickets of earlier leaders. */
+const ticketsPerEpoch = 2 ** 21;
+/** The estimated size of a holder in the record, without the value that it publishes. */
 const holderBytes = 300;
-/** Locks that nobody waits for, whose ended holders are removed in one step. */
+/** The most locks that are swept for expired holders in one timer step. */
 const maxSweeps = 128;
 
-function shown({ token, weight, value }: Holder): ShownHolder {
+function publicHolder({ token, weight, value }: Holder): ShownHolder {
   return { token, weight, value };
 }
 
-/** What a report names at most, so that it fits one trace record. */
+/** The limits of a report for the inspector, which has to fit into one trace record. */
 const reported = { locks: 50, claims: 12, nameLength: 100, sessionLength: 6 };
 
 function sizeOf(holders: readonly { readonly value: string }[]): number {
@@ -84,20 +84,20 @@ const freeLock: LockRecord = { permits: 0, holders: [] };
 export class Locks {
   readonly #ports: LockPorts;
   readonly #sessions: LockSessions;
-  /** As they were written last in this epoch, or read. */
+  /** The records of held locks, as this leader has last read or written them. */
   readonly #records = new Map<string, LockRecord>();
-  /** Locks whose last write is in doubt: who holds them is not known until they are read again. */
+  /** The locks whose last write has an unknown outcome. Their holders are unknown until they are read again. */
   readonly #doubtful = new Set<string>();
-  /** By lock, in order of their tickets. The sessions of all who wait are alive. */
+  /** The waiters of each lock, ordered by ticket. Only waiters with a live session are in a queue. */
   readonly #queues = new Map<string, Waiter[]>();
   readonly #places = new PerUserLimit(maxWaiting);
-  readonly #terms: ElectionHistory;
-  /** The keys of held locks by session. Built on demand, and kept for one step of the sessions' clock. */
+  readonly #elections: ElectionHistory;
+  /** The keys of the held locks of each session. The map is built on demand, and discarded at the next timer step. */
   #heldKeys: Map<string, string[]> | null = null;
 
   constructor(ports: LockPorts) {
     this.#ports = ports;
-    this.#terms = new ElectionHistory(ports.epoch);
+    this.#elections = new ElectionHistory(ports.epoch);
     this.#sessions = new LockSessions(
       ports,
       () => {
@@ -130,12 +130,12 @@ export class Locks {
     return renewed;
   }
 
-  /** @param ttlMs of a session that this leader has not heard of yet. */
+  /** Whether a session is still valid. @param ttlMs the lifetime to assume if this leader has seen no renewal of the session. */
   isSessionAlive(session: string, ttlMs: number): boolean {
     return this.#sessions.isAlive(session, ttlMs);
   }
 
-  /** The keys of the locks that a session waits for, or holds as far as this leader has read them. */
+  /** Returns the keys of the locks that a session waits for or holds, as far as this leader has read them. */
   claimedBy(session: string): string[] {
     if (this.#heldKeys === null) {
       this.#heldKeys = new Map();
@@ -149,43 +149,43 @@ export class Locks {
     return [...(this.#heldKeys.get(session) ?? []), ...Array.from(places, ({ key }) => key)];
   }
 
-  /** Whether this claim holds the lock or waits for it. @param value what is stored. */
+  /** Whether this claim holds the lock or waits for it. @param value the lock's stored record. */
   isClaimed(key: string, value: Uint8Array | null, { session, id }: Claim): boolean {
     const isHolder = this.#read(key, value).holders.some((holder) => holder.id === id && holder.session === session);
     return isHolder || this.#sessions.get(session)?.places.get(id)?.key === key;
   }
 
-  /** Whether this claim holds the lock; undefined when that has to be read first. */
+  /** Whether this claim holds the lock; undefined if the lock's record has to be read first. */
   isHeldBy(key: string, id: string): boolean | undefined {
     return this.#records.get(key)?.holders.some((holder) => holder.id === id && this.#isAlive(holder));
   }
 
-  /** Whether nobody knows who holds it, since a write is in doubt. */
+  /** Whether the lock's holders are unknown, because its last write has an unknown outcome. */
   isDoubtful(key: string): boolean {
     return this.#doubtful.has(key);
   }
 
-  /** @param cursor of an earlier answer; empty for none. */
+  /** Describes the holders and the queue of a lock. @param cursor the cursor of an earlier response, or "" for no missed changes. */
   holdersOf(key: string, value: Uint8Array | null, cursor = ""): LockHolders {
     const record = this.#read(key, value);
     return {
       permits: record.permits,
-      holders: this.#living(record).map(shown),
+      holders: this.#liveHolders(record).map(publicHolder),
       waiting: this.#queues.get(key)?.length ?? 0,
-      cursor: this.#terms.cursor,
-      missed: cursor === "" ? [] : this.#terms.since(key, cursor, this.#ports.maxBytes() / 2),
+      cursor: this.#elections.cursor,
+      missed: cursor === "" ? [] : this.#elections.since(key, cursor, this.#ports.maxBytes() / 2),
     };
   }
 
-  /** The write that removes ended holders, if there are any. Without it, the next leader would give them time again. */
+  /** Returns the write that removes expired holders, if there are any. Without it, the next leader would give their sessions a new lifetime. */
   removeEnded(key: string): Omit<LockDecision, "outcome"> {
     const record = this.#records.get(key) ?? freeLock;
-    const holders = this.#living(record);
+    const holders = this.#liveHolders(record);
     if (holders.length === record.holders.length) return {};
     return this.#write(key, { ...record, holders }, { state: "released" });
   }
 
-  /** For inspectors; changes nothing. Locks with a queue come first. */
+  /** Describes the locks for the inspector, without side effects. Locks with waiters come first. */
   report(): LocksReport {
     const keys = new Set<string>();
     for (const known of [this.#queues, this.#records]) {
@@ -197,7 +197,7 @@ export class Locks {
     const named = (claims: readonly Claim[]): string[] =>
       claims.slice(0, reported.claims).map(({ session }) => session.slice(0, reported.sessionLength));
     const locks = [...keys].map((key) => {
-      const holders = this.#living(this.#records.get(key) ?? freeLock);
+      const holders = this.#liveHolders(this.#records.get(key) ?? freeLock);
       const queue = this.#queues.get(key) ?? [];
       return {
         ...{ kind: kindOfLock(key) ?? "", name: nameOfLock(key).slice(0, reported.nameLength) },
@@ -207,7 +207,7 @@ export class Locks {
     return { sessions: this.#sessions.size, held: this.#records.size, locks };
   }
 
-  /** @param value what is stored. @param ballot what a write in this turn will have. */
+  /** Evaluates a command. @param value the lock's stored record. @param ballot the ballot that the resulting write will get. */
   decide(
     key: string,
     value: Uint8Array | null,
@@ -220,7 +220,7 @@ export class Locks {
     const own = record.holders.find((holder) => isOwn(holder) && this.#isAlive(holder));
     switch (command.do) {
       case "sweep":
-        return this.#next(key, record, ballot, { state: "released" });
+        return this.#grantNext(key, record, ballot, { state: "released" });
       case "resize":
         return this.#resize(key, { ...record, permits: command.permits }, ballot);
       case "announce": {
@@ -235,10 +235,10 @@ export class Locks {
         this.#sessions.closeClaim(command.session, command.id);
         if (place !== undefined) this.#leave(place);
         const holders = record.holders.filter((holder) => holder !== own);
-        // If nothing is stored here, another member may still have a grant in doubt. A tombstone keeps it from appearing.
+        // Even without a local record, another member may hold a grant with an unknown outcome. A tombstone keeps that grant from reappearing.
         const isChanged = own !== undefined || value === null;
-        // Also when it only waited: it may have been in the way of others.
-        return this.#next(key, { ...record, holders }, ballot, { state: "released" }, { isChanged });
+        // The queue advances even if the claim was only waiting, because it may have blocked the waiters behind it.
+        return this.#grantNext(key, { ...record, holders }, ballot, { state: "released" }, { isChanged });
       }
       case "acquire": {
         if (own !== undefined) return { outcome: { state: "granted", token: own.token } };
@@ -248,7 +248,7 @@ export class Locks {
         const permits = this.#permitsFor(key, record, command);
         const place = this.#placeOf(key, command) ?? this.#join(key, { ...command, permits }, session);
         const waiting: LockOutcome = { state: "waiting", ticket: place.ticket };
-        const decision = this.#next(key, record, ballot, waiting, { asker: place });
+        const decision = this.#grantNext(key, record, ballot, waiting, { caller: place });
         if (decision.outcome.state === "waiting" && !command.waits) {
           this.#leave(place);
           return { ...decision, outcome: { state: "taken" } };
@@ -260,9 +260,9 @@ export class Locks {
 
   // ------------------------------------------------------------------------------------------------------- semaphores
 
-  /** Holders keep their permits, and waiters their places. */
+  /** Changes the size of a semaphore. Holders keep their permits, and waiters keep their positions. */
   #resize(key: string, record: LockRecord, ballot: Ballot): LockDecision {
-    const decision = this.#next(key, record, ballot, { state: "resized" }, { isChanged: true });
+    const decision = this.#grantNext(key, record, ballot, { state: "resized" }, { isChanged: true });
     return {
       ...decision,
       written: (isDone) => {
@@ -272,11 +272,11 @@ export class Locks {
     };
   }
 
-  /** The number of permits that counts for a claim. @throws QuorateError INVALID_ARGUMENT if the claim does not fit it. */
+  /** Returns the size of the semaphore for this claim. @throws QuorateError INVALID_ARGUMENT if the claim names another size, or is too heavy. */
   #permitsFor(key: string, { permits }: LockRecord, command: LockCommand & { do: "acquire" }): number {
     if (permits === 0 || permits === command.permits) return command.permits;
     const place = this.#placeOf(key, command);
-    // A claim that was queued before a resize still names the earlier number.
+    // A claim that was queued before a resize still names the earlier size.
     const wasQueued = place !== undefined || command.ticket > 0;
     if (wasQueued && command.weight <= permits) return permits;
     if (place !== undefined) this.#leave(place);
@@ -302,8 +302,8 @@ export class Locks {
       throw new QuorateError("UNAVAILABLE", "too many wait for locks here; ask again later");
     const { session, id, ttlMs, permits, weight, value, ticket: earlier } = command;
     const queue = this.#queues.get(key) ?? [];
-    const first = this.#ports.epoch * placesOfEpoch;
-    // Places of an earlier leader come first, in their order. That is the client's word, so it counts for a short time only.
+    const first = this.#ports.epoch * ticketsPerEpoch;
+    // A ticket from an earlier leader keeps its position. The leader cannot verify it, so it accepts one only shortly after the election.
     const isEarlier = earlier > 0 && earlier < first && this.#sessions.mayReturn;
     const ticket = isEarlier ? earlier : Math.max(first, (queue.at(-1)?.ticket ?? 0) + 1);
     const waiter: Waiter = { key, session, user, id, ttlMs, permits, weight, value, ticket };
@@ -325,7 +325,7 @@ export class Locks {
     if (queue.length === 0) this.#queues.delete(waiter.key);
   }
 
-  /** A grant with an unknown outcome may be stored. Then a waiting claim has the lock, and must be notified. */
+  /** Notifies waiters that turn out to be holders in the stored record, because a grant with an unknown outcome has succeeded. */
   #notifyStored(key: string, { holders }: LockRecord): void {
     for (const { session, id, token } of holders) {
       const place = this.#sessions.get(session)?.places.get(id);
@@ -335,15 +335,15 @@ export class Locks {
     }
   }
 
-  /** Grants the lock to the first who waits, if it is free: one in each write, so that each grant has a token of its own. */
-  #next(
+  /** Grants the lock to the first waiter, if there is room. A write makes at most one grant, so that each grant has its own fencing token. */
+  #grantNext(
     key: string,
     record: LockRecord,
     ballot: Ballot,
     otherwise: LockOutcome,
-    { asker, isChanged = false }: { readonly asker?: Waiter; readonly isChanged?: boolean } = {},
+    { caller, isChanged = false }: { readonly caller?: Waiter; readonly isChanged?: boolean } = {},
   ): LockDecision {
-    const holders = this.#living(record);
+    const holders = this.#liveHolders(record);
     const first = this.#nextHolder(key, record);
     if (first === undefined) {
       const isSame = !isChanged && holders.length === record.holders.length;
@@ -352,8 +352,8 @@ export class Locks {
     const permits = record.permits || first.permits;
     const { session, id, ttlMs, weight, value } = first;
     const token: Token = [ballot.epoch, ballot.seq];
-    const isAsker = first === asker;
-    const outcome: LockOutcome = isAsker ? { state: "granted", token } : otherwise;
+    const isCaller = first === caller;
+    const outcome: LockOutcome = isCaller ? { state: "granted", token } : otherwise;
     const granted = { permits, holders: [...holders, { session, id, ttlMs, weight, value, token }] };
     const decision = this.#write(key, granted, outcome);
     return {
@@ -362,21 +362,21 @@ export class Locks {
         decision.written?.(isDone);
         if (!isDone) return;
         this.#leave(first);
-        if (!isAsker) this.#notifyGrant(first, token);
-        // Others may share it.
+        if (!isCaller) this.#notifyGrant(first, token);
+        // A semaphore may have room for the next waiter too.
         if (this.#nextHolder(key, granted) !== undefined) this.#ports.sweep(key);
       },
     };
   }
 
-  /** The first who waits, if the lock has room for it. A waiter without the right, or heavier than the semaphore, blocks nobody. */
+  /** Returns the first waiter, if the lock has room for it. Waiters without the write right, or heavier than the whole semaphore, are skipped. */
   #nextHolder(key: string, record: LockRecord): Waiter | undefined {
     const first = this.#queues.get(key)?.find(({ session, weight, permits }) => {
       const writable = this.#sessions.get(session)?.writable() ?? allKeys;
       return weight <= (record.permits || permits) && coversKey(writable, nameOfLock(key));
     });
     if (first === undefined) return undefined;
-    const holders = [...this.#living(record), first];
+    const holders = [...this.#liveHolders(record), first];
     const taken = holders.reduce((sum, { weight }) => sum + weight, 0);
     return taken <= (record.permits || first.permits) && sizeOf(holders) <= this.#ports.maxBytes() ? first : undefined;
   }
@@ -392,14 +392,15 @@ export class Locks {
 
   #write(key: string, record: LockRecord, outcome: LockOutcome): LockDecision {
     const isGone = record.holders.length === 0 && (record.permits === lockPermits || record.permits === 0);
-    this.#keep(key, record);
+    this.#cache(key, record);
     return {
       outcome,
       value: isGone ? null : toJsonBytes(record),
       written: (isDone) => {
-        if (isDone && kindOfLock(key) === "election") this.#terms.add(key, record.holders.map(shown)[0] ?? null);
+        if (isDone && kindOfLock(key) === "election")
+          this.#elections.add(key, record.holders.map(publicHolder)[0] ?? null);
         if (isDone) return;
-        // Nobody knows what is stored: the next one who asks reads it.
+        // The stored record is unknown now, so the cached one is dropped, and a sweep reads it again.
         this.#records.delete(key);
         this.#doubtful.add(key);
         this.#ports.sweep(key);
@@ -410,12 +411,12 @@ export class Locks {
   #read(key: string, value: Uint8Array | null): LockRecord {
     const record = value === null ? freeLock : (fromJsonBytes(value) as LockRecord);
     this.#doubtful.delete(key);
-    this.#keep(key, record);
+    this.#cache(key, record);
     this.#notifyStored(key, record);
     return record;
   }
 
-  #keep(key: string, record: LockRecord): void {
+  #cache(key: string, record: LockRecord): void {
     if (record.holders.length === 0) this.#records.delete(key);
     else this.#records.set(key, record);
   }
@@ -424,17 +425,17 @@ export class Locks {
     return this.#sessions.isAlive(session, ttlMs);
   }
 
-  #living({ holders }: LockRecord): Holder[] {
+  #liveHolders({ holders }: LockRecord): Holder[] {
     return holders.filter((holder) => this.#isAlive(holder));
   }
 
-  /** Where somebody waits who could have the lock. This also repeats sweeps that have failed. */
+  /** Sweeps each lock whose first waiter could be granted. This also repeats sweeps that have failed. */
   #sweepQueues(): void {
     for (const key of this.#queues.keys())
       if (this.#nextHolder(key, this.#records.get(key) ?? freeLock) !== undefined) this.#ports.sweep(key);
   }
 
-  /** Where the session of a holder has ended. */
+  /** Sweeps locks that have a holder with an expired session. */
   #sweepEnded(): void {
     let left = maxSweeps;
     for (const [key, { holders }] of this.#records) {

@@ -1,8 +1,9 @@
 /**
  * Decides whether a session may be renewed after its user has lost a right.
  *
- * A leader never takes a single lock away, because its holder may not have heard of that. The answer to a renewal names the rights, and the
- * client releases what they do not cover. If it does not, the leader refuses renewals, and the session expires on the client's side first.
+ * A leader never revokes a single lock, because its holder might not learn of that in time. Instead the response to a renewal lists the user's
+ * rights, and the client releases the locks that they do not cover. If it does not, the leader refuses renewals, and the session expires on the
+ * client before it does on the leader.
  */
 import { allKeys, coversKey, type Prefixes } from "#machines/protocol/access";
 import { nameOfLock, revokedGraceMs, type SessionRenewal } from "#machines/protocol/lock";
@@ -11,14 +12,14 @@ import { userKeyOf } from "#machines/protocol/stored-key";
 
 export interface SessionRightsPorts {
   readonly clock: Clock;
-  /** The keys of the locks that the session holds or waits for. */
+  /** Returns the keys of the locks that the session holds or waits for. */
   claimedBy(session: string): readonly string[];
-  /** The keys of the entries that end with the session. */
+  /** Returns the keys of the entries that expire with the session. */
   entriesOf(session: string): Iterable<string>;
 }
 
 /** How long a client that checks its rights may take to release a lock: its grace period, and time for the release. */
-const patienceMs = 2 * revokedGraceMs;
+const releaseTimeoutMs = 2 * revokedGraceMs;
 
 /** The locks that a session claims without the right, each with the time at which a renewal first showed that. */
 interface Overdue {
@@ -28,20 +29,20 @@ interface Overdue {
 
 export class SessionRights {
   readonly #ports: SessionRightsPorts;
-  /** By session, the least recently checked first. */
+  /** The overdue locks of each session, with the least recently checked session first. */
   readonly #overdue = new Map<string, Overdue>();
 
   constructor(ports: SessionRightsPorts) {
     this.#ports = ports;
   }
 
-  /** The key or lock name whose missing right forbids this renewal: empty if the user may write nothing, null if the renewal is allowed. */
+  /** Returns the key or lock name whose missing right forbids this renewal; "" if the user may write nothing; null if the renewal is allowed. */
   lacking(session: string, { ttlMs, checksRights = false }: SessionRenewal, writable: Prefixes): string | null {
     const before = this.#overdue.get(session)?.sinceMs;
     this.#overdue.delete(session);
     if (writable === allKeys || ttlMs === 0) return null;
     if (writable.length === 0) return "";
-    // The session's signal is the only way to tell the owner of an entry that it is gone.
+    // A revoked entry ends the whole session, because only the session's signal can tell the entry's owner that it is gone.
     for (const key of this.#ports.entriesOf(session)) if (!coversKey(writable, userKeyOf(key))) return userKeyOf(key);
     const keys = this.#ports.claimedBy(session).filter((key) => !coversKey(writable, nameOfLock(key)));
     if (keys.length === 0) return null;
@@ -49,7 +50,7 @@ export class SessionRights {
     const sinceMs = new Map(keys.map((key) => [key, before?.get(key) ?? nowMs]));
     this.#forgetSilent(nowMs);
     this.#overdue.set(session, { sinceMs, checkedMs: nowMs });
-    const late = [...sinceMs].find(([, ms]) => !checksRights || nowMs - ms >= patienceMs);
+    const late = [...sinceMs].find(([, ms]) => !checksRights || nowMs - ms >= releaseTimeoutMs);
     return late === undefined ? null : nameOfLock(late[0]);
   }
 

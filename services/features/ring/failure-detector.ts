@@ -1,8 +1,8 @@
 /**
- * Which nodes of the ring are down, as far as this node can tell: one is when the bus says that nobody listens there, or when
- * it has answered no ping for a while; it is up again with the next word from it. A guess, and only used to choose fallbacks.
+ * Estimates which nodes of the ring are down. A node is down when the bus reports that it has no subscriber, or when it misses several pings. Any
+ * message from it marks it as up again. The estimate is used only to choose fallback vnodes.
  *
- * Nobody is asked unless requests were made lately: a cluster that uses no ring exchanges no message for it.
+ * Pings are sent only after a recent ring request, so a cluster that does not use the ring sends none.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
@@ -12,19 +12,19 @@ export interface FailureDetectorOptions {
   readonly self: NodeName;
   readonly clock: Clock;
   settings(): Settings;
-  /** All nodes of the ring. */
+  /** Returns all nodes of the ring. */
   nodes(): readonly NodeName[];
   ping(node: NodeName): void;
 }
 
-/** Pings that may go without an answer. */
+/** A node counts as down after this many unanswered pings. */
 const missedPings = 3;
-/** How long after the last request nodes are still asked. */
+/** Pings continue for this long after the last ring request. */
 const interestMs = 30_000;
 
 export class FailureDetector {
   readonly #options: FailureDetectorOptions;
-  /** Pings without a word since: of this node's own turns, so that its own standing still counts for one at most. */
+  /** The unanswered pings of each node. Counting pings instead of time means that a pause of this process adds at most one. */
   readonly #missed = new Map<NodeName, number>();
   readonly #down = new Set<NodeName>();
   #interestedUntilMs = 0;
@@ -38,12 +38,12 @@ export class FailureDetector {
     return [...this.#down];
   }
 
-  /** A request is made: from now on it matters who is there. */
+  /** Starts or extends the pinging. The ring calls this for each request. */
   needed(): void {
     const { clock } = this.#options;
     this.#interestedUntilMs = clock.now() + interestMs;
     if (this.#timer !== undefined) return;
-    // Silence while nobody asked means nothing.
+    // The old counts are dropped, because no pings were sent since then.
     this.#missed.clear();
     this.#tick();
   }

@@ -1,4 +1,4 @@
-/** Where a key lies on the ring: SHA-1, as riak_core's `chash:key_of`. It spreads keys; it protects nothing. */
+/** Maps a key to its position on the ring with SHA-1, as riak_core's `chash:key_of` does. The hash only spreads keys, and has no security role. */
 import { createHash } from "node:crypto";
 import { encodeRingKey, type RingKey } from "#machines/protocol/ring-key";
 
@@ -6,7 +6,7 @@ export function hashOf(key: RingKey): Uint8Array {
   return createHash("sha1").update(encodeRingKey(key)).digest();
 }
 
-/** A text that no other key has: the bytes of its term, one a character. */
+/** Returns a string that identifies the key: its encoded term, with one character for each byte. */
 export function keyText(key: RingKey): string {
   return Buffer.from(encodeRingKey(key)).toString("latin1");
 }

@@ -1,6 +1,6 @@
 /**
- * The supervisor of quorum requests: one actor a request, started when it is made and forgotten when it ends. The crash of
- * one ends that one. Source: riak_core "Quorum Requests", `tanodb_write_fsm_sup`.
+ * Runs the ring's quorum requests, with one actor for each. A crash of an actor fails only its own request. Source: riak_core "Quorum Requests",
+ * `tanodb_write_fsm_sup`.
  */
 import type { Actor } from "xstate";
 import type { NodeName } from "#machines/protocol/identifiers";
@@ -26,14 +26,14 @@ export interface RingRequestsOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly tracer: Tracer;
-  /** Below the first request's id: different at every start, so that replies to an earlier boot meet no request. */
+  /** Request ids count up from here. The number differs in each boot, so that replies to an earlier boot match no request. */
   readonly firstReq: number;
   send(node: NodeName, command: VnodeCommand): void;
 }
 
 interface RunningRingRequest {
   readonly actor: Actor<RequestMachine>;
-  readonly question: RingRequest;
+  readonly request: RingRequest;
   readonly cause: string;
   readonly ended: (result: RequestResult) => void;
   unfollow: () => void;
@@ -44,19 +44,19 @@ export class RequestSupervisor {
   readonly #open = new Map<number, RunningRingRequest>();
   readonly #machine: RequestMachine;
   #req: number;
-  /** Requests of this boot: names their actors. */
+  /** The number of requests in this boot, which is part of each actor's id. */
   #count = 0;
 
   constructor(options: RingRequestsOptions) {
     this.#options = options;
     this.#req = options.firstReq;
-    // Once: providing costs more than running a request.
+    // The actions are provided once for all requests, because `provide` costs more than running a request.
     this.#machine = requestMachine.provide({
       actions: {
         send: (_, { req, to }) => {
-          const question = this.#open.get(req)?.question;
-          if (question === undefined) return;
-          const { op, bucket, key, value, stamp } = question;
+          const request = this.#open.get(req)?.request;
+          if (request === undefined) return;
+          const { op, bucket, key, value, stamp } = request;
           for (const { node, partition } of to) {
             options.tracer.ringMessage("vnodeCommand", () => {
               return { from: options.self, to: node, req, op, key: `partition ${partition}` };
@@ -72,9 +72,9 @@ export class RequestSupervisor {
     return this.#open.size;
   }
 
-  /** Calls `ended` once, unless it is stopped before. */
+  /** Starts a request. `ended` is called once, unless the supervisor is stopped first. */
   begin(
-    question: RingRequest,
+    request: RingRequest,
     input: Omit<RequestInput, "req" | "op">,
     cause: string,
     ended: (result: RequestResult) => void,
@@ -87,22 +87,22 @@ export class RequestSupervisor {
     const actor = makeChart(this.#machine, {
       id,
       clock,
-      input: { ...input, op: question.op, req },
+      input: { ...input, op: request.op, req },
       ended: () => this.#ended(req),
       crashed: (error) => {
         log.write("warn", "a ring request failed", { id, error: String(error) });
         this.#finish(req, { end: "failed", replies: [], missing: [], message: String(error) });
       },
     });
-    const open: RunningRingRequest = { actor, question, cause, ended, unfollow: () => {} };
+    const open: RunningRingRequest = { actor, request, cause, ended, unfollow: () => {} };
     this.#open.set(req, open);
     open.unfollow = tracer.followShortLived(id, "request", actor, (snapshot) =>
-      shown((snapshot as { readonly context: RequestContext }).context),
+      formatForInspector((snapshot as { readonly context: RequestContext }).context),
     );
     tracer.causedBy(cause);
     tracer.ringMessage("request", () => {
-      const { id: asked, op, key } = question;
-      return { from: askerOf(cause), to: self, req: asked, op, key: textOf(key) };
+      const { id: asked, op, key } = request;
+      return { from: callerOf(cause), to: self, req: asked, op, key: textOf(key) };
     });
     actor.start();
     actor.send({ type: "begin" });
@@ -119,7 +119,7 @@ export class RequestSupervisor {
     this.#options.tracer.causedBy("");
   }
 
-  /** Commands to that node reached nobody. */
+  /** Notifies the affected requests that the bus found no receiver for these commands. */
   undelivered(node: NodeName, commands: readonly VnodeCommand[]): void {
     const byReq = new Map<number, number[]>();
     for (const { req, partition } of commands) byReq.set(req, [...(byReq.get(req) ?? []), partition]);
@@ -132,7 +132,7 @@ export class RequestSupervisor {
     }
   }
 
-  /** Ends all of them without a word: who asked learns it from his own timeout. */
+  /** Stops all requests without a response. Their clients run into their own timeouts. */
   stop(): void {
     for (const { actor, unfollow } of this.#open.values()) {
       unfollow();
@@ -160,14 +160,14 @@ export class RequestSupervisor {
     this.#open.delete(req);
     open.unfollow();
     const { tracer, self } = this.#options;
-    const { cause, question } = open;
-    tracer.ringMessage("response", () => ({ from: self, to: askerOf(cause), req: question.id, code: result.end }));
+    const { cause, request } = open;
+    tracer.ringMessage("response", () => ({ from: self, to: callerOf(cause), req: request.id, code: result.end }));
     open.ended(result);
   }
 }
 
-/** The client of `<client>:<id>`. */
-function askerOf(cause: string): string {
+/** Extracts the client from a trace cause of the form `<client>:<id>`. */
+function callerOf(cause: string): string {
   return cause.slice(0, cause.lastIndexOf(":"));
 }
 
@@ -175,8 +175,8 @@ function textOf(term: RingTerm): string {
   return typeof term === "string" ? term : term.atom;
 }
 
-/** What an inspector shows: whom it asks, and what came. Never a value. */
-function shown(context: RequestContext): { readonly [key: string]: Json } {
+/** Describes a request for the inspector: its preference list and the replies so far. It never includes a value. */
+function formatForInspector(context: RequestContext): { readonly [key: string]: Json } {
   const { op, req, n, required, primaries, list, replies } = context;
   return {
     ...{ op, req, n, required, primaries, remaining: remainingOf(context) },

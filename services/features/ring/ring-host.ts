@@ -1,9 +1,8 @@
 /**
- * A node's part in the ring: the vnodes that it serves, and the requests that it runs for clients.
+ * A node's part of the ring: it serves its vnodes, and coordinates quorum requests for clients.
  *
- *   ring supervisor (rest for one): requests -> vnodes
- *
- * A client's request may come to any node. Commands and replies between nodes travel on the nodes' channel.
+ * The supervisor starts the requests and then the vnodes, with the strategy rest-for-one. Any node can coordinate any request. Commands and replies
+ * between nodes use the peer channel.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type {
@@ -36,20 +35,20 @@ export interface RingHostOptions {
   readonly log: Log;
   readonly tracer: Tracer;
   settings(): Settings;
-  /** The ring as this node knows it now. */
+  /** Returns the ring as this node currently knows it. */
   ring(): Ring;
 }
 
 const reqsPerBoot = 2 ** 40;
-/** What a reply takes in a frame beside its value, at most. */
+/** An upper bound for the encoded size of a reply without its value. */
 const replyOverheadBytes = 256;
-/** A ping for liveness is nobody's request. */
+/** The failure detector's pings use this request id, which no request has. */
 const pingReq = 0;
 
 export class RingHost {
   readonly #options: RingHostOptions;
   readonly #outbox: RingOutbox;
-  readonly #liveness: FailureDetector;
+  readonly #failureDetector: FailureDetector;
   readonly #vnodes: Vnodes;
   readonly #supervisor: Supervisor;
   #requests: RequestSupervisor | null = null;
@@ -66,7 +65,7 @@ export class RingHost {
       onRefused: (_channel, message, error) =>
         log.write("error", "the bus refused a message", { type: message.type, error: String(error) }),
     });
-    this.#liveness = new FailureDetector({
+    this.#failureDetector = new FailureDetector({
       self: name,
       clock,
       settings,
@@ -97,12 +96,12 @@ export class RingHost {
     });
   }
 
-  /** Requests that run here now. */
+  /** The number of requests that this node is coordinating. */
   get requests(): number {
     return this.#requests?.size ?? 0;
   }
 
-  /** Resolves when the vnodes are there, or have failed once: the node then goes on without, and they are tried again. */
+  /** Resolves when the vnodes have started, or have failed once. The node then runs without them, and the supervisor retries. */
   async start(): Promise<void> {
     const started = new Promise<void>((resolve) => this.#waiting.push(resolve));
     this.#supervisor.start();
@@ -110,20 +109,20 @@ export class RingHost {
   }
 
   async stop(): Promise<void> {
-    this.#liveness.stop();
+    this.#failureDetector.stop();
     await this.#supervisor.stop();
     this.#outbox.close();
   }
 
   noteContact(node: NodeName): void {
-    this.#liveness.noteContact(node);
+    this.#failureDetector.noteContact(node);
   }
 
-  /** From the bus: a frame to that node met no subscriber. */
+  /** Handles the bus's report that a frame to `node` had no subscriber. */
   undelivered(node: NodeName, frame: number): void {
     const messages = this.#outbox.takeUndelivered(node, frame);
     if (messages.length === 0) return;
-    this.#liveness.gone(node);
+    this.#failureDetector.gone(node);
     this.#requests?.undelivered(node, messages.filter(isCommand));
   }
 
@@ -138,15 +137,16 @@ export class RingHost {
     );
   }
 
-  /** @param forbidden why the client's user may not do that; null when it may. */
+  /** Coordinates a client's request. @param forbidden the reason why access control refuses the request, or null if it is allowed. */
   request(client: string, message: RingRequest, forbidden: string | null = null): void {
-    const refusal = forbidden === null ? this.#refusalOf(message) : ({ end: "FORBIDDEN", message: forbidden } as const);
+    const refusal =
+      forbidden === null ? this.#rejectReason(message) : ({ end: "FORBIDDEN", message: forbidden } as const);
     if (refusal !== null) return this.#respond(client, message, { ...nothing, ...refusal });
-    this.#liveness.needed();
+    this.#failureDetector.needed();
     const { n, required, primaries, timeoutMs } = message;
     const ring = this.#options.ring();
     const first = firstPartition(hashOf(message), ring.partitions);
-    const input = { ring, first, n, required, primaries, timeoutMs, down: this.#liveness.down };
+    const input = { ring, first, n, required, primaries, timeoutMs, down: this.#failureDetector.down };
     this.#requests?.begin(message, input, `${client}:${message.id}`, (result) =>
       this.#respond(client, message, result),
     );
@@ -162,7 +162,7 @@ export class RingHost {
       clock,
       log,
       tracer,
-      // Replies to an earlier boot meet no open request.
+      // The first id is random, so that replies to an earlier boot match no open request.
       firstReq: 1 + random.below(2 ** 12) * reqsPerBoot + random.below(2 ** 36),
       send: (node, command) => this.#outbox.send(node, command),
     });
@@ -173,7 +173,7 @@ export class RingHost {
     this.#requests = null;
   }
 
-  #refusalOf(message: RingRequest): { readonly end: RingEnd; readonly message: string } | null {
+  #rejectReason(message: RingRequest): { readonly end: RingEnd; readonly message: string } | null {
     const { op, n, required, primaries, value, stamp } = message;
     const ring = this.#options.ring();
     const { partitions } = ring;
@@ -220,7 +220,7 @@ function isCommand(message: VnodeMessage): message is VnodeCommand {
   return message.type === "vnodeCommand" && message.req !== pingReq;
 }
 
-/** Replies in order, as many a part as fit; at least one part. */
+/** Splits replies, in order, into parts of at most `maxBytes`. There is always at least one part. */
 function inParts(replies: readonly RingReply[], maxBytes: number): (readonly RingReply[])[] {
   const parts: RingReply[][] = [[]];
   let bytes = 0;

@@ -1,6 +1,6 @@
 /**
- * What the ring sends, coalesced into one batch a destination and turn. What a vnode answers is handed in when it is durable;
- * a request promises nothing about a disk. Messages to the node itself do not touch the bus.
+ * Coalesces the ring's messages into one batch for each destination and turn. It never waits for the disk: a vnode queues its reply only after the
+ * write is durable. Messages to the local node bypass the bus.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { RingResponse, VnodeCommand, VnodeReply } from "#machines/protocol/ring-messages";
@@ -14,9 +14,9 @@ export interface RingOutboxOptions {
   readonly self: NodeName;
   readonly bus: Bus;
   readonly clock: Clock;
-  /** A message to this node itself. */
+  /** Delivers a message whose destination is this node. */
   toSelf(message: VnodeMessage): void;
-  /** The bus refused a message (too large for a frame): it is lost, as any may be. */
+  /** Called when the bus refuses a message as too large. The message is lost, which the ring has to tolerate anyway. */
   readonly onRefused: (channel: Channel, message: VnodeMessage | RingResponse, error: unknown) => void;
 }
 
@@ -42,12 +42,12 @@ export class RingOutbox {
     this.#schedule();
   }
 
-  /** The commands of a frame that reached nobody, once. */
+  /** Returns and forgets the messages of a frame for which the bus found no receiver. */
   takeUndelivered(node: NodeName, frame: number): readonly VnodeMessage[] {
     return this.#sent.take(node, frame);
   }
 
-  /** Nothing leaves any more. */
+  /** Discards all queued and later messages. */
   close(): void {
     this.#closed = true;
   }

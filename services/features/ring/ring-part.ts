@@ -1,6 +1,6 @@
 /**
- * A node's part in the ring, under the node's supervisor: each start has another host. There is always one, so that requests which come while
- * it does not run are refused at once.
+ * Runs the ring host as a child of the node's supervisor, with a new host for each start. A host exists even while the ring is stopped, so that
+ * requests are refused at once.
  */
 import type { Child } from "../../runtime/supervision.ts";
 import type { RingHost } from "./ring-host.ts";

@@ -1,10 +1,10 @@
-/** The ring of a cluster whose members are fixed: of all nodes that any ensemble names, claimed in one go. */
+/** Builds the ring of a cluster with fixed members. Its owners are all nodes that are a member of any ensemble. */
 import { claim } from "#machines/protocol/ring-claim";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { emptyRing, type Ring } from "#machines/protocol/ring";
 import type { Settings } from "#machines/protocol/settings";
 
-/** The same on every node that was given the same ensembles and settings. */
+/** Returns the same ring on every node that has the same ensembles and settings. */
 export function ringOfEnsembles(
   ensembles: Readonly<Record<EnsembleName, { readonly members: readonly NodeName[] }>>,
   { ringPartitions, ringReplicas }: Pick<Settings, "ringPartitions" | "ringReplicas">,

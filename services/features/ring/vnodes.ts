@@ -1,9 +1,9 @@
 /**
- * A node's vnodes: they carry out commands on the partitions that they serve, as primaries or fallbacks. Source: riak_core "Quorum
- * Requests", `handle_command`.
+ * A node's vnodes execute commands on the partitions that it serves as a primary or a fallback. Source: riak_core "Quorum Requests",
+ * `handle_command`.
  *
- * Writes of a turn are one durable batch, and an answer that relies on it leaves after it; reads of other keys do not wait.
- * Of two writes of a key the one of the higher stamp stays: a late or repeated command finds its stamp passed.
+ * The writes of a turn are fsynced as one batch. A reply that depends on the batch waits for it, and reads of other keys do not. Of two writes of a
+ * key, the one with the higher timestamp wins, so a delayed or repeated command changes nothing.
  */
 import type { VnodeBody, VnodeCommand } from "#machines/protocol/ring-messages";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
@@ -17,40 +17,40 @@ export interface VnodesOptions {
   readonly clock: Clock;
   settings(): Settings;
   partitions(): number;
-  /** The store failed: nothing is carried out any more until it is started again. */
+  /** Called when the store has failed. The vnodes refuse all commands until they are started again. */
   failed(error: unknown): void;
 }
 
 type VnodeResponder = (body: VnodeBody) => void;
 
 interface VnodeTurn {
-  /** The last write of each key. */
+  /** The latest write of each key in this batch. */
   readonly writes: Map<string, VnodeWrite>;
-  /** What is told when they are durable, or that they are not. */
-  readonly answers: ((isDurable: boolean) => void)[];
+  /** The replies that wait for this batch. Each is called with whether the batch has become durable. */
+  readonly responses: ((isDurable: boolean) => void)[];
 }
 
-const emptyTurn = (): VnodeTurn => ({ writes: new Map(), answers: [] });
+const emptyTurn = (): VnodeTurn => ({ writes: new Map(), responses: [] });
 const refusal = (reason: Extract<VnodeBody, { kind: "error" }>["reason"]): VnodeBody => ({
   kind: "error",
   reason,
   stamp: null,
 });
 
-/** Commands that wait for a store that is being opened; more are refused. */
+/** At most this many commands wait while the store is opening. Further ones are refused. */
 const maxWaiting = 1000;
-/** How often old deletions are looked for, and how many are dropped in one go. */
+/** The interval of the search for old tombstones, and the most that one search removes. */
 const reapEveryMs = 3_600_000;
 const reapedAtOnce = 1000;
 
 export class Vnodes {
   readonly #options: VnodesOptions;
   #turn = emptyTurn();
-  /** The turn that is being written. */
+  /** The batch that the store is writing. */
   #writing: VnodeTurn | null = null;
   #scheduled = false;
   #open = false;
-  /** Commands that came before the store was open; null once it was, or has failed. */
+  /** The commands that arrived before the store was open; null after the first start or stop. */
   #early: (() => void)[] | null = [];
   #reapTimer: TimerHandle | undefined;
 
@@ -58,7 +58,7 @@ export class Vnodes {
     this.#options = options;
   }
 
-  /** @throws QuorateError LOCKED, CONFIG. */
+  /** Opens the store, and runs the commands that have waited. @throws QuorateError LOCKED, CONFIG. */
   async start(): Promise<void> {
     await this.#options.store.open();
     this.#turn = emptyTurn();
@@ -81,49 +81,49 @@ export class Vnodes {
     await this.#options.store.close();
   }
 
-  /** Calls `answer` once; never before what it says is durable. */
-  execute(command: VnodeCommand, answer: VnodeResponder): void {
+  /** Executes a command. `respond` is called once, and never before the state that it reports is durable. */
+  execute(command: VnodeCommand, respond: VnodeResponder): void {
     if (!this.#open) {
-      if (this.#early === null || this.#early.length >= maxWaiting) return answer(refusal("storage"));
-      return void this.#early.push(() => this.execute(command, answer));
+      if (this.#early === null || this.#early.length >= maxWaiting) return respond(refusal("storage"));
+      return void this.#early.push(() => this.execute(command, respond));
     }
-    if (command.partition >= this.#options.partitions()) return answer(refusal("partition"));
-    if (command.op === "ping") return answer({ kind: "ok" });
+    if (command.partition >= this.#options.partitions()) return respond(refusal("partition"));
+    if (command.op === "ping") return respond({ kind: "ok" });
     const key = keyText(command);
     const name = `${command.partition} ${key}`;
     try {
-      if (command.op === "get") this.#get(command.partition, key, name, answer);
-      else this.#write(command, key, name, answer);
+      if (command.op === "get") this.#get(command.partition, key, name, respond);
+      else this.#write(command, key, name, respond);
     } catch (error) {
-      answer(refusal("storage"));
+      respond(refusal("storage"));
       this.#fail(error);
     }
     return undefined;
   }
 
-  #get(partition: number, key: string, name: string, answer: VnodeResponder): void {
+  #get(partition: number, key: string, name: string, respond: VnodeResponder): void {
     const body = bodyOf(this.#read(partition, key, name));
-    if (this.#isUnderWay(name)) this.#answerLater(body, answer);
-    else answer(body);
+    if (this.#isPending(name)) this.#respondLater(body, respond);
+    else respond(body);
   }
 
-  #write(command: VnodeCommand, key: string, name: string, answer: VnodeResponder): void {
+  #write(command: VnodeCommand, key: string, name: string, respond: VnodeResponder): void {
     const { op, partition, value, stamp } = command;
     const { clock, settings } = this.#options;
-    if (stamp === null || (op === "put" && value === null)) return answer(refusal("malformed"));
-    if ((value?.length ?? 0) > settings().maxValueBytes) return answer(refusal("tooLarge"));
-    if (stamp.ms > clock.wall() + maxStampAheadMs) return answer(refusal("clock"));
+    if (stamp === null || (op === "put" && value === null)) return respond(refusal("malformed"));
+    if ((value?.length ?? 0) > settings().maxValueBytes) return respond(refusal("tooLarge"));
+    if (stamp.ms > clock.wall() + maxStampAheadMs) return respond(refusal("clock"));
     const there = this.#read(partition, key, name);
     if (there.kind === "found") {
       const order = compareStamps(stamp, there.entry.stamp);
-      if (order < 0) return answer({ kind: "error", reason: "stale", stamp: there.entry.stamp });
-      // The same command once more: it is told again when it is durable.
+      if (order < 0) return respond({ kind: "error", reason: "stale", stamp: there.entry.stamp });
+      // An equal timestamp means a repeated command. It is acknowledged again, once the first one is durable.
       if (order === 0)
-        return this.#isUnderWay(name) ? this.#answerLater({ kind: "ok" }, answer) : answer({ kind: "ok" });
+        return this.#isPending(name) ? this.#respondLater({ kind: "ok" }, respond) : respond({ kind: "ok" });
     }
     const entry: VnodeEntry = { value: op === "put" ? value : null, stamp };
     this.#turn.writes.set(name, { partition, key, entry });
-    return this.#answerLater({ kind: "ok" }, answer);
+    return this.#respondLater({ kind: "ok" }, respond);
   }
 
   #read(partition: number, key: string, name: string): VnodeRead {
@@ -132,12 +132,12 @@ export class Vnodes {
     return write.entry === null ? { kind: "absent" } : { kind: "found", entry: write.entry };
   }
 
-  #isUnderWay(name: string): boolean {
+  #isPending(name: string): boolean {
     return this.#turn.writes.has(name) || this.#writing?.writes.has(name) === true;
   }
 
-  #answerLater(body: VnodeBody, answer: VnodeResponder): void {
-    this.#turn.answers.push((isDurable) => answer(isDurable ? body : refusal("storage")));
+  #respondLater(body: VnodeBody, respond: VnodeResponder): void {
+    this.#turn.responses.push((isDurable) => respond(isDurable ? body : refusal("storage")));
     if (this.#scheduled) return;
     this.#scheduled = true;
     this.#options.clock.defer(() => {
@@ -149,14 +149,14 @@ export class Vnodes {
   #flush(): void {
     if (this.#writing !== null || !this.#open) return;
     const turn = this.#turn;
-    if (turn.answers.length === 0 && turn.writes.size === 0) return;
+    if (turn.responses.length === 0 && turn.writes.size === 0) return;
     this.#turn = emptyTurn();
     this.#writing = turn;
     this.#commit(turn).then(
       () => {
         if (this.#writing !== turn) return this.#refuse(turn);
         this.#writing = null;
-        for (const answer of turn.answers) answer(true);
+        for (const respond of turn.responses) respond(true);
         return this.#flush();
       },
       (error: unknown) => {
@@ -166,7 +166,7 @@ export class Vnodes {
     );
   }
 
-  /** A store that throws at the call has failed like one that rejects. */
+  /** Writes the batch. The method is async so that a synchronous exception of the store becomes a rejection. */
   async #commit(turn: VnodeTurn): Promise<void> {
     if (turn.writes.size > 0) await this.#options.store.commit([...turn.writes.values()]);
   }
@@ -180,7 +180,7 @@ export class Vnodes {
   }
 
   #refuse(turn: VnodeTurn): void {
-    for (const answer of turn.answers.splice(0)) answer(false);
+    for (const respond of turn.responses.splice(0)) respond(false);
   }
 
   // ----------------------------------------------------------------------------------------------------------- reaping
@@ -200,8 +200,8 @@ export class Vnodes {
     for (const { partition, key } of found) {
       const name = `${partition} ${key}`;
       const there = this.#read(partition, key, name);
-      // It may have been written over while they were looked for.
-      if (this.#isUnderWay(name) || there.kind !== "found") continue;
+      // The key may have been written again during the search.
+      if (this.#isPending(name) || there.kind !== "found") continue;
       if (there.entry.value !== null || there.entry.stamp.ms >= beforeMs) continue;
       this.#turn.writes.set(name, { partition, key, entry: null });
     }

@@ -3,9 +3,9 @@
  *
  * | Unsent changes | What happens |
  * |---|---|
- * | few | The watchers take turns at a limited pace. Meanwhile a change can replace an older one of its key. |
- * | more than a frame's worth | They are sent at full speed, a part in each turn. |
- * | megabytes | Writers wait for their answers. |
+ * | few | The watchers are served in turn, at a limited rate. Meanwhile a change can replace an older one of its key. |
+ * | more than a frame's worth | The changes are sent without the rate limit, a part in each turn. |
+ * | megabytes | The responses to writers are delayed. |
  */
 import { compareKeys } from "#machines/protocol/key-order";
 import { firstPlainKey } from "#machines/protocol/stored-key";
@@ -13,33 +13,33 @@ import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import { type Change, frontierKey, type KeyChange } from "#machines/protocol/watch";
 import { Pacer } from "../../runtime/pacer.ts";
 
-/** Which changes a watcher gets. Empty texts are no bounds. */
+/** Selects the changes that a watcher gets. An empty `start` or `end` means no bound. */
 export interface WatchFilter {
   readonly prefix: string;
   readonly start: string;
   readonly end: string;
   readonly values: boolean;
-  /** The newest change of a key is enough. */
+  /** If true, a newer change of a key may replace an unsent older one. */
   readonly latest: boolean;
 }
 
 export interface Receiver {
   readonly id: string;
   send: (change: Omit<Change, "ensemble">) => void;
-  /** Of the last change that it was sent. */
+  /** The sequence number of the last change that was sent to this receiver. */
   count: number;
   lingerMs: number;
 }
 
-/** The receivers of one filter, and the changes that some of them lack. */
+/** The receivers that share one filter, and the changes that have not been sent to all of them. */
 interface Feed {
   readonly name: string;
   readonly filter: WatchFilter;
-  /** Those that lack nothing. */
+  /** The receivers that have been sent all changes. */
   readonly idle: Set<Receiver>;
-  /** The others, with the number of their first unsent change. The one that lacks most comes first. */
+  /** The other receivers, each with the number of its first unsent change. The one that is furthest behind comes first. */
   readonly due: Map<Receiver, number>;
-  /** In their order. By key if a later change can replace it, otherwise by number. */
+  /** The unsent changes in order. They are indexed by key if a later change may replace them, and otherwise by number. */
   unsent: Map<string | number, Unsent>;
   bytes: number;
 }
@@ -51,17 +51,17 @@ interface Unsent {
   receivers: number;
 }
 
-/** Frames in a millisecond. After a quiet time, a change reaches 2,000 watchers in about 130 ms. */
+/** The rate limit for frames to watchers. After an idle time, a change reaches 2,000 watchers in about 130 ms. */
 const pace = { perMs: 1, maxBurst: 32, maxTokens: 2000 };
-/** A message and a frame are as much work as so many bytes of a value. */
+/** The fixed costs of a message and of a frame, expressed as bytes of a value. */
 const messageBytes = 250;
 const frameBytes = 4096;
 const turnBytes = 128 * 1024;
-/** Of one feed. Above this, it does not wait for the pace. */
+/** A feed with more unsent bytes than this is sent without the rate limit. */
 const fullBytes = 16 * 1024;
-/** Of one feed. Above this, its changes are dropped. Its receivers notice that by their counts. */
+/** A feed with more unsent bytes than this drops its changes. Its receivers detect that by the gap in their sequence numbers. */
 const maxUnsentBytes = 16 * 2 ** 20;
-/** Of all receivers. Above this, writers wait. */
+/** Responses to writers are delayed while the unsent bytes of all receivers together exceed this. */
 const behindBytes = 8 * 2 ** 20;
 
 export class FanOut {
@@ -72,13 +72,13 @@ export class FanOut {
   readonly #feedOf = new Map<Receiver, Feed>();
   readonly #full = new Set<Feed>();
   readonly #lingering = new Map<Receiver, TimerHandle>();
-  /** They go to the pacer at the end of this turn. */
+  /** The receivers that have new changes. They are passed to the pacer at the end of this turn. */
   readonly #woken: Receiver[] = [];
-  readonly #answers: (() => void)[] = [];
+  readonly #delayedResponses: (() => void)[] = [];
   #number = 0;
   #bytes = 0;
   #isScheduled = false;
-  /** No receiver has a higher count. */
+  /** The highest sequence number that any receiver has had. */
   #highestCount = 0;
 
   constructor(clock: Clock, epoch: number) {
@@ -91,13 +91,16 @@ export class FanOut {
     return this.#bytes > behindBytes && this.#full.size > 0;
   }
 
-  /** For a new receiver. If it was forgotten meanwhile, it sees by the higher count that it has missed something. */
+  /**
+   * Returns the first sequence number for a new receiver. A watcher that was dropped and registers again sees a gap, and so knows that it missed
+   * changes.
+   */
   nextCount(): number {
     this.#highestCount += 1;
     return this.#highestCount;
   }
 
-  /** From now on it gets these changes, and no others. */
+  /** Sets the receiver's filter. From now on it gets only the changes that match. */
   subscribe(receiver: Receiver, filter: WatchFilter): void {
     const name = JSON.stringify(filter);
     if (this.#feedOf.get(receiver)?.name === name) return;
@@ -115,7 +118,7 @@ export class FanOut {
     this.#feedOf.set(receiver, feed);
   }
 
-  /** It gets its unsent changes first. */
+  /** Sends the receiver its unsent changes, and then removes it. */
   unsubscribe(receiver: Receiver): void {
     const feed = this.#feedOf.get(receiver);
     if (feed === undefined) return;
@@ -128,18 +131,18 @@ export class FanOut {
   add(change: KeyChange): void {
     this.#number += 1;
     for (const feed of this.#feeds.values()) {
-      const shown = change.key === frontierKey ? change : shownTo(feed.filter, change);
+      const shown = change.key === frontierKey ? change : applyFilter(feed.filter, change);
       if (shown !== null) this.#append(feed, shown);
     }
   }
 
-  /** Calls `then` when the leader is not behind any more. */
+  /** Calls `then` when the backlog of unsent changes is below its limit again. */
   whenSent(then: () => void): void {
-    this.#answers.push(then);
+    this.#delayedResponses.push(then);
     this.#schedule();
   }
 
-  /** Sends its changes now. @param isDropped counts them instead. */
+  /** Sends the receiver's unsent changes now. @param isDropped discards the changes, but still advances the sequence number. */
   send(receiver: Receiver, isDropped = false): void {
     const feed = this.#feedOf.get(receiver);
     const first = feed?.due.get(receiver);
@@ -160,12 +163,12 @@ export class FanOut {
       if (unsent.receivers === 0) this.#remove(feed, name);
     }
     this.#highestCount = Math.max(this.#highestCount, receiver.count);
-    // A Map that lives long and changes often keeps the garbage collector busy.
+    // An empty Map is replaced, because a long-lived Map with many deletions is expensive for the garbage collector.
     if (feed.unsent.size === 0) feed.unsent = new Map();
     if (feed.bytes <= fullBytes) this.#full.delete(feed);
   }
 
-  /** Sends everything now, and leaves no timer. */
+  /** Sends all unsent changes now, and clears all timers. */
   flush(): void {
     for (const receiver of this.#feedOf.keys()) this.send(receiver);
     this.#work();
@@ -181,7 +184,8 @@ export class FanOut {
       this.#woken.push(receiver);
     }
     if (feed.idle.size > 0) feed.idle.clear();
-    // Two frontiers fill a feed. With a late one, the watcher would ask the next leader for more than it has kept.
+    // A frontier counts as half a full feed, so it is sent soon. With an old frontier, a watcher would ask the next leader for more than that has
+    // kept.
     const bytes = messageBytes + (isFrontier ? fullBytes / 2 : change.key.length + (change.value?.length ?? 0));
     this.#remove(feed, name);
     feed.unsent.set(name, { number, change, bytes, receivers: feed.due.size });
@@ -211,7 +215,7 @@ export class FanOut {
 
   #work(): void {
     let left = turnBytes;
-    // A feed that is still full goes to the end, so the feeds take turns.
+    // A feed that is still full moves to the end of the set, so the feeds are served round-robin.
     for (const feed of this.#full) {
       if (left <= 0) break;
       left -= frameBytes + feed.bytes;
@@ -219,7 +223,7 @@ export class FanOut {
       if (this.#full.delete(feed)) this.#full.add(feed);
     }
     for (const receiver of this.#woken.splice(0)) this.#wake(receiver);
-    if (!this.isBehind) for (const answer of this.#answers.splice(0)) answer();
+    if (!this.isBehind) for (const respond of this.#delayedResponses.splice(0)) respond();
     if (this.#full.size > 0) this.#schedule();
   }
 
@@ -231,8 +235,8 @@ export class FanOut {
   }
 }
 
-/** What a watcher sees of a change; null if it does not watch the key. */
-export function shownTo({ prefix, start, end, values }: WatchFilter, change: KeyChange): KeyChange | null {
+/** Applies a watcher's filter to a change. @returns null if the key is outside the filter. */
+export function applyFilter({ prefix, start, end, values }: WatchFilter, change: KeyChange): KeyChange | null {
   const { key } = change;
   if (!key.startsWith(prefix) || compareKeys(key, start || firstPlainKey) < 0) return null;
   if (end !== "" && compareKeys(key, end) >= 0) return null;

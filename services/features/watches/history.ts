@@ -1,28 +1,28 @@
-/** A leader's last changes, for watchers that have missed some. */
+/** A leader's recent changes, from which a watcher can fetch the ones that it has missed. */
 import type { KeyChange, MissedChange, WatchAnswer } from "#machines/protocol/watch";
 
 export const maxChanges = 10_000;
 const maxBytes = 4 * 1024 * 1024;
-/** Of the changes in one answer. In Base64 they take a third more. */
-const maxAnswerBytes = 128 * 1024;
+/** The limit on the bytes of the changes in one response. Base64 adds a third to it. */
+const maxResponseBytes = 128 * 1024;
 
 function bytesOf({ key, value }: KeyChange): number {
   return 100 + 6 * key.length + (value?.length ?? 0);
 }
 
 export class History {
-  /** By position, without a gap. */
+  /** The changes by position. The positions have no gaps. */
   readonly #changes = new Map<number, KeyChange>();
   #last: number;
   #bytes = 0;
 
-  /** @param position of the last change before this history. */
+  /** @param position the position of the last change before this history begins. */
   constructor(position: number) {
     this.#last = position;
   }
 
   add(change: KeyChange): void {
-    // A copy: the value may be a small part of a large frame.
+    // The value is copied, because it may be a small view that keeps a large frame in memory.
     this.#changes.set(change.position, { ...change, value: change.value && new Uint8Array(change.value) });
     this.#last = change.position;
     this.#bytes += bytesOf(change);
@@ -33,18 +33,21 @@ export class History {
     }
   }
 
-  /** The first changes after `since`; null if they are not here, or do not fit. @param show what the watcher sees of a change, if anything. */
+  /**
+   * Returns the first changes after the position `since`; null if the history no longer has them, or the first one is too large.
+   * @param show applies the watcher's filter to a change.
+   */
   after(
     since: number,
     show: (change: KeyChange) => KeyChange | null,
     maxReplyBytes = 0,
   ): Pick<WatchAnswer, "missed" | "position"> | null {
     if (since < this.#last - this.#changes.size || since > this.#last) return null;
-    const first = firstOf(this.#shown(since, show), maxReplyBytes);
+    const first = firstOf(this.#filtered(since, show), maxReplyBytes);
     return first && { missed: first.missed, position: (first.next ?? this.#last + 1) - 1 };
   }
 
-  *#shown(since: number, show: (change: KeyChange) => KeyChange | null): Generator<KeyChange> {
+  *#filtered(since: number, show: (change: KeyChange) => KeyChange | null): Generator<KeyChange> {
     for (let position = since + 1; position <= this.#last; position += 1) {
       const change = show(this.#changes.get(position) as KeyChange);
       if (change !== null) yield change;
@@ -53,8 +56,8 @@ export class History {
 }
 
 /**
- * As many changes as fit into an answer, and the position of the next one. Null if the first one does not fit.
- * @param maxReplyBytes the largest value that travels alone.
+ * Returns as many changes as fit into a response, and the position of the next one; null if the first one does not fit.
+ * @param maxReplyBytes the size limit for a value that is alone in the response.
  */
 export function firstOf(
   changes: Iterable<KeyChange>,
@@ -65,7 +68,7 @@ export function firstOf(
   for (const change of changes) {
     bytes += bytesOf(change);
     const fitsAlone = missed.length === 0 && (change.value?.length ?? 0) <= maxReplyBytes;
-    if (bytes > maxAnswerBytes && !fitsAlone) return missed.length === 0 ? null : { missed, next: change.position };
+    if (bytes > maxResponseBytes && !fitsAlone) return missed.length === 0 ? null : { missed, next: change.position };
     missed.push({ ...change, value: change.value && Buffer.from(change.value).toString("base64") });
   }
   return { missed };

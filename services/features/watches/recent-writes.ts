@@ -1,28 +1,34 @@
 /**
- * The last writes that a member has stored. If it becomes the leader, it tells watchers what the leader before could not tell any more.
- * See docs/decisions/0023-watches.md.
+ * The latest writes that a member has stored. If the member becomes the leader, it sends watchers the changes that the previous leader could not send
+ * any more. See decision 0023.
  */
 import { type Ballot, compareBallots, zeroBallot } from "#machines/protocol/ballot";
 import type { LeafEntry, StoredObject } from "#machines/protocol/object";
 import { isTombstoneHash } from "../../storage/content-hash.ts";
 import { LruCache } from "../../storage/tree/lru-cache.ts";
+import type { PeerObjects } from "../../consensus/objects.ts";
 import { versionOf } from "../../consensus/leader/results.ts";
 
-/** While an ensemble has this key, somebody may watch, and its members keep their last writes. */
+/** The presence of this key marks an ensemble that may have watchers. Only then do its members keep their recent writes. */
 export const watchedKey = "\u0000watched";
+
+export function hasWatchedKey(objects: Pick<PeerObjects, "leaf">): boolean {
+  const leaf = objects.leaf(watchedKey);
+  return leaf.kind === "found" && !isTombstoneHash(leaf.entry.hash);
+}
 
 export type Write = Pick<StoredObject, "key" | "value" | "version" | "ballot">;
 
-/** A member keeps up to twice as much. */
+/** The size of one generation of the cache. A member holds up to two generations. */
 const generationBytes = 3 * 2 ** 20;
 const writeOverhead = 250;
 
 export class RecentWrites {
   readonly #hasWatchedKey: () => boolean;
   #isWatched: boolean | undefined;
-  /** By ballot. */
+  /** The cached writes by ballot; null while the ensemble is not watched. */
   #writes: LruCache<string, Write> | null = null;
-  /** The newest ballot that the store has had, and the newest one of an earlier epoch. */
+  /** The highest ballot that the store has held, and the highest one of an earlier epoch. */
   #newest = zeroBallot;
   #newestBefore = zeroBallot;
 
@@ -39,7 +45,7 @@ export class RecentWrites {
     this.see(ballot);
     if (key === watchedKey) this.#isWatched = value !== null;
     this.#writes = this.isWatched ? (this.#writes ?? new LruCache(generationBytes, generationBytes)) : null;
-    // A copy: the value may be a small part of a large frame.
+    // The value is copied, because it may be a small view that keeps a large frame in memory.
     this.#writes?.set(
       versionOf(ballot),
       { key, value: value && new Uint8Array(value), version, ballot },
@@ -47,19 +53,19 @@ export class RecentWrites {
     );
   }
 
-  /** A write takes the place of this entry, or it is removed. */
+  /** Records that an entry is overwritten by `next`, or removed. A write that is rolled back leaves the cache. */
   replace({ ballot, hash }: LeafEntry, next: Write | null): void {
     this.see(ballot);
     const isGivenUp = next === null ? !isTombstoneHash(hash) : compareBallots(next.ballot, ballot) < 0;
     if (isGivenUp) this.#writes?.delete(versionOf(ballot));
   }
 
-  /** A new leader reads the key again: a repair may have changed it. */
+  /** Makes a new leader read the watch marker again, because a repair may have changed it. */
   lead(): void {
     this.#isWatched = undefined;
   }
 
-  /** The store has an object of this ballot, or has had it until now. */
+  /** Records that the store holds, or has just held, an object with this ballot. */
   see(ballot: Ballot): void {
     if (ballot.epoch > this.#newest.epoch) this.#newestBefore = this.#newest;
     if (compareBallots(ballot, this.#newest) > 0) this.#newest = ballot;
@@ -67,7 +73,7 @@ export class RecentWrites {
       this.#newestBefore = ballot;
   }
 
-  /** All writes between this ballot and the leader's own epoch; null if one is missing. The leader must have seen each of its keys. */
+  /** Returns all writes of earlier epochs after this ballot, or null if one is missing. The key index must be complete before the call. */
   after({ epoch, seq }: Ballot, ownEpoch: number): Write[] | null {
     const newestOld = this.#newest.epoch < ownEpoch ? this.#newest : this.#newestBefore;
     if (newestOld.epoch > epoch) return null;

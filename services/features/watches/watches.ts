@@ -1,8 +1,8 @@
 /**
- * Who watches which keys. A leader tells watchers of a change once a quorum has it, in the order of the writes of each key.
+ * The leader's side of watches. The leader sends a change to its watchers once a quorum has it, in the write order of each key.
  *
- * A change can be lost on its way. Watchers count what they receive, and compare with the count in the answer to each renewal. If they differ, they
- * ask the history. If that does not have the changes, they compare all keys.
+ * The bus can lose a change. So a watcher counts the changes that it receives, and compares that count with the one in the response to each renewal.
+ * If they differ, it requests the missed changes from the history. If the history no longer has them, it compares all its keys.
  */
 import {
   frontierKey,
@@ -17,30 +17,20 @@ import { isData, toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import { type Result, unavailable, versionOf } from "../../consensus/leader/results.ts";
-import { FanOut, type Receiver, shownTo, type WatchFilter } from "./fan-out.ts";
+import { FanOut, type Receiver, applyFilter, type WatchFilter } from "./fan-out.ts";
 import { History } from "./history.ts";
 import type { Operation } from "../../consensus/leader/operation.ts";
 import { inheritedChanges, type InheritedPorts } from "./inherited-changes.ts";
 import { watchedKey } from "./recent-writes.ts";
 import { PerUserLimit } from "../../runtime/per-user-limit.ts";
-import type { InFlight } from "../../runtime/in-flight.ts";
 
-/** In the place of a value: it was deleted since its time was over. */
+/** A deletion carries this marker as its value if the entry has expired. */
 const expired = Uint8Array.of(1);
 
 export interface WatchPorts extends InheritedPorts {
   readonly clock: Clock;
-  /** The seq of the last write that was begun, and by key those that no quorum has yet. */
-  seq(): number;
-  readonly unsettled: Pick<InFlight<string, number>, "keys" | "values">;
-  /** Calls `then` when the leader has seen each of its keys. */
-  whenLoaded(operation: Operation, then: () => void): void;
-  /** Writes a key of the leader's own. */
-  write(op: "put" | "delete", key: string): void;
-  /** Answers with the authority of a read. */
-  answer(operation: Operation, answer: Result): void;
-  /** Finds out what became of a write in doubt. */
-  repairKey(key: string): void;
+  /** Calls `then` when the key index has seen each key of the tree. */
+  whenIndexed(operation: Operation, then: () => void): void;
 }
 
 interface Watcher extends Receiver {
@@ -48,36 +38,36 @@ interface Watcher extends Receiver {
   untilMs: number;
 }
 
-/** Watchers that were not renewed for so long are gone. */
-const keptMs = 10_000;
-/** Of one user. */
+/** A watcher is dropped if it has not renewed for this long. */
+const watcherTimeoutMs = 10_000;
+/** The most watchers that one user may have at a leader. */
 const maxWatchers = 10_000;
-/** The history goes on for so long after the last renewal: a watcher may come back with a cursor. */
+/** The history is kept for this long after the last renewal, because a watcher may resume with a cursor. */
 const historyMs = 600_000;
-/** Watchers get the frontier after so many bytes of writes, so that the next leader still has all writes behind it. */
+/** Watchers are sent the frontier after this many bytes of writes, so that the next leader still has all writes after it in its RecentWrites. */
 const frontierBytes = 512 * 1024;
 const writeOverhead = 250;
 
 export class Watches {
   readonly #ports: WatchPorts;
   readonly #watchers = new Map<string, Watcher>();
-  readonly #shares = new PerUserLimit(maxWatchers);
+  readonly #perUser = new PerUserLimit(maxWatchers);
   readonly #fanOut: FanOut;
   #timer: TimerHandle | null = null;
-  /** Null while nobody needs it. */
+  /** The recent changes; null while the ensemble has no watchers. */
   #history: History | null = null;
   #bytesSinceFrontier = 0;
   #historyUntilMs: number;
-  /** With the time, since another cluster can have the same epoch. */
+  /** Identifies this leader's history in cursors. It includes the time, because another cluster can have the same epoch. */
   readonly #historyName: string;
   #position = 0;
 
   constructor(ports: WatchPorts) {
     this.#ports = ports;
-    this.#fanOut = new FanOut(ports.clock, ports.epoch);
-    ports.objects.recent.lead();
+    this.#fanOut = new FanOut(ports.clock, ports.leader.epoch);
+    ports.recent.lead();
     this.#historyUntilMs = ports.clock.now() + historyMs;
-    this.#historyName = `${ports.epoch.toString(36)}-${Math.floor(ports.clock.wall()).toString(36)}`;
+    this.#historyName = `${ports.leader.epoch.toString(36)}-${Math.floor(ports.clock.wall()).toString(36)}`;
   }
 
   close(): void {
@@ -105,33 +95,34 @@ export class Watches {
     else {
       const watcher = this.#watchers.get(id) ?? this.#add(id, user, operation.sendChange);
       if (watcher === null) return operation.respond(unavailable("there are too many watchers"));
-      // Now: this request may come from somebody else, and its answer counts these changes.
+      // Pending changes go to the previous sender first, because this request may come from another client, and its response counts them.
       this.#fanOut.send(watcher);
-      // This request is the one whose rights were checked.
+      // The filter is replaced, because only the access rights of this request have been checked.
       this.#fanOut.subscribe(watcher, filter);
       watcher.send = operation.sendChange;
       watcher.lingerMs = Math.min(wanted.lingerMs ?? 0, maxLingerMs);
-      watcher.untilMs = this.#ports.clock.now() + keptMs;
+      watcher.untilMs = this.#ports.clock.now() + watcherTimeoutMs;
       this.#keepHistory();
     }
-    return this.#answer(operation, wanted, filter);
+    return this.#respond(operation, wanted, filter);
   }
 
-  /** Null if the user has too many. */
+  /** Registers a watcher. @returns null if its user has too many. */
   #add(id: string, user: string, send: Watcher["send"]): Watcher | null {
-    if (!this.#shares.acquire(user)) return null;
+    if (!this.#perUser.acquire(user)) return null;
     const watcher = { id, user, send, count: this.#fanOut.nextCount(), lingerMs: 0, untilMs: 0 };
     this.#watchers.set(id, watcher);
-    // A write in doubt would hold the frontier back.
-    if (this.#watchers.size === 1) for (const open of this.#ports.unsettled.keys()) this.doubted(open);
+    // Writes with an unknown outcome are resolved now, because they would hold the frontier back.
+    if (this.#watchers.size === 1)
+      for (const open of this.#ports.leader.replication.unsettled.keys()) this.outcomeUnknown(open);
     return watcher;
   }
 
-  #answer(operation: Operation, { id, since, inherit }: WatchRequest, filter: WatchFilter): void {
-    const show = (change: KeyChange) => shownTo(filter, change);
-    const answer = (missed?: Pick<WatchAnswer, "missed" | "position"> | null): void => {
+  #respond(operation: Operation, { id, since, inherit }: WatchRequest, filter: WatchFilter): void {
+    const show = (change: KeyChange) => applyFilter(filter, change);
+    const respond = (missed?: Pick<WatchAnswer, "missed" | "position"> | null): void => {
       const watcher = this.#watchers.get(id);
-      // The count must include all changes up to the position. Some may have come while the inherited ones were settled.
+      // The count must include all changes up to the position, and more may have arrived while the inherited changes were settled.
       if (watcher !== undefined) this.#fanOut.send(watcher);
       const body: WatchAnswer = {
         count: watcher?.count ?? 0,
@@ -140,59 +131,65 @@ export class Watches {
         progress: this.#progress(),
         ...missed,
       };
-      this.#ports.answer(operation, { code: "ok", value: toJsonBytes(body), version: "", message: "" });
+      this.#ports.leader.respondConfirmed(operation, {
+        code: "ok",
+        value: toJsonBytes(body),
+        version: "",
+        message: "",
+      });
     };
     if (inherit === undefined)
-      return answer(since === undefined ? null : this.#history?.after(since, show, this.#ports.maxReplyBytes()));
-    return this.#ports.whenLoaded(operation, () =>
+      return respond(since === undefined ? null : this.#history?.after(since, show, this.#ports.maxReplyBytes()));
+    return this.#ports.whenIndexed(operation, () =>
       inheritedChanges(this.#ports, inherit, show, operation.deadline, (found) =>
-        found !== null && "failed" in found ? operation.respond(found.failed) : answer(found),
+        found !== null && "failed" in found ? operation.respond(found.failed) : respond(found),
       ),
     );
   }
 
-  /** Somebody watches, so the history goes on, and all members keep their last writes. */
+  /** Extends the life of the history, and marks the ensemble as watched, so that all members keep their recent writes. */
   #keepHistory(): void {
-    const { objects, clock, write } = this.#ports;
+    const { recent, clock } = this.#ports;
     this.#history ??= new History(this.#position);
     this.#historyUntilMs = clock.now() + historyMs;
     this.#forgetLater();
-    if (!objects.recent.isWatched) write("put", watchedKey);
+    if (!recent.isWatched) this.#writeMarker("put");
   }
 
-  /** A quorum has this object. */
+  /** Adds a write that has reached a quorum to the history, and sends it to the watchers. */
   settled(object: StoredObject, isExpired: boolean): void {
     const { key, version } = object;
     if (!isData(key)) return;
-    // The watchers of the leader before may come.
-    if (this.#position === 0 && this.#ports.objects.recent.isWatched) this.#history ??= new History(0);
+    // The history starts with the epoch's first write, because the previous leader's watchers may resume here.
+    if (this.#position === 0 && this.#ports.recent.isWatched) this.#history ??= new History(0);
     this.#position += 1;
     if (this.#history === null) return;
     const isDeleted = object.value === null;
-    const value = isDeleted ? (isExpired ? expired : null) : this.#ports.shown(object);
+    const value = isDeleted ? (isExpired ? expired : null) : this.#ports.visibleValue(object);
     const change = { key, version, isDeleted, value, position: this.#position };
     this.#history.add(change);
     this.#forgetLater();
     this.#fanOut.add(change);
   }
 
-  /** Answers at once, unless it is a client's write and many changes wait to be sent. */
-  answerWhenSent(operation: Operation, answer: Result): void {
+  /** Responds to an operation. The response to a client's write is delayed while many changes are unsent, which slows the writer down. */
+  respondWhenSent(operation: Operation, result: Result): void {
     const { user, request } = operation;
     if (this.#fanOut.isBehind && user !== undefined && request.op !== "get" && isData(request.key))
-      this.#fanOut.whenSent(() => operation.respond(answer));
-    else operation.respond(answer);
+      this.#fanOut.whenSent(() => operation.respond(result));
+    else operation.respond(result);
   }
 
-  /** The leader begins to send this object. */
+  /** Counts the bytes of a write that has begun, and sends the frontier when it is due. */
   written({ key, value }: StoredObject): void {
     this.#bytesSinceFrontier += writeOverhead + key.length + (value?.length ?? 0);
     if (this.#bytesSinceFrontier > frontierBytes) this.#sendFrontier(false);
   }
 
-  /** Of a watch that has all changes so far. */
+  /** Returns the progress of a watcher that has received all changes so far. */
   #progress(): Progress {
-    const { epoch, seq, unsettled } = this.#ports;
+    const { epoch, replication } = this.#ports.leader;
+    const { seq, unsettled } = replication;
     let frontier = seq();
     for (const open of unsettled.values()) frontier = Math.min(frontier, open - 1);
     return { epoch, frontier, newest: seq() };
@@ -213,15 +210,15 @@ export class Watches {
     this.#fanOut.add(change);
   }
 
-  doubted(key: string): void {
-    if (this.#watchers.size > 0) this.#ports.clock.defer(() => this.#ports.repairKey(key));
+  outcomeUnknown(key: string): void {
+    if (this.#watchers.size > 0) this.#ports.clock.defer(() => this.#ports.leader.repairKey(key));
   }
 
   #drop(id: string): void {
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return;
     this.#fanOut.unsubscribe(watcher);
-    this.#shares.release(watcher.user);
+    this.#perUser.release(watcher.user);
     this.#watchers.delete(id);
   }
 
@@ -231,10 +228,14 @@ export class Watches {
     this.#timer = null;
     if (this.#historyUntilMs >= now) return this.#forgetLater();
     this.#history = null;
-    return this.#ports.write("delete", watchedKey);
+    return this.#writeMarker("delete");
+  }
+
+  #writeMarker(op: "put" | "delete"): void {
+    this.#ports.leader.submit({ op, key: watchedKey, value: new Uint8Array() }, () => undefined);
   }
 
   #forgetLater(): void {
-    this.#timer ??= this.#ports.clock.setTimer(() => this.#forget(), keptMs);
+    this.#timer ??= this.#ports.clock.setTimer(() => this.#forget(), watcherTimeoutMs);
   }
 }

@@ -7,10 +7,10 @@ import type { Result } from "#services/consensus/leader/results";
 import type { LeaderPorts } from "#services/consensus/leader/leader-ports";
 import type { Operation } from "#services/consensus/leader/operation";
 import type { KeyQueue } from "#services/consensus/leader/key-queues";
-import type { ReplicaPorts } from "#services/consensus/follower";
+import type { FollowerPorts } from "#services/consensus/follower";
 import type { RoundResult, RoundTask } from "#services/consensus/leader/quorum-rounds";
 import { replace, type Plant } from "../plant.ts";
-import { withoutRisingBallots } from "./rising-ballots.ts";
+import { withoutAssertions, withoutRisingBallots } from "./assertions.ts";
 import { firstSeeds, isOf, isReply, scripted, withCommits } from "../script.ts";
 
 type Settlement = typeof import("#services/consensus/leader/settlement");
@@ -27,6 +27,7 @@ const r1: Plant = {
   name: "R1",
   what: "an object of this epoch is answered from although no quorum has acknowledged it",
   variant: [
+    withoutAssertions,
     replace<Settlement>("#services/consensus/leader/settlement", (original, ran) => ({
       settlementOf: (ballot, epoch, isUnsettled) => {
         if (isUnsettled) ran();
@@ -87,6 +88,7 @@ const r2: Plant = {
   name: "R2",
   what: "operations on one key run side by side",
   variant: [
+    withoutAssertions,
     replace<LanesModule>("#services/consensus/leader/key-queues", (original, ran) => ({
       KeyQueues: class<T> extends original.KeyQueues<T> {
         readonly #run: (operation: T, lane: KeyQueue<T>) => void;
@@ -216,7 +218,7 @@ const r18: Plant = {
   what: "a replica replaces a higher ballot by a lower one",
   variant: [
     replace<Replica>("#services/consensus/follower", (original, ran) => ({
-      replicate: (ports: ReplicaPorts, message: Put) => {
+      replicate: (ports: FollowerPorts, message: Put) => {
         const { objects } = ports;
         const present = objects.leaf(message.object.key);
         const isLower = present.kind === "found" && compareBallots(message.object.ballot, present.entry.ballot) < 0;
@@ -225,10 +227,10 @@ const r18: Plant = {
           leaf: (key: string) => (isLower ? ({ kind: "absent" } as const) : objects.leaf(key)),
           write: (object: StoredObject) => {
             if (isLower) ran();
-            objects.write(object);
+            return objects.write(object);
           },
         };
-        original.replicate({ ...ports, objects: blind as unknown as ReplicaPorts["objects"] }, message);
+        original.replicate({ ...ports, objects: blind as unknown as FollowerPorts["objects"] }, message);
       },
     })),
     withoutRisingBallots,
@@ -338,7 +340,7 @@ const p11: Plant = {
         override submit(operation: Operation): void {
           const stepDown = (): void => {
             ran();
-            this.#ports.leaseLost();
+            this.#ports.chart.leaseLost();
           };
           const { key } = operation.request;
           if (key !== "" && this.#ports.objects.read(key).kind === "damaged") stepDown();

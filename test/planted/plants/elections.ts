@@ -2,7 +2,7 @@
 import type { Fact, PeerRecord } from "#machines/protocol/fact";
 import { changeState, rechart, replace, type Plant } from "../plant.ts";
 import { firstSeeds, isOf, isReply, readers, restartAccepter, scripted, withCommits } from "../script.ts";
-import { withoutRisingBallots } from "./rising-ballots.ts";
+import { withoutRisingBallots } from "./assertions.ts";
 
 type Guards = typeof import("#machines/peer/guards");
 type Context = typeof import("#machines/peer/context");

@@ -100,14 +100,14 @@ const r19Check: Plant = {
       EpochChecks: class extends original.EpochChecks {
         /** Who joined the check under way; null when none is. */
         #joined: ((end: RoundResult) => void)[] | null = null;
-        override ask(waiter: (end: RoundResult) => void): void {
+        override request(waiter: (end: RoundResult) => void): void {
           if (this.#joined !== null) {
             ran();
             this.#joined.push(waiter);
             return;
           }
           this.#joined = [];
-          super.ask((end) => {
+          super.request((end) => {
             const joined = this.#joined ?? [];
             this.#joined = null;
             waiter(end);

@@ -54,11 +54,11 @@ export const l6: Plant = {
         override guard(operation: Operation, then: Then): void {
           super.guard(operation, (guarded) => {
             if ("code" in guarded) return then(guarded);
-            const refusedBy = (): null => {
-              if (guarded.refusedBy?.() !== null) ran();
+            const precondition = (): null => {
+              if (guarded.precondition?.() !== null) ran();
               return null;
             };
-            return then({ ...guarded, refusedBy });
+            return then({ ...guarded, precondition });
           });
         }
       },

@@ -2,6 +2,7 @@
 import { hasPromisesUnderNewestFact, isBoundByLease } from "#machines/peer/guards";
 import { changeState, rechart, replace, type Plant } from "../plant.ts";
 import { firstSeeds, isOf, isReply, readers, scripted, type Roles, type Script, withCommits } from "../script.ts";
+import { withoutAssertions } from "./assertions.ts";
 
 type Guards = typeof import("#machines/peer/guards");
 type Machine = typeof import("#machines/peer/machine");
@@ -128,6 +129,7 @@ const r21Leads: Plant = {
   name: "R21 leads",
   what: "a member that is not trusted leads",
   variant: [
+    withoutAssertions,
     replace<Machine>("#machines/peer/machine", (original, ran) => ({
       peerMachine: original.peerMachine.provide({
         guards: {

@@ -168,7 +168,7 @@ describe("the outbox", () => {
   });
 
   it("collects segments of the tree that are replaced", async () => {
-    const objects = new PeerObjects("demo", storage, outbox, clock);
+    const objects = new PeerObjects("demo", storage, outbox);
     storage.objects.set("k", objectOf("k", 1, 1));
     const segment = segmentOf("k");
     objects.replaceSegment(segment, []);

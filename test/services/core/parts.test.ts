@@ -98,7 +98,7 @@ describe("the request memory (R9, P20)", () => {
     const { memory } = make();
     expect(memory.admit("c", request(1)).kind).toBe("run");
     expect(memory.admit("c", request(1)).kind).toBe("ignore");
-    memory.answer("c", response(1));
+    memory.record("c", response(1));
     expect(memory.admit("c", request(1))).toEqual({ kind: "answered", response: response(1) });
     expect(memory.admit("d", request(1)).kind).toBe("run");
   });
@@ -107,14 +107,14 @@ describe("the request memory (R9, P20)", () => {
     const { memory } = make();
     for (const id of [1, 2, 3]) {
       memory.admit("c", request(id));
-      memory.answer("c", response(id));
+      memory.record("c", response(id));
     }
     expect(memory.admit("c", request(4, 3)).kind).toBe("run");
     for (const id of [1, 2]) expect(memory.admit("c", request(id)).kind).toBe("ignore");
     expect(memory.admit("c", request(3)).kind).toBe("answered");
     // An answer that comes after the floor has passed is not kept.
     memory.admit("c", request(9, 9));
-    memory.answer("c", response(4));
+    memory.record("c", response(4));
     expect(memory.admit("c", request(4)).kind).toBe("ignore");
   });
 
@@ -134,7 +134,7 @@ describe("the request memory (R9, P20)", () => {
             expect(runs.has(id)).toBe(false);
             runs.add(id);
           }
-          if (kind === "run" && answered) memory.answer("c", response(id));
+          if (kind === "run" && answered) memory.record("c", response(id));
         }
       }),
     );

@@ -27,14 +27,13 @@ function newLeader(next: Uint8Array | null = null) {
     clock,
     objects,
     settings: () => makeSettings({}),
-    isSettled: () => isSettled,
+    isStable: () => isSettled,
     isSessionAlive: () => true,
-    look: (key, done) => {
+    submit: ({ key }, respond) => {
       looked.push(key);
       expiries.written(key, next);
-      done();
+      respond({ code: "absent", value: null, version: "", message: "" });
     },
-    put: () => undefined,
   });
   expiries.start();
   const find = (): void => {

@@ -5,7 +5,7 @@ import type { ClientOp } from "#machines/protocol/operations";
 import type { StoredObject } from "#machines/protocol/object";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { ByteBudget } from "#services/runtime/byte-budget";
-import { PageCache } from "#services/features/lists/page-cache";
+import { nodeFeatures } from "#services/node/features";
 import type { Result } from "#services/consensus/leader/results";
 import { KvLeader } from "#services/consensus/leader/leader";
 import type { Tombstone } from "#services/consensus/leader/reaper";
@@ -59,46 +59,55 @@ export class LeaderHarness {
     this.settings = makeSettings(settings);
     this.storage.instant = true;
     const outbox = quietOutbox(this.storage, this.clock, this.bus);
-    this.objects = new PeerObjects("demo", this.storage, outbox, this.clock);
+    this.objects = new PeerObjects("demo", this.storage, outbox);
+    const { clock, objects } = this;
+    const peer = { label: "demo/a", clock, objects, settings: () => this.settings, maxReplyBytes: () => 500_000 };
+    const features = nodeFeatures(clock, { report: () => () => undefined })(peer);
+    objects.observe(features.objectObserver);
     this.leader = new KvLeader({
-      pages: new PageCache(),
-      guard: (run) => run(),
-      timeouts: () => this.settings,
-      budget: new ByteBudget(this.clock),
-      previousEpoch: leaderEpoch - 1,
       self: "a",
       epoch: leaderEpoch,
       lastSeq,
-      maxReplyBytes: () => 500_000,
       views: [members],
-      clock: this.clock,
+      clock,
+      objects,
       lease: this.lease,
-      objects: this.objects,
+      budget: new ByteBudget(clock),
       modifiers: this.modifiers,
       settings: () => this.settings,
-      knowsViews: (peer) => !this.unaware.has(peer),
-      nextReq: () => (this.#req += 1),
-      sendPut: (to, req, object) => void this.sent.push({ kind: "put", to, req, object }),
-      sendCheck: (to, req) => void this.sent.push({ kind: "check", to, req }),
-      sendFetch: (to, req) => void this.sent.push({ kind: "fetch", to, req }),
-      whenDurable: (callback) => outbox.whenDurable(callback),
-      currentBatchId: () => outbox.batchId,
-      higherEpochSeen: (epoch) => {
-        this.higher.push(epoch);
-        this.leader.stop();
+      timeouts: () => this.settings,
+      createFeatures: (context) => features.lead(context, leaderEpoch - 1),
+      chart: {
+        knowsViews: (member) => !this.unaware.has(member),
+        isCopiedByAll: () => false,
+        isStable: () => this.isSettled,
+        higherEpochSeen: (epoch) => {
+          this.higher.push(epoch);
+          this.leader.stop();
+        },
+        leaseLost: () => void (this.leaseLost += 1),
       },
-      leaseLost: () => {
-        this.leaseLost += 1;
+      messages: {
+        nextReq: () => (this.#req += 1),
+        sendPut: (to, req, object) => void this.sent.push({ kind: "put", to, req, object }),
+        sendCheck: (to, req) => void this.sent.push({ kind: "check", to, req }),
+        sendFetch: (to, req) => void this.sent.push({ kind: "fetch", to, req }),
+        sendReapCheck: (to, req, tombstones) => void this.sent.push({ kind: "reapCheck", to, req, tombstones }),
+        sendReap: (to, tombstones) => void this.sent.push({ kind: "reap", to, req: 0, tombstones }),
       },
-      isCopiedByAll: () => false,
-      isSettled: () => this.isSettled,
-      sendReapCheck: (to, req, tombstones) => void this.sent.push({ kind: "reapCheck", to, req, tombstones }),
-      sendReap: (to, tombstones) => void this.sent.push({ kind: "reap", to, req: 0, tombstones }),
-      reaped: (count) => void (this.reaped += count),
-      objectDamaged: () => undefined,
-      treeDamaged: (reason) => {
-        this.treeDamages.push(reason);
-        this.leader.stop();
+      turn: {
+        guard: (run) => run(),
+        whenDurable: (callback) => outbox.whenDurable(callback),
+        currentBatchId: () => outbox.batchId,
+      },
+      reports: {
+        reaped: (count) => void (this.reaped += count),
+        repaired: () => undefined,
+        objectDamaged: () => undefined,
+        treeDamaged: (reason) => {
+          this.treeDamages.push(reason);
+          this.leader.stop();
+        },
       },
     });
   }

@@ -11,7 +11,7 @@ import {
   reap,
   replicate,
   showTree,
-  type ReplicaPorts,
+  type FollowerPorts,
 } from "#services/consensus/follower";
 import { PeerObjects } from "#services/consensus/objects";
 import { segmentOf } from "#services/storage/tree/shape";
@@ -36,7 +36,7 @@ let storage: FakeStorage;
 let gate: Gate;
 let replies: ReplyBody[];
 let damage: string[];
-let ports: ReplicaPorts;
+let ports: FollowerPorts;
 let maxReplyBytes: number;
 
 beforeEach(() => {
@@ -49,7 +49,7 @@ beforeEach(() => {
   maxReplyBytes = 100_000;
   const outbox = quietOutbox(storage, clock);
   ports = {
-    objects: new PeerObjects("demo", storage, outbox, clock),
+    objects: new PeerObjects("demo", storage, outbox),
     gate: () => gate,
     reply: (_to, _req, body) => void replies.push(body),
     damaged: (reason) => void damage.push(reason),

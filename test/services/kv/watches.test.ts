@@ -1,7 +1,7 @@
 /** The leader's list of watchers. */
 import { expect, it } from "vitest";
+import { internalGet } from "#services/consensus/leader/operation";
 import type { Result } from "#services/consensus/leader/results";
-import { internalGet } from "#services/consensus/leader/results";
 import { RecentWrites } from "#services/features/watches/recent-writes";
 import { PerUserLimit } from "#services/runtime/per-user-limit";
 import { Watches } from "#services/features/watches/watches";
@@ -20,18 +20,23 @@ it.each([0, 50])(
   (lingerMs) => {
     const watches = new Watches({
       clock: new VirtualClock(),
-      epoch: 1,
+      leader: {
+        epoch: 1,
+        replication: {
+          unsettled: new Map(),
+          seq: () => 0,
+          isSettled: () => true,
+          isCopiedByAll: () => true,
+          isStable: () => true,
+        },
+        respondConfirmed: (operation, result) => operation.respond(result),
+        ...{ submit: () => undefined, hold: () => false, repairKey: () => undefined, treeDamaged: () => undefined },
+      },
       previousEpoch: 0,
-      objects: { recent: new RecentWrites(() => true) },
-      unsettled: new Map(),
-      seq: () => 0,
+      recent: new RecentWrites(() => true),
       maxReplyBytes: () => 0,
-      hold: () => false,
-      write: () => undefined,
-      whenLoaded: () => undefined,
-      answer: (operation, answer) => operation.respond(answer),
-      repairKey: () => undefined,
-      shown: ({ value }) => value,
+      whenIndexed: () => undefined,
+      visibleValue: ({ value }) => value,
     });
     const told: string[] = [];
     const answers: Result[] = [];

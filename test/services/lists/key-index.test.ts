@@ -10,6 +10,8 @@ import { isData } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { KeySlice } from "#services/features/lists/key-slice";
 import { isBoundary, KeySum } from "#services/features/lists/key-sum";
+import { backgroundWork, KeyIndex } from "#services/features/lists/key-index";
+import { keySourceOf } from "#services/features/lists/key-source";
 import { guardedClock } from "#services/consensus/guarded-clock";
 import { PeerObjects } from "#services/consensus/objects";
 import type { Outbox } from "#services/runtime/outbox";
@@ -26,6 +28,7 @@ let dir: string;
 let storage: LevelStorage;
 let outbox: Outbox;
 let objects: PeerObjects;
+let index: KeyIndex;
 let seq = 0;
 
 async function open(): Promise<void> {
@@ -35,13 +38,23 @@ async function open(): Promise<void> {
   // As in a peer, nothing runs after the stop.
   const own = storage;
   const clock = guardedClock(systemClock, (run) => void (closed.has(own) || run()));
-  objects = new PeerObjects("demo", storage, outbox, clock);
-  objects.index.rebuild(model.size === 0);
+  objects = new PeerObjects("demo", storage, outbox);
+  const ownIndex = new KeyIndex({
+    ...keySourceOf(objects, clock),
+    background: backgroundWork(clock),
+    found: () => undefined,
+  });
+  objects.observe({
+    changed: (...change) => ownIndex.change(...change),
+    reset: (isEmpty) => ownIndex.rebuild(isEmpty),
+  });
+  index = ownIndex;
+  index.rebuild(model.size === 0);
 }
 
 async function close(): Promise<void> {
   closed.add(storage);
-  objects.index.close();
+  index.close();
   await outbox.drained();
   await storage.close();
 }
@@ -68,7 +81,7 @@ function read(start: string, end: string, reverse = false): Promise<KeySlice> {
   const request = { start, end, reverse, limit: 1000, maxBytes: 2000, unsettled: () => [], settledEpoch: () => 2 };
   return new Promise<{ slice: KeySlice; found: string[]; stored: string[] }>((resolve, reject) => {
     const use = (slice: KeySlice): void => {
-      objects.index.release(slice);
+      index.release(slice);
       const inside = [...model.values()].filter(({ key }) => isBetween(key, slice.start, slice.end));
       inside.sort((a, b) => compareKeys(a.key, b.key));
       resolve({
@@ -77,7 +90,7 @@ function read(start: string, end: string, reverse = false): Promise<KeySlice> {
         stored: inside.map(({ key, ballot, value }) => `${key} ${ballot.seq} ${value === null}`),
       });
     };
-    objects.index.read(request, use, reject);
+    index.read(request, use, reject);
   }).then(({ slice, found, stored }) => {
     expect(found).toEqual(stored);
     return slice;
@@ -111,11 +124,11 @@ it.each([1, 2, 3])("has each key while others are written, without the tree's he
   const leaves = vi.spyOn(objects, "leaves");
   try {
     for (const reverse of [false, true, false]) {
-      await new Promise<void>((resolve, reject) => objects.index.whenReady(resolve, reject));
+      await new Promise<void>((resolve, reject) => index.whenReady(resolve, reject));
       leaves.mockClear();
       await readAll(reverse);
       expect(leaves).not.toHaveBeenCalled();
-      objects.index.rebuild();
+      index.rebuild();
     }
   } finally {
     isOver = true;
@@ -157,24 +170,24 @@ it("says which spans have the sums of a client, and which pages have changed", a
       sum.add(key, (model.get(key) as StoredObject).ballot);
     return [after, last, sum.count, sum.low, sum.high];
   });
-  const { revision } = objects.index;
+  const { revision } = index;
   const [changed = "", deleted = "", added = ""] = [boundaries[5], boundaries[10], boundaries[20]];
   write(changed, "newer");
   write(deleted, null);
   write(`${added}!`);
   write(`${boundaries[30]}!`, null);
-  expect(objects.index.matches(spans).flatMap((isSame, at) => (isSame ? [] : at))).toEqual([4, 9, 20]);
-  const hasChanged = ([after, last]: SpanSum) => objects.index.mayHaveChanged(`${after}\0`, `${last}\0`, revision);
+  expect(index.matches(spans).flatMap((isSame, at) => (isSame ? [] : at))).toEqual([4, 9, 20]);
+  const hasChanged = ([after, last]: SpanSum) => index.mayHaveChanged(`${after}\0`, `${last}\0`, revision);
   expect(spans.flatMap((span, at) => (hasChanged(span) ? at : []))).toEqual([4, 9, 20, 30]);
 });
 
 it("does not vouch for a page that was read during a build", async () => {
   for (const key of keys) write(key);
-  objects.index.rebuild();
-  const { revision } = objects.index;
+  index.rebuild();
+  const { revision } = index;
   write("a0", "newer");
   await readAll();
-  expect(objects.index.mayHaveChanged("a0", "a0\0", revision)).toBe(true);
+  expect(index.mayHaveChanged("a0", "a0\0", revision)).toBe(true);
 });
 
 it("a sum changes with each key and ballot", () => {
@@ -204,7 +217,7 @@ it.each([1, 2, 3])(
       }
       if (random.below(2) === 0) await readAll();
       for (const start of random.below(3) === 0 ? some.map(keyAfter) : []) {
-        const found = objects.index.readBlocks({ start, ...request, ...settled });
+        const found = index.readBlocks({ start, ...request, ...settled });
         if (found === null) continue;
         const { entries } = decodePage(openPage(joinPages(found.blocks, "")) as PageReader);
         const stored = [...model.values()].filter(
@@ -228,5 +241,5 @@ it("a range that takes over keys of locks gives up its block", async () => {
   objects.remove(first);
   write("\0session/secret");
   const request = { start: keyAfter(lock), end: afterAllKeys, reverse: false, limit: 1000, maxBytes: Infinity };
-  expect(objects.index.readBlocks({ ...request, unsettled: () => [], settledEpoch: () => 0 })).toBeNull();
+  expect(index.readBlocks({ ...request, unsettled: () => [], settledEpoch: () => 0 })).toBeNull();
 });

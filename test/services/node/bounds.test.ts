@@ -22,7 +22,7 @@ it("100,000 short-lived clients write once each within ten minutes: none is refu
     time.ms += 6;
     const request = write(1, Math.floor(time.ms / 1000));
     if (memory.admit(`c${n}`, request).kind === "run") run += 1;
-    memory.answer(`c${n}`, { type: "response", id: 1, code: "ok", value: null } as ClientResponse);
+    memory.record(`c${n}`, { type: "response", id: 1, code: "ok", value: null } as ClientResponse);
     // A copy that the network delivers up to 42 seconds late.
     const late = n - (n % 7000);
     if (memory.admit(`c${late}`, write(1, Math.floor((6 * (late + 1)) / 1000))).kind === "run") again += 1;
@@ -50,7 +50,7 @@ it("a user with a flood of clients is refused at once, nothing of it runs later,
 it("large answers are not kept", () => {
   const memory = new RequestDedup(new Time().clock, limits);
   const answer = (id: number, bytes: number) =>
-    memory.answer("c", { type: "response", id, code: "ok", value: new Uint8Array(bytes) } as ClientResponse);
+    memory.record("c", { type: "response", id, code: "ok", value: new Uint8Array(bytes) } as ClientResponse);
   for (const id of [1, 2]) memory.admit("c", write(id, 0));
   answer(1, 10);
   answer(2, 100_000);

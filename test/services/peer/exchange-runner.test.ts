@@ -27,7 +27,7 @@ beforeEach(() => {
   asks = [];
   ends = [];
   const outbox = quietOutbox(storage, clock);
-  objects = new PeerObjects("demo", storage, outbox, clock);
+  objects = new PeerObjects("demo", storage, outbox);
   runner = new ExchangeRunner(
     {
       self: "a",

@@ -4,7 +4,7 @@ import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { ClientRequest, PeerMessage, Reply } from "#machines/protocol/messages";
 import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
 import { ByteBudget } from "#services/runtime/byte-budget";
-import { PageCache } from "#services/features/lists/page-cache";
+import { nodeFeatures } from "#services/node/features";
 import type { Result } from "#services/consensus/leader/results";
 import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";
 import type { Outbox } from "#services/runtime/outbox";
@@ -60,7 +60,7 @@ class HostHarness {
         writeMs: () => 0,
         isBusyLeader: () => false,
       }),
-      pages: new PageCache(),
+      createFeatures: nodeFeatures(this.clock, tracer),
       budget: new ByteBudget(this.clock),
       modifiers: new Map(),
       uses: () => true,

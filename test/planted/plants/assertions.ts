@@ -1,4 +1,4 @@
-/** What several plants leave out beside their own rule. */
+/** Variants that several plants need in addition to their own, because production code asserts the rule that they leave out. */
 import type { StoredObject } from "#machines/protocol/object";
 import { replace } from "../plant.ts";
 
@@ -13,3 +13,11 @@ export const withoutRisingBallots = replace<Objects>("#services/consensus/object
     }
   },
 }));
+
+/** An assertion would stop the peer that breaks the rule, so the damage shows only without assertions. */
+export const withoutAssertions = replace<typeof import("#machines/protocol/errors")>(
+  "#machines/protocol/errors",
+  () => ({
+    invariant: () => undefined,
+  }),
+);

@@ -1,0 +1,161 @@
+/**
+ * The boundary between the consensus core and the features that are built on it: locks, expiry, lists and watches.
+ *
+ * The core declares these interfaces and imports no feature. `services/node/features.ts` implements them. Every call is synchronous, and the core
+ * makes each one at a fixed point, so a seed of the simulator always gives the same run. docs/ARCHITECTURE.md shows how to add a feature.
+ */
+import type { Ballot } from "#machines/protocol/ballot";
+import type { ClientRequest } from "#machines/protocol/messages";
+import type { StoredObject } from "#machines/protocol/object";
+import type { Clock } from "#machines/protocol/ports";
+import type { Settings } from "#machines/protocol/settings";
+import type { InFlight } from "../runtime/in-flight.ts";
+import type { Hold, Operation } from "./leader/operation.ts";
+import { invalidArgument, type Result } from "./leader/results.ts";
+import type { ObjectObserver, PeerObjects } from "./objects.ts";
+
+// ------------------------------------------------------------------------------------------------ what the core offers
+
+/** The parts of a peer that its features may use, in any state of the peer. */
+export interface PeerEnvironment {
+  /** The peer's name in logs and traces: `ensemble/peer`. */
+  readonly label: string;
+  /** An exception in a callback of this clock crashes only this peer. */
+  readonly clock: Clock;
+  readonly objects: PeerObjects;
+  settings(): Settings;
+  /** The limit on the total size of the values in one reply. */
+  maxReplyBytes(): number;
+}
+
+/** The request of an operation that the leader issues itself. Fields that are left out are those of a `get`. */
+export type InternalRequest = Partial<ClientRequest> & { readonly key: string };
+
+/** What a feature can ask of a leader. The context is valid for one epoch; afterwards every operation is refused. */
+export interface LeaderContext {
+  readonly epoch: number;
+  readonly replication: ReplicationState;
+  /** Queues an internal operation behind the other operations on its key. */
+  submit(request: InternalRequest, respond: (result: Result) => void): void;
+  readonly hold: Hold;
+  /** Responds with a result that was read from local state, once a lease or a quorum has confirmed the leadership (PROTOCOL R19). */
+  respondConfirmed(operation: Operation, result: Result): void;
+  /** Reads a key in the background. The read repairs a damaged copy, and resolves a write whose outcome is unknown. */
+  repairKey(key: string): void;
+  /** Reports damage in the hash tree. The peer steps down and repairs it. */
+  treeDamaged(reason: string): void;
+}
+
+/** How far a leader's objects are replicated. */
+export interface ReplicationState {
+  /** The seq of the newest ballot that this leader has assigned. */
+  seq(): number;
+  /** Maps each key whose latest write has not reached a quorum to the seq of that write. */
+  readonly unsettled: Pick<InFlight<string, number>, "keys" | "values">;
+  /** Whether a read may return this object without replicating it first (PROTOCOL R1, R17). */
+  isSettled(object: StoredObject): boolean;
+  /** Whether all members have copied this leader, which settles the objects of earlier epochs (PROTOCOL R17). */
+  isCopiedByAll(): boolean;
+  /** Whether the leader has synced with a quorum, and no membership change is in progress. */
+  isStable(): boolean;
+}
+
+// --------------------------------------------------------------------------------------------- what features implement
+
+/** The features of one peer. They are created with the peer, and closed when it stops. */
+export interface PeerFeatures {
+  readonly objectObserver: ObjectObserver;
+  /**
+   * Called when the peer becomes the leader.
+   * @param previousEpoch the latest earlier epoch in which a quorum can have stored a write.
+   */
+  lead(context: LeaderContext, previousEpoch: number): LeaderFeatures;
+  close(): void;
+}
+
+/** The features of one leader. They are closed when its epoch ends. */
+export interface LeaderFeatures {
+  readonly operations: OperationHandler;
+  readonly writes: WriteObserver;
+  readonly expiry: ExpiryPolicy;
+  close(): void;
+}
+
+/** Runs the operations that machines/protocol/operations.ts assigns to a feature. An operation passes these steps in order, until one ends it. */
+export interface OperationHandler {
+  /** @returns true if the feature responds itself, and false if the operation has to wait in the queue of its key. */
+  serve(operation: Operation): boolean;
+  /** Called at the head of the key's queue. `then` takes the operation to run, which may be a core operation, or a refusal. */
+  prepare(operation: Operation, then: (prepared: Operation | Result) => void): void;
+  /**
+   * Computes the effect of the operation, without side effects on the store.
+   * @param object the key's settled object.
+   * @param ballot the ballot that the resulting write will get.
+   */
+  decide(operation: Operation, object: StoredObject | null, ballot: Ballot): Decision;
+}
+
+export interface Decision {
+  /** The client gets this result once the write has a quorum or, without a write, once the leadership is confirmed. */
+  readonly result: Result;
+  /** The value to write. Null deletes the key, and undefined writes nothing. */
+  readonly value?: Uint8Array | null;
+  /** The version to write, if the object is to keep its current one. */
+  readonly version?: string;
+  /** Called when the write has ended. `hasQuorum` is false if it failed or its outcome is unknown. */
+  written?(hasQuorum: boolean): void;
+}
+
+/**
+ * Why a leader replicates an object.
+ * - `write`: an operation has changed the key, or a damaged copy was fetched.
+ * - `expiry`: the entry has expired, and the object is its tombstone.
+ * - `restamp`: an object of an earlier epoch gets a ballot of this epoch, and keeps its value and version.
+ * - `resend`: the previous round for this ballot ended without a quorum.
+ */
+export type WritePurpose = "write" | "expiry" | "restamp" | "resend";
+
+/** Observes a leader's writes. Each `began` is followed by one `reachedQuorum` or `outcomeUnknown`. */
+export interface WriteObserver {
+  /** @param isNewKey the key had no object, not even a tombstone. */
+  began(object: StoredObject, isNewKey: boolean): void;
+  reachedQuorum(object: StoredObject, purpose: WritePurpose): void;
+  outcomeUnknown(key: string): void;
+  /** Delivers the result of a queued operation. An observer that has fallen behind may delay it, to slow the writer down. */
+  respond(operation: Operation, result: Result): void;
+}
+
+/** Decides which stored objects have expired, and what a read returns for the others. */
+export interface ExpiryPolicy {
+  /** If this is true, the leader replicates a tombstone before it uses the key. */
+  isExpired(object: StoredObject): boolean;
+  /** The value as a client receives it. */
+  visibleValue(object: StoredObject): Uint8Array | null;
+  /** @returns true if the write of this value has to wait. `then` is called later, with null to go on or with a refusal. */
+  delaysWrite(value: Uint8Array | null, then: (refusal: Result | null) => void): boolean;
+  /** Starts the lifetime of the key's value. It is called when a write begins, and again when that write has a quorum. */
+  written(key: string, value: Uint8Array | null): void;
+}
+
+const ignore = (): void => undefined;
+
+/** The core alone: a linearizable store with get, put, compare-and-swap and modify, which refuses the operations of features. */
+export const noFeatures: PeerFeatures = {
+  objectObserver: { changed: ignore, reset: ignore },
+  lead: () => ({
+    operations: {
+      serve: () => false,
+      prepare: (operation, then) => then(operation),
+      decide: ({ request }) => ({ result: invalidArgument(`unknown operation ${request.op}`) }),
+    },
+    writes: {
+      began: ignore,
+      reachedQuorum: ignore,
+      outcomeUnknown: ignore,
+      respond: (operation, result) => operation.respond(result),
+    },
+    expiry: { isExpired: () => false, visibleValue: ({ value }) => value, delaysWrite: () => false, written: ignore },
+    close: ignore,
+  }),
+  close: ignore,
+};

@@ -1,0 +1,150 @@
+/** Executes the requests that operators and other nodes send to a node's admin channel. */
+import type { Rights } from "#machines/protocol/access";
+import { QuorateError } from "#machines/protocol/errors";
+import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
+import {
+  type AdminCode,
+  adminCodes,
+  type AdminRequest,
+  type MembersDone,
+  type MembersRequest,
+} from "#machines/protocol/messages";
+import type { Bus } from "#machines/protocol/ports";
+import type { ViewChange } from "#machines/protocol/views";
+import type { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
+import type { MembersOutcome } from "../consensus/member-changes.ts";
+import type { Outbox } from "../runtime/outbox.ts";
+import { publishAll } from "../runtime/publish.ts";
+import type { PeerCommands } from "./peer-commands.ts";
+
+export interface AdminRequestPorts {
+  readonly bus: Bus;
+  readonly calls: ClusterCalls;
+  readonly commands: PeerCommands;
+  /** Returns the outbox, or null while the store is closed. */
+  outbox(): Outbox | null;
+  /** Returns the reason why the store has failed, or null. */
+  storeFailure(): string | null;
+  changeMembers(
+    ensemble: EnsembleName,
+    changes: readonly ViewChange[],
+    respond: (outcome: MembersOutcome) => void,
+  ): void;
+}
+
+/** The outcomes of this many membership changes are kept for repeated requests. */
+const maxChanges = 256;
+
+export class AdminRequests {
+  readonly #ports: AdminRequestPorts;
+  /** The running admin commands, by reply address and id. */
+  readonly #running = new Set<string>();
+  /** The outcomes of membership changes, by reply address and id; null while a change is in progress. */
+  readonly #changes = new Map<string, MembersDone | null>();
+
+  constructor(ports: AdminRequestPorts) {
+    this.#ports = ports;
+  }
+
+  /** Changes an ensemble's members. A repeated request, after a duplicate delivery or a lost reply, gets the first outcome and changes nothing. */
+  changeMembers(address: string, { id, ensemble, changes }: MembersRequest): void {
+    const key = `${address} ${id}`;
+    const known = this.#changes.get(key);
+    if (known === null) return;
+    if (known !== undefined) return void this.#ports.outbox()?.reply(address, known);
+    this.#changes.set(key, null);
+    for (const oldest of this.#changes.keys()) {
+      if (this.#changes.size <= maxChanges) break;
+      if (this.#changes.get(oldest) !== null) this.#changes.delete(oldest);
+      else break;
+    }
+    this.#ports.changeMembers(ensemble, changes, ({ code, message, leader }) => {
+      const done = {
+        type: "membersDone",
+        id,
+        code,
+        message,
+        leader: leader === "" ? "" : nodeOf(leader),
+      } as const;
+      this.#changes.set(key, done);
+      this.#ports.outbox()?.reply(address, done);
+    });
+  }
+
+  /** Runs an admin command, and replies with its outcome. A duplicate that arrives while the command runs is ignored. */
+  run(address: string, message: AdminRequest): void {
+    const key = `${address} ${message.id}`;
+    if (this.#running.has(key)) return;
+    this.#running.add(key);
+    const done = (code: AdminCode, text: string, result = ""): void => {
+      this.#running.delete(key);
+      const reply = { type: "adminDone", id: message.id, code, message: text, result } as const;
+      const failure = this.#ports.storeFailure();
+      if (failure === null) this.#ports.outbox()?.reply(address, reply);
+      // The outbox has closed with the store, so the reply goes directly to the bus.
+      else
+        publishAll(
+          this.#ports.bus,
+          { kind: "reply", id: address },
+          [{ ...reply, code: "UNKNOWN_OUTCOME", message: failure }],
+          () => undefined,
+        );
+    };
+    this.#execute(message).then(
+      (result) => done("ok", "", typeof result === "string" ? result : ""),
+      (error: unknown) => {
+        const known = error instanceof QuorateError && isAdminCode(error.code) ? error.code : "UNKNOWN_OUTCOME";
+        done(known, error instanceof Error ? error.message : String(error));
+      },
+    );
+  }
+
+  /** Runs an admin command. @returns its result as JSON, if it has one. */
+  async #execute(message: AdminRequest): Promise<string | void> {
+    const { calls, commands } = this.#ports;
+    const { command, ensemble, node, add, remove, options, timeoutMs } = message;
+    const call = { timeoutMs: Math.max(1, timeoutMs) };
+    switch (command) {
+      case "stepDown":
+        return commands.stepDown(ensemble, call.timeoutMs);
+      case "recover":
+        return commands.recover(ensemble, call.timeoutMs);
+      case "enable":
+        return calls.enable(call);
+      case "join":
+        return calls.join(node, call);
+      case "remove":
+        return calls.remove(node, call);
+      case "createEnsemble":
+        return calls.createEnsemble(ensemble, { ...objectIn(options), members: add }, call);
+      case "deleteEnsemble":
+        return calls.deleteEnsemble(ensemble, call);
+      case "access": {
+        const { user, rights } = objectIn(options) as { user?: string; rights?: Rights | null };
+        if (user !== undefined) await calls.setAccess(user, rights ?? null, call);
+        return JSON.stringify(await calls.access());
+      }
+      case "finalize":
+        return calls.finalize(add, call);
+      case "updateMembers":
+        return calls.updateMembers(
+          ensemble,
+          [...add.map((one) => ({ add: one })), ...remove.map((one) => ({ remove: one }))],
+          call,
+        );
+    }
+  }
+}
+
+function isAdminCode(code: string): code is AdminCode {
+  return (adminCodes as readonly string[]).includes(code);
+}
+
+/** Parses the options of an admin command. @throws QuorateError INVALID_ARGUMENT if they are not JSON. */
+function objectIn(json: string): Readonly<Record<string, unknown>> {
+  try {
+    return JSON.parse(json === "" ? "{}" : json) as Readonly<Record<string, unknown>>;
+  } catch {
+    throw new QuorateError("INVALID_ARGUMENT", "the ensemble's options are no JSON");
+  }
+}

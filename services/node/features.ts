@@ -1,0 +1,161 @@
+/** Connects locks, expiry, lists and watches to the consensus core, and to each other. See services/consensus/feature-interfaces.ts. */
+import type { StoredObject } from "#machines/protocol/object";
+import type { Clock } from "#machines/protocol/ports";
+import type {
+  LeaderContext,
+  LeaderFeatures,
+  OperationHandler,
+  PeerEnvironment,
+  PeerFeatures,
+  WriteObserver,
+} from "../consensus/feature-interfaces.ts";
+import { decideTouch, Expiries } from "../features/expiry/expiries.ts";
+import { backgroundWork, KeyIndex } from "../features/lists/key-index.ts";
+import { keySourceOf } from "../features/lists/key-source.ts";
+import { Lists } from "../features/lists/lists.ts";
+import { PageCache } from "../features/lists/page-cache.ts";
+import { LockOperations } from "../features/locks/lock-operations.ts";
+import { hasWatchedKey, RecentWrites } from "../features/watches/recent-writes.ts";
+import { Watches } from "../features/watches/watches.ts";
+import type { Tracer } from "../runtime/tracer.ts";
+
+/** The state that features keep on every member, whether it leads or not. */
+interface MemberState {
+  readonly index: KeyIndex;
+  readonly recent: RecentWrites;
+  readonly pages: PageCache;
+}
+
+/** The features of one leader. */
+interface FeatureSet {
+  readonly locks: LockOperations;
+  readonly expiries: Expiries;
+  readonly lists: Lists;
+  readonly watches: Watches;
+}
+
+/** @returns the factory for the features of each peer. All peers of a node share one page cache, and one pacer for background work. */
+export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (peer: PeerEnvironment) => PeerFeatures {
+  const pages = new PageCache();
+  const background = backgroundWork(clock);
+  return (peer) => {
+    const recent = new RecentWrites(() => hasWatchedKey(peer.objects));
+    const index = new KeyIndex({
+      ...keySourceOf(peer.objects, peer.clock),
+      background,
+      found: (ballot) => recent.see(ballot),
+    });
+    let locks: LockOperations | null = null;
+    const stopReporting = tracer.report(`locks:${peer.label}`, "locks", () => locks?.report());
+    return {
+      objectObserver: {
+        changed(key, before, after) {
+          if (before.kind === "found") recent.replace(before.entry, after);
+          if (after !== null) recent.add(after);
+          index.change(key, before, after);
+        },
+        reset: (isEmpty) => index.rebuild(isEmpty),
+      },
+      lead(context, previousEpoch): LeaderFeatures {
+        const features = createFeatureSet(peer, { index, recent, pages }, context, previousEpoch);
+        ({ locks } = features);
+        return {
+          operations: operationHandler(features, context),
+          writes: writeObserver(features),
+          expiry: features.expiries,
+          close() {
+            locks = null;
+            features.locks.close();
+            features.expiries.close();
+            features.lists.close();
+            features.watches.close();
+          },
+        };
+      },
+      close() {
+        index.close();
+        stopReporting();
+      },
+    };
+  };
+}
+
+function createFeatureSet(
+  { clock, objects, settings, maxReplyBytes }: PeerEnvironment,
+  { index, recent, pages }: MemberState,
+  leader: LeaderContext,
+  previousEpoch: number,
+): FeatureSet {
+  const visibleValue = (object: Pick<StoredObject, "key" | "value">): Uint8Array | null =>
+    expiries.visibleValue(object);
+  const locks: LockOperations = new LockOperations({
+    clock,
+    leader,
+    settings,
+    maxReplyBytes,
+    entriesOf: (session) => expiries.entriesOf(session),
+  });
+  const expiries: Expiries = new Expiries({
+    clock,
+    objects,
+    settings,
+    isStable: leader.replication.isStable,
+    submit: leader.submit,
+    isSessionAlive: (name, ttlMs) => locks.isSessionAlive(name, ttlMs),
+  });
+  expiries.start();
+  const lists = new Lists({
+    clock,
+    leader,
+    objects,
+    index,
+    pages,
+    maxReplyBytes,
+    visibleValue,
+    isExpired: (object) => expiries.isExpired(object),
+  });
+  const watches = new Watches({
+    clock,
+    leader,
+    recent,
+    previousEpoch,
+    maxReplyBytes,
+    visibleValue,
+    whenIndexed: (operation, then) => lists.whenIndexed(operation, then),
+  });
+  return { locks, expiries, lists, watches };
+}
+
+function operationHandler({ locks, lists, watches }: FeatureSet, leader: LeaderContext): OperationHandler {
+  return {
+    serve(operation) {
+      const { op } = operation.request;
+      if (op === "list") lists.list(operation);
+      else if (op === "watch") watches.watch(operation);
+      else if (op === "renew") leader.respondConfirmed(operation, locks.renew(operation));
+      else return false;
+      return true;
+    },
+    prepare: (operation, then) => (operation.request.op === "guarded" ? locks.guard(operation, then) : then(operation)),
+    decide: (operation, object, ballot) =>
+      operation.request.op === "touch"
+        ? decideTouch(operation, object)
+        : locks.decide(operation, object?.value ?? null, ballot),
+  };
+}
+
+function writeObserver({ lists, watches }: FeatureSet): WriteObserver {
+  return {
+    began(object, isNewKey) {
+      if (isNewKey) lists.created(object.key);
+      watches.written(object);
+    },
+    reachedQuorum(object, purpose) {
+      lists.settled(object.key);
+      // A restamp changes neither value nor version. Watchers find the objects of earlier epochs by comparison.
+      if (purpose !== "restamp") watches.settled(object, purpose === "expiry");
+    },
+    outcomeUnknown: (key) => watches.outcomeUnknown(key),
+    respond: (operation, result) => watches.respondWhenSent(operation, result),
+  };
+}
