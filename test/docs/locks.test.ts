@@ -13,7 +13,8 @@ it("docs/LOCKS.md: the program, and the command line", async () => {
     const outputOf = (part: string) => page.outputs.find(({ line }) => line.includes(part))?.output;
     expect(outputOf("report.mjs")).toMatch(/working with token \d+n/);
     expect(outputOf("kv get")).toMatch(/value +done/);
-    expect(outputOf("lock backup")).toBe("only one machine does this\n");
+    // The output includes stderr, where the command reports a grant that is slow to arrive.
+    expect(outputOf("lock backup")).toMatch(/^(waiting for the lock backup\n)?only one machine does this\n$/);
   } finally {
     await page.close();
   }
