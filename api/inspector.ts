@@ -1,4 +1,4 @@
-/** The entry `quorate/inspector`: shows your own XState 5 actors on the inspector's page. See docs/INSPECTOR.md. */
+/** The entry `quorate/inspector`: shows your own XState 5 actors on the inspector's page, and draws machines. See docs/INSPECTOR.md. */
 import "./wiring/bundled-require.ts";
 import type { AnyActorRef } from "xstate";
 import { forApplications, type Inspector, startInspector } from "#visualizer/server";
@@ -7,6 +7,7 @@ import { makeLog } from "./wiring/log.ts";
 import { systemClock, systemRandom } from "./wiring/system-ports.ts";
 
 export { QuorateError } from "#machines/protocol/errors";
+export { drawMachine, type DrawOptions } from "./inspection/draw-machine.ts";
 
 export interface InspectActorOptions extends ActorOptions {
   /** The network interface to listen on. Default: 127.0.0.1. */

@@ -7,5 +7,6 @@ const unbundled = ["up", "inspect", "simulate"];
 
 const [name] = process.argv.slice(2);
 if (name === "coverage") await import("./coverage/main.ts");
+else if (name === "draw") await import("./draw-main.ts");
 else if (name === undefined || name.startsWith("-") || unbundled.includes(name)) await import("./command.ts");
 else await import("./bundled-command.ts");

@@ -90,10 +90,12 @@ const withoutTools = new Set([
 ]);
 
 async function addTools(program: Command, terminal: Terminal, version: string): Promise<void> {
-  const [{ addSimulateCommand }, { addCoverageCommand }] = await Promise.all([
+  const [{ addSimulateCommand }, { addCoverageCommand }, { addDrawCommand }] = await Promise.all([
     import("./commands/simulate.ts"),
     import("./commands/coverage.ts"),
+    import("./commands/draw.ts"),
   ]);
   addSimulateCommand(program, terminal, version);
   addCoverageCommand(program, terminal);
+  addDrawCommand(program, terminal);
 }

@@ -24,7 +24,7 @@ const services = new Set(["node", "up", "inspect"]);
 /** These commands only print, possibly for ever. A reader that has seen enough (`| head`) ends them. */
 const listings = /^kv (?:list|watch)$/;
 /** What these commands print is their work, so it counts as failed if nobody reads it. */
-const producers = /^nats-config /;
+const producers = /^(?:nats-config|draw) /;
 /** If only the report of these commands is lost, their change stands. */
 const writers = /^(?:(?:kv|ring|cluster) (?!get$|list$|watch$|status$)|restore |shell )/;
 

@@ -10,6 +10,7 @@ import { statesOf } from "#services/runtime/tracer";
 import type { ApplicationFrame, SendFrame, SendOutcome } from "#visualizer/application-frames";
 import { chartDefinition, definitionHash } from "#visualizer/chart/definition";
 import { freeName } from "#visualizer/active-state";
+import { isStateMachine } from "./is-machine.ts";
 import { PlainReader } from "./plain-data.ts";
 
 export interface ActorOptions {
@@ -42,11 +43,9 @@ const maxActors = 1000;
 const maxQueued = 500;
 const flushAfterMs = 25;
 
-/** Returns the actor's machine. The check is structural, because the application may use another copy of XState. */
 function machineOf(actor: AnyActorRef | undefined): AnyStateMachine | undefined {
-  const logic = (actor as { readonly logic?: Partial<AnyStateMachine> } | undefined)?.logic;
-  const isMachine = typeof logic?.transition === "function" && logic.root !== undefined && logic.states !== undefined;
-  return isMachine ? (logic as AnyStateMachine) : undefined;
+  const logic = (actor as { readonly logic?: unknown } | undefined)?.logic;
+  return isStateMachine(logic) ? logic : undefined;
 }
 
 /** @throws QuorateError INVALID_ARGUMENT when the actor runs no machine. */

@@ -17,7 +17,7 @@ export default defineConfig({
     sourcemap: true,
     rolldownOptions: {
       // See cli/main.ts.
-      external: /^\.\/(?:up\/up|inspect\/inspect|commands\/simulate|commands\/coverage)\.js$/,
+      external: /^\.\/(?:up\/up|inspect\/inspect|commands\/simulate|commands\/coverage|commands\/draw)\.js$/,
       output: { entryFileNames: "bundled-command.js", chunkFileNames: "bundled/[name].js" },
     },
   },

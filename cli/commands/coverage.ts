@@ -32,6 +32,7 @@ import { loadModel, type LoadedModel } from "../coverage/load.ts";
 import { reachOf, searchModel } from "../coverage/search.ts";
 import { coversChart } from "../coverage/standalone-file.ts";
 import { isStandalone } from "#coverage/emit/read-test-file";
+import { withUserCode } from "../coverage/user-code.ts";
 import { runWritten } from "../coverage/written.ts";
 import type { RecordingOptions } from "../coverage/recording.ts";
 import { type Terminal, toJson, UsageError } from "../output.ts";
@@ -192,43 +193,8 @@ function loadFile(target: string, { conditions }: CoverageFlags, isAgain = false
 async function run(target: string, options: CoverageFlags, terminal: Terminal): Promise<void> {
   if (options.check === true && options.out === undefined)
     throw new UsageError("--check needs --out: it says which files to look at");
-  const ended = (code: number): void => {
-    if (code !== 0 && code !== unsettledCode) return;
-    terminal.err(
-      `error: ${target} has ended this process, or waits for something that never comes: ` +
-        "export the machine from a file that only declares it\n",
-    );
-    process.exitCode = 1;
-  };
-  process.on("exit", ended);
-  const output = await quietly(() => planAndReport(target, options, terminal)).finally(() =>
-    process.off("exit", ended),
-  );
+  const output = await withUserCode(target, terminal, () => planAndReport(target, options, terminal));
   if (output.length > 0) throw new QuorateError("CONFIG", output.join("; "));
-}
-
-/** Node.js ends with it when a module waits for ever. */
-const unsettledCode = 13;
-
-function ignore(): void {
-  // Of the user's file.
-}
-
-/** What the machine itself prints is not our output. */
-async function quietly<T>(work: () => Promise<T>): Promise<T> {
-  const names = ["log", "info", "debug", "warn", "error", "trace", "table", "group"] as const;
-  const before = names.map((name) => [name, console[name]] as const);
-  for (const name of names) console[name] = () => undefined;
-  // What its file does beside, in timers and promises, ends nothing here.
-  if (!process.listeners("unhandledRejection").includes(ignore)) {
-    process.on("unhandledRejection", ignore);
-    process.on("uncaughtException", ignore);
-  }
-  try {
-    return await work();
-  } finally {
-    for (const [name, own] of before) console[name] = own as never;
-  }
 }
 
 /** @returns what is wrong */

@@ -1,15 +1,16 @@
 /** Finds the machine or the model in a user's file, as bundlers would load it. */
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { stripVTControlCharacters } from "node:util";
 import type { AnyStateMachine } from "xstate";
-import { defineModel, type Model, type Source } from "#coverage/coverage";
-import { placeOfPath } from "#coverage/emit/emit";
+import { placeOfPath, type Source } from "#coverage/emit/emit";
 import { callWithGuesses, machinesMade, madeIn } from "#coverage/infer/machine-factories";
-import { isMachine, isModel } from "#coverage/model";
+import { defineModel, isMachine, isModel, type Model } from "#coverage/model";
 import { QuorateError } from "#machines/protocol/errors";
 import { type Alias, type ConfigLoader, findAlias, missingImport } from "./alias.ts";
+import { locateError } from "./error-location.ts";
 import { projectOf } from "./written.ts";
 import { UsageError } from "../output.ts";
 
@@ -28,6 +29,8 @@ export interface LoadOptions {
   readonly conditions?: readonly string[];
   /** Runs the file anew, if it was loaded before. */
   readonly isAgain?: boolean;
+  /** Receives the absolute path of each source file that the load reads, also if it fails. */
+  readonly files?: Set<string>;
 }
 
 type Exports = Readonly<Record<string, unknown>>;
@@ -44,6 +47,26 @@ const browserNames =
  * @throws UsageError no such file, no such name, no machine in it, several; QuorateError CONFIG when it cannot be loaded.
  */
 export async function loadModel(target: string, options: LoadOptions): Promise<LoadedModel> {
+  const [loaded] = await loadWith(target, options, async (...args) => [await pick(...args)]);
+  return loaded as LoadedModel;
+}
+
+/**
+ * As `loadModel`, but `FILE` without a name yields every machine of the file.
+ * @throws UsageError no such file, no such name, no machine in it; QuorateError CONFIG when it cannot be loaded.
+ */
+export function loadModels(target: string, options: LoadOptions): Promise<LoadedModel[]> {
+  return loadWith(target, options, pickAll);
+}
+
+/** Turns a machine's name into a file name without directories or control characters. */
+export function safeFileName(name: string): string {
+  const safe = name.replaceAll(/[^\p{L}\p{N}_.-]+/gu, "-").replaceAll(/^[.-]+|-+$/g, "");
+  return safe.replace(/^(.{50}).+/su, "$1") || "machine";
+}
+
+async function loadWith(target: string, given: LoadOptions, select: typeof pickAll): Promise<LoadedModel[]> {
+  const options = { ...given, files: given.files ?? new Set<string>() };
   const at = target.lastIndexOf("#");
   const [file, wanted] = at > 0 ? [target.slice(0, at), target.slice(at + 1)] : [target, ""];
   const path = resolve(options.cwd, file);
@@ -51,8 +74,11 @@ export async function loadModel(target: string, options: LoadOptions): Promise<L
   if (!javascript.has(extname(path)) && !typescript.has(extname(path)))
     throw new UsageError(`${file} is neither JavaScript nor TypeScript (.js, .mjs, .cjs, .ts, .mts)`);
   const text = textAround(path);
+  addImports(path, options.files);
   let needsBrowser = new RegExp(`\\b(${browserNames})\\??[.[]`).test(text);
   if (needsBrowser) await import("#coverage/browser");
+  // XState reports an invalid chart from many frames below the user's line.
+  Error.stackTraceLimit = Math.max(Error.stackTraceLimit, 100);
   const load = (): ReturnType<typeof machinesMade> =>
     machinesMade(() => importFile(path, file, options, needsBrowser), path);
   const { machines, result } = await load().catch(async (error: unknown) => {
@@ -61,20 +87,84 @@ export async function loadModel(target: string, options: LoadOptions): Promise<L
     await import("#coverage/browser");
     return load();
   });
-  const { model, from } = await pick(result as Exports, madeIn(path, machines), path, file, wanted);
-  return { model, path, text, from: needsBrowser ? { ...from, needsBrowser } : from };
+  const found = await select(result as Exports, madeIn(path, machines), path, file, wanted);
+  return found.map(({ model, from }) => ({ model, path, text, from: needsBrowser ? { ...from, needsBrowser } : from }));
+}
+
+/** Returns the existing files that a file imports by a relative path. */
+function relativeImports(path: string, text: string): string[] {
+  return [...text.matchAll(/(?:from|import|require)[\s(]*["'](\.[^"']+)["']/g)].flatMap(([, name = ""]) => {
+    const base = resolve(dirname(path), name);
+    const found = ["", ".ts", ".tsx", ".js", "/index.ts", "/index.js"].map((end) => base + end);
+    return found.find((one) => existsSync(one) && statSync(one).isFile()) ?? [];
+  });
+}
+
+/** Adds a file and its transitive relative imports. Node.js, unlike Vite, does not report which files it loads. */
+function addImports(path: string, files: Set<string>): void {
+  const real = realpathSync(path);
+  if (files.has(real) || real.includes("node_modules")) return;
+  files.add(real);
+  if (javascript.has(extname(real)) || typescript.has(extname(real)))
+    for (const next of relativeImports(real, readFileSync(real, "utf8"))) addImports(next, files);
 }
 
 /** Constants that guards compare with may stand in files beside. */
 function textAround(path: string): string {
   const text = readFileSync(path, "utf8");
-  const beside = [...text.matchAll(/from\s*["'](\.[^"']+)["']/g)].flatMap(([, name = ""]) => {
-    const base = resolve(dirname(path), name);
-    const found = ["", ".ts", ".tsx", ".js", "/index.ts", "/index.js"].map((end) => base + end);
-    const first = found.find((one) => existsSync(one) && statSync(one).isFile());
-    return first === undefined ? [] : [readFileSync(first, "utf8")];
-  });
+  const beside = relativeImports(path, text).map((file) => readFileSync(file, "utf8"));
   return [text, ...beside].join("\n");
+}
+
+/** Exports come first, also those in an exported record of machines. Without any: machines that the file keeps private, else factories. */
+async function pickAll(
+  found: Exports,
+  made: readonly AnyStateMachine[],
+  path: string,
+  file: string,
+  wanted: string,
+): Promise<FoundModel[]> {
+  const entries = Object.entries(found).filter(([name]) => wanted === "" || name === wanted);
+  // A model comes last, so that it replaces its bare machine.
+  const exported = [
+    ...entries.flatMap(([name, value]) => membersOf(name, value)),
+    ...entries.filter(([, value]) => isMachine(value)).map(([name, value]) => use(name, value, file)),
+    ...entries.filter(([, value]) => isModel(value)).map(([name, value]) => use(name, value, file)),
+  ];
+  if (exported.length > 0) return [...new Map(exported.map((one) => [one.model.machine, one])).values()];
+  const hidden = wanted === "" ? [...rootMachines(made).values()] : [];
+  if (hidden.length > 0) return hidden.map((machine) => useHidden(machine, file));
+  const fromFactories: FoundModel[] = [];
+  for (const [name, value] of entries)
+    fromFactories.push(...(await pickMade({ [name]: value }, [], file, path).then(Array.of<FoundModel>, () => [])));
+  // Two functions of one file often make the same machine.
+  const distinct = fromFactories.filter(
+    ({ model }, at) => fromFactories.findIndex((other) => isSameChart(other.model.machine, model.machine)) === at,
+  );
+  return distinct.length > 0 ? distinct : [await pick(found, made, path, file, wanted)];
+}
+
+function isSameChart(a: AnyStateMachine, b: AnyStateMachine): boolean {
+  return a.id === b.id && String(Object.keys(a.states)) === String(Object.keys(b.states));
+}
+
+/** Returns the machines in an exported object, such as `{ door, lamp }` or the `module.exports` of a CommonJS file. */
+function membersOf(name: string, value: unknown): FoundModel[] {
+  if (typeof value !== "object" || value === null || isMachine(value) || isModel(value)) return [];
+  // An actor keeps its machine in `logic`.
+  if ("sessionId" in value) return [];
+  return Object.entries(Object.getOwnPropertyDescriptors(value)).flatMap(([key, { value: machine }]) => {
+    if (!isMachine(machine)) return [];
+    const { from } = useMade(machine, name, `${name === "default" ? "make" : name}[${JSON.stringify(key)}]`);
+    const model = defineModel(machine, { name: machine.id === "(machine)" ? key : machine.id });
+    return [{ model, from: { ...from, as: `${from.as}Machine` } }];
+  });
+}
+
+/** Returns, by id, the machines that no other one uses as a child actor. */
+function rootMachines(made: readonly AnyStateMachine[]): Map<string, AnyStateMachine> {
+  const children = new Set(made.flatMap((machine) => Object.values(machine.implementations.actors as Exports)));
+  return new Map(made.filter((machine) => !children.has(machine)).map((machine) => [machine.id, machine]));
 }
 
 async function pick(
@@ -108,8 +198,7 @@ async function pickMade(
   file: string,
   path: string,
 ): Promise<FoundModel> {
-  const children = new Set(made.flatMap((machine) => Object.values(machine.implementations.actors as Exports)));
-  const own = new Map(made.filter((machine) => !children.has(machine)).map((machine) => [machine.id, machine]));
+  const own = rootMachines(made);
   const [hidden, ...others] = own.values();
   if (others.length > 0)
     throw new UsageError(
@@ -213,8 +302,9 @@ async function importFile(path: string, file: string, options: LoadOptions, isIn
     } catch {
       // The first message is the one to mend.
     }
-    const message = error instanceof Error ? error.message : String(error);
-    throw new QuorateError("CONFIG", `${file} threw while it was loaded: ${message}`);
+    const message = stripVTControlCharacters(error instanceof Error ? error.message : String(error)).trim();
+    const place = locateError(error, [...(options.files ?? [])], options.cwd);
+    throw new QuorateError("CONFIG", `${file} threw while it was loaded: ${message}${place && ` (at ${place})`}`);
   }
   throw new QuorateError(
     "CONFIG",
@@ -239,7 +329,7 @@ function stripsTypes(): boolean {
 
 /** What of Vite is used here: it is a development dependency, of this package or of the user's. */
 interface ViteServer {
-  ssrLoadModule(path: string): Promise<Record<string, unknown>>;
+  ssrLoadModule(path: string, options: object): Promise<Record<string, unknown>>;
   close(): Promise<void>;
 }
 interface Vite extends ConfigLoader {
@@ -272,9 +362,12 @@ async function importWith(vite: Vite, path: string, options: LoadOptions, alias:
     optimizeDeps: { noDiscovery: true, include: [] },
     resolve: { conditions, alias, tsconfigPaths: true },
     ssr: { resolve: { conditions } },
+    plugins: [
+      { name: "source-files", enforce: "pre", load: (id: string) => void (existsSync(id) && options.files?.add(id)) },
+    ],
   });
   try {
-    return await server.ssrLoadModule(path);
+    return await server.ssrLoadModule(path, { fixStacktrace: true });
   } finally {
     await server.close();
   }

@@ -122,7 +122,7 @@ describe("a drawing", () => {
   });
 
   it("folds a long chain into rows at once, and ends long names in an ellipsis", () => {
-    const name = (n: number): string => `page${Math.max(0, Math.min(n, 99))}${"x".repeat(30)}`;
+    const name = (n: number): string => `page${Math.max(0, Math.min(n, 99))}${"x".repeat(100)}`;
     const states = Array.from(
       { length: 100 },
       (_, n) => [name(n), { on: { next: name(n + 1), back: name(n - 1) } }] as const,
@@ -133,7 +133,7 @@ describe("a drawing", () => {
     );
     expectSound(drawing);
     expect(isFinal).toBe(true);
-    expect(drawing.height).toBeLessThan(drawing.width);
+    expect(new Set(drawing.boxes.map(({ x }) => x)).size).toBeGreaterThan(1);
     expect(drawing.boxes[0]).toMatchObject({
       label: expect.stringMatching(/^page0x+…$/),
       title: expect.stringContaining(name(0)),

@@ -1,7 +1,16 @@
 /** What is written in a state's box and on an arrow, and how large that makes them. */
 import type { ChartState, ChartTransition } from "./definition.ts";
 import type { Box, ChartView, Chip, Edge, Span, TextLine } from "./drawing.ts";
-import { breakList, breakWords, humanize, monoLineHeight, shorten, spansLength, titleLength } from "./text.ts";
+import {
+  breakList,
+  breakWords,
+  humanize,
+  monoLineHeight,
+  shorten,
+  spansLength,
+  titleLength,
+  visibleText,
+} from "./text.ts";
 
 const padding = 12;
 export const titleRow = 36;
@@ -10,8 +19,10 @@ export const titleY = 23;
 export const token = { y: 8, width: 26, height: 20 };
 const seats = 3;
 const seatStep = token.width + 2;
-/** In one box or label; hovering and the table show all. */
-const maxLines = 8;
+/** The limits of one box or label. The tooltip and the table show everything. */
+const maxLines = 60;
+const maxNoteLines = 12;
+const maxNameLength = 100;
 const columns = 30;
 
 type Standing = Pick<Box, "depth" | "isRegion" | "children">;
@@ -23,9 +34,9 @@ export function measureBox(
   own: readonly ChartTransition[],
   view: ChartView,
 ): Box {
-  const label = `${state.type === "history" ? "Ⓗ " : ""}${shorten(state.label, 24)}`;
+  const label = `${state.type === "history" ? "Ⓗ " : ""}${formatName(state.label)}`;
   const labelX = standing.children === "none" ? padding : 30;
-  const lines = view.hasLabels ? stacked([...noteLines(state), ...ownLines(own)], padding, titleRow + 8) : [];
+  const lines = view.hasLabels ? stacked([...noteLines(state), ...ownLines(own, view)], padding, titleRow + 8) : [];
   const beside = view.hasTokens && standing.depth === 0 ? seats * seatStep + 8 : padding;
   const head = {
     width: Math.max(72, labelX + titleLength(label) + beside, widthOf(lines) + 2 * padding),
@@ -59,8 +70,8 @@ export function seatsOf(box: Box, names: readonly string[]): { name: string; tex
   }));
 }
 
-export function measureChip(id: string, own: readonly ChartTransition[]): Chip {
-  const lines = stacked([textLine([{ text: "any state", tone: "muted" }]), ...ownLines(own)], padding, 17);
+export function measureChip(id: string, own: readonly ChartTransition[], view: ChartView): Chip {
+  const lines = stacked([textLine([{ text: "any state", tone: "muted" }]), ...ownLines(own, view)], padding, 17);
   return { id, lines, x: 0, y: 0, width: widthOf(lines) + 2 * padding, height: lines.length * monoLineHeight + 10 };
 }
 
@@ -98,15 +109,34 @@ function titleOf(
 
 /** The description when there is one, else what is done on entry. */
 function noteLines({ description, entry, invokes }: ChartState): TextLine[] {
-  const does = [...entry.map(humanize), ...invokes.map((name) => `invokes ${name}`)];
-  return breakWords(description || does.join(", "), columns, 2).map((text) => textLine([{ text, tone: "muted" }]));
+  const does = [
+    ...entry.map((name) => humanize(name.replace(/^xstate\./, ""))),
+    ...invokes.map((name) => `invokes ${name}`),
+  ];
+  return breakWords(description || does.join(", "), columns, maxNoteLines).map((text) =>
+    textLine([{ text, tone: "muted" }]),
+  );
 }
 
-/** One list of events. `↑` marks one that enters a state around this one again. */
-function ownLines(own: readonly ChartTransition[]): TextLine[] {
+/** Lists the transitions that stay in a state. Guarded ones get lines of their own, except in the dense charts of a cluster. */
+function ownLines(own: readonly ChartTransition[], { hasTokens }: ChartView): TextLine[] {
+  const isListed = ({ guard }: ChartTransition): boolean => hasTokens || guard === "";
+  const guarded = grouped(
+    own.filter((one) => !isListed(one)),
+    ({ label, guard }) => `${label} ${guard}`,
+  );
+  const marked = [...guarded.values()].flatMap(eventLines).map((line) => {
+    const mark: Span = { text: line.spans[0]?.tone === "event" ? "↻ " : "  ", tone: "muted" };
+    return { ...line, spans: [mark, ...line.spans] };
+  });
+  return [...listLines(own.filter(isListed)), ...marked];
+}
+
+/** Writes events as one comma-separated list. `↑` marks an event that re-enters an enclosing state. */
+function listLines(own: readonly ChartTransition[]): TextLine[] {
   const byText = grouped(own, ({ label, source, targets }) => {
     const isOutward = targets.some((target) => target.length < source.length);
-    return `${shorten(label, columns)}${isOutward ? " ↑" : ""}`;
+    return `${formatName(label)}${isOutward ? " ↑" : ""}`;
   });
   return breakList([...byText], ([text]) => text, columns).map((line, index) =>
     textLine(
@@ -119,15 +149,24 @@ function ownLines(own: readonly ChartTransition[]): TextLine[] {
   );
 }
 
-/** `event [guard]`, the guard on a line of its own when both are long. */
+/** `event [guard]`, the guard on lines of its own when both are long. */
 function eventLines(same: readonly [ChartTransition, ...ChartTransition[]]): TextLine[] {
   const [{ label, guard }] = same;
   const ids = same.map(({ id }) => id);
-  const event: Span = { text: shorten(label, columns), tone: "event" };
+  const event: Span = { text: formatName(label), tone: "event" };
   if (guard === "") return [textLine([event], ids)];
-  const condition: Span = { text: ` [${shorten(guard, columns - 3)}]`, tone: "guard" };
-  const isShort = event.text.length + condition.text.length <= 20;
-  return isShort ? [textLine([event, condition], ids)] : [textLine([event], ids), textLine([condition], ids)];
+  const conditions = breakWords(`[${visibleText(guard)}]`, columns, maxLines).map((text): Span => ({
+    text: ` ${text}`,
+    tone: "guard",
+  }));
+  const isShort = event.text.length + guard.length <= 17 && conditions.length === 1;
+  return isShort
+    ? [textLine([event, ...conditions], ids)]
+    : [event, ...conditions].map((span) => textLine([span], ids));
+}
+
+function formatName(name: string): string {
+  return shorten(visibleText(name), maxNameLength);
 }
 
 function textLine(spans: readonly Span[], transitions: readonly string[] = []): TextLine {

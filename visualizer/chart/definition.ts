@@ -4,6 +4,7 @@
  */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { transitionId } from "#machines/transition-id";
+import { formatGuard } from "./guard-text.ts";
 
 export type StateType = "atomic" | "compound" | "parallel" | "final" | "history";
 
@@ -38,7 +39,7 @@ export interface ChartTransition {
   readonly eventType: string;
   /** For people: `commit`, `after followerTimeout`, `always`. */
   readonly label: string;
-  /** The guard's name; `else` when it is the open branch behind guarded ones; empty without. */
+  /** The guard's name, or its source text if it is inline; `else` when it is the open branch behind guarded ones; empty without. */
   readonly guard: string;
   /** Empty: stays where it is. */
   readonly targets: readonly string[];
@@ -115,7 +116,7 @@ function readState(node: AnyStateNode): ChartState {
     tags: [...node.tags],
     entry: actionNames(node.entry),
     exit: actionNames(node.exit),
-    invokes: node.invoke.map((invoked) => nameOf(invoked.src) || "inline actor"),
+    invokes: node.invoke.map((invoked) => nameOf(invoked.src).replace(/^xstate\.invoke\..*/s, "") || "inline actor"),
     description: node.description ?? metaText(node.meta, "description"),
   };
 }
@@ -151,10 +152,14 @@ function actionNames(actions: readonly unknown[]): string[] {
 }
 
 function actionName(action: unknown): string {
-  return nameOf(action) || "inline action";
+  // JavaScript names an inline function after its property.
+  return (
+    (typeof action === "function" ? nameOf(action).replace(/^(entry|exit|actions)$/, "") : nameOf(action)) ||
+    "inline action"
+  );
 }
 
-/** Actions and guards are given as a name, as `{ type }` or as a function (XState's own carry a `type`). */
+/** Actions and actors are given as a name, as `{ type }` or as a function (XState's own carry a `type`). */
 function nameOf(value: unknown): string {
   if (typeof value === "string") return value;
   if ((typeof value !== "object" && typeof value !== "function") || value === null) return "";
@@ -163,7 +168,7 @@ function nameOf(value: unknown): string {
 }
 
 function guardLabel(transition: AnyTransitionDefinition): string {
-  if (transition.guard !== undefined) return nameOf(transition.guard) || "inline guard";
+  if (transition.guard !== undefined) return formatGuard(transition.guard);
   const siblings =
     transition.eventType === "" ? transition.source.always : transition.source.transitions.get(transition.eventType);
   return (siblings ?? []).some((other) => other.guard !== undefined) ? "else" : "";

@@ -41,23 +41,31 @@ const variants: readonly LayoutOptions[] = ["1", "2"].flatMap((seed) =>
 const known = new Map<string, PartContent>();
 const maxKnown = 500;
 
-/** Always a picture. @param isLate once it says so, no further variants are tried. */
+/**
+ * When the search among variants ends early. `first-sound` takes the first picture without faults, so the result does not depend on time.
+ * A function ends the search once it returns true.
+ */
+export type SearchLimit = "first-sound" | (() => boolean);
+
+/** Never fails: if elkjs does, the states are placed in rows. */
 export async function layoutChart(
   definition: ChartDefinition,
   view: ChartView = wholeView,
-  isLate: () => boolean = () => false,
+  limit: SearchLimit = () => false,
 ): Promise<Drawing> {
-  return { machine: definition.id, ...(await layoutPart(partsOf(definition, view), isLate)) };
+  return { machine: definition.id, ...(await layoutPart(partsOf(definition, view), limit)) };
 }
 
-async function layoutPart(part: ChartPart, isLate: () => boolean): Promise<PartContent> {
+async function layoutPart(part: ChartPart, limit: SearchLimit): Promise<PartContent> {
   const alone = new Map<ChartPart, PartContent>();
   const within = ({ children }: ChartPart): ChartPart[] =>
     children.flatMap((child) => (child.isCrossed ? within(child) : child));
-  for (const child of within(part)) alone.set(child, await layoutPart(child, isLate));
+  for (const child of within(part)) alone.set(child, await layoutPart(child, limit));
   if (suitsGrid(part)) return inGrid(part, [...alone.values()]);
-  const key = JSON.stringify(part, (name, value: unknown) => (name === "parent" ? undefined : value));
-  const block = known.get(key) ?? (await bestInLayers(part, alone, isLate));
+  const key = JSON.stringify([part, limit === "first-sound"], (name, value: unknown) =>
+    name === "parent" ? undefined : value,
+  );
+  const block = known.get(key) ?? (await bestInLayers(part, alone, limit));
   if (known.size >= maxKnown) known.clear();
   known.set(key, block);
   return block;
@@ -66,7 +74,7 @@ async function layoutPart(part: ChartPart, isLate: () => boolean): Promise<PartC
 async function bestInLayers(
   part: ChartPart,
   alone: ReadonlyMap<ChartPart, PartContent>,
-  isLate: () => boolean,
+  limit: SearchLimit,
 ): Promise<PartContent> {
   let best: { block: PartContent; score: number } | undefined;
   // The first placement takes very long for many arrows.
@@ -76,19 +84,20 @@ async function bestInLayers(
     if (block === null) continue;
     const score = scoreOf(block);
     if (best === undefined || score < best.score) best = { block, score };
-    if (score < crossing || isLate()) break;
+    if (score < crossing || (limit === "first-sound" ? score < fault : limit())) break;
   }
   return best?.block ?? allInGrids(part);
 }
 
 const crossing = 10;
+const fault = 100_000;
 
 /** Lower is better: faults outweigh all, then how small the picture must be drawn, crossings, bends and long ways. */
 function scoreOf(block: PartContent): number {
   const segments = block.edges.flatMap(({ points }) => segmentsOf(points));
   const ways = segments.reduce((sum, [from, to]) => sum + 100 + distance(from, to), 0);
   const shrinking = Math.max(0, 1 - scaleOf(block));
-  return findFaults(block).length * 100_000 + shrinking * 1000 + countCrossings(block.edges) * crossing + ways / 400;
+  return findFaults(block).length * fault + shrinking * 1000 + countCrossings(block.edges) * crossing + ways / 400;
 }
 
 /** elkjs knows nothing of the text in an open state. Where arrows cross it or it does not fit, the state gets more room at its left. */

@@ -1,62 +1,72 @@
-/** A chart as Mermaid text (`stateDiagram-v2`), for documents that draw it themselves. */
-import type { ChartDefinition, ChartState, ChartTransition } from "./definition.ts";
+/** Writes a chart as Mermaid text (`stateDiagram-v2`), for documents that render it themselves. */
+import type { ChartDefinition, ChartTransition } from "./definition.ts";
+import { visibleText } from "./text.ts";
+
+/** Mermaid's lexer takes these words as keywords, in any case. */
+const keywords = /^(?:state|note|class|classDef|style|scale|direction|click|href|default|as|end|root|hide|acc\w+)$/i;
 
 export function chartMermaid(definition: ChartDefinition): string {
   const byPath = new Map(definition.states.map((state) => [state.path, state]));
+  const ids = identifiers(definition);
   const lines = ["stateDiagram-v2"];
-  const children = (path: string): readonly string[] =>
-    path === "" ? definition.children : (byPath.get(path)?.children ?? []);
-  const write = (path: string, depth: number): void => {
-    const pad = "  ".repeat(depth);
-    const isParallel = (path === "" ? definition.type : byPath.get(path)?.type) === "parallel";
-    for (const [index, child] of children(path).entries()) {
-      const state = byPath.get(child);
-      if (state === undefined) continue;
-      if (isParallel && index > 0) lines.push(`${pad}--`);
-      if (state.initial) lines.push(`${pad}[*] --> ${idOf(child)}`);
-      writeState(state, depth, write, lines);
+  const writeChildren = ({ type, children }: Pick<ChartDefinition, "type" | "children">, pad: string): void => {
+    for (const [index, state] of children.flatMap((path) => byPath.get(path) ?? []).entries()) {
+      const id = ids.get(state.path);
+      if (type === "parallel" && index > 0) lines.push(`${pad}--`);
+      if (state.initial) lines.push(`${pad}[*] --> ${id}`);
+      lines.push(`${pad}state "${escape(state.label)}" as ${id}`);
+      if (state.children.length > 0) writeComposite(state.path, state, pad);
+      if (state.type === "final") lines.push(`${pad}${id} --> [*]`);
     }
   };
-  write("", 1);
-  for (const transition of definition.transitions) lines.push(...arrows(transition, definition));
+  const writeComposite = (path: string, state: Pick<ChartDefinition, "type" | "children">, pad: string): void => {
+    lines.push(`${pad}state ${ids.get(path)} {`);
+    writeChildren(state, `${pad}  `);
+    lines.push(`${pad}}`);
+  };
+  // Mermaid separates regions only inside a composite state, and draws nothing for an empty diagram.
+  if (definition.type === "parallel" || definition.children.length === 0)
+    lines.push(`  state "${escape(definition.id)}" as ${ids.get("")}`);
+  if (definition.type === "parallel") writeComposite("", definition, "  ");
+  else writeChildren(definition, "  ");
+  for (const transition of definition.transitions) lines.push(...arrows(transition, definition, ids));
   return `${lines.join("\n")}\n`;
 }
 
-function writeState(
-  state: ChartState,
-  depth: number,
-  write: (path: string, depth: number) => void,
-  lines: string[],
-): void {
-  const pad = "  ".repeat(depth);
-  lines.push(`${pad}state "${clean(state.label)}" as ${idOf(state.path)}`);
-  if (state.children.length > 0) {
-    lines.push(`${pad}state ${idOf(state.path)} {`);
-    write(state.path, depth + 1);
-    lines.push(`${pad}}`);
-  }
-  if (state.type === "final") lines.push(`${pad}${idOf(state.path)} --> [*]`);
-}
-
-/** The root's transitions start at every top-level state; Mermaid has no "any state". */
-function arrows(transition: ChartTransition, definition: ChartDefinition): string[] {
+/** Mermaid has no "any state", so a transition of the root starts at every top-level state. */
+function arrows(
+  transition: ChartTransition,
+  { children }: ChartDefinition,
+  ids: ReadonlyMap<string, string>,
+): string[] {
   if (transition.ignored) return [];
   const guard = transition.guard === "" ? "" : ` [${transition.guard}]`;
-  const text = clean(`${transition.label}${guard}`);
-  const sources = transition.source === "" ? definition.children : [transition.source];
-  if (transition.source === "" && transition.targets.length === 0) return [];
+  const text = escape(`${transition.label}${guard}`);
+  const sources = transition.source === "" && children.length > 0 ? children : [transition.source];
+  if (transition.source === "" && transition.targets.length === 0 && children.length > 0) return [];
   return sources.flatMap((source) =>
     (transition.targets.length === 0 ? [source] : transition.targets)
-      .filter((target) => transition.source !== "" || target !== source)
-      .map((target) => `  ${idOf(source)} --> ${idOf(target)} : ${text}`),
+      .filter((target) => transition.source !== "" || source === "" || target !== source)
+      .map((target) => `  ${ids.get(source)} --> ${ids.get(target)} : ${text}`),
   );
 }
 
-function idOf(path: string): string {
-  return path.replace(/[^A-Za-z0-9]/g, "_");
+/** Gives each state path, and the root, a distinct identifier. `a.b` and `a_b` would otherwise become one state. */
+function identifiers({ states }: ChartDefinition): Map<string, string> {
+  const used = new Set<string>();
+  return new Map(
+    [...states.map(({ path }) => path), ""].map((path) => {
+      const plain = path.replace(/[^A-Za-z0-9]/g, "_") || "machine";
+      const base = keywords.test(plain) ? `${plain}_` : plain;
+      let id = base;
+      for (let count = 2; used.has(id); count += 1) id = `${base}_${count}`;
+      used.add(id);
+      return [path, id];
+    }),
+  );
 }
 
-/** Characters that would end or change what Mermaid reads. */
-function clean(text: string): string {
-  return text.replace(/[";:#{}\n<>]/g, " ").trim();
+/** Writes characters that Mermaid, Markdown or HTML would interpret as Mermaid's entity codes. */
+function escape(text: string): string {
+  return visibleText(text).replace(/[";:#{}<>&%`*]|(?<=direction) /gi, (character) => `#${character.charCodeAt(0)};`);
 }

@@ -78,7 +78,7 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
       title: transitions.map(describe).join("\n"),
     });
   }
-  if (view.hasLabels && staying.has("")) addPart("#any", measureChip("#any", ownOf("")), root);
+  if (view.hasLabels && staying.has("")) addPart("#any", measureChip("#any", ownOf(""), view), root);
   return root;
 }
 
@@ -98,7 +98,7 @@ function addPart(id: string, shape: ChartPart["shape"], parent: ChartPart | null
 /** Right before the child that holds its target. */
 function addChip(id: string, parent: ChartPart, target: ChartPart): ChartPart {
   const at = parent.children.findIndex((child) => isWithin(target.id, child.id));
-  return addPart(id, measureChip(id, []), parent, at);
+  return addPart(id, measureChip(id, [], wholeView), parent, at);
 }
 
 function connect(source: ChartPart, target: ChartPart, edge: Edge): void {

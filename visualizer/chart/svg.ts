@@ -4,6 +4,7 @@ import { seatsOf, titleY, token } from "./boxes.ts";
 import type { Box, Drawing, Edge, TextLine } from "./drawing.ts";
 import { roundedPath } from "./geometry.ts";
 import { isWithin } from "./parts.ts";
+import { visibleText } from "./text.ts";
 
 /** Who is where, to be shown on the picture: token name -> paths it is in. An empty name marks states without a token. */
 export interface SvgMarks {
@@ -118,5 +119,5 @@ function frame(shape: { x: number; y: number; width: number; height: number }): 
 }
 
 function escape(text: string): string {
-  return text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+  return visibleText(text, "\n").replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 }

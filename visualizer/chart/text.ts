@@ -19,6 +19,16 @@ function monoLength(text: string): number {
   return Math.ceil((text.length + count(text, wide)) * monoWidth);
 }
 
+/** Control characters, bidirectional overrides, lone surrogates, and the other characters that XML forbids. */
+const invisible = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029\ufffe\uffff]/gu;
+
+/** Replaces characters that would vanish, or reorder the text around them, by escapes such as `\u202e`. Those in `kept` stay. */
+export function visibleText(text: string, kept = ""): string {
+  return text.replace(invisible, (character) =>
+    kept.includes(character) ? character : `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}
+
 /** At most so many characters; a longer text ends in an ellipsis. */
 export function shorten(text: string, most: number): string {
   return text.length <= most ? text : `${text.slice(0, Math.max(0, most - 1)).replace(/[\ud800-\udbff]$/, "")}…`;
@@ -51,13 +61,21 @@ export function breakList<T>(items: readonly T[], textOf: (item: T) => string, c
   return lines;
 }
 
+/** Splits a word that is longer than a line, after punctuation where possible. A name of up to 1.5 lines stays whole. */
+function breakWord(word: string, columns: number): string[] {
+  if (word.length <= 1.5 * columns) return [word];
+  return word.match(new RegExp(`.{1,${columns}}$|.{1,${columns - 1}}[.(,_/-]|.{1,${columns}}`, "gsu")) ?? [];
+}
+
 /** Words broken into at most `maxLines` lines of `columns` characters; the rest ends in an ellipsis. */
 export function breakWords(text: string, columns: number, maxLines: number): string[] {
   const lines: string[] = [];
-  for (const word of text.split(/\s+/).filter((word) => word !== "")) {
+  for (const word of visibleText(text, "\n\r\t")
+    .split(/\s+/)
+    .filter((word) => word !== "")) {
     const line = lines.at(-1);
     if (line !== undefined && line.length + 1 + word.length <= columns) lines[lines.length - 1] = `${line} ${word}`;
-    else lines.push(shorten(word, columns));
+    else lines.push(...breakWord(word, columns));
   }
   if (lines.length <= maxLines) return lines;
   const kept = lines.slice(0, maxLines);

@@ -1,0 +1,40 @@
+/** Draws a machine as a document. `quorate draw` writes what this module returns. */
+import type { AnyStateMachine } from "xstate";
+import { QuorateError } from "#machines/protocol/errors";
+import { chartDefinition } from "#visualizer/chart/definition";
+import { chartMermaid } from "#visualizer/chart/mermaid";
+import { overviewOf, wholeView } from "#visualizer/chart/parts";
+import { chartSvg } from "#visualizer/chart/svg";
+import { isStateMachine } from "./is-machine.ts";
+
+export interface DrawOptions {
+  /** Default: `svg`. */
+  readonly format?: "svg" | "mermaid";
+  /** Draws only the top-level states, and arrows without their events. For SVG only. Default: false. */
+  readonly overview?: boolean;
+}
+
+/** The time of a layout grows faster than the number of transitions. */
+const maxTransitions = 5000;
+
+/**
+ * Draws an XState 5 machine as SVG or Mermaid text, exactly as `quorate draw` does. It runs none of the machine's code and needs no
+ * browser. Equal charts give equal text. The layout runs in the calling thread, and takes seconds for hundreds of transitions.
+ *
+ * @throws QuorateError INVALID_ARGUMENT if `machine` is not a state machine or has more than 5,000 transitions, or if an option is invalid.
+ * @example
+ * await writeFile("door.svg", await drawMachine(doorMachine));
+ */
+export async function drawMachine(machine: AnyStateMachine, options: DrawOptions = {}): Promise<string> {
+  const { format = "svg", overview = false } = options;
+  const invalid = (message: string): QuorateError => new QuorateError("INVALID_ARGUMENT", message);
+  if (!isStateMachine(machine)) throw invalid("drawMachine takes an XState 5 machine, as createMachine returns it");
+  if (format !== "svg" && format !== "mermaid") throw invalid('format must be "svg" or "mermaid"');
+  if (overview && format !== "svg") throw invalid("an overview can only be drawn as SVG");
+  const definition = chartDefinition(machine);
+  if (definition.transitions.length > maxTransitions)
+    throw invalid(`the machine has ${definition.transitions.length} transitions: at most ${maxTransitions} are drawn`);
+  if (format === "mermaid") return chartMermaid(definition);
+  const { layoutChart } = await import("#visualizer/chart/layout");
+  return chartSvg(await layoutChart(definition, overview ? overviewOf(definition, false) : wholeView, "first-sound"));
+}

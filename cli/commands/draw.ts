@@ -1,0 +1,100 @@
+/** `quorate draw`: writes the machines of source files as SVG or Mermaid, or checks that the written files are current. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type Command, Option } from "commander";
+import { drawMachine } from "#api/inspection/draw-machine";
+import { QuorateError } from "#machines/protocol/errors";
+import { freeName } from "#visualizer/active-state";
+import { visibleText } from "#visualizer/chart/text";
+import { loadModels, safeFileName } from "../coverage/load.ts";
+import { withUserCode } from "../coverage/user-code.ts";
+import { type Terminal, UsageError } from "../output.ts";
+
+interface DrawFlags {
+  readonly format: "svg" | "mermaid";
+  readonly out?: string;
+  readonly check?: true;
+  readonly overview?: true;
+  readonly conditions?: readonly string[];
+}
+
+interface Picture {
+  readonly fileName: string;
+  readonly text: string;
+}
+
+const examples = `
+FILE is JavaScript or TypeScript, as for "quorate coverage". Every machine that it exports is drawn; FILE#EXPORT selects one.
+
+Examples:
+  quorate draw src/door.ts > door.svg
+  quorate draw src/door.ts --format mermaid
+  quorate draw src/machines/*.ts --out docs/charts           writes <machine id>.svg for each machine
+  quorate draw src/machines/*.ts --out docs/charts --check   fails if a drawing is missing or out of date
+
+Exit codes: 0 ok, 1 a file cannot be loaded or a drawing is out of date, 2 the command line is wrong.
+`;
+
+export function addDrawCommand(program: Command, terminal: Terminal): void {
+  program
+    .command("draw")
+    .description("draw the statecharts of source files as SVG or Mermaid")
+    .argument("<file...>", "FILE or FILE#EXPORT")
+    .addOption(new Option("--format <name>", "the format to write").choices(["svg", "mermaid"]).default("svg"))
+    .option("--out <dir>", "write one file for each machine into this directory (else: print a single chart)")
+    .option("--check", "write nothing; fail if a drawing in --out is missing or out of date")
+    .option("--overview", "draw only top-level states, without events, as <machine id>-overview.svg")
+    .option("--conditions <list>", "conditions of package imports, for TypeScript files", (text) => text.split(","))
+    .addHelpText("after", examples)
+    .action((targets: readonly string[], flags: DrawFlags) => draw(targets, flags, terminal));
+}
+
+async function draw(targets: readonly string[], flags: DrawFlags, terminal: Terminal): Promise<void> {
+  const { out, check } = flags;
+  if (check === true && out === undefined) throw new UsageError("--check needs --out: it says which files to compare");
+  const pictures = await withUserCode(targets.join(", "), terminal, () => drawAll(targets, flags));
+  if (out === undefined) return terminal.out(pictures.map(({ text }) => text).join(""));
+  const outdated: string[] = [];
+  try {
+    if (check !== true) mkdirSync(out, { recursive: true });
+    for (const { fileName, text } of pictures) {
+      const path = join(out, fileName);
+      // Git may check text files out with CRLF.
+      const stored = existsSync(path) ? readFileSync(path, "utf8").replaceAll("\r\n", "\n") : null;
+      if (stored === text) terminal.err(`${path} is up to date\n`);
+      else if (check === true) outdated.push(`${path} is ${stored === null ? "missing" : "out of date"}`);
+      else {
+        writeFileSync(path, text);
+        terminal.err(`wrote ${path}\n`);
+      }
+    }
+  } catch (cause) {
+    throw new QuorateError("CONFIG", `the directory ${out} cannot be used: ${(cause as Error).message}`, { cause });
+  }
+  if (outdated.length > 0) throw new QuorateError("CONFIG", `${outdated.join(", ")}: draw again without --check`);
+  return undefined;
+}
+
+/** Loads every file before it draws, so that an error in one of them leaves no partial output. */
+async function drawAll(targets: readonly string[], flags: DrawFlags): Promise<Picture[]> {
+  const { format, overview = false, conditions = [] } = flags;
+  const loaded = [];
+  for (const target of targets) loaded.push(...(await loadModels(target, { cwd: process.cwd(), conditions })));
+  const models = [...new Map(loaded.map(({ model }) => [model.machine, model])).values()];
+  if (flags.out === undefined && models.length > 1) {
+    const names = visibleText(models.map(({ name }) => name).join(", "));
+    throw new UsageError(
+      `there are ${models.length} machines (${names}): add --out DIR, or select one with FILE#EXPORT`,
+    );
+  }
+  // Some file systems ignore case.
+  const used = new Set<string>();
+  const pictures: Picture[] = [];
+  for (const { name, machine } of models) {
+    const base = freeName({ has: (other) => used.has(other.toLowerCase()) }, safeFileName(name));
+    used.add(base.toLowerCase());
+    const fileName = `${base}${overview ? "-overview" : ""}.${format === "svg" ? "svg" : "mmd"}`;
+    pictures.push({ fileName, text: await drawMachine(machine, { format, overview }) });
+  }
+  return pictures;
+}
