@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { runCli } from "#cli/program";
+import { findTool, systemdTool } from "#test/support/tools";
 
 const folder = join(import.meta.dirname, "../../deploy");
 
@@ -34,10 +35,10 @@ it("the members in Kubernetes are its pods", () => {
   expect(members).toBe(Array.from({ length: replicas }, (_, n) => `quorate-${n}`).join(","));
 });
 
-const hasSystemd = spawnSync("systemd-analyze", ["--version"]).status === 0;
+const systemdAnalyze = findTool(systemdTool);
 
-it.skipIf(!hasSystemd)("systemd accepts the unit", () => {
-  const { status, stderr } = spawnSync("systemd-analyze", ["verify", join(folder, "quorate.service")], {
+it.skipIf(systemdAnalyze === undefined)("systemd accepts the unit", () => {
+  const { status, stderr } = spawnSync(systemdAnalyze!, ["verify", join(folder, "quorate.service")], {
     encoding: "utf8",
   });
   expect([status, stderr]).toEqual([0, ""]);
