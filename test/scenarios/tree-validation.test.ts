@@ -1,6 +1,7 @@
 /** The setting `treeValidation: "always"`: after every start a peer checks all that it holds. */
 import { describe, expect, test } from "vitest";
 import { simulate } from "#simulation/run";
+import { sized } from "#test/support/short-run";
 import { beginStory, type Story } from "./story.ts";
 
 const begin = (seed: string): Story => beginStory(seed, { settings: { treeValidation: "always" } });
@@ -36,7 +37,7 @@ describe('treeValidation: "always"', () => {
   });
 
   test("random faults: nothing is violated, and each ensemble comes back", { timeout: 600_000 }, async () => {
-    for (let seed = 1; seed <= 6; seed += 1) {
+    for (let seed = 1; seed <= sized(1, 6); seed += 1) {
       const { violations } = await simulate({ seed, minutes: 0.1, settings: { treeValidation: "always" } });
       expect(violations, `seed ${seed}`).toEqual([]);
     }

@@ -6,6 +6,7 @@ import { describe, expect, it } from "vitest";
 import { ensembles, exploreData } from "#simulation/explore/data";
 import { parts, type DataOptions, type RulePart } from "#simulation/explore/data-rules";
 import { describeViolation } from "#simulation/explore/report";
+import { isFull, sized } from "#test/support/short-run";
 
 function explain(options: Partial<DataOptions>): string {
   const { violation, complete } = exploreData(options);
@@ -21,17 +22,20 @@ const [three, five, moved, returned] = [
 ] as const;
 
 describe("with all parts of the rules", { timeout: 600_000 }, () => {
-  it.each<[string, Partial<DataOptions>]>([
-    ["three members, a lost disk", ensembles.three],
+  const small: [string, Partial<DataOptions>][] = [
     ["three members, a lost disk and a damaged object", { ...three, damages: 1 }],
     ["five members", five],
+    ["clients settle the key", { ...ensembles.three, losses: 0, asksToSettle: true }],
+  ];
+  const large: typeof small = [
+    ["three members, a lost disk", ensembles.three],
     [
       "one member is replaced by another, with all faults",
       { ...moved, epochs: 2, losses: 1, damages: 1, slowCopies: 1 },
     ],
     ["a member is removed, and added again", { ...returned, asksToSettle: true }],
-    ["clients settle the key", { ...ensembles.three, losses: 0, asksToSettle: true }],
-  ])("nothing is lost, and nothing returns: %s", (_, options) => {
+  ];
+  it.each(sized(small, [...small, ...large]))("nothing is lost, and nothing returns: %s", (_, options) => {
     expect(explain(options)).toBe("nothing goes wrong");
   });
 });
@@ -62,7 +66,10 @@ describe("without one part", { timeout: 600_000 }, () => {
   };
   const returns: readonly RulePart[] = ["R10 holds", "R10 epoch", "R10 change", "joined", "deletes"];
 
-  it.each(Object.entries(parts) as [RulePart, string][])("%s: %s", (part) => {
+  // The search without "R18 copy" takes as long as all others together.
+  const chosen = Object.entries(parts).filter(([part]) => isFull || part !== "R18 copy");
+
+  it.each(chosen as [RulePart, string][])("%s: %s", (part) => {
     expect(explain({ ...where[part], without: [part] })).toMatch(returns.includes(part) ? /^returned: / : /^lost: /);
   });
 });

@@ -12,6 +12,7 @@ import { handleReply } from "#machines/protocol/quorum-messaging";
 import { explore, type Exploration, type ExploreOptions } from "#simulation/explore/explore";
 import { describeViolation } from "#simulation/explore/report";
 import { allRules, type Rule } from "#simulation/explore/rules";
+import { isFull, sized } from "#test/support/short-run";
 
 type Provided = Parameters<PeerMachine["provide"]>[0];
 
@@ -35,11 +36,11 @@ function explain(result: Exploration): string {
 
 describe("the chart as it is", () => {
   const clean: readonly (readonly [string, Partial<ExploreOptions>])[] = [
-    ["two epochs", { epochs: 2, crashes: 0, rested: true }],
     ["one epoch, a crash, a step-down", { epochs: 1, crashes: 1, stepDowns: 1, rested: true }],
     ["one epoch, a damaged tree", { epochs: 1, crashes: 0, damages: 1, rested: true }],
+    ["two epochs", { epochs: 2, crashes: 0, rested: true }],
   ];
-  it.each(clean)("breaks no rule: %s", { timeout: 600_000 }, (_, bounds) => {
+  it.each(sized(clean.slice(0, 1), clean))("breaks no rule: %s", { timeout: 600_000 }, (_, bounds) => {
     const result = explore(bounds);
     expect(explain(result)).toBe("nothing was violated");
     expect(result.complete).toBe(true);
@@ -58,9 +59,11 @@ describe("the chart as it is", () => {
 
 describe("what makes it small loses nothing", { timeout: 600_000 }, () => {
   const small = { epochs: 1, crashes: 0, inFlight: 1 } as const;
+  let known: Exploration | undefined;
+  const reduced = (): Exploration => (known ??= explore(small));
 
   it("names: six times the worlds without, one kept of each six", () => {
-    const one = explore({ ...small });
+    const one = reduced();
     const all = explore({ ...small, symmetry: false });
     expect(all.depth).toBe(one.depth);
     expect(all.heads / one.heads).toBeGreaterThan(5.5);
@@ -68,11 +71,11 @@ describe("what makes it small loses nothing", { timeout: 600_000 }, () => {
   });
 
   it("messages that can do nothing: the peers get to the same states without them", () => {
-    expect(explore({ ...small, prune: false }).heads).toBe(explore({ ...small }).heads);
+    expect(explore({ ...small, prune: false }).heads).toBe(reduced().heads);
   });
 
   it("a network without bounds gets the peers everywhere that a bounded one does", () => {
-    const bounded = explore({ ...small }).heads;
+    const bounded = reduced().heads;
     expect(explore({ ...small, inFlight: 0 }).heads).toBeGreaterThanOrEqual(bounded);
   });
 });
@@ -89,6 +92,8 @@ interface Plant {
   readonly first: Rule;
   readonly consequence: Rule;
   readonly steps: number;
+  /** The search takes seconds, so only the release run has this plant. */
+  readonly isDeep?: true;
 }
 
 const plants: readonly Plant[] = [
@@ -150,6 +155,7 @@ const plants: readonly Plant[] = [
   },
   {
     name: "P5, R11: a restarted peer forgets its lease promise",
+    isDeep: true,
     options: {
       epochs: 2,
       machine: planted({
@@ -231,13 +237,17 @@ const plants: readonly Plant[] = [
 ];
 
 describe("a planted fault is found, by a shortest way", () => {
-  it.each(plants)("$name", { timeout: 600_000 }, ({ options, first, consequence, steps }) => {
-    const any = explore({ rested: true, ...options });
-    expect(explain(any)).toMatch(new RegExp(`^${first}: `));
-    const later = first === consequence ? any : explore({ rested: true, ...options, rules: [consequence] });
-    expect(explain(later)).toMatch(new RegExp(`^${consequence}: `));
-    expect((later.violation?.trace.length ?? 0) - 1).toBe(steps);
-  });
+  it.each(plants.filter(({ isDeep }) => isFull || isDeep !== true))(
+    "$name",
+    { timeout: 600_000 },
+    ({ options, first, consequence, steps }) => {
+      const any = explore({ rested: true, ...options });
+      expect(explain(any)).toMatch(new RegExp(`^${first}: `));
+      const later = first === consequence ? any : explore({ rested: true, ...options, rules: [consequence] });
+      expect(explain(later)).toMatch(new RegExp(`^${consequence}: `));
+      expect((later.violation?.trace.length ?? 0) - 1).toBe(steps);
+    },
+  );
 
   it("every rule is judged by default", () => {
     expect(explore({ epochs: 1, crashes: 0, maxStates: 10 }).violation).toBeNull();

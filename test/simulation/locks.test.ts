@@ -7,10 +7,11 @@ import { expect, it } from "vitest";
 import type { Lock } from "#machines/protocol/public-types";
 import type { SimulatedClient } from "#simulation/cluster";
 import { streamOf } from "#simulation/random";
+import { sized } from "#test/support/short-run";
 import { Script } from "../planted/script.ts";
 import { Story } from "../scenarios/story.ts";
 
-const seeds = Number(process.env["QUORATE_SEEDS"] ?? 6);
+const seeds = Number(process.env["QUORATE_SEEDS"] ?? sized(3, 6));
 
 interface World {
   readonly story: Story;

@@ -9,6 +9,7 @@ import { planFaults, spansOf, type Fault } from "#simulation/faults";
 import { Nemesis } from "#simulation/nemesis";
 import { calmNetwork } from "#simulation/network";
 import { simulate, type Schedule } from "#simulation/run";
+import { sized } from "#test/support/short-run";
 
 const names = ["n1", "n2", "n3"];
 
@@ -112,8 +113,8 @@ it("held frames are let go when their fault ends, and everything is mended in th
 
 describe("a plan", () => {
   it("is plain data: the same run after a way through JSON", { timeout: 600_000 }, async () => {
-    for (const seed of [3, 4, 5]) {
-      const options = { seed, minutes: 0.15 };
+    for (const seed of sized([3], [3, 4, 5])) {
+      const options = { seed, minutes: sized(0.08, 0.15) };
       const first = await simulate(options);
       const schedule = JSON.parse(JSON.stringify(first.schedule)) as Schedule;
       expect((await simulate({ ...options, schedule })).traceHash).toBe(first.traceHash);

@@ -6,6 +6,7 @@ import { describe, expect, it } from "vitest";
 import type { VnodeStore } from "#machines/protocol/vnode-store";
 import { judgeReads, type RingWrite } from "#simulation/ring/judge";
 import { simulateRing, type SimulateRingOptions } from "#simulation/ring/run";
+import { sized } from "#test/support/short-run";
 
 const seconds = 3;
 
@@ -21,7 +22,7 @@ async function firstCaught(seeds: number, options: Omit<SimulateRingOptions, "se
 describe("reads of a ring", () => {
   it("see the last acknowledged write, one node at a time in trouble", async () => {
     let [acknowledged, reads, fallbackReplies, faults] = [0, 0, 0, 0];
-    for (let seed = 1; seed <= 15; seed += 1) {
+    for (let seed = 1; seed <= sized(5, 15); seed += 1) {
       const result = await simulateRing({ seed, seconds: 6 });
       expect(result.violations.map(({ judge, what }) => `seed ${seed}: ${judge}: ${what}`)).toEqual([]);
       acknowledged += result.acknowledged;

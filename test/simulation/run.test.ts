@@ -13,8 +13,12 @@ import { recode } from "#api/simulation-seed";
 import { faultKinds } from "#simulation/nemesis";
 import { simulate, type SimulateOptions } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";
+import { isFull, sized } from "#test/support/short-run";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
+
+/** The length of the runs whose traces are compared. */
+const minutes = sized(0.04, 0.1);
 
 /** Failing seeds print the command that replays them. */
 async function expectClean(options: SimulateOptions) {
@@ -25,39 +29,41 @@ async function expectClean(options: SimulateOptions) {
 }
 
 test("one seed twice gives one trace, whatever else is switched on", { timeout: 600_000 }, async () => {
-  const options = { seed: 12, minutes: 0.1 };
+  const options = { seed: 12, minutes };
   const first = await simulate(options);
   const second = await simulate({ ...options, record: true, recode });
   expect(second.traceHash).toBe(first.traceHash);
   expect(second.stats).toEqual(first.stats);
   expect(second.recording.length).toBeGreaterThan(100);
-  expect((await simulate({ seed: 13, minutes: 0.1 })).traceHash).not.toBe(first.traceHash);
+  expect((await simulate({ seed: 13, minutes })).traceHash).not.toBe(first.traceHash);
 });
 
-test("one seed in a second process gives the same trace", { timeout: 600_000 }, async () => {
-  const here = await simulate({ seed: 21, minutes: 0.1 });
-  const conditions = ["quorate-source", "node"];
-  const output = await build({
-    root,
-    configFile: false,
-    logLevel: "silent",
-    ssr: { resolve: { conditions } },
-    resolve: { conditions },
-    build: { ssr: `${root}simulation/run.ts`, write: false, minify: false },
+// The short run compares processes in test/cli/simulate.test.ts.
+if (isFull)
+  test("one seed in a second process gives the same trace", { timeout: 600_000 }, async () => {
+    const here = await simulate({ seed: 21, minutes: 0.1 });
+    const conditions = ["quorate-source", "node"];
+    const output = await build({
+      root,
+      configFile: false,
+      logLevel: "silent",
+      ssr: { resolve: { conditions } },
+      resolve: { conditions },
+      build: { ssr: `${root}simulation/run.ts`, write: false, minify: false },
+    });
+    const bundle = Array.isArray(output) ? output[0] : output;
+    if (bundle === undefined || !("output" in bundle)) throw new Error("nothing was built");
+    const directory = `${root}node_modules/.cache/quorate-simulation`;
+    mkdirSync(directory, { recursive: true });
+    for (const chunk of bundle.output) {
+      const path = `${directory}/${chunk.fileName.replace(/\.js$/, ".mjs")}`;
+      mkdirSync(dirname(path), { recursive: true });
+      if (chunk.type === "chunk") writeFileSync(path, chunk.code);
+    }
+    const script = `import("${directory}/run.mjs").then(async ({ simulate }) => console.log((await simulate({ seed: 21, minutes: 0.1 })).traceHash))`;
+    const { stdout } = await promisify(execFile)(process.execPath, ["-e", script]);
+    expect(stdout.trim()).toBe(here.traceHash);
   });
-  const bundle = Array.isArray(output) ? output[0] : output;
-  if (bundle === undefined || !("output" in bundle)) throw new Error("nothing was built");
-  const directory = `${root}node_modules/.cache/quorate-simulation`;
-  mkdirSync(directory, { recursive: true });
-  for (const chunk of bundle.output) {
-    const path = `${directory}/${chunk.fileName.replace(/\.js$/, ".mjs")}`;
-    mkdirSync(dirname(path), { recursive: true });
-    if (chunk.type === "chunk") writeFileSync(path, chunk.code);
-  }
-  const script = `import("${directory}/run.mjs").then(async ({ simulate }) => console.log((await simulate({ seed: 21, minutes: 0.1 })).traceHash))`;
-  const { stdout } = await promisify(execFile)(process.execPath, ["-e", script]);
-  expect(stdout.trim()).toBe(here.traceHash);
-});
 
 // More seeds, of three to five nodes: test/cli/simulate.test.ts.
 test(
@@ -71,23 +77,25 @@ test(
   },
 );
 
-test("each kind of fault fires, and shows where it is counted", { timeout: 600_000 }, async () => {
-  // A standstill is of a machine, and these clusters have none.
-  const kinds = faultKinds.filter((kind) => kind !== "standstill");
-  const faults = Object.fromEntries(kinds.map((kind) => [kind, 0]));
-  const disk: Record<string, number> = {};
-  const network = { lost: 0, cut: 0, repeated: 0, late: 0, falseOffline: 0, undelivered: 0 };
-  for (const [seed, kind] of kinds.entries()) {
-    // Few writes are misdirected.
-    const minutes = kind === "misdirected" ? 0.5 : 0.05;
-    const { stats } = await expectClean({ seed: `each ${seed}`, nemesis: [kind], minutes, faultEveryMs: 300 });
-    faults[kind] = (faults[kind] ?? 0) + stats.faults[kind];
-    for (const [what, count] of Object.entries(stats.disk)) disk[what] = (disk[what] ?? 0) + count;
-    for (const what of Object.keys(network) as (keyof typeof network)[]) network[what] += stats.network[what];
-  }
-  const silent = Object.entries({ ...faults, ...disk, ...network }).filter(([, count]) => count === 0);
-  expect(silent).toEqual([]);
-});
+// The short run fires all kinds together, in test/scenarios/model.test.ts.
+if (isFull)
+  test("each kind of fault fires, and shows where it is counted", { timeout: 600_000 }, async () => {
+    // A standstill is of a machine, and these clusters have none.
+    const kinds = faultKinds.filter((kind) => kind !== "standstill");
+    const faults = Object.fromEntries(kinds.map((kind) => [kind, 0]));
+    const disk: Record<string, number> = {};
+    const network = { lost: 0, cut: 0, repeated: 0, late: 0, falseOffline: 0, undelivered: 0 };
+    for (const [seed, kind] of kinds.entries()) {
+      // Few writes are misdirected.
+      const minutes = kind === "misdirected" ? 0.5 : 0.05;
+      const { stats } = await expectClean({ seed: `each ${seed}`, nemesis: [kind], minutes, faultEveryMs: 300 });
+      faults[kind] = (faults[kind] ?? 0) + stats.faults[kind];
+      for (const [what, count] of Object.entries(stats.disk)) disk[what] = (disk[what] ?? 0) + count;
+      for (const what of Object.keys(network) as (keyof typeof network)[]) network[what] += stats.network[what];
+    }
+    const silent = Object.entries({ ...faults, ...disk, ...network }).filter(([, count]) => count === 0);
+    expect(silent).toEqual([]);
+  });
 
 test("a failing schedule shrinks to what it takes", { timeout: 600_000 }, async () => {
   // Judged wrongly on purpose: any acknowledged write to k0 after a crash counts as a failure.

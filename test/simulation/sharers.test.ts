@@ -2,8 +2,9 @@
 import { expect, it, vi } from "vitest";
 import { Block } from "#services/features/lists/blocks";
 import { simulate } from "#simulation/run";
+import { isFull, sized } from "#test/support/short-run";
 
-const seeds = Number(process.env["QUORATE_SEEDS"] ?? 4);
+const seeds = Number(process.env["QUORATE_SEEDS"] ?? sized(2, 4));
 
 it(`${seeds} seeds: locks, lists, watches and expiry keep their promises`, { timeout: 600_000 }, async () => {
   for (let seed = 1; seed <= seeds; seed += 1) {
@@ -13,17 +14,19 @@ it(`${seeds} seeds: locks, lists, watches and expiry keep their promises`, { tim
   }
 });
 
-it("with thousands of keys, lists from blocks keep their promises", async () => {
-  const blocks = vi.spyOn(Block.prototype, "read");
-  const sizes = { keys: 2500, clients: 12, operationsPerSecond: 700 };
-  expect((await simulate({ seed: 4, minutes: 0.1, nodes: 3, sharers: 3, fixed: true, ...sizes })).violations).toEqual(
-    [],
-  );
-  expect(blocks).toHaveBeenCalled();
-});
+if (isFull)
+  it("with thousands of keys, lists from blocks keep their promises", async () => {
+    const blocks = vi.spyOn(Block.prototype, "read");
+    const sizes = { keys: 2500, clients: 12, operationsPerSecond: 700 };
+    expect((await simulate({ seed: 4, minutes: 0.1, nodes: 3, sharers: 3, fixed: true, ...sizes })).violations).toEqual(
+      [],
+    );
+    expect(blocks).toHaveBeenCalled();
+  });
 
 it("a run with them is the same every time", { timeout: 600_000 }, async () => {
-  const hash = async (): Promise<string> => (await simulate({ seed: 3, minutes: 0.1, sharers: 3 })).traceHash;
+  const hash = async (): Promise<string> =>
+    (await simulate({ seed: 3, minutes: sized(0.03, 0.1), sharers: 3 })).traceHash;
   expect(await hash()).toBe(await hash());
 });
 

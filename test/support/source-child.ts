@@ -2,12 +2,24 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { buildSync } from "esbuild";
+import { shortRunFlags } from "./short-run.ts";
 
-const program = `
-  import { defaultServerConditions, runnerImport } from "vite";
-  const conditions = ["quorate-source", ...defaultServerConditions];
-  await runnerImport(${JSON.stringify(join(import.meta.dirname, "source-entry.ts"))}, { configFile: false, resolve: { conditions }, environments: { inline: { resolve: { conditions } } } });
-`;
+const bundles = new Map<string, string>();
+
+/** Returns a program that calls an export of `file`. A bundle starts much faster than sources that are transformed one by one. */
+function programOf(file: string): string {
+  const contents = `
+    import * as exported from ${JSON.stringify(file)};
+    const [name, ...args] = process.argv.slice(2);
+    await exported[name](...args);`;
+  const { outputFiles } = buildSync({
+    stdin: { contents, resolveDir: import.meta.dirname },
+    conditions: ["quorate-source"],
+    ...{ bundle: true, packages: "external", platform: "node", format: "esm", target: "node20", write: false },
+  });
+  return outputFiles[0]!.text;
+}
 
 export interface SourceChild {
   readonly process: ChildProcess;
@@ -22,9 +34,13 @@ export function spawnSource(
   args: readonly string[],
   onLine: (line: string) => void,
 ): SourceChild {
-  const child = spawn(process.execPath, ["--input-type=module", "-e", program, file, name, ...args], {
-    stdio: ["ignore", "pipe", "inherit"],
+  if (!bundles.has(file)) bundles.set(file, programOf(file));
+  // The program arrives on stdin, and resolves its packages from the working directory.
+  const child = spawn(process.execPath, [...shortRunFlags, "--input-type=module", "-", name, ...args], {
+    cwd: join(import.meta.dirname, "../.."),
+    stdio: ["pipe", "pipe", "inherit"],
   });
+  child.stdin.end(bundles.get(file));
   const lines = createInterface({ input: child.stdout });
   lines.on("line", onLine);
   const read = new Promise<void>((resolve) => void lines.once("close", resolve));

@@ -1,13 +1,15 @@
-/** The test suite of abstract-level over an ensemble: 1,300 tests of keys, ranges, limits, both directions, and batches. */
+/** The test suite of abstract-level over an ensemble: 1,300 tests of keys, ranges, limits, both directions, and batches. The short run has those of ranges. */
 import { createRequire } from "node:module";
 import { createHarness } from "tape";
 import { expect, it } from "vitest";
 import type { EnsembleClient } from "#machines/protocol/public-types";
 import { letTimePass } from "#test/support/running-clock";
 import { QuorateLevel } from "#test/suites/quorate-level";
+import { isFull, sized } from "#test/support/short-run";
 import { clientOf, serving } from "../locks/clients.ts";
 
-const suite = createRequire(import.meta.url)("abstract-level/test") as (options: object) => void;
+const require = createRequire(import.meta.url);
+const suite = require("abstract-level/test");
 
 interface Row {
   readonly type: string;
@@ -43,9 +45,10 @@ it("passes the test suite of abstract-level", { timeout: 600_000 }, async () => 
       .on("end", resolve)
       .on("error", reject);
   });
-  suite({ test, factory });
+  if (isFull) suite({ test, factory });
+  else require("abstract-level/test/iterator-range-test").all(test, suite.common({ test, factory }));
   await ended;
   await stop();
   expect(failed).toEqual([]);
-  expect(tests).toBeGreaterThan(1000);
+  expect(tests).toBeGreaterThan(sized(50, 1000));
 });

@@ -11,10 +11,11 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { spawnSource } from "#test/support/source-child";
+import { sized } from "#test/support/short-run";
 import { type Outcome, runFlips, type Spawn } from "./flips/run.ts";
 import { fillStore } from "./flips/stores-child.ts";
 
-const flips = Number(process.env["FLIPS"] ?? 100);
+const flips = Number(process.env["FLIPS"] ?? sized(32, 100));
 const nodeFlips = Number(process.env["NODE_FLIPS"] ?? 16);
 const isLong = process.env["FLIPS"] !== undefined || process.env["NODE_FLIPS"] !== undefined;
 const workers = Number(process.env["FLIP_WORKERS"] ?? 1);

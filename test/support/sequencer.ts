@@ -1,0 +1,34 @@
+/** Starts the longest test files first, so that none of them runs alone at the end. A fresh clone has no recorded durations. */
+import { BaseSequencer, type TestSpecification } from "vitest/node";
+
+/** In descending order of duration within each project. */
+const longest = [
+  "test/cli/up.test.ts",
+  "test/visualizer/cluster.test.ts",
+  "test/acceptance/identity.test.ts",
+  "test/acceptance/membership.test.ts",
+  "test/cli/simulate.test.ts",
+  "test/planted/planted.test.ts",
+  "test/coverage/catalogue.test.ts",
+  "test/coverage/command.test.ts",
+  "test/simulation/explore.test.ts",
+  "test/simulation/run.test.ts",
+  "test/simulation/data-model.test.ts",
+  "test/services/storage/flips.test.ts",
+];
+
+function rankOf({ moduleId }: TestSpecification): number {
+  const index = longest.findIndex((path) => moduleId.endsWith(path));
+  return index < 0 ? longest.length : index;
+}
+
+export class LongestFirst extends BaseSequencer {
+  /** Projects stay contiguous, because a worker keeps its loaded modules only while its next file is of the same project. */
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const sorted = await super.sort(files);
+    const projects = [...new Set(sorted.map(({ project }) => project))];
+    return sorted.toSorted(
+      (a, b) => projects.indexOf(a.project) - projects.indexOf(b.project) || rankOf(a) - rankOf(b),
+    );
+  }
+}
