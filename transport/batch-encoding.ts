@@ -1,35 +1,37 @@
 /**
- * Messages of the data plane that come many at a time travel as runs: what they have in common once, then what differs side by
- * side in one flat list. `[kind, ...common, [first of one, second of one, ..., first of the next, ...]]`
+ * The batch encoding of frequent data plane messages. Consecutive messages of one kind are encoded as a run: their
+ * common fields once, then the other fields of all messages in one flat list.
  *
- * Values and hashes come out as views of the frame. Their receivers store them, decode them, or drop them.
+ *   [kind, ...common, [field 1 of message 1, field 2 of message 1, ..., field 1 of message 2, ...]]
+ *
+ * Decoded values and hashes are views of the frame, not copies. Receivers must store, decode or drop them.
  */
 import type { ClientRequest, ClientResponse, Message, Put, Reply } from "#machines/protocol/messages";
 import { responseCodes } from "#machines/protocol/messages";
 import { clientOps } from "#machines/protocol/operations";
 import * as f from "./fields.ts";
 
-/** Kinds are numbered apart from messages: never renumber. */
+/** The kinds of runs start at this number, above the kinds of single messages. Never renumber them. */
 const firstKind = 100;
 
 export interface Run<M extends Message = Message> {
   readonly kind: number;
-  /** Fields of one message in the list. */
+  /** The number of list elements for each message. */
   readonly width: number;
-  /** Whether both have the same in common: the second may follow the first. */
+  /** Whether `next` has the same common fields as `first`, so that it can join the run. */
   joins(first: M, next: M): boolean;
-  /** Kind and what is in common. */
+  /** Returns the run's kind and its common fields. */
   head(message: M): unknown[];
   add(list: unknown[], message: M): void;
-  /** No fewer bytes than `add` puts there, encoded. */
+  /** An upper bound of the encoded bytes that `add` appends for this message. */
   bytesOf(message: M): number;
-  /** @throws f.Malformed */
+  /** Decodes a run, and appends its messages to `into`. @throws f.Malformed */
   decode(wire: readonly unknown[], into: Message[]): void;
 }
 
 type Stored = Reply & { readonly body: { readonly kind: "stored"; readonly seq: number } };
 
-/** Of an encoded number, and of what comes before a text or bytes. */
+/** The maximum encoded size of a number, and of the length prefix of a string or bytes. */
 const numberBytes = 9;
 const lengthBytes = 5;
 
@@ -41,8 +43,11 @@ function valueBytes(value: Uint8Array | null): number {
   return lengthBytes + (value?.length ?? 0);
 }
 
-/** The list of a run, which has `common` fields before it: whole messages, at least one. Another width needs another kind. */
-function listOf(wire: readonly unknown[], common: number, width: number): readonly unknown[] {
+/**
+ * Returns the list that follows a run's `common` fields, after checking that it has one or more whole messages. A
+ * change of width needs a new kind.
+ */
+function messageListOf(wire: readonly unknown[], common: number, width: number): readonly unknown[] {
   const list = wire[common + 1];
   if (!Array.isArray(list) || list.length === 0 || list.length % width !== 0)
     throw new f.Malformed("a run of whole messages");
@@ -64,7 +69,7 @@ const puts: Run<Put> = {
   bytesOf: ({ object: { key, value, version, hash } }) =>
     2 * numberBytes + textBytes(key) + valueBytes(value) + textBytes(version) + lengthBytes + hash.length,
   decode: (wire, into) => {
-    const list = listOf(wire, 5, 6);
+    const list = messageListOf(wire, 5, 6);
     const ensemble = f.name.decode(wire[1]);
     const from = f.peer.decode(wire[2]);
     const to = f.peer.decode(wire[3]);
@@ -91,7 +96,7 @@ const stored: Run<Stored> = {
   add: (list, { req, body }) => void list.push(req, body.seq),
   bytesOf: () => 2 * numberBytes,
   decode: (wire, into) => {
-    const list = listOf(wire, 4, 2);
+    const list = messageListOf(wire, 4, 2);
     const ensemble = f.name.decode(wire[1]);
     const from = f.peer.decode(wire[2]);
     const to = f.peer.decode(wire[3]);
@@ -122,7 +127,7 @@ const requests: Run<ClientRequest> = {
     void list.push(id, clientOps.indexOf(op), key, value, version, timeoutMs),
   bytesOf: ({ key, value, version }) => 3 * numberBytes + textBytes(key) + valueBytes(value) + textBytes(version),
   decode: (wire, into) => {
-    const list = listOf(wire, 6, 6);
+    const list = messageListOf(wire, 6, 6);
     const ensemble = f.name.decode(wire[1]);
     const boot = f.nameOrEmpty.decode(wire[2]);
     const nodeTime = f.uint.decode(wire[3]);
@@ -136,7 +141,8 @@ const requests: Run<ClientRequest> = {
       const value = f.viewIn(list[at + 3]);
       const version = f.versionIn(list[at + 4]);
       const timeoutMs = f.ms.decode(list[at + 5]);
-      // No spread: with fields after one, V8 makes a hidden class for each object, and a get takes twice as long.
+      // The fields are listed one by one. With fields after a spread, V8 creates a hidden class for each object, and a
+      // get takes twice as long.
       into.push({
         type: "request",
         id,
@@ -170,7 +176,7 @@ const responses: Run<ClientResponse> = {
   add: (list, { id, code, value, version }) => void list.push(id, responseCodes.indexOf(code), value, version),
   bytesOf: ({ value, version }) => 2 * numberBytes + valueBytes(value) + textBytes(version),
   decode: (wire, into) => {
-    const list = listOf(wire, 4, 4);
+    const list = messageListOf(wire, 4, 4);
     const leader = f.nameOrEmpty.decode(wire[1]);
     const epoch = f.uint.decode(wire[2]);
     const nodeTime = f.uint.decode(wire[3]);
@@ -187,7 +193,7 @@ const responses: Run<ClientResponse> = {
 
 const all: readonly Run<never>[] = [puts, stored, requests, responses];
 
-/** How a message travels with others of its kind, or null: by itself. */
+/** Returns the run encoding for a message, or null if the message is encoded alone. */
 export function runOf(message: Message): Run | null {
   switch (message.type) {
     case "put":
@@ -204,7 +210,8 @@ export function runOf(message: Message): Run | null {
 }
 
 /**
- * Adds the messages of a run. @returns false when it is none.
+ * Appends the messages of a run to `into`.
+ * @returns false if `wire` is not a run.
  * @throws f.Malformed
  */
 export function decodeRun(wire: unknown, into: Message[]): boolean {

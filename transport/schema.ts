@@ -7,7 +7,7 @@ import type {
   ClusterState,
   EnsembleInfo,
 } from "#machines/protocol/cluster-state";
-import { faultOfState, legacyBackend, maxOptionsLength } from "#machines/protocol/cluster-state";
+import { validateState, legacyBackend, maxOptionsLength } from "#machines/protocol/cluster-state";
 import {
   adminCodes,
   adminCommands,
@@ -134,7 +134,7 @@ const clusterRing = f.tuple<ClusterRing>({
 const scopes = f.list(f.text(maxScopeLength), maxListed);
 const fence = f.tuple({ name: f.name, incarnation: f.uint });
 
-/** Whole, as `faultOfState` judges it: a manager may merge what comes out of here. */
+/** Whole, as `validateState` judges it: a manager may merge what comes out of here. */
 const clusterState = f.judged<ClusterState>(
   f.tuple<ClusterState>({
     id: f.name,
@@ -153,7 +153,7 @@ const clusterState = f.judged<ClusterState>(
     removed: f.list(fence, maxListed),
     features: f.since(names, []),
   }),
-  faultOfState,
+  validateState,
 );
 
 const clusterDigest = f.tuple<ClusterDigest>({

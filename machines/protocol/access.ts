@@ -1,32 +1,38 @@
 /**
- * Which users may read and write which keys. The rules are part of the cluster state, so every node has them. While there is none,
- * everybody may do everything. See docs/ACCESS.md.
+ * Access control: which users may read and write which keys. The rules are part of the cluster state, so every node has
+ * them. Without any rule, every user may do everything. See docs/ACCESS.md.
  */
 import { type EnsembleName, isName, nodesUser } from "./identifiers.ts";
 import { compareKeys } from "./key-order.ts";
 import type { RingKey, RingTerm } from "./ring-key.ts";
 
-/** What a user may do. What it may write it may read, too. */
+/** The rights of a user. The right to write includes the right to read. */
 export interface Rights {
-  /** What `ENSEMBLE/KEY` begins with: `accounts/` is all of an ensemble, `accounts/orders/` a part, the empty text everything. */
+  /**
+   * A list of scopes. A scope is a prefix of `ENSEMBLE/KEY`: `accounts/` covers an ensemble, `accounts/orders/` a part
+   * of it, and "" everything.
+   */
   readonly read: readonly string[];
   readonly write: readonly string[];
 }
 
 export interface AccessRule extends Rights {
-  /** Of the user. */
+  /** The user's name. */
   readonly name: string;
 }
 
-/** What all scopes of the ring begin with: buckets follow in the place of ensembles. */
+/** The prefix of all ring scopes. A bucket follows it, in place of an ensemble. */
 const ringScope = "ring:";
 
-/** All rules together, in characters: they travel with the members in one frame. */
+/** The maximum length of all rules together, in characters. They are sent in one frame with the cluster's members. */
 export const maxAccessLength = 65_536;
-/** One scope: an ensemble and a key. */
+/** The maximum length of one scope, which holds an ensemble's name and a key. */
 export const maxScopeLength = 1200;
 
-/** From what people write: `accounts`, `accounts/*`, `accounts/orders/`, `ring:*`, `ring:users/*` or `*`. Null when it is none of these. */
+/**
+ * Parses a user's pattern (`accounts`, `accounts/*`, `accounts/orders/`, `ring:*`, `ring:users/*` or `*`) into a scope.
+ * Returns null if it is invalid.
+ */
 export function scopeOf(pattern: string): string | null {
   if (pattern === "*") return "";
   if (pattern === "ring:*" || pattern === ringScope) return ringScope;
@@ -36,12 +42,12 @@ export function scopeOf(pattern: string): string | null {
   return slash === -1 ? `${pattern}/` : pattern.replace(/\*$/, "");
 }
 
-/** As people write it. */
+/** Formats a scope as the pattern that a user would write. */
 export function patternOf(scope: string): string {
   return scope === "" || scope === ringScope || /^[^/]*\/$/.test(scope) ? `${scope}*` : scope;
 }
 
-/** Why `user` may not do that; null when it may. Nodes may do everything. */
+/** Returns the FORBIDDEN message if `user` lacks this right on the scope, and otherwise null. Nodes have all rights. */
 export function forbiddenBy(
   rules: readonly AccessRule[],
   user: string,
@@ -54,17 +60,20 @@ export function forbiddenBy(
   return may || user === nodesUser ? null : missingRight(user, right, JSON.stringify(scope));
 }
 
-/** The message of FORBIDDEN. */
+/** Formats the message of a FORBIDDEN error. */
 export function missingRight(user: string, right: "read" | "write", what: string): string {
   return `the user ${user} may not ${right} ${what}: an operator can allow it with "quorate cluster access"`;
 }
 
-/** A right within one ensemble: the prefixes of the keys, and of the names of locks, that it covers. */
+/** A right within one ensemble, as the prefixes of the keys and lock names that it covers. */
 export type Prefixes = readonly string[];
 
 export const allKeys: Prefixes = [""];
 
-/** @returns `allKeys` itself if the right covers the whole ensemble. */
+/**
+ * Returns the prefixes on which `user` has this right. The result is the `allKeys` instance if the right covers the
+ * whole ensemble.
+ */
 export function prefixesOf(
   rules: readonly AccessRule[],
   user: string,
@@ -83,14 +92,14 @@ export function coversKey(prefixes: Prefixes, key: string): boolean {
   return prefixes.some((prefix) => key.startsWith(prefix));
 }
 
-/** Whether the prefixes together cover each key that the selection can contain. An empty text is no bound. */
+/** Whether the prefixes together cover every key that the selection can contain. An empty string means no bound. */
 export function coversRange(
   prefixes: Prefixes,
   { prefix, start, end }: { readonly prefix: string; readonly start: string; readonly end: string },
 ): boolean {
   const ends = [end, endOfPrefix(prefix)].filter((bound) => bound !== "");
   let next = compareKeys(start, prefix) > 0 ? start : prefix;
-  // Each prefix covers one interval of keys. In their order, the intervals must follow each other without a gap.
+  // Each prefix covers one interval of keys. In sorted order, the intervals must cover the selection without a gap.
   for (const granted of prefixes.filter((one) => one.isWellFormed()).toSorted(compareKeys)) {
     if (!next.startsWith(granted)) continue;
     const reached = endOfPrefix(granted);
@@ -109,7 +118,10 @@ function endOfPrefix(prefix: string): string {
   return last === undefined ? "" : String.fromCodePoint(...points.slice(0, at), last === 0xd7ff ? 0xe000 : last + 1);
 }
 
-/** A slash in a bucket's name is `%2F` there, so that no other bucket has the same scope. Atoms are not strings. */
+/**
+ * Returns the scope of a ring key. `%`, `/` and `:` in a bucket's name are percent-encoded, so that no two buckets
+ * share a scope. An atom gets the prefix `atom:`, to distinguish it from a string.
+ */
 export function ringKeyScope({ bucket, key }: RingKey): string {
   const text = (term: RingTerm): string => (typeof term === "string" ? term : `atom:${term.atom}`);
   const place = text(bucket).replaceAll("%", "%25").replaceAll("/", "%2F");
@@ -120,8 +132,8 @@ export function keyScope(ensemble: EnsembleName, key: string): string {
   return `${ensemble}/${key}`;
 }
 
-/** Why the rules cannot be used, or null. That names are sound and in order is looked at elsewhere. */
-export function faultOfAccess(rules: readonly AccessRule[]): string | null {
+/** Returns why the rules are invalid, or null. The user names and their order are validated in cluster-state.ts. */
+export function validateAccess(rules: readonly AccessRule[]): string | null {
   let length = 0;
   for (const { name, read, write } of rules) {
     for (const scope of [...read, ...write] as readonly unknown[]) {

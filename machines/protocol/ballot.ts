@@ -1,5 +1,6 @@
 /**
- * A ballot orders what was accepted: first by epoch (one leader an epoch), then by the leader's sequence number.
+ * A ballot orders accepted writes and facts: first by epoch, which has one leader, then by that leader's sequence
+ * number.
  * Source: riak_ensemble `vsn()`; PROTOCOL R18.
  */
 export interface Ballot {
@@ -7,7 +8,10 @@ export interface Ballot {
   readonly seq: number;
 }
 
-/** The last number that a leader may give: fencing tokens have 32 bits for it. Some are left for what is under way when it is reached. */
+/**
+ * The last sequence number that a leader should assign, because fencing tokens have 32 bits for it. The margin is for
+ * writes that are in flight when it is reached.
+ */
 export const lastSeq = 2 ** 32 - 2 ** 20;
 
 export const zeroBallot: Ballot = { epoch: 0, seq: 0 };

@@ -1,20 +1,19 @@
 /**
- * What every manager knows of the whole cluster: which nodes are members, which ensembles there are and where their peers
- * live. Source: riak_ensemble_state; HAZARDS P12, P13, P18, P19.
+ * The cluster state that every manager holds: the member nodes, the ensembles, and the nodes on which their peers run.
+ * Source: riak_ensemble_state; HAZARDS P12, P13, P18, P19.
  *
- * Each part carries a version, and a merge keeps the newer of each: members as a whole, by the ballot of the root ensemble's
- * write; an ensemble's views by the commit ballot of its leader's fact; removals only ever grow. So managers may hear of
- * changes in any order, repeatedly and in pieces: a difference is a cluster state too, with fewer entries. Where the original
- * keeps its own at equal versions, the texts decide here: merging is commutative, associative and idempotent.
+ * Each part has a version, and a merge keeps the newer one. The members are versioned as a whole, by the ballot of the
+ * root ensemble's write. An ensemble's views are versioned by the ballot of its leader's fact. Removals only grow. So
+ * managers may receive changes in any order, repeatedly and in pieces: a delta is itself a cluster state, with fewer
+ * entries. At equal versions riak_ensemble keeps its own copy, but here the JSON texts break the tie, which makes
+ * merging commutative, associative and idempotent.
  *
- * Nothing here decides a quorum. Views in a fact come from commits and promises alone (PROTOCOL R4); these say where peers are
- * to run and where to look for a leader.
+ * Nothing in this state decides a quorum. The views in a fact come only from commits and promises (PROTOCOL R4). The
+ * views here only determine where peers run and where to look for a leader.
  *
- * Lists are in order of their names, and each name occurs once.
- *
- * One long file: what is merged, compared and checked has to name the same parts of the state.
+ * All lists are sorted by name, and each name occurs once.
  */
-import { type AccessRule, faultOfAccess } from "./access.ts";
+import { type AccessRule, validateAccess } from "./access.ts";
 import { type Ballot, compareBallots, zeroBallot } from "./ballot.ts";
 import { claim } from "./ring-claim.ts";
 import { membersOf, type View, type Views } from "./fact.ts";
@@ -33,48 +32,51 @@ import { defaultPartitions, emptyRing, isPartitionCount, maxPartitions, type Rin
 
 /** The ensemble that keeps the cluster state. Source: riak_ensemble "Root ensemble". */
 export const rootEnsemble = "root";
-/** The modifier that changes it. No modifier of a user can have this name. */
+/** The name of the modifier that changes the cluster state. A user's modifier cannot have this name. */
 export const rootModifierName = "root";
 
 /** A node of the cluster. */
 export interface ClusterMember {
   readonly name: NodeName;
-  /** Counts the data directories that joined under this name, from 1: an old one never counts again (HAZARDS P13). */
+  /**
+   * Numbers the data directories that joined under this name, from 1. An earlier incarnation is never accepted again
+   * (HAZARDS P13).
+   */
   readonly incarnation: number;
-  /** Drawn when the directory was made. */
+  /** The random id of the node's data directory. */
   readonly instance: string;
-  /** It is to be removed: nothing new is placed on it. */
+  /** The node is being removed, and gets no new peers. */
   readonly leaving: boolean;
 }
 
 export interface EnsembleInfo {
   readonly name: EnsembleName;
-  /** The commit ballot of the fact that the rest was read from; zero at its creation. */
+  /** The ballot of the fact from which `leader` and `views` were taken. Zero for a new ensemble. */
   readonly vsn: Ballot;
   readonly leader: PeerId | "";
   readonly views: Views;
-  /** The view it was made with: what a peer that has never stored a fact may begin from, when it is one of them. */
+  /** The initial view. A peer in this view that has never stored a fact starts from it. */
   readonly created: View;
   /** JSON. Only `firstEpoch` is read (recovery.ts). Older versions may have stored other properties. */
   readonly options: string;
-  /** For ever: its name is not used again, since peers of it may still hold data. */
+  /** A permanent tombstone. The name is never reused, because old peers may still hold data. */
   readonly deleted: boolean;
 }
 
-/** Views that an ensemble is about to take: its new peers are started by it. */
+/** The proposed views of an ensemble. Managers use them to start the new peers. */
 export interface PendingViews {
   readonly name: EnsembleName;
   readonly vsn: Ballot;
   readonly views: Views;
 }
 
-/** Incarnations of a node up to this one were removed. */
+/** Records that all incarnations of a node, up to and including this one, were removed. */
 export interface Fence {
   readonly name: NodeName;
   readonly incarnation: number;
 }
 
-/** The ring of the cluster's nodes. What it is cut into and how it is dealt is decided when the cluster is enabled. */
+/** The ring of the cluster's nodes. Its partition count and spacing are fixed when the cluster is enabled. */
 export interface ClusterRing extends Ring {
   /** How many consecutive partitions lie on distinct nodes where that is possible. */
   readonly spacing: number;
@@ -83,45 +85,49 @@ export interface ClusterRing extends Ring {
 export interface Members {
   readonly vsn: Ballot;
   readonly nodes: readonly ClusterMember[];
-  /** Claimed by the write that changed the nodes, and so of the same version. Null where nothing is said of members. */
+  /** Recomputed by each write that changes the nodes, so it shares their version. Null in a delta without members. */
   readonly ring: ClusterRing | null;
-  /** By user. Changed by writes of the root ensemble, as the nodes are, so that one version is enough for both. */
+  /**
+   * The access rules, sorted by user. Like the nodes, they change only by writes of the root ensemble, so they share
+   * `vsn`.
+   */
   readonly access: readonly AccessRule[];
 }
 
 export interface ClusterState {
-  /** Drawn when the cluster was enabled: tells clusters of the same name apart. */
+  /** A random id, generated when the cluster is enabled. It distinguishes clusters with the same name. */
   readonly id: string;
   readonly enabled: boolean;
   readonly members: Members;
   readonly ensembles: readonly EnsembleInfo[];
   readonly pending: readonly PendingViews[];
   readonly removed: readonly Fence[];
-  /** What nodes may use beyond the oldest version, in order (features.ts). It only grows: data on disks may need it. */
+  /** The enabled features, sorted (features.ts). The list only grows, because stored data may depend on a feature. */
   readonly features: readonly string[];
 }
 
 /** Older versions require a `backend` in each stored or sent ensemble. This is the only value that they accept. */
 export const legacyBackend = "kv";
 
-/** Longest options of an ensemble, in characters of JSON. */
+/** The maximum length of an ensemble's options, in characters of JSON. */
 export const maxOptionsLength = 4096;
 const instancePattern = /^[0-9a-z]{8,32}$/;
 
-/** What a new cluster is made with. */
+/** The parameters of a new cluster. */
 export interface ClusterShape {
-  /** In how many partitions its ring is cut, and how they are dealt to nodes. */
+  /** The number of ring partitions. For `spacing`, see `ClusterRing`. */
   readonly partitions: number;
   readonly spacing: number;
-  /** How many peers the root ensemble has at most. */
+  /** The maximum number of peers in the root ensemble. */
   readonly rootPeers: number;
 }
 
 const defaultShape: ClusterShape = { partitions: defaultPartitions, spacing: 3, rootPeers: 5 };
 
 /**
- * The cluster as its first members make it: a root ensemble, and a ring of them all. Source: riak_ensemble_manager `activate`.
- * @param first by name, in order: the node and its data directory.
+ * Builds the initial state of a cluster: the root ensemble, and a ring over the first members. Source:
+ * riak_ensemble_manager `activate`.
+ * @param first the first members with their instance ids, sorted by name.
  */
 export function newCluster(
   id: string,
@@ -158,7 +164,7 @@ export function newCluster(
 
 const noMembers: Members = { vsn: zeroBallot, nodes: [], ring: null, access: [] };
 
-/** A state that knows nothing but which cluster it is of: the beginning of a difference. */
+/** A state that has only the cluster's id. Deltas are built from it. */
 export function emptyState(id: string, enabled: boolean): ClusterState {
   return { id, enabled, members: noMembers, ensembles: [], pending: [], removed: [], features: [] };
 }
@@ -169,8 +175,8 @@ interface Named {
   readonly name: string;
 }
 
-/** Where that name is, or would be, in a list that is ordered by name. */
-function placeOf(list: readonly Named[], name: string): number {
+/** Binary search in a list sorted by name. Returns the index of `name`, or its insertion point. */
+function lowerBound(list: readonly Named[], name: string): number {
   let low = 0;
   for (let high = list.length; low < high;) {
     const middle = (low + high) >> 1;
@@ -180,24 +186,24 @@ function placeOf(list: readonly Named[], name: string): number {
   return low;
 }
 
-/** @param list ordered by name, like all lists of the state. */
+/** @param list sorted by name, like all lists of the state. */
 export function find<T extends Named>(list: readonly T[], name: string): T | undefined {
-  const found = list[placeOf(list, name)];
+  const found = list[lowerBound(list, name)];
   return found?.name === name ? found : undefined;
 }
 
-/** `list` with `item` in place of the one of its name, or in between. */
+/** Returns a copy of `list` in which `item` replaces the entry of the same name, or is inserted in order. */
 export function upsertByName<T extends Named>(list: readonly T[], item: T): readonly T[] {
-  const at = placeOf(list, item.name);
+  const at = lowerBound(list, item.name);
   return list.toSpliced(at, list[at]?.name === item.name ? 1 : 0, item);
 }
 
-/** The peer of that node's incarnation: the first one goes by the node's name alone. */
+/** The peer id of a node's incarnation. For the first incarnation it is just the node's name. */
 export function peerOf({ name, incarnation }: Pick<ClusterMember, "name" | "incarnation">): PeerId {
   return incarnation === 1 ? name : `${name}#${incarnation.toString(36)}`;
 }
 
-/** A member that was not removed since. */
+/** Returns the member with this name, unless it has been removed. */
 export function memberNamed(state: ClusterState, node: NodeName): ClusterMember | undefined {
   const member = find(state.members.nodes, node);
   return member === undefined || member.incarnation <= fenceOf(state, node) ? undefined : member;
@@ -207,12 +213,12 @@ export function membersIn(state: ClusterState): readonly ClusterMember[] {
   return state.members.nodes.filter(({ name, incarnation }) => incarnation > fenceOf(state, name));
 }
 
-/** The highest incarnation of that name that was removed, 0 when none was. */
+/** The highest removed incarnation of the node, or 0 if none was removed. */
 export function fenceOf(state: ClusterState, node: NodeName): number {
   return find(state.removed, node)?.incarnation ?? 0;
 }
 
-/** Whether a peer belongs to a node that was removed: it may be dropped by whoever knows, whatever it says (HAZARDS P13). */
+/** Whether a peer belongs to a removed incarnation of its node. All its messages may be dropped (HAZARDS P13). */
 export function isFenced(state: ClusterState, peer: PeerId): boolean {
   return incarnationOf(peer) <= fenceOf(state, nodeOf(peer));
 }
@@ -226,17 +232,17 @@ export function ensemblesIn(state: ClusterState): readonly EnsembleInfo[] {
   return state.ensembles.filter(({ deleted }) => !deleted);
 }
 
-/** The views of the ensemble, and those to come. */
+/** The current and the pending views of an ensemble. */
 export function viewsAhead(state: ClusterState, info: EnsembleInfo): Views {
   return [...info.views, ...(pendingOf(state, info)?.views ?? [])];
 }
 
-/** Everybody who is or is about to be a member of the ensemble. */
+/** All peers that are, or are about to become, members of the ensemble. */
 export function placesOf(state: ClusterState, info: EnsembleInfo): readonly PeerId[] {
   return membersOf(viewsAhead(state, info));
 }
 
-/** The version of `placesOf`. */
+/** The version of the result of `placesOf`. */
 export function placedAt(state: ClusterState, info: EnsembleInfo): Ballot {
   return pendingOf(state, info)?.vsn ?? info.vsn;
 }
@@ -252,7 +258,7 @@ export interface WantedPeer {
   readonly vsn: Ballot;
 }
 
-/** The peers that one node is to run. Source: riak_ensemble_manager `state_changed`. */
+/** The peers that should run on a node. Source: riak_ensemble_manager `state_changed`. */
 export function wantedPeers(state: ClusterState, node: NodeName): readonly WantedPeer[] {
   const member = memberNamed(state, node);
   if (member === undefined) return [];
@@ -262,7 +268,7 @@ export function wantedPeers(state: ClusterState, node: NodeName): readonly Wante
     .map((info) => ({ info, peer, vsn: placedAt(state, info) }));
 }
 
-/** Whether the peer is among `placesOf`. */
+/** Whether `placesOf` includes the peer, computed without building that list. */
 function isPlaced(state: ClusterState, info: EnsembleInfo, peer: PeerId): boolean {
   const has = (view: View): boolean => view.includes(peer);
   return info.views.some(has) || pendingOf(state, info)?.views.some(has) === true;
@@ -271,8 +277,8 @@ function isPlaced(state: ClusterState, info: EnsembleInfo, peer: PeerId): boolea
 // ------------------------------------------------------------------------------------------------------------- merging
 
 /**
- * The newer of each part. Of another cluster nothing is taken (HAZARDS P19): `a` itself. When `b` brings nothing new, `a`
- * itself too. Source: riak_ensemble_state `merge`.
+ * Merges two states, keeping the newer version of each part. Returns `a` itself if `b` has nothing newer, or belongs to
+ * another cluster (HAZARDS P19). Source: riak_ensemble_state `merge`.
  */
 export function mergeStates(a: ClusterState, b: ClusterState): ClusterState {
   if (a.id !== b.id) return a;
@@ -292,7 +298,7 @@ export function mergeStates(a: ClusterState, b: ClusterState): ClusterState {
   return isSame ? a : { id: a.id, enabled, members, ensembles, pending, removed, features };
 }
 
-/** `known` itself when `more` names nothing new. */
+/** Returns the sorted union of two feature lists, or `known` itself if `more` adds nothing. */
 export function withFeatures(known: readonly string[], more: readonly string[]): readonly string[] {
   const isKnown = more.every((feature) => known.includes(feature));
   return isKnown ? known : [...new Set([...known, ...more])].sort();
@@ -311,7 +317,7 @@ function compareTexts(a: unknown, b: unknown): number {
 }
 
 function compareMembers(a: Members, b: Members): number {
-  // Nothing at version zero is the least of all: what a difference without members has.
+  // The lengths are compared before the texts, so that the empty members of a delta sort lowest.
   return (
     compareBallots(a.vsn, b.vsn) ||
     a.nodes.length - b.nodes.length ||
@@ -332,7 +338,7 @@ function memberText({ name, incarnation, instance, leaving }: ClusterMember): un
   return [name, incarnation, instance, leaving];
 }
 
-/** A deletion is the last word. */
+/** Orders two versions of an ensemble's entry. A deletion wins over any version. */
 function compareEnsembles(a: EnsembleInfo, b: EnsembleInfo): number {
   if (a === b) return 0;
   return (
@@ -342,7 +348,7 @@ function compareEnsembles(a: EnsembleInfo, b: EnsembleInfo): number {
   );
 }
 
-/** The usual case, found without making text. */
+/** A fast path for the common case of equal entries, which avoids serializing them. */
 function isSameInfo(a: EnsembleInfo, b: EnsembleInfo): boolean {
   const isSameView = (one: View, other: View = []): boolean =>
     one.length === other.length && one.every((peer, at) => peer === other[at]);
@@ -367,14 +373,17 @@ function compareFences(a: Fence, b: Fence): number {
   return a.incarnation - b.incarnation;
 }
 
-/** `a` itself when `b` has nothing newer. */
+/** Returns `a` itself if `b` has nothing newer. */
 function mergeLists<T extends Named>(a: readonly T[], b: readonly T[], compare: Compare<T>): readonly T[] {
   return newerIn(b, a, compare).reduce(upsertByName, a);
 }
 
 // --------------------------------------------------------------------------------------------------------- differences
 
-/** Versions alone: enough for somebody else to tell what is missing here. One leader writes a version, so equal ones say the same. */
+/**
+ * The versions of all parts of a state, from which another node can compute the delta. Each version has a single
+ * writer, so equal versions have equal content.
+ */
 export interface ClusterDigest {
   readonly id: string;
   readonly members: Ballot;
@@ -393,7 +402,10 @@ export function digestOf({ id, members, ensembles, pending, removed }: ClusterSt
   };
 }
 
-/** What `state` knows that whoever sent `digest` does not. Null when there is nothing, or it is another cluster's. */
+/**
+ * Returns the parts of `state` that are newer than in `digest`. Null if there are none, or the digest is of another
+ * cluster.
+ */
 export function deltaSince(state: ClusterState, digest: ClusterDigest): ClusterState | null {
   if (state.id !== digest.id) return null;
   const hasMembers = compareBallots(state.members.vsn, digest.members) > 0;
@@ -404,11 +416,12 @@ export function deltaSince(state: ClusterState, digest: ClusterDigest): ClusterS
   const removed = newerIn(state.removed, digest.removed, compareFences);
   if (!hasMembers && ensembles.length + pending.length + removed.length === 0) return null;
   const members = hasMembers ? state.members : noMembers;
-  // The write that added features has a version of the members.
+  // Features are always included. They have no version of their own: a write that adds one raises the version of the
+  // members.
   return { ...state, members, ensembles, pending, removed };
 }
 
-/** Whether whoever sent `digest` knows something that `state` does not say. */
+/** Whether the sender of `digest` has any part that is newer than in `state`. */
 export function hasNews(digest: ClusterDigest, state: ClusterState): boolean {
   const { members, ensembles, pending, removed } = state;
   return (
@@ -433,8 +446,11 @@ function newerIn<A extends Named, B extends Named>(
   });
 }
 
-/** A state in pieces of at most `most` entries each, for frames: each merges by itself. */
-export function splitState(state: ClusterState, most: number): readonly ClusterState[] {
+/**
+ * Splits a state into pieces that fit into frames, with at most `maxEntries` ensembles each. Each piece can be merged
+ * independently.
+ */
+export function splitState(state: ClusterState, maxEntries: number): readonly ClusterState[] {
   const { id, enabled } = state;
   const first = {
     ...emptyState(id, enabled),
@@ -443,9 +459,9 @@ export function splitState(state: ClusterState, most: number): readonly ClusterS
     features: state.features,
   };
   const pieces: ClusterState[] = [];
-  for (let at = 0; at < Math.max(state.ensembles.length, state.pending.length, 1); at += most) {
+  for (let at = 0; at < Math.max(state.ensembles.length, state.pending.length, 1); at += maxEntries) {
     const base = at === 0 ? first : emptyState(id, enabled);
-    const [ensembles, pending] = [state.ensembles.slice(at, at + most), state.pending.slice(at, at + most)];
+    const [ensembles, pending] = [state.ensembles.slice(at, at + maxEntries), state.pending.slice(at, at + maxEntries)];
     pieces.push({ ...base, ensembles, pending });
   }
   return pieces;
@@ -453,27 +469,29 @@ export function splitState(state: ClusterState, most: number): readonly ClusterS
 
 // ---------------------------------------------------------------------------------------------------------- validation
 
-/** Why `state` cannot be used, or null. Whatever comes from a disk or a bus is looked at by it (HAZARDS P12, P18). */
-export function faultOfState(state: ClusterState): string | null {
+/**
+ * Returns why `state` is invalid, or null. Every state from a disk or the bus must pass this check (HAZARDS P12, P18).
+ */
+export function validateState(state: ClusterState): string | null {
   if (!isName(state.id)) return "the cluster id is no name";
   if (typeof state.enabled !== "boolean") return "it is not said whether the cluster is enabled";
   if (![state.members, ...state.ensembles, ...state.pending].every(({ vsn }) => isBallot(vsn)))
     return "a version is none";
   return (
-    faultOfNames("a member", state.members.nodes) ??
-    faultOfNames("an ensemble", state.ensembles) ??
-    faultOfNames("a pending change", state.pending) ??
-    faultOfNames("a removed node", state.removed) ??
-    faultOfNames(
+    validateNames("a member", state.members.nodes) ??
+    validateNames("an ensemble", state.ensembles) ??
+    validateNames("a pending change", state.pending) ??
+    validateNames("a removed node", state.removed) ??
+    validateNames(
       "a feature",
       state.features.map((name) => ({ name })),
     ) ??
-    first(state.members.nodes, faultOfMember) ??
-    faultOfRing(state.members) ??
-    faultOfNames("the user of an access rule", state.members.access) ??
-    faultOfAccess(state.members.access) ??
-    first(state.ensembles, faultOfEnsemble) ??
-    first(state.pending, ({ name, views }) => (views.length === 0 ? null : faultOfViews(name, views))) ??
+    first(state.members.nodes, validateMember) ??
+    validateRing(state.members) ??
+    validateNames("the user of an access rule", state.members.access) ??
+    validateAccess(state.members.access) ??
+    first(state.ensembles, validateEnsemble) ??
+    first(state.pending, ({ name, views }) => (views.length === 0 ? null : validateViews(name, views))) ??
     first(state.removed, ({ name, incarnation }) =>
       isIncarnation(incarnation) ? null : `the fence of ${name} is no count`,
     )
@@ -488,7 +506,7 @@ function first<T>(items: readonly T[], fault: (item: T) => string | null): strin
   return null;
 }
 
-function faultOfNames(what: string, list: readonly Named[]): string | null {
+function validateNames(what: string, list: readonly Named[]): string | null {
   let before = "";
   for (const { name } of list) {
     if (!isName(name)) return `${what} has no name`;
@@ -510,13 +528,13 @@ export function isInstance(value: unknown): value is string {
   return typeof value === "string" && instancePattern.test(value);
 }
 
-function faultOfMember({ name, incarnation, instance, leaving }: ClusterMember): string | null {
+function validateMember({ name, incarnation, instance, leaving }: ClusterMember): string | null {
   if (!isIncarnation(incarnation)) return `the incarnation of ${name} is no count`;
   if (!isInstance(instance)) return `the instance of ${name} is none`;
   return typeof leaving === "boolean" ? null : `it is not said whether ${name} leaves`;
 }
 
-function faultOfRing({ nodes, ring }: Members): string | null {
+function validateRing({ nodes, ring }: Members): string | null {
   if (ring === null) return nodes.length === 0 ? null : "the members have no ring";
   const { version, partitions, spacing, owners } = ring;
   if (!isPartitionCount(partitions)) return "the ring has no sound number of partitions";
@@ -528,15 +546,18 @@ function faultOfRing({ nodes, ring }: Members): string | null {
   return owners.every((owner) => names.has(owner)) ? null : "a partition of the ring is owned by no member";
 }
 
-function faultOfEnsemble(info: EnsembleInfo): string | null {
+function validateEnsemble(info: EnsembleInfo): string | null {
   const { name, leader, views, created, options, deleted } = info;
   if (leader !== "" && !isPeerId(leader)) return `the leader of ${name} is no peer`;
   if (typeof options !== "string" || options.length > maxOptionsLength) return `the options of ${name} are too long`;
-  return deleted ? null : (faultOfViews(name, views) ?? faultOfViews(name, [created]));
+  return deleted ? null : (validateViews(name, views) ?? validateViews(name, [created]));
 }
 
-/** An ensemble without a member could never decide anything again (HAZARDS P12). */
-export function faultOfViews(name: EnsembleName, views: Views): string | null {
+/**
+ * Returns why the views are invalid, or null. An ensemble without members could never decide anything again (HAZARDS
+ * P12).
+ */
+export function validateViews(name: EnsembleName, views: Views): string | null {
   if (views.length === 0) return `${name} has no view`;
   for (const view of views) {
     if (view.length === 0) return `a view of ${name} is empty`;

@@ -1,4 +1,4 @@
-/** The error catalogue: every code that can reach a user, with what it means. docs/ERRORS.md is held to it by a test. */
+/** The error catalogue: every code that can reach a user, with its meaning. A test checks docs/ERRORS.md against it. */
 import { redact } from "./secrets.ts";
 
 export const errorCatalogue = {
@@ -65,8 +65,8 @@ export function recogniseAcrossCopies(type: abstract new (...args: never[]) => E
 }
 
 /**
- * An error that a request ends with. It is made where an answer arrives or a time is up, far from the code that asked, so
- * its stack would say nothing, and taking one costs as much as the rest of a request.
+ * Creates an error without a stack trace, for a failed request. Such an error is created where a response arrives or a
+ * timer fires, so its stack would not show the caller, and capturing it costs as much as the rest of the request.
  */
 export function answerError(code: ErrorCode, message: string, options?: { cause?: unknown }): QuorateError {
   const limit = Error.stackTraceLimit;
@@ -78,7 +78,7 @@ export function answerError(code: ErrorCode, message: string, options?: { cause?
   }
 }
 
-/** A broken invariant: a fault of Quorate itself. It stops the actor it happens in, loudly, in production too. */
+/** A broken invariant, which is a bug in Quorate. It crashes the actor in which it occurs, also in production. */
 export class InvariantError extends Error {
   override readonly name = "InvariantError";
 }

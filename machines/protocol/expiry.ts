@@ -1,23 +1,23 @@
 /**
- * How long an entry lives. This is a part of the bytes of its value, before the value itself: so it is stored, copied and checked with it, and
- * entries that do not expire carry nothing for it.
+ * The lifetime of an entry. It is encoded as a header in the value's bytes, so it is stored, replicated and verified
+ * with the value. Entries that do not expire have no header.
  */
 import { isName } from "./identifiers.ts";
 
 export interface Expiry {
-  /** Milliseconds since it was written; 0 when time does not end it. */
+  /** The time to live, in milliseconds from the write. 0 means no time limit. */
   readonly ttlMs: number;
-  /** It ends with this session; empty for none. */
+  /** The id of the session with which the entry expires, or empty for none. */
   readonly session: string;
-  /** How long that session lives without a renewal. */
+  /** How long that session lasts without a renewal. */
   readonly sessionTtlMs: number;
 }
 
 /** A hundred years. */
 export const maxTtlMs = 100 * 365 * 86_400_000;
-/** No value of a client begins with it: msgpack never uses this byte. */
+/** The first byte of an expiry header. No client's value starts with it, because msgpack never uses this byte. */
 const mark = 0xc1;
-/** Mark, length of the session's name, and two times of 48 bits. */
+/** The header's size without the session id: the mark, the id's length, and two 48-bit durations. */
 const headBytes = 14;
 
 export function isExpiring(value: Uint8Array | null): value is Uint8Array {
@@ -29,7 +29,8 @@ export function withExpiry({ ttlMs, session, sessionTtlMs }: Expiry, value: Uint
   const view = new DataView(bytes.buffer);
   bytes[0] = mark;
   bytes[1] = session.length;
-  // The time that a leader shows includes its allowance for clock drift, and readers of 0.1.0 refuse more than the limit.
+  // Clamp the TTL: the one that a leader reports includes an allowance for clock drift, and readers of 0.1.0 reject
+  // more than the limit.
   setTime(view, 2, Math.min(ttlMs, maxTtlMs));
   setTime(view, 8, sessionTtlMs);
   for (let at = 0; at < session.length; at += 1) bytes[headBytes + at] = session.charCodeAt(at);
@@ -37,18 +38,18 @@ export function withExpiry({ ttlMs, session, sessionTtlMs }: Expiry, value: Uint
   return bytes;
 }
 
-/** Null when these bytes do not expire: they may come from anybody. */
+/** Decodes the expiry header of untrusted bytes. Returns null if there is none, or it is invalid. */
 export function expiryIn(bytes: Uint8Array | null): Expiry | null {
   if (!isExpiring(bytes) || bytes.length < headBytes || bytes.length < headBytes + (bytes[1] as number)) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const session = String.fromCharCode(...bytes.subarray(headBytes, headBytes + (bytes[1] as number)));
-  // A leader of 0.1.0 can show more than the limit.
+  // Clamp the TTL, because a leader of 0.1.0 can report more than the limit.
   const expiry = { ttlMs: Math.min(timeAt(view, 2), maxTtlMs), session, sessionTtlMs: timeAt(view, 8) };
-  const isSound = expiry.sessionTtlMs <= maxTtlMs && (session === "" || isName(session));
-  return isSound && (expiry.ttlMs > 0 || session !== "") ? expiry : null;
+  const isValid = expiry.sessionTtlMs <= maxTtlMs && (session === "" || isName(session));
+  return isValid && (expiry.ttlMs > 0 || session !== "") ? expiry : null;
 }
 
-/** Without its expiry. */
+/** Returns the value without its expiry header. */
 export function valueIn(bytes: Uint8Array): Uint8Array {
   return expiryIn(bytes) === null ? bytes : bytes.subarray(headBytes + (bytes[1] as number));
 }

@@ -1,6 +1,6 @@
 /**
- * What a peer knows durably of its ensemble, in two parts that must never be mixed (HAZARDS P1, P2):
- * the promise says whom it will follow next, the fact says what it last accepted from a leader.
+ * A peer's durable knowledge of its ensemble has two parts that must never be mixed (HAZARDS P1, P2). The promise names
+ * the candidate that it will follow next. The fact is what it last accepted from a leader.
  */
 import { type Ballot, compareBallots, zeroBallot } from "./ballot.ts";
 import type { PeerId } from "./identifiers.ts";
@@ -10,7 +10,7 @@ export type View = readonly PeerId[];
 /** Newest view first; more than one while membership changes (joint views). */
 export type Views = readonly View[];
 
-/** The exclusive promise: no peer ever promises one epoch to two candidates (PROTOCOL R15). */
+/** An exclusive promise: a peer never promises the same epoch to two candidates (PROTOCOL R15). */
 export interface Promised {
   readonly epoch: number;
   /** Empty before the first promise. */
@@ -22,42 +22,42 @@ export interface Pending {
   readonly views: Views;
 }
 
-/** When a member was added: the ballot of the proposal. */
+/** Records when a member was added, as the ballot of the proposal. */
 export interface Joined {
   readonly peer: PeerId;
   readonly vsn: Ballot;
 }
 
-/** The last accepted fact. Compared by commit ballot only: (epoch, seq). Source: riak_ensemble `#fact{}`. */
+/** The last accepted fact. Facts are compared only by their ballot (epoch, seq). Source: riak_ensemble `#fact{}`. */
 export interface Fact {
   readonly epoch: number;
   readonly seq: number;
-  /** The leader that committed it; empty in the fact an ensemble starts with. */
+  /** The leader that committed this fact. Empty in an ensemble's initial fact. */
   readonly leader: PeerId | "";
   readonly views: Views;
   readonly viewVsn: Ballot;
   readonly pendVsn: Ballot;
-  /** Members, and members to come, that were added later than the ensemble was made. See `joinedAt`. */
+  /** The current and pending members that were added after the ensemble was created. See `joinedAt`. */
   readonly joined: readonly Joined[];
   readonly pending: Pending;
 }
 
-/** Everything of a peer that lives in the two-file, two-copy store. */
+/** The state of a peer that is stored in the metadata file. */
 export interface PeerRecord {
   readonly promised: Promised;
   readonly fact: Fact;
   /** Whether this peer holds everything that it has acknowledged since it joined: docs/decisions/0015. */
   readonly trusted: boolean;
   /**
-   * How long after a restart this peer promises nobody, in milliseconds: the longest lease that it may have granted, with clock drift.
-   * Stored as granted, since settings can change between two starts (PROTOCOL R11, HAZARDS P5).
+   * How long after a restart this peer makes no promise, in milliseconds: the longest lease that it may have granted,
+   * plus clock drift. It is stored, because the settings can change between two starts (PROTOCOL R11, HAZARDS P5).
    */
   readonly restartWaitMs: number;
 }
 
 export const noPromise: Promised = { epoch: 0, candidate: "" };
 
-/** The fact that a new ensemble of `members` starts with. */
+/** The initial fact of a new ensemble with these members. */
 export function initialFact(members: View): Fact {
   return {
     epoch: 0,
@@ -71,7 +71,7 @@ export function initialFact(members: View): Fact {
   };
 }
 
-/** Negative when `a` is older. Facts rise by commit ballot, whatever was promised since (HAZARDS P2). */
+/** Negative if `a` is older. Facts are ordered by their ballot, regardless of later promises (HAZARDS P2). */
 export function compareFacts(a: Fact, b: Fact): number {
   return compareBallots(a, b);
 }
@@ -92,8 +92,8 @@ export function isMember(peer: PeerId, views: Views): boolean {
 }
 
 /**
- * The proposal that made this peer a member; the zero ballot for those that the ensemble was made with. A peer whose own fact says
- * something else was removed in between, and may hold what was deleted meanwhile.
+ * The ballot of the proposal that made `peer` a member, or the zero ballot for an initial member. If the peer's own
+ * fact has a different ballot, the peer was removed and added again, and may hold data that was deleted in between.
  */
 export function joinedAt({ joined }: Pick<Fact, "joined">, peer: PeerId): Ballot {
   return joined.find((one) => one.peer === peer)?.vsn ?? zeroBallot;

@@ -1,22 +1,26 @@
 /**
- * Which versions of frames this code reads, and what it can do beyond them. Nodes tell each other (`Hello`), so that a later version
- * uses something new only when everybody knows it. See docs/decisions/0016-identity.md.
+ * The frame versions that a node reads (`oldest` to `newest`), and the features that it supports. Nodes exchange this
+ * in `Hello`, so that a new feature is used only when all nodes support it. See docs/decisions/0016-identity.md.
  */
 export interface Versions {
   readonly oldest: number;
   readonly newest: number;
-  /** Names of what was added without a new version; none is ever removed. */
+  /** The names of capabilities that were added without a new frame version. None is ever removed. */
   readonly features: readonly string[];
-  /** The package's version, for people; empty when it is too old to say so. */
+  /** The package version, for display. Empty if the node is too old to send it. */
   readonly release: string;
 }
 
 /**
- * 2: runs. 3: the cluster's id; newer fields and messages are skipped.
+ * The versions of this code. Frame version 2 added runs of messages. Version 3 added the cluster id, and skips unknown
+ * fields and messages.
  *
- * `expiry`: entries that expire, alone or with a session. `parts`: messages larger than a frame. `exact-copies`: a follower that
- * copies its leader gives up writes of earlier epochs that the leader has not found. `value-log`: large values lie in files of their own.
- * `nul-keys`: keys of users that begin with U+0000 (stored-key.ts).
+ * The features:
+ * - `exact-copies`: a follower that copies its leader discards writes of earlier epochs that the leader does not have.
+ * - `expiry`: entries that expire, by time or with a session.
+ * - `nul-keys`: user keys that start with U+0000 (stored-key.ts).
+ * - `parts`: messages larger than a frame.
+ * - `value-log`: large values are stored in separate files.
  */
 export const ownVersions: Versions = {
   oldest: 3,

@@ -1,9 +1,12 @@
-/** A fencing token is the ballot of the write that has granted a lock. So a later grant has a higher token. */
-
-/** As it is stored and sent. */
+/**
+ * A fencing token in its stored and wire form: the ballot of the write that granted a lock. So a later grant has a
+ * higher token.
+ */
 export type Token = readonly [epoch: number, seq: number];
 
-/** As users see it: 31 bits of the epoch and 32 of the number. It fits a signed column of 64 bits. */
+/**
+ * Converts a token to the number that users see: 31 bits of epoch and 32 bits of seq. It fits a signed 64-bit column.
+ */
 export function fencingTokenOf([epoch, seq]: Token): bigint {
   return (BigInt(epoch) << 32n) | BigInt(seq);
 }

@@ -1,8 +1,8 @@
 /**
- * Names. A cluster, a node and an ensemble are named by people; a peer is named by the node that holds it.
+ * Identifiers. Users choose the names of clusters, nodes and ensembles. A peer is named after the node that runs it.
  *
- * A `PeerId` is the node's name, optionally followed by `#` and an incarnation: `n1`, `n1#7`. Inside one ensemble a node
- * holds at most one peer, so a view is a list of peer ids. Source: riak_ensemble `peer_id()`.
+ * A `PeerId` is the node's name, optionally followed by `#` and an incarnation: `n1`, `n1#7`. A node has at most one
+ * peer in an ensemble, so a view is a list of peer ids. Source: riak_ensemble `peer_id()`.
  */
 
 export type NodeName = string;
@@ -20,18 +20,20 @@ export function isName(value: unknown): value is string {
   return typeof value === "string" && namePattern.test(value);
 }
 
-/** Whose requests these are, when neither the client nor the permissions of the NATS server say so. */
+/** The default user of a request, if neither the client nor the NATS server's permissions name one. */
 export const anyUser = "any";
-/** The user of all nodes. No client may have it. */
+/** The user name of all nodes. No client may use it. */
 export const nodesUser = "nodes";
 
 export function isPeerId(value: unknown): value is PeerId {
   return typeof value === "string" && peerPattern.test(value);
 }
 
-/** What is noted of a peer, or 0: a peer may be named `constructor`, which every object has from elsewhere. */
-export function getOrZero(notes: Readonly<Record<PeerId, number>>, peer: PeerId): number {
-  return Object.hasOwn(notes, peer) ? (notes[peer] as number) : 0;
+/**
+ * Returns a peer's entry in a record, or 0. Ignores inherited properties, because a peer may be named `constructor`.
+ */
+export function getOrZero(record: Readonly<Record<PeerId, number>>, peer: PeerId): number {
+  return Object.hasOwn(record, peer) ? (record[peer] as number) : 0;
 }
 
 /** The node that holds a peer. */
@@ -40,13 +42,16 @@ export function nodeOf(peer: PeerId): NodeName {
   return end === -1 ? peer : peer.slice(0, end);
 }
 
-/** Which data directory of its node a peer belongs to, counted by the cluster from 1: earlier ones are removed for ever. */
+/**
+ * The incarnation of a peer: the number of its node's data directory, counted from 1. Earlier incarnations are
+ * permanently removed.
+ */
 export function incarnationOf(peer: PeerId): number {
   const end = peer.indexOf("#");
   return end === -1 ? 1 : Number.parseInt(peer.slice(end + 1), 36);
 }
 
-/** How a peer is shown to people and named in stores: `demo/n1`. */
+/** The label of a peer in messages and stores, such as `demo/n1`. */
 export function peerLabel(ensemble: EnsembleName, peer: PeerId): string {
   return `${ensemble}/${peer}`;
 }

@@ -1,6 +1,6 @@
 /** The order of keys in lists. */
 
-/** As their UTF-8 bytes compare. Code units do the same, but for those of the highest characters. */
+/** Compares keys in the order of their UTF-8 bytes. UTF-16 code units have the same order, except for surrogates. */
 export function compareKeys(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   for (let at = 0; at < length; at += 1) {
@@ -10,21 +10,21 @@ export function compareKeys(a: string, b: string): number {
   return a.length - b.length;
 }
 
-/** Halves of pairs stand for characters above all others. */
+/** Ranks surrogates above all other code units, because they encode the highest characters. */
 function rank(unit: number): number {
   if (unit < 0xd800) return unit;
   return unit >= 0xe000 ? unit - 0x800 : unit + 0x2000;
 }
 
-/** No key is as high. Behind a prefix, it is higher than each key with that prefix. */
+/** A string greater than every key. Appended to a prefix, it is greater than every key with that prefix. */
 export const afterAllKeys = "\u{10ffff}".repeat(257);
 
-/** The lowest text that is higher than this key. */
+/** The smallest string that is greater than `key`. */
 export function keyAfter(key: string): string {
   return `${key}\u0000`;
 }
 
-/** From `start` up to, but without, `end`. */
+/** Whether `key` is in the half-open range `[start, end)`. */
 export function isBetween(key: string, start: string, end: string): boolean {
   return compareKeys(key, start) >= 0 && compareKeys(key, end) < 0;
 }

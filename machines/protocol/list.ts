@@ -1,51 +1,57 @@
-/** Lists of keys: what a client asks for, and the bytes of a page. Clients and leaders share it. */
+/** The wire format of key listings, shared by clients and leaders: the request, and the encoding of a page. */
 import { compareKeys } from "./key-order.ts";
 import { fromJsonBytes, toJsonBytes } from "./lock.ts";
 import { maxStoredKeyBytes } from "./stored-key.ts";
 
-/** One page of the keys that begin with the request's key. Empty texts mean that there is no such bound. */
+/** Requests one page of the keys whose prefix is the request's key. An empty string means no bound. */
 export interface ListRequest {
-  /** The first key, and the first one that is not in the list any more. */
+  /** The range of keys: `start` is inclusive, and `end` is exclusive. */
   readonly start: string;
   readonly end: string;
-  /** The page goes on behind this key; before it when `reverse`. */
+  /** The page continues after this key, or before it if `reverse` is set. */
   readonly after: string;
   readonly reverse: boolean;
   readonly limit: number;
   readonly values: boolean;
-  /** A digest of keys and versions. If the page has the same, its entries are not sent. */
+  /** A digest of keys and versions. If the page has the same digest, its entries are not sent. */
   readonly unless?: string;
-  /** Asks instead which of these spans differ. The page then has `isSame`, and the last key of each span that may differ. */
+  /**
+   * Asks which of these spans have changed, instead of for entries. The page then has `isSame`, and the last key of
+   * each span that may differ.
+   */
   readonly spans?: readonly SpanSum[];
-  /** The client can read a joined head. Older clients cannot, and older leaders send none. */
+  /** The client can read a `JoinedHead`. Older clients cannot, and older leaders never send one. */
   readonly joined?: boolean;
-  /** The client deletes what it lists, so it needs the right to write the whole selection. */
+  /** The client will delete the listed keys, so it needs the right to write the whole selection. */
   readonly clears?: boolean;
 }
 
-/** The keys behind `after` up to `last` that have a value: their number, and the two halves of their checksum. */
+/** Summarizes the live keys in `(after, last]`: their count, and the two halves of their checksum. */
 export type SpanSum = readonly [after: string, last: string, count: number, low: number, high: number];
 
 export interface ListedEntry {
   readonly key: string;
   readonly version: string;
-  /** Null when only keys were asked for. */
+  /** Null if only keys were requested. */
   readonly value: Uint8Array | null;
 }
 
 export interface ListPage {
   readonly entries: readonly ListedEntry[];
-  /** Behind which the next page begins; empty when this is the last one. */
+  /** The key after which the next page starts. Empty on the last page. */
   readonly next: string;
-  /** The page has the digest of `unless`, and `entries` is empty. */
+  /** The page's digest equals `unless`, so `entries` is empty. */
   readonly isSame?: boolean;
 }
 
 export const maxListed = 1000;
-/** Reading a key takes up to 0.1 ms, and others wait meanwhile: a leader reads so many in a turn one by one. */
+/**
+ * The maximum number of keys that a leader reads individually in one turn. Each read takes up to 0.1 ms, and blocks
+ * other requests.
+ */
 export const keysAtOnce = 200;
 
-/** Whether it can bound a selection: a key, or the place behind the longest one. */
+/** Whether `text` is a valid bound of a selection: a key, or the successor of a key of maximum length. */
 export function isBound(text: unknown): boolean {
   return typeof text === "string" && text.length <= maxStoredKeyBytes + 1;
 }
@@ -57,7 +63,7 @@ export function readListRequest(bytes: Uint8Array | null): ListRequest | null {
   if (typeof reverse !== "boolean" || typeof values !== "boolean") return null;
   if (!Number.isInteger(limit) || (limit as number) < 1 || (limit as number) > maxListed) return null;
   if (!Array.isArray(spans) || spans.length > maxListed || !spans.every(isSpan)) return null;
-  // In order and disjoint, so that a leader adds up each of its ranges once at most.
+  // Spans must be sorted and disjoint, so that the leader sums each of its ranges at most once.
   const bounds = spans.flatMap(([from, last]) => [from, last]);
   const isInOrder = bounds.every((bound, at) => compareKeys(bounds[at - 1] ?? "", bound) <= 0);
   return isInOrder ? (found as unknown as ListRequest) : null;
@@ -74,8 +80,9 @@ function isSpan(span: unknown): span is SpanSum {
 type Row = [key: string, version: string, length: number];
 
 /**
- * The head of a page. For each entry it has key, version and length of the value. A joined one has three lengths instead, and all keys and versions
- * as one text: many short texts take long to parse.
+ * The header of a page. The plain form has a row of key, version and value length for each entry. The joined form has
+ * three lengths for each entry, and all keys and versions in one string, which parses much faster than many short
+ * strings.
  */
 type Head = [next: string, entries: Row[], isSame: boolean] | JoinedHead;
 type JoinedHead = [next: string, lengths: number[], isSame: boolean, text: string];
@@ -88,7 +95,7 @@ function headOf({ entries, next, isSame = false }: ListPage, isJoined: boolean):
   return [next, lengths, isSame, entries.map(({ key, version }) => key + version).join("")];
 }
 
-/** Length of the head (32 bits), the head as JSON, and the values. */
+/** Encodes a page: the header's length (32 bits), the header as JSON, then the values. */
 export function encodePage(page: ListPage, isJoined = false): Uint8Array {
   const { entries } = page;
   const head = toJsonBytes(headOf(page, isJoined));
@@ -109,8 +116,8 @@ const comma = Uint8Array.of(0x2c);
 const closingBracket = 0x5d;
 
 /**
- * Makes one page of several, without decoding them.
- * @param pages with joined heads, an empty `next`, and at least one entry each. Such a head is `["",[LENGTHS],false,"TEXT"]`.
+ * Concatenates encoded pages into one, without decoding them.
+ * @param pages each must have a joined header, an empty `next` and at least one entry: `["",[LENGTHS],false,"TEXT"]`.
  */
 export function joinPages(pages: readonly Uint8Array[], next: string): Uint8Array {
   const [lengths, texts, values]: [Uint8Array[], Uint8Array[], Uint8Array[]] = [[], [], []];
@@ -141,11 +148,11 @@ export interface PageReader {
   readonly next: string;
   readonly isSame: boolean;
   readonly count: number;
-  /** @param visit gets the place of the value in `bytes`. Without a value, `length` is -1. */
+  /** @param visit receives the position of each value in `bytes`. `length` is -1 if the entry has no value. */
   forEach(visit: (key: string, version: string, start: number, length: number) => void): void;
 }
 
-/** Null when the bytes are no page. */
+/** Parses the header of an encoded page. Returns null if the bytes are malformed. */
 export function openPage(bytes: Uint8Array | null): PageReader | null {
   if (bytes === null || bytes.length < 4) return null;
   const valuesAt = 4 + new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(0);
@@ -166,7 +173,7 @@ export function openPage(bytes: Uint8Array | null): PageReader | null {
   return { bytes, next, isSame, count: lengths.length / 3, forEach };
 }
 
-/** Checks a head, and joins that of an older leader. */
+/** Validates a page header, and converts the plain form of an older leader to the joined form. */
 function joined(head: unknown): JoinedHead | null {
   const [next, list, isSame, text] = Array.isArray(head) ? (head as unknown[]) : [];
   if (typeof next !== "string" || !Array.isArray(list)) return null;

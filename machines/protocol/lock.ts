@@ -1,12 +1,13 @@
 /**
- * Locks, elections, semaphores and counters: what clients ask a leader about them. All of them are objects of the ensemble under keys that no
- * client can write by itself. docs/LOCKS.md describes them, docs/decisions/0019 says why they are built like this.
+ * The commands and results that clients and leaders exchange for locks, elections, semaphores and counters. Each of
+ * these is an object of the ensemble, under an internal key that clients cannot write directly. See docs/LOCKS.md for
+ * their use, and docs/decisions/0019 for the design.
  */
 import type { Token } from "./fencing-token.ts";
 import { isName, type EnsembleName } from "./identifiers.ts";
 import { isInternalKey } from "./stored-key.ts";
 
-/** Begins the keys of these objects. stored-key.ts keeps the keys of users apart from them. */
+/** The prefix of internal keys. stored-key.ts escapes user keys, so that they cannot collide. */
 const reserved = "\u0000";
 const lockKinds = ["lock", "election", "semaphore", "counter", "session"] as const;
 export type LockKind = (typeof lockKinds)[number];
@@ -15,10 +16,13 @@ export function lockKey(kind: LockKind, name: string): string {
   return `${reserved}${kind}/${name}`;
 }
 
-/** Where counters begin. Lists and watches leave out counters unless they start here: a backup needs counters and entries at one moment. */
+/**
+ * The key prefix of all counters. Lists and watches include counters only if they start here, which a backup does to
+ * read counters and entries at the same moment.
+ */
 export const countersStart = lockKey("counter", "");
 
-/** Whether users have stored something there: an entry, or a count. */
+/** Whether a key holds user data, which is an entry or a counter. */
 export function isData(key: string): boolean {
   return !isLockKey(key) || key.startsWith(countersStart);
 }
@@ -27,37 +31,40 @@ export function isLockKey(key: string): boolean {
   return isInternalKey(key);
 }
 
-/** Null for a key that is none of these. */
+/** Returns null if the key is of none of the `lockKinds`. */
 export function kindOfLock(key: string): LockKind | null {
   return lockKinds.find((kind) => key.startsWith(`${reserved}${kind}/`)) ?? null;
 }
 
-/** Whether somebody can hold it. */
+/** Whether the key can have holders: a lock, an election or a semaphore. */
 export function isHoldable(key: string): boolean {
   const kind = kindOfLock(key);
   return kind === "lock" || kind === "election" || kind === "semaphore";
 }
 
-/** The name that users gave it: what rights are checked against. */
+/** The name that the user gave the lock. Access rights are checked against it. */
 export function nameOfLock(key: string): string {
   return key.slice(key.indexOf("/") + 1);
 }
 
-/** Of a lock, an exclusive holder takes all permits, and a shared one takes one. */
+/** The number of permits of a lock. An exclusive holder takes all of them, and a shared holder takes one. */
 export const lockPermits = 2 ** 31 - 1;
 export const minSessionMs = 3000;
 export const maxSessionMs = 24 * 3600 * 1000;
-/** A holder that has lost its right has so long to end its work, or its session's `ttlMs` if that is shorter. Then its client releases the lock. */
+/**
+ * The time that a holder gets to finish its work after its right is revoked, or its session's `ttlMs` if that is
+ * shorter. Its client then releases the lock.
+ */
 export const revokedGraceMs = 10_000;
-/** What a candidate may publish about itself, encoded. */
+/** The maximum encoded length of the value that a candidate publishes. */
 export const maxPublished = 8192;
 
-/** Why a caller that names `asked` permits is refused. */
-export function otherPermits(stored: number, asked: number): string {
-  return `the semaphore has ${stored} permits, not ${asked}: use that number, or change it with resize()`;
+/** The error message for a caller whose number of permits differs from the semaphore's. */
+export function otherPermits(stored: number, requested: number): string {
+  return `the semaphore has ${stored} permits, not ${requested}: use that number, or change it with resize()`;
 }
 
-/** Of one session. Its `id` is drawn by the client for each time that it wants the lock. */
+/** A session's request for a lock. The client generates a new `id` for each acquisition. */
 export interface Claim {
   readonly session: string;
   readonly id: string;
@@ -69,31 +76,34 @@ export type LockCommand =
       readonly ttlMs: number;
       readonly permits: number;
       readonly weight: number;
-      /** Whether it waits in the queue when the lock is taken. */
+      /** Whether the claim waits in the queue if the lock is taken. */
       readonly waits: boolean;
-      /** Its place in the queue of an earlier leader; 0 for none. */
+      /** The claim's position in the queue of an earlier leader, or 0 for none. */
       readonly ticket: number;
       readonly value: string;
     })
   | (Claim & { readonly do: "release" })
-  /** What a holder publishes about itself from now on. */
+  /** Replaces the value that a holder publishes. */
   | (Claim & { readonly do: "announce"; readonly value: string })
-  /** Of a semaphore: its number of permits from now on. */
+  /** Changes a semaphore's number of permits. */
   | { readonly do: "resize"; readonly permits: number }
-  /** Of a counter. A repeated `once` within a day adds nothing. */
+  /** Adds to a counter. A command that repeats its `once` key within a day adds nothing. */
   | { readonly do: "add"; readonly by: number; readonly once: string }
-  /** A leader's own: holders whose session has ended go, and the next one comes. */
+  /** Internal to the leader: removes holders whose session has ended, and grants the lock to the next waiter. */
   | { readonly do: "sweep" };
 
 export type LockOutcome =
   | { readonly state: "granted"; readonly token: Token }
   | { readonly state: "waiting"; readonly ticket: number }
   | { readonly state: "taken" | "released" | "lost" | "resized" }
-  /** The leader does not know the session: it has to be renewed first. */
+  /** The leader does not know the session. The client must renew it first. */
   | { readonly state: "unknownSession" }
   | { readonly state: "counted"; readonly count: number };
 
-/** To a client that waited for a lock: it has it now. The answer to the next renewal says so again, should this be lost. */
+/**
+ * Notifies a waiting client that its claim was granted. If this message is lost, the response to the next renewal
+ * repeats the grant.
+ */
 export interface LockGranted {
   readonly type: "lockGranted";
   readonly ensemble: EnsembleName;
@@ -109,18 +119,18 @@ export interface ShownHolder {
   readonly value: string;
 }
 
-/** Who holds it now. */
+/** The current holders of a lock, and the number of waiting claims. */
 export interface LockHolders {
   readonly permits: number;
   readonly holders: readonly ShownHolder[];
   readonly waiting: number;
-  /** An observer of an election sends it with its next question, as the version. Older nodes send none. */
+  /** An election's observer sends this cursor as the `version` of its next request. Older nodes send none. */
   readonly cursor?: string;
-  /** Who has led since the cursor of the question, oldest first; null for nobody. */
+  /** The leaders since the request's cursor, oldest first. Null is a period without a leader. */
   readonly missed?: readonly (ShownHolder | null)[];
 }
 
-/** What a client says of its session with each renewal; 0 ends it. */
+/** The payload of a session renewal. A `ttlMs` of 0 ends the session. */
 export interface SessionRenewal {
   readonly ttlMs: number;
   /** Grants that the client has received. The leader need not send them again. */
@@ -129,12 +139,15 @@ export interface SessionRenewal {
   readonly checksRights?: boolean;
 }
 
-/** Grants to those who waited. */
+/** The response to a renewal. `granted` lists the waiting claims that have been granted. */
 export interface Renewed {
   readonly granted: readonly { readonly id: string; readonly token: Token }[];
   /** The prefixes of the names that the user may lock. Absent if it may lock all. */
   readonly writable?: readonly string[];
-  /** Waiting claims whose weight exceeds their semaphore since a resize. Their client asks again, and is refused. */
+  /**
+   * Waiting claims whose weight exceeds their semaphore's permits after a resize. The client resends them, and they are
+   * rejected.
+   */
   readonly oversized?: readonly string[];
 }
 
@@ -153,11 +166,11 @@ export function fromJsonBytes(bytes: Uint8Array | null): unknown {
   }
 }
 
-function isCount(value: unknown, least: number, most: number): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most;
+function isCount(value: unknown, min: number, max: number): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max;
 }
 
-/** Null when the bytes are no command of a client: they come from a bus. */
+/** Parses and validates a client's lock command. Returns null if the bytes are malformed. */
 export function readLockCommand(bytes: Uint8Array | null): LockCommand | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
   const { session, id, ttlMs, permits, weight, waits, ticket, value, by, once } = found;
@@ -187,7 +200,7 @@ export function readLockCommand(bytes: Uint8Array | null): LockCommand | null {
   }
 }
 
-/** On the wire, `knownGrants` has the name that older versions use. */
+/** On the wire, `knownGrants` is named `heard`, as older versions expect. */
 export function writeRenewal({ knownGrants, ...rest }: SessionRenewal): Uint8Array {
   return toJsonBytes({ ...rest, heard: knownGrants });
 }
@@ -195,15 +208,18 @@ export function writeRenewal({ knownGrants, ...rest }: SessionRenewal): Uint8Arr
 export function readRenewal(bytes: Uint8Array | null): SessionRenewal | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
   const { ttlMs, heard: knownGrants, checksRights } = found;
-  const isSound = ttlMs === 0 || isCount(ttlMs, minSessionMs, maxSessionMs);
-  return isSound && Array.isArray(knownGrants) && knownGrants.every(isName)
+  const isValid = ttlMs === 0 || isCount(ttlMs, minSessionMs, maxSessionMs);
+  return isValid && Array.isArray(knownGrants) && knownGrants.every(isName)
     ? { ttlMs: ttlMs as number, knownGrants, checksRights: checksRights === true }
     : null;
 }
 
 // -------------------------------------------------------------------------------------------------------------- guards
 
-/** A write that counts only while a lock is held: it carries the lock beside what it would be without. */
+/**
+ * The header of a guarded write, which is applied only while the claim `id` holds `lock`. `op` and `version` are those
+ * of the underlying write.
+ */
 export interface Guarded {
   readonly op: "put" | "create" | "update" | "delete" | "safeDelete";
   readonly version: string;
@@ -213,7 +229,7 @@ export interface Guarded {
 
 const guardedOps: readonly unknown[] = ["put", "create", "update", "delete", "safeDelete"];
 
-/** Length of the head (16 bits), head as JSON; the rest is the value. */
+/** Encodes a guarded write: the header's length (16 bits), the header as JSON, then the value. */
 export function encodeGuarded(guarded: Guarded, value: Uint8Array | null): Uint8Array {
   const head = toJsonBytes(guarded);
   const bytes = new Uint8Array(2 + head.length + (value?.length ?? 0));

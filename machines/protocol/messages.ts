@@ -1,11 +1,9 @@
 /**
- * Everything that crosses the bus. On the wire each is a tuple whose shape transport/codec checks field by field;
- * here they are plain objects with a `type`.
+ * All messages that cross the bus. Here they are plain objects with a `type`. On the wire each is a tuple, which
+ * transport/codec.ts validates field by field.
  *
- * Request ids (`req`) count up from a random start chosen at each boot, so that a late reply to an earlier boot meets
- * no open request.
- *
- * One long file: all that may cross the bus is read in one place, beside the unions that list it.
+ * Request ids (`req`) count up from a random number chosen at each boot, so that a late reply to an earlier boot
+ * matches no open request.
  */
 import type { Ballot } from "./ballot.ts";
 import type { ClusterDigest, ClusterState } from "./cluster-state.ts";
@@ -22,45 +20,46 @@ import type { Versions } from "./features.ts";
 import type { Change } from "./watch.ts";
 import type { ViewChange } from "./views.ts";
 
-/** Between peers of one ensemble. */
+/** The common fields of messages between the peers of one ensemble. */
 interface PeerHeader {
   readonly ensemble: EnsembleName;
   readonly from: PeerId;
   readonly to: PeerId;
 }
 
-/** Source: riak_ensemble "Probe state". */
+/** Asks a peer for its fact and its current leader. Source: riak_ensemble "Probe state". */
 export interface Probe extends PeerHeader {
   readonly type: "probe";
   readonly req: number;
 }
-/** Source: riak_ensemble "Prepare state", phase one of an election. */
+/** Phase one of an election: asks for a promise for `epoch`. Source: riak_ensemble "Prepare state". */
 export interface Prepare extends PeerHeader {
   readonly type: "prepare";
   readonly req: number;
   readonly epoch: number;
 }
-/** Source: riak_ensemble "Prelead state", phase two. */
+/** Phase two of an election: announces that `epoch` has begun. Source: riak_ensemble "Prelead state". */
 export interface NewEpoch extends PeerHeader {
   readonly type: "newEpoch";
   readonly req: number;
   readonly epoch: number;
 }
-/** Source: riak_ensemble "Facts": the leader's heartbeat. */
+/** The leader's heartbeat, which carries its current fact. Source: riak_ensemble "Facts". */
 export interface Commit extends PeerHeader {
   readonly type: "commit";
   readonly req: number;
   readonly fact: Fact;
 }
-/** Source: riak_ensemble `check_epoch`: do you still follow me? */
+/** Asks a follower to confirm that it still follows the sender in `epoch`. Source: riak_ensemble `check_epoch`. */
 export interface CheckEpoch extends PeerHeader {
   readonly type: "checkEpoch";
   readonly req: number;
   readonly epoch: number;
 }
 /**
- * May I read your data? `sync`: a new leader asks members before it serves; `joined` is its fact's, by which a member can find that it was
- * removed and added again. Otherwise a follower asks its leader. Source: riak_ensemble "Exchange state"; docs/decisions/0015.
+ * Asks for permission to read the receiver's data. With `sync`, a new leader asks the members before it serves.
+ * `joined` then comes from the leader's fact, so that a member can detect that it was removed and added again. Without
+ * `sync`, a follower asks its leader. Source: riak_ensemble "Exchange state"; docs/decisions/0015.
  */
 export interface ExchangeRequest extends PeerHeader {
   readonly type: "exchange";
@@ -69,7 +68,7 @@ export interface ExchangeRequest extends PeerHeader {
   readonly sync: boolean;
   readonly joined: readonly Joined[];
 }
-/** Pages of one level of the tree (machines/protocol/tree): inner pages, or segments at level `treeHeight`. */
+/** Requests pages of one level of the tree (tree.ts): inner pages, or segments at level `treeHeight`. */
 export interface TreeRequest extends PeerHeader {
   readonly type: "tree";
   readonly req: number;
@@ -77,7 +76,7 @@ export interface TreeRequest extends PeerHeader {
   readonly level: number;
   readonly indices: readonly number[];
 }
-/** Objects by key: exchange pulls with it, a leader repairs with it. */
+/** Requests objects by key. Used by an exchange, and by a leader to repair its copy. */
 export interface Fetch extends PeerHeader {
   readonly type: "fetch";
   readonly req: number;
@@ -98,19 +97,22 @@ export interface ReapCheck extends PeerHeader {
   readonly epoch: number;
   readonly tombstones: readonly { readonly key: string; readonly ballot: Ballot }[];
 }
-/** Every member said so: these tombstones go. Nobody answers. */
+/** Orders members to remove these tombstones, after all have confirmed a `ReapCheck`. It gets no reply. */
 export interface Reap extends PeerHeader {
   readonly type: "reap";
   readonly epoch: number;
   readonly tombstones: readonly { readonly key: string; readonly ballot: Ballot }[];
 }
-/** A leader that leaves: its lease is void from now on; `successor` may prepare at once. Sent after it stopped serving. */
+/**
+ * Sent by a leader that steps down, after it has stopped serving. Its lease is void, and `successor` may start an
+ * election at once.
+ */
 export interface Handover extends PeerHeader {
   readonly type: "handover";
   readonly epoch: number;
   readonly successor: PeerId | "";
 }
-/** The answer to any request above. `epoch` is the replier's promised epoch. */
+/** The reply to any peer request above. `epoch` is the replier's promised epoch. */
 export interface Reply extends PeerHeader {
   readonly type: "reply";
   readonly req: number;
@@ -123,25 +125,29 @@ export type ReplyBody =
   | {
       readonly kind: "probed";
       readonly fact: Fact;
-      /** Whom the replier follows now (itself when leading), else empty. */
+      /** The leader that the replier follows, the replier itself if it leads, or empty. */
       readonly leader: PeerId | "";
-      /** Milliseconds since the replier last heard from that leader; 0 when it leads itself. */
+      /** Milliseconds since the replier's last message from that leader, or 0 if the replier leads. */
       readonly leaderAgeMs: number;
       readonly trusted: boolean;
     }
   | { readonly kind: "promise"; readonly fact: Fact }
   | { readonly kind: "ok" }
   /**
-   * A commit was accepted and this much lease granted. `seq`: the fact's. `copied`: the seq of the fact that the follower had when its last
-   * complete copy of this leader began; 0 without one (PROTOCOL R12).
+   * The follower accepted a commit, and grants a lease of `leaseMs`. `seq` is that of the accepted fact. `copied` is
+   * the seq of the fact that the follower had when its last complete copy of this leader started, or 0 if there is none
+   * (PROTOCOL R12).
    */
   | { readonly kind: "granted"; readonly leaseMs: number; readonly seq: number; readonly copied: number }
-  /** The replier's data may be read, in the epoch that it answers with. */
+  /** The replier's data may be read, in the epoch of the reply. */
   | { readonly kind: "exchanging" }
-  /** In the order that was asked for; perhaps only the first of them, at least one. */
+  /** The requested pages, in request order. The reply may have only a prefix of them, but has at least one. */
   | { readonly kind: "pages"; readonly pages: readonly InnerPage[] }
   | { readonly kind: "segments"; readonly pages: readonly SegmentPage[] }
-  /** `missing`: keys that the replier holds no verified object of. `trusted`: whether the replier is, as it answers. */
+  /**
+   * `missing` lists the keys for which the replier has no verified object. `trusted` is the replier's trust at the time
+   * of the reply.
+   */
   | {
       readonly kind: "objects";
       readonly trusted: boolean;
@@ -171,50 +177,61 @@ export type PeerMessage =
 
 // ------------------------------------------------------------------------------------------------------------ liveness
 
-/** In so many sums the commits are split that a beat stands for, so that one that differs says nothing about the others. */
+/**
+ * The number of buckets in a beat. The commits that a beat replaces are summed by bucket, so that one mismatch does not
+ * affect the other buckets.
+ */
 export const beatBuckets = 64;
 export const beatSumBytes = 16;
 
-/** From one node to another, each tick: stands for the commits of the idle ensembles that the sender leads with a member there. */
+/**
+ * A node heartbeat, sent to another node each tick. It replaces the commits of all idle ensembles that the sender leads
+ * and that have a member on the receiver.
+ */
 export interface Beat {
   readonly type: "beat";
   readonly number: number;
-  /** Over those commits: one after the other. */
+  /** The concatenated sums of those commits, `beatSumBytes` for each bucket. */
   readonly sums: Uint8Array;
 }
 
 export interface BeatReply {
   readonly type: "beatReply";
-  /** The start of the node that sent the beat. */
+  /** The boot id of the node that sent the beat. */
   readonly boot: string;
   readonly number: number;
-  /** The lease that each peer in an equal bucket grants its leader. */
+  /** The lease that each peer in a matching bucket grants to its leader. */
   readonly leaseMs: number;
-  /** A bit for each sum: set where the peers of the replying node follow exactly these leaders. */
+  /**
+   * One bit for each bucket. It is set if the sums match, so the replying node's peers follow exactly these leaders.
+   */
   readonly equal: Uint8Array;
 }
 
 // ------------------------------------------------------------------------------------------------------------- clients
 
 /**
- * A client's request to the node that leads. A write names the boot and the epoch it is meant for (PROTOCOL R9): the leader
- * executes it only there and only once.
+ * A client's request to the leader's node. A write names the boot and the epoch that it is meant for (PROTOCOL R9). The
+ * leader executes it only in that boot and epoch, and at most once.
  */
 export interface ClientRequest {
   readonly type: "request";
-  /** Counts up within the client, which is the frame's sender. */
+  /** The request's id, which increases within the client that sends the frame. */
   readonly id: number;
-  /** Every id below has been answered at the client: the node may forget them. */
+  /** The client has the responses to all lower ids, so the node may forget them. */
   readonly floor: number;
   readonly ensemble: EnsembleName;
   readonly boot: string;
-  /** Seconds on the node's clock, as it last told this client: a write that arrives much later is not run (HAZARDS P20). */
+  /**
+   * The node's clock in seconds, as last reported to this client. A write that arrives much later is not executed
+   * (HAZARDS P20).
+   */
   readonly nodeTime: number;
   readonly epoch: number;
   readonly op: ClientOp;
   readonly key: string;
   readonly value: Uint8Array | null;
-  /** What `update` and `safeDelete` compare with; empty otherwise. */
+  /** The expected version for `update` and `safeDelete`. Otherwise empty. */
   readonly version: string;
   readonly readRepair: boolean;
   readonly timeoutMs: number;
@@ -223,7 +240,7 @@ export interface ClientRequest {
 export const responseCodes = [
   "ok",
   "absent",
-  /** Not executed, and never will be: ask again elsewhere or later; `leader` may say where. */
+  /** The request was not executed, and never will be. Retry elsewhere or later. `leader` may name the node to try. */
   "redirect",
   "PRECONDITION_FAILED",
   "UNAVAILABLE",
@@ -232,7 +249,7 @@ export const responseCodes = [
   "INVALID_ARGUMENT",
   "NO_SUCH_ENSEMBLE",
   "CORRUPT",
-  // What modifications of the cluster state are refused with.
+  // The codes with which changes of the cluster state are rejected.
   "NOT_ENABLED",
   "ALREADY_ENABLED",
   "NOT_A_MEMBER",
@@ -249,18 +266,24 @@ export interface ClientResponse {
   readonly type: "response";
   readonly id: number;
   readonly code: ResponseCode;
-  /** To a write that names an earlier boot: for how many milliseconds this boot has been the node's only one, as decimal digits. */
+  /**
+   * The result's value. For a write that names an earlier boot, it is instead the number of milliseconds for which the
+   * current boot has been the node's only one, in decimal digits.
+   */
   readonly value: Uint8Array | null;
   readonly version: string;
   readonly message: string;
-  /** The node thought to lead, or empty. */
+  /** The node that the sender believes to be the leader, or empty. */
   readonly leader: NodeName | "";
   readonly epoch: number;
-  /** Seconds on the node's clock. */
+  /** The node's clock, in seconds. */
   readonly nodeTime: number;
 }
 
-/** To all nodes: what do you know of this ensemble (null: of all)? Answered to the sender's reply channel. */
+/**
+ * Asks all nodes for the status of their peers of one ensemble, or of all if `ensemble` is null. They respond on the
+ * sender's reply channel.
+ */
 export interface Locate {
   readonly type: "locate";
   readonly id: number;
@@ -273,9 +296,12 @@ export interface PeerStatus {
   readonly state: string;
   readonly epoch: number;
   readonly leader: PeerId | "";
-  /** Whether it has all its data, and no change of the members is under way. With a leader, it is ready then. */
+  /**
+   * Whether the peer has all its data, and no membership change is in progress. Such a peer is ready once it has a
+   * leader.
+   */
   readonly trusted: boolean;
-  /** Whether it answers K/V requests now. */
+  /** Whether the peer currently serves key/value requests. */
   readonly serving: boolean;
   readonly views: Views;
 }
@@ -284,20 +310,20 @@ export interface Located {
   readonly type: "located";
   readonly id: number;
   readonly node: NodeName;
-  /** Seconds on the node's clock. */
+  /** The node's clock, in seconds. */
   readonly nodeTime: number;
   readonly peers: readonly PeerStatus[];
-  /** The cluster as this node's manager knows it; null while it is in none. */
+  /** The cluster according to this node's manager. Null while the node is in no cluster. */
   readonly membership: Membership | null;
-  /** What this node knows; null for one that is too old to say so. */
+  /** The versions and features that this node supports. Null if it is too old to send them. */
   readonly versions: Versions | null;
-  /** The node's setting of this name, which clients adopt; 0 for a node that is too old to say so. */
+  /** The node's `requestTimeoutMs` setting, which clients adopt. 0 if the node is too old to send it. */
   readonly requestTimeoutMs: number;
 }
 
 /**
- * The answer to `locate` of a node whose store has failed. It is no `located`, because such a node can take no command, and clients of older
- * versions would choose it for one. They skip this message.
+ * The response to `locate` from a node whose store has failed. It is not a `located` message, because older clients
+ * would then send commands to this node, which cannot execute them. Older clients skip this message.
  */
 export interface StoreFailed {
   readonly type: "storeFailed";
@@ -309,9 +335,9 @@ export interface Membership {
   readonly cluster: string;
   readonly vsn: Ballot;
   readonly nodes: readonly NodeName[];
-  /** What the cluster uses beyond the oldest version. */
+  /** The features that the cluster has enabled. */
   readonly features: readonly string[];
-  /** Those that were asked for, also if none of their members runs. Empty if an older version answers. */
+  /** The requested ensembles that exist, even if none of their members is running. Empty from an older version. */
   readonly ensembles: readonly EnsembleName[];
 }
 
@@ -323,27 +349,30 @@ export const adminCommands = [
   "createEnsemble",
   "deleteEnsemble",
   "updateMembers",
-  /** The node's member becomes the only one of the ensemble. */
+  /** Makes the node's peer the only member of the ensemble. */
   "recover",
-  /** `options` says what a user may do; empty: nothing is changed. Answers all rules. */
+  /** Sets the rights given in `options`, or changes nothing if that is empty. Returns all access rules. */
   "access",
-  /** Every node knows the features `add`: the cluster uses them from now on. */
+  /** Enables the features listed in `add`, which every node supports. */
   "finalize",
 ] as const;
 export type AdminCommand = (typeof adminCommands)[number];
 
-/** To one node's admin channel. Answered by `adminDone`. `AdminParts` lists the fields of each command. */
+/**
+ * An admin command, sent to one node's admin channel. The response is `adminDone`. `AdminParts` lists the fields of
+ * each command.
+ */
 export interface AdminRequest {
   readonly type: "admin";
   readonly id: number;
   readonly command: AdminCommand;
   readonly ensemble: EnsembleName | "";
-  /** `join`: the node whose cluster is joined. `remove`: who is taken out. */
+  /** For `join`: a node of the cluster to join. For `remove`: the node to remove. */
   readonly node: NodeName | "";
-  /** `createEnsemble`: its members. `updateMembers`: who is added, and who is removed. */
+  /** For `createEnsemble`: the members. For `updateMembers`: the nodes to add, while `remove` has those to remove. */
   readonly add: readonly NodeName[];
   readonly remove: readonly NodeName[];
-  /** JSON. `createEnsemble`: its `firstEpoch`. `access`: the user and the rights. */
+  /** JSON. For `createEnsemble`: the `firstEpoch`. For `access`: the user and the rights. */
   readonly options: string;
   readonly timeoutMs: number;
 }
@@ -368,7 +397,7 @@ export function adminRequest(id: number, parts: AdminParts, timeoutMs: number): 
   return { type: "admin", id, ...empty, ...parts, timeoutMs };
 }
 
-/** In the order of their numbers on the wire: never reorder, only append. */
+/** A code's index is its number on the wire. Never reorder this list, only append to it. */
 export const adminCodes = [
   "ok",
   "NO_SUCH_ENSEMBLE",
@@ -396,36 +425,41 @@ export interface AdminDone {
   readonly id: number;
   readonly code: AdminCode;
   readonly message: string;
-  /** JSON; empty when the command answers nothing. */
+  /** The command's result as JSON, or empty if it has none. */
   readonly result: string;
 }
 
 // ------------------------------------------------------------------------------------------------------------ identity
 
-/** A start of a node's data directory. */
+/** One start of a node on a data directory. */
 export interface Start {
   readonly boot: string;
-  /** Rises with every start of the directory, and while it is written to: an old copy has a lower one. */
+  /**
+   * Increases with each start on the directory, and periodically while it is written to. An old copy has a lower age.
+   */
   readonly age: number;
 }
 
-/** A node introduces itself to another one, or to whoever else has its name. */
+/** A node introduces itself to another node, or to any other process that has its name. */
 export interface Hello {
   readonly type: "hello";
-  /** Its data directory. */
+  /** The instance id of the sender's data directory. */
   readonly instance: string;
-  /** The last starts of that directory, oldest first. */
+  /** The most recent starts of that directory, oldest first. */
   readonly starts: readonly Start[];
-  /** This start does not count yet: it is not among `starts`. */
+  /** The sender's current start is not durable yet, and is not in `starts`. */
   readonly isBeginning: boolean;
-  /** The receiver is to introduce itself too, on the reply channel of the sender. */
+  /** Asks the receiver to send its own hello to the sender's reply channel. */
   readonly wantsAnswer: boolean;
   readonly versions: Versions;
-  /** Of that directory in its cluster; 0 if it is no member. Older versions do not send it: null. */
+  /** The incarnation of the sender's directory, or 0 if it is not a cluster member. Null from older versions. */
   readonly incarnation: number | null;
 }
 
-/** To the node of a directory that has not seen one of its own starts: it is an old copy, or has been copied. */
+/**
+ * Tells a node that its directory lacks one of its own known starts. The directory is an old copy, or a copy of it has
+ * run.
+ */
 export interface StaleStart {
   readonly type: "staleStart";
   readonly instance: string;
@@ -434,7 +468,10 @@ export interface StaleStart {
 
 // ------------------------------------------------------------------------------------------------------------ managers
 
-/** To one node's peer channel, or to all nodes: which cluster are you in? Answered to the sender's peer channel. */
+/**
+ * Asks one node, or all nodes, which cluster they are in. They respond with `knownCluster` on the sender's peer
+ * channel.
+ */
 export interface AskCluster {
   readonly type: "askCluster";
 }
@@ -443,29 +480,33 @@ export interface KnownCluster {
   readonly type: "knownCluster";
   readonly node: NodeName;
   readonly instance: string;
-  /** The first members that the node was started with. */
+  /** The initial members that the node was configured with. */
   readonly members: readonly NodeName[];
-  /** The cluster that it is or was in, or takes part in making; null when there is none. */
+  /** The state of the cluster that the node is in, was in, or is creating. Null if there is none. */
   readonly state: ClusterState | null;
 }
 
 /**
- * Between managers of one cluster. Source: riak_ensemble_manager `send_gossip`, which sends the whole state; here first only a
- * summary of it; whoever has another one answers with versions, and gets what it lacks.
+ * Gossip between the managers of one cluster. A round starts with only a summary. A receiver with a different summary
+ * replies with a digest, and then gets the entries that it lacks. Source: riak_ensemble_manager `send_gossip`, which
+ * sends the whole state.
  */
 export interface Gossip {
   readonly type: "gossip";
   readonly node: NodeName;
   readonly cluster: string;
-  /** Equal for equal states. */
+  /** A hash of the sender's cluster state. */
   readonly summary: string;
-  /** What the sender has, when it wants what it lacks. */
+  /** The sender's versions. If set, the receiver replies with the entries that the sender lacks. */
   readonly digest: ClusterDigest | null;
-  /** What the receiver is thought to lack. */
+  /** The entries that the receiver is believed to lack. */
   readonly news: ClusterState | null;
 }
 
-/** To one node's admin channel: change the members of an ensemble. Answered by `membersDone`, by the node that leads it. */
+/**
+ * Requests a change of an ensemble's members, on one node's admin channel. Only the leader's node executes it. The
+ * response is `membersDone`.
+ */
 export interface MembersRequest {
   readonly type: "members";
   readonly id: number;
@@ -474,9 +515,9 @@ export interface MembersRequest {
 }
 
 export const membersCodes = [
-  /** The new view stands alone, by a quorum. */
+  /** A quorum has committed the new view as the only one. */
   "ok",
-  /** Not executed: ask the node that leads; `leader` may say which. */
+  /** The change was not executed. Send it to the leader's node, which `leader` may name. */
   "redirect",
   "INVALID_ARGUMENT",
   "NOT_A_MEMBER",
@@ -484,9 +525,9 @@ export const membersCodes = [
   "NOT_IN_CLUSTER",
   "CHANGE_IN_PROGRESS",
   "NO_SUCH_ENSEMBLE",
-  /** Given up before anything changed. */
+  /** The change was abandoned before anything changed. */
   "UNAVAILABLE",
-  /** The leader left while the change was under way: the next one may go on with it. */
+  /** The leader stepped down during the change. The next leader may complete it. */
   "UNKNOWN_OUTCOME",
 ] as const;
 export type MembersCode = (typeof membersCodes)[number];
@@ -501,20 +542,23 @@ export interface MembersDone {
 
 // ------------------------------------------------------------------------------------------------------------- tracing
 
-/** An inspector asks every node to stream its trace for `ms`; it asks again before that ends. */
+/** An inspector asks every node to stream its trace for `ms`. The inspector renews the request before it expires. */
 export interface TraceRequest {
   readonly type: "watch";
   readonly id: string;
   readonly ms: number;
 }
 
-/** A node's stream: a snapshot of all its actors when a watch begins, then records. */
+/**
+ * A batch of a node's trace stream. The stream has a snapshot of all actors after each `TraceRequest`, and then their
+ * steps.
+ */
 export interface TraceBatch {
   readonly type: "trace";
   readonly node: NodeName;
   readonly boot: string;
   readonly records: readonly TraceRecord[];
-  /** Records that were left out since the batch before (never in silence). */
+  /** The number of records that were dropped since the previous batch. */
   readonly gap: number;
 }
 

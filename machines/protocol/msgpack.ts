@@ -10,14 +10,17 @@ export function createPackr(options: ConstructorParameters<typeof Packr>[0]): Pa
   return new Packr({ ...common, ...options });
 }
 
-/** Reserves room in msgpackr's output. Its own extensions get this as their second argument, which its declarations omit. */
+/**
+ * Reserves space in msgpackr's output. msgpackr passes this function to an extension as its second argument, although
+ * its type declarations omit that.
+ */
 type Allocate = (bytes: number) => {
   readonly target: Uint8Array;
   readonly targetView: DataView;
   readonly position: number;
 };
 
-/** msgpackr requires a type of every extension. An extension that uses `Allocate` never writes it. */
+/** msgpackr requires a type code for every extension. An extension that uses `Allocate` never writes this code. */
 const unusedType = 0x7f;
 
 function packBytes(bytes: Uint8Array, allocate: Allocate): void {
@@ -30,8 +33,9 @@ function packBytes(bytes: Uint8Array, allocate: Allocate): void {
 }
 
 /**
- * msgpackr tries extensions by `instanceof`, the newest first, and its own for bytes almost last. Bytes are the most frequent objects in
- * frames, so they get an extension in front of all others.
+ * Registers msgpackr extensions. msgpackr tries extensions by `instanceof`, newest first, and its built-in one for
+ * bytes almost last. Bytes are the most frequent objects in frames, so this also registers an extension for them in
+ * front of all others.
  */
 export function addExtensions(...extensions: Parameters<typeof addExtension>[0][]): void {
   for (const extension of extensions) addExtension(extension);
@@ -53,19 +57,24 @@ function packNegativeZero({ value }: NegativeZero, allocate: Allocate): void {
 
 addExtensions({ Class: NegativeZero, type: unusedType, pack: packNegativeZero as never });
 
-/** msgpackr recognizes bytes by `instanceof`, which fails for those of another realm, such as a Buffer under Jest. */
+/**
+ * Returns the view as a Uint8Array of this realm. msgpackr recognizes bytes by `instanceof`, which fails for another
+ * realm's, such as a Buffer under Jest.
+ */
 export function localBytes(view: ArrayBufferView): Uint8Array {
   return view instanceof Uint8Array ? view : new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
 }
 
 /** msgpackr decodes longer strings with a TextDecoder, which drops one leading U+FEFF (a byte order mark, BOM). */
-const longestIntactBytes = 64;
+const maxIntactBytes = 64;
 const bom = [0xef, 0xbb, 0xbf];
 
-/** False where msgpackr finds no TextDecoder, or if a later version keeps the character. */
+/**
+ * Whether msgpackr drops a leading BOM. False if it finds no TextDecoder, or if a later version keeps the character.
+ */
 const dropsBom = ((): boolean => {
   const packr = createPackr({});
-  const text = "\ufeff".padEnd(longestIntactBytes, "x");
+  const text = "\ufeff".padEnd(maxIntactBytes, "x");
   return packr.unpack(packr.pack(text)) !== text;
 })();
 
@@ -79,7 +88,7 @@ export interface BomString {
 /** Whether msgpackr would drop the first character of the string whose text is at `start`. */
 export function losesBom(bytes: Uint8Array, start: number, length: number): boolean {
   return (
-    length > longestIntactBytes &&
+    length > maxIntactBytes &&
     bytes[start] === bom[0] &&
     bytes[start + 1] === bom[1] &&
     bytes[start + 2] === bom[2] &&
@@ -88,8 +97,8 @@ export function losesBom(bytes: Uint8Array, start: number, length: number): bool
 }
 
 /**
- * Returns a copy in which each of these strings begins with a second BOM, for the decoder to drop. Arrays and maps count elements,
- * not bytes, so only the heads of the strings change.
+ * Returns a copy in which each of these strings begins with a second BOM, for the decoder to drop. Arrays and maps
+ * count elements, not bytes, so only the headers of the strings change.
  */
 export function withSpareBoms(bytes: Uint8Array, strings: readonly BomString[]): Uint8Array {
   const str32HeadBytes = 5;

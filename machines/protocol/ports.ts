@@ -1,6 +1,6 @@
 /**
- * Ports: everything that a node needs from outside is handed in through these. Production and simulation wire the same
- * services to different ports; no other code touches time, randomness, files or the network.
+ * Ports are the interfaces through which a node reaches the outside. Production and simulation wire the same services
+ * to different implementations. No other code touches time, randomness, files or the network.
  */
 import type { Ballot } from "./ballot.ts";
 import type { NodeName, EnsembleName } from "./identifiers.ts";
@@ -14,13 +14,13 @@ import type { Message } from "./messages.ts";
 export type TimerHandle = unknown;
 
 export interface Clock {
-  /** Milliseconds on a clock that never jumps and never goes back (it may stand still while a machine is suspended). */
+  /** Milliseconds on a monotonic clock. It may stand still while the machine is suspended. */
   now(): number;
-  /** Milliseconds since 1970 on the wall clock: it may jump either way. */
+  /** Milliseconds since 1970 on the wall clock, which may jump in either direction. */
   wall(): number;
   setTimer(callback: () => void, delayMs: number): TimerHandle;
   clearTimer(handle: TimerHandle): void;
-  /** Runs `callback` when the present turn of input has been handled, before any timer. */
+  /** Runs `callback` after the current turn's input has been handled, and before any timer. */
   defer(callback: () => void): void;
 }
 
@@ -33,55 +33,55 @@ export interface Random {
 
 // ----------------------------------------------------------------------------------------------------------------- bus
 
-/** Where a batch goes. transport/subjects turns it into a subject name; nobody else knows subjects. */
+/** The destination of a batch. Only transport/subjects.ts maps channels to NATS subjects. */
 export type Channel =
   | { readonly kind: "peer"; readonly node: NodeName }
   | { readonly kind: "client"; readonly node: NodeName }
   | { readonly kind: "admin"; readonly node: NodeName }
   /** The inbox of one process; `id` is the address of its bus. */
   | { readonly kind: "reply"; readonly id: string }
-  /** All nodes: who is there, and who leads what. */
+  /** Reaches all nodes, to discover them and the leaders of ensembles. */
   | { readonly kind: "discover" }
   | { readonly kind: "gossip" }
-  /** What a node streams to inspectors. */
+  /** A node's trace stream to inspectors. */
   | { readonly kind: "trace"; readonly node: NodeName }
   /** Inspectors ask all nodes for traces. */
   | { readonly kind: "watch" };
 
 /**
- * One delivered frame. Frames may be lost, repeated and, between senders, reordered. Who sent it is known by `user` alone: everything else
- * is what the frame says, and a client may say anything.
+ * One delivered frame. Frames may be lost or duplicated, and frames of different senders may be reordered. Only `user`
+ * is authenticated. The sender supplies all other fields, and a client can forge them.
  */
 export interface Batch {
-  /** Id of the cluster that the sender is in; empty for a client, and for a node that is in none. */
+  /** The id of the sender's cluster. Empty for a client, and for a node that is in no cluster. */
   readonly cluster: string;
   readonly sender: string;
-  /** Changes with every start of the sender. */
+  /** The sender's boot id, which changes with each of its starts. */
   readonly boot: string;
-  /** Counts the sender's frames from 1. */
+  /** The sequence number of the sender's frame, from 1. */
   readonly frame: number;
   readonly messages: readonly Message[];
-  /** The user on whose channel it came; `nodes` on channels of nodes. Empty for answers and traces. */
+  /** The user on whose channel the frame arrived, or `nodes` on the nodes' channels. Empty for replies and traces. */
   readonly user: string;
-  /** Where to answer: the `id` of a reply channel. Only the receivers of the frame know it. Empty for answers and traces. */
+  /** The `id` of the sender's reply channel. Only the frame's receivers learn it. Empty for replies and traces. */
   readonly replyTo: string;
 }
 
 export type BusStatus = "connected" | "disconnected" | "closed";
 
 export interface BusEvents {
-  /** Nobody subscribes to the channel of that frame: it was not delivered to anyone. */
+  /** Called when a frame was delivered to no process, because its channel has no subscriber. */
   undelivered(channel: Channel, frame: number): void;
   status(status: BusStatus): void;
-  /** The network does not let this process do that. */
+  /** Called when the server denies this process a publish or a subscription. */
   refused(refusal: Refusal): void;
 }
 
-/** A permission that is missing. */
+/** An operation for which the process lacks the server's permission. */
 export interface Refusal {
   readonly operation: "publish" | "subscribe";
   readonly subject: string;
-  /** Null when the subject is no channel's. */
+  /** Null if the subject belongs to no channel. */
   readonly kind: Channel["kind"] | null;
 }
 
@@ -89,36 +89,37 @@ export interface Subscription {
   close(): void;
 }
 
-/** What of a channel reaches this process. */
+/** A subscription to a channel, which can be drained. */
 export interface Inbox extends Subscription {
   /**
-   * Like `close`, but nothing is swallowed: resolves when what the network had taken for this inbox has been handed over, or will
-   * be reported as undelivered.
+   * Like `close`, but loses no frame. Resolves when each frame that the network had accepted for this inbox has been
+   * delivered, or will be reported as undelivered.
    */
   drain(): Promise<void>;
 }
 
-/** A lossy, duplicating network. Sender name, boot and user are fixed when a bus is made. */
+/** A network that may lose and duplicate frames. The sender's name, boot and user are fixed when the bus is created. */
 export interface Bus {
-  /** Answers to what this bus publishes arrive at the reply channel of this id. It cannot be guessed. */
+  /** The unguessable id of the reply channel on which responses to this bus arrive. */
   readonly address: string;
-  /** Batches above this many encoded bytes are split, and so is a single message above it. */
+  /** A batch, or a single message, with more encoded bytes than this is split into several frames. */
   readonly maxFrameBytes: number;
-  /** `publish` refuses a single message above this. */
+  /** `publish` rejects a single message that is larger than this. */
   readonly maxMessageBytes: number;
   subscribe(channel: Channel, onBatch: (batch: Batch) => void): Inbox;
-  /** A channel pattern over all nodes, for inspectors: every node's trace. */
+  /** Subscribes to the trace streams of all nodes, for inspectors. */
   subscribeTraces(onBatch: (batch: Batch) => void): Subscription;
   /**
-   * Sends without waiting. Returns the number of the first frame used and how many (a large batch takes several), so that `undelivered` can be matched.
-   * While the connection is down, frames are dropped: a lossy network, not a queue.
-   * @throws QuorateError INVALID_ARGUMENT when one message alone exceeds `maxMessageBytes`.
+   * Sends without waiting. While the connection is down, frames are dropped, not queued.
+   * @returns the number of the first frame and the frame count, for matching `undelivered` reports. A large batch takes
+   * several frames.
+   * @throws QuorateError INVALID_ARGUMENT if a single message exceeds `maxMessageBytes`.
    */
   publish(channel: Channel, messages: readonly Message[]): { readonly frame: number; readonly frames: number };
   listen(events: Partial<BusEvents>): Subscription;
-  /** Every frame that is published from now on carries this id as its sender's cluster. Empty at first. */
+  /** Sets the cluster id that all later frames carry. It is initially empty. */
   identify(cluster: string): void;
-  /** Bytes that this process has sent and received; absent where nobody counts them. */
+  /** The bytes that this process has sent and received. Absent if the implementation does not count them. */
   traffic?(): { readonly sent: number; readonly received: number };
   /** Resolves when everything published before has left this process. */
   flush(): Promise<void>;
@@ -130,48 +131,48 @@ export interface Bus {
 export type WritesByKey = ReadonlyMap<EnsembleName, ReadonlyMap<string, StoredObject | null>>;
 
 /**
- * What one turn of a node makes durable: all of it or nothing, and all of it before `commit` resolves. Its parts take effect in
- * this order: `dropped`, `removed`, `objects`.
+ * The writes of one turn of a node. They are atomic, and are durable before `commit` resolves. They take effect in this
+ * order: `dropped`, `removed`, `objects`.
  */
 export interface WriteBatch {
-  /** By peer label (`demo/n1`): the whole record, replacing the one before. */
+  /** Peer records by label (`demo/n1`). Each replaces the peer's whole previous record. */
   readonly records: ReadonlyMap<string, PeerRecord>;
-  /** The object and its entry in the tree are written together. */
+  /** Objects to write, each together with its tree entry. */
   readonly objects: readonly { readonly ensemble: EnsembleName; readonly object: StoredObject }[];
-  /** Objects dropped because they are damaged (repair) or reaped; the entry goes with its object. */
+  /** Objects to remove with their tree entries, because they are damaged or are reaped tombstones. */
   readonly removed: readonly { readonly ensemble: EnsembleName; readonly key: string }[];
-  /** Damaged segments of the tree, emptied with all objects in them. Nothing else ends the damage of a segment. */
+  /** Damaged tree segments to clear, with all their objects. This is the only way to clear a segment's damage. */
   readonly dropped?: readonly { readonly ensemble: EnsembleName; readonly segment: number }[];
-  /** `objects` and `removed` (null) again, for reads until the batch is durable. Nobody changes it any more. */
+  /** An immutable index of `objects` and `removed` (as null), which serves reads until the batch is durable. */
   readonly byKey?: WritesByKey;
-  /** No older version has to read this store again: the feature `value-log` is in use. */
+  /** The feature `value-log` is enabled, so no older version will have to read this store. */
   readonly mayUseValueLog?: boolean;
-  /** The manager's state, replacing the one before: opaque, and as precious as the records. */
+  /** Replaces the manager's state. It is opaque to the store, and is protected like the peer records. */
   readonly manager?: Uint8Array;
 }
 
 export interface OpenReport {
-  /** True when the directory was made by this start. */
+  /** True if this start created the store. */
   readonly fresh: boolean;
-  /** Peers (labels) whose objects can no longer be trusted, with what was found. */
+  /** The peers whose objects can no longer be trusted, by label, with the reason. */
   readonly distrusted: ReadonlyMap<string, string>;
 }
 
 export type ReadResult =
   | { readonly kind: "found"; readonly object: StoredObject }
-  /** The tree proves it. */
+  /** The tree proves that the key does not exist. */
   | { readonly kind: "absent" }
   /**
-   * `object`: it is missing, fails its check or is not the one that the tree names. `tree`: the path to the key's entry fails,
-   * so nothing is known of the key; a write to it would be lost.
+   * `object`: the object is missing, fails its check, or does not match its tree entry. `tree`: the path to the key's
+   * entry is damaged, so nothing is known about the key, and a write to it would be lost.
    */
   | { readonly kind: "damaged"; readonly part: "object" | "tree"; readonly what: string };
 
-/** What the tree alone says of a key. */
+/** The result of looking a key up in the tree, without reading its object. */
 export type LeafResult =
   { readonly kind: "found"; readonly entry: LeafEntry } | Exclude<ReadResult, { readonly kind: "found" }>;
 
-/** The keys from `start` up to, but without, `end`. */
+/** The keys in the half-open range `[start, end)`. */
 export interface KeyScan {
   readonly start: string;
   readonly end: string;
@@ -183,21 +184,27 @@ export interface ScannedKey {
   /** Zero if the record is damaged. */
   readonly ballot: Ballot;
   readonly isDeleted: boolean;
-  /** Absent if it was not read, as for a value in the value log. */
+  /** Absent if the object was not read, for example because its value is in the value log. */
   readonly object?: StoredObject;
 }
 
-/** Reads bytes that a store has kept; null if they are gone. */
+/** Reads the bytes that were passed to `Storage.spill`. Returns null if they have been evicted. */
 export type SpillHandle = () => Uint8Array | null;
 
 export interface DamageReport {
-  /** Keys whose object is missing or damaged, in sound segments: the tree says which object it was. */
+  /** The keys in intact segments whose object is missing or damaged. Their tree entries identify the lost objects. */
   readonly keys: readonly string[];
-  /** Whether the tree, with the objects of its damaged segments, is exactly the one that was written: no entry was lost. */
+  /**
+   * Whether rebuilding the damaged segments from their objects gives exactly the tree that was written, so that no
+   * entry was lost.
+   */
   readonly isWhole: boolean;
   readonly segments: readonly {
     readonly segment: number;
-    /** Objects of that segment that verify by themselves: written back after it was dropped, they are not lost when others lost them too. */
+    /**
+     * The objects of this segment that verify without the tree. They are written back after the segment is dropped, so
+     * they survive even if other peers have lost them.
+     */
     readonly objects: readonly StoredObject[];
   }[];
 }
@@ -208,33 +215,36 @@ export interface Storage {
   open(): Promise<OpenReport>;
   record(peerLabel: string): PeerRecord | undefined;
   manager(): Uint8Array | undefined;
-  /** Verified from the top of the tree down to the object: hashes, checksum, ballot and content hash. */
+  /**
+   * Reads an object, and verifies the tree's hashes from the top down, and the object's checksum, ballot and content
+   * hash.
+   */
   read(ensemble: EnsembleName, key: string): ReadResult;
-  /** As `read`, but for the object itself, which is not looked at. */
+  /** Like `read`, but returns only the tree entry, and does not read the object. */
   leaf(ensemble: EnsembleName, key: string): LeafResult;
   /**
-   * Visits the durable records of these keys in their order, until `visit` returns false. The tree is not asked: a record can be old or missing.
-   * Without it, each page of a list reads the whole tree.
+   * Visits the durable records of a range in key order, until `visit` returns false. The tree is not consulted, so a
+   * record can be stale or missing. If a store lacks this method, each page of a list reads the whole tree.
    */
   scan?(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void>;
-  /** Keeps a copy of these bytes for a while, outside the memory of the process. Null if it cannot. */
+  /** Temporarily keeps a copy of the bytes outside the process's memory. Returns null if that is not possible. */
   spill?(bytes: Uint8Array): SpillHandle | null;
-  /** Whether `open` has found damaged objects in a correct tree. `verify` names them. */
+  /** Whether `open` found damaged objects under an intact tree. `verify` identifies them. */
   hasDamage?(ensemble: EnsembleName): boolean;
-  /** Of the whole tree; zero bytes when it is empty. */
+  /** The hash of the whole tree. It is all zeros if the tree is empty. */
   topHash(ensemble: EnsembleName): Uint8Array;
-  /** Inner pages (machines/protocol/tree), up to date with every `commit` that was called. */
+  /** Reads inner pages (tree.ts). They reflect every `commit` that has been called. */
   pages(ensemble: EnsembleName, level: number, indices: readonly number[]): TreeRead<InnerPage>;
-  /** Segments with their entries. */
+  /** Reads segments with their entries. */
   segments(ensemble: EnsembleName, indices: readonly number[]): TreeRead<SegmentPage>;
-  /** All damage of inner pages. */
+  /** Verifies the tree's inner pages, and returns the damaged ones. */
   verifyUpper(ensemble: EnsembleName): Promise<readonly TreeDamage[]>;
   /**
-   * Rebuilds inner pages that are damaged from the segments, in memory, then verifies every segment, and every object against its
-   * entry. Nothing may be written to the ensemble meanwhile.
+   * Rebuilds damaged inner pages in memory from the segments, then verifies every segment, and every object against its
+   * entry. The caller must not write to the ensemble meanwhile.
    */
   verify(ensemble: EnsembleName): Promise<DamageReport>;
-  /** @throws what the disk says; the node then stops serving. */
+  /** Resolves when the batch is durable. @throws the disk's error, after which the node stops serving. */
   commit(batch: WriteBatch): Promise<void>;
   close(): Promise<void>;
 }

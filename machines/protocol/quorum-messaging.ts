@@ -1,11 +1,11 @@
 /**
- * Quorum messaging: one request to many peers, and what their answers amount to. Source: riak_ensemble_msg, as told in
- * "riak_ensemble peer send vote msg".
+ * Quorum messaging: sends one request to many peers, and evaluates their replies. Source: riak_ensemble_msg, as
+ * described in "riak_ensemble peer send vote msg".
  *
- * Everything here is pure: `sendAll` says what to send and opens the round that counts the answers;
- * `handleReply` and `quorumTimeout` say how it goes on. A chart that awaits keeps the round in its context and raises the
- * end as an event; a caller-side user (riak_ensemble's "blocking" form: the exchange) keeps it beside its own state. The
- * host turns `to` and `message` into frames, answers for peers that are offline with a nack, and runs the timer.
+ * All functions are pure. `sendAll` returns the recipients and opens a round. `handleReply` and `quorumTimeout` advance
+ * the round. A chart keeps the round in its context, and raises its end as an event. The exchange (riak_ensemble's
+ * "blocking" form) keeps the round beside its own state. The host sends `message` to `to`, supplies a nack for each
+ * offline peer, and runs the timer.
  */
 import type { Views } from "./fact.ts";
 import type { PeerId } from "./identifiers.ts";
@@ -24,17 +24,20 @@ import {
 
 export interface QuorumOptions {
   readonly self: PeerId;
-  /** A quorum is needed in every one of them. */
+  /** A quorum is needed in each of these views. */
   readonly views: Views;
   /** Default `quorum`. */
   readonly required?: Required;
-  /** Unique for this asker, over its restarts too. */
+  /** The request id, which must be unique for this sender, also across restarts. */
   readonly req: number;
-  /** Asked too, and heard; they count in no view. */
+  /** Additional recipients. Their replies are collected, but count in no view. */
   readonly also?: readonly PeerId[];
 }
 
-/** How a round ended. Both ends carry the valid replies: a probe learns from those that did not make a quorum too. */
+/**
+ * The result of a round. Both variants carry the valid replies, because a probe also uses replies that did not form a
+ * quorum.
+ */
 export type QuorumEnd<Body> =
   | { readonly type: "quorumMet"; readonly req: number; readonly replies: readonly QuorumReply<Body>[] }
   | { readonly type: "timeout"; readonly req: number; readonly replies: readonly QuorumReply<Body>[] };
@@ -43,17 +46,20 @@ export interface Sent<Message, Body> {
   readonly to: readonly PeerId[];
   readonly message: Message;
   readonly round: Round<Body>;
-  /** Already at the start: a lone peer has its quorum, and nobody can give one that needs others where there are none. */
+  /**
+   * Set if the round is decided before any reply: a lone peer has its quorum, or the quorum needs other members and
+   * there are none.
+   */
   readonly end: QuorumEnd<Body> | null;
 }
 
-/** To every member of every view but the asker. */
+/** Opens a round that addresses every member of every view, except the sender. */
 export function sendAll<Message, Body>(message: Message, options: QuorumOptions): Sent<Message, Body> {
   const round = open<Body>(options);
   return { to: targetsOf(round.electorate), message, round, end: endOf(round) };
 }
 
-/** To every member but the sender; nobody answers. */
+/** Addresses a message that needs no reply to every member except the sender. */
 export function castAll<Message>(
   message: Message,
   self: PeerId,
@@ -62,7 +68,7 @@ export function castAll<Message>(
   return { to: [...new Set(views.flat())].filter((peer) => peer !== self), message };
 }
 
-/** What one more answer makes of a round. Late, foreign and second answers leave it as it was. */
+/** Adds a reply to a round. Late replies, duplicates and replies from non-members leave the round unchanged. */
 export function handleReply<Body>(
   round: Round<Body>,
   req: number,
@@ -75,7 +81,7 @@ export function handleReply<Body>(
 }
 
 /**
- * The round counted under other views from now on, and whom it was not put to yet.
+ * Recounts a round under new views, and returns the members that have not received the request yet.
  * Source: PROTOCOL R4: promises are needed from a quorum under the views of the newest fact among them.
  */
 export function recount<Body>(
@@ -87,7 +93,7 @@ export function recount<Body>(
   return { round: next, to: targetsOf(next.electorate).filter((peer) => !asked.includes(peer)), end: endOf(next) };
 }
 
-/** The time is up. */
+/** Returns the result of a round whose timer has expired. */
 export function quorumTimeout<Body>(round: Round<Body>): QuorumEnd<Body> {
   const met = countVotesAtTimeout(round.electorate, round.valid, round.nacks) === "met";
   return { type: met ? "quorumMet" : "timeout", req: round.req, replies: round.replies };
@@ -97,7 +103,10 @@ function open<Body>({ self, views, required = "quorum", req, also }: QuorumOptio
   return openRound<Body>(req, makeElectorate(self, views, required, also));
 }
 
-/** A quorum of nacks that makes success impossible ends a round as early as one that agrees. */
+/**
+ * Returns the round's result, or null if it is undecided. Nacks that make a quorum impossible end the round at once, as
+ * a `timeout`.
+ */
 function endOf<Body>(round: Round<Body>): QuorumEnd<Body> | null {
   const verdict = verdictOf(round);
   if (verdict === "waiting") return null;

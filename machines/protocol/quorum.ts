@@ -1,37 +1,40 @@
 /**
- * Quorum counting: the one place where votes are counted, for charts and data plane alike.
+ * Quorum counting. This is the only code that counts votes, for the charts and for the data plane.
  *
- * Members of all views get a bit each; a round is then two numbers, who answered validly and who refused. A joint round
- * needs its quorum in *every* view. Source: riak_ensemble_msg `quorum_met`.
+ * Each member of any view has one bit, so a round is two bit masks: valid replies and nacks. With joint views, a round
+ * needs a quorum in every view. Source: riak_ensemble_msg `quorum_met`.
  */
 import { invariant } from "./errors.ts";
 import type { Views } from "./fact.ts";
 import { type PeerId } from "./identifiers.ts";
 
 /**
- * - `quorum`: a majority of each view; the asker counts where it is a member.
- * - `other`: a majority of each view, made of others only.
- * - `all`: every member of each view; the asker counts.
- * - `allOrQuorum`: every member, or a majority when the time is up or the rest has refused.
+ * The votes that a round needs:
+ * - `quorum`: a majority of each view. The sender counts in views that include it.
+ * - `other`: a majority of each view, without counting the sender.
+ * - `all`: every member of each view, including the sender.
+ * - `allOrQuorum`: every member, or a majority once the timer has expired or the others have sent nacks.
  */
 export type Required = "quorum" | "other" | "all" | "allOrQuorum";
 
 export type Verdict = "met" | "nack" | "waiting";
 
-/** Most members that all views of a round may have together: their votes are bits of one small integer. */
+/**
+ * The maximum number of members in all views of a round together, because their votes are bits of one small integer.
+ */
 export const maxMembers = 30;
 
-/** Who may vote in a round, and how many votes it takes. Plain data. */
+/** The voters of a round, and the votes that it needs. */
 export interface Electorate {
   readonly self: PeerId;
   readonly members: readonly PeerId[];
-  /** One bit mask a view, over positions in `members`. */
+  /** One bit mask for each view, over the positions in `members`. */
   readonly views: readonly number[];
   readonly selfBit: number;
   readonly required: Required;
 }
 
-/** @param also peers whose answers are heard and count in no view. */
+/** @param also peers whose replies are collected, but count in no view. */
 export function makeElectorate(
   self: PeerId,
   views: Views,
@@ -46,7 +49,7 @@ export function makeElectorate(
   return { self, members, views: masks, selfBit: bitOf(members, self), required };
 }
 
-/** The bit of a member, 0 for anybody else: a foreign vote counts for nothing. */
+/** The bit of a member. It is 0 for any other peer, whose vote therefore does not count. */
 export function bitOf(members: readonly PeerId[], peer: PeerId): number {
   const index = members.indexOf(peer);
   return index === -1 ? 0 : 1 << index;
@@ -62,14 +65,17 @@ function countBits(mask: number): number {
   return count;
 }
 
-/** Counts `valid` and `nacks` (bit masks). Votes of the asker itself are added here, never by the caller. */
+/** Evaluates the bit masks `valid` and `nacks`. This function adds the sender's own vote, so the caller must not. */
 export function countVotes(electorate: Electorate, valid: number, nacks: number): Verdict {
   const { views, selfBit, required } = electorate;
   const yes = required === "other" ? valid & ~selfBit : valid | selfBit;
   return countIn(views, yes, required === "other" ? nacks | selfBit : nacks & ~selfBit, required);
 }
 
-/** As `countVotes`, but the asker's own vote is whatever `valid` says: for writes, whose own vote waits for the disk. */
+/**
+ * Like `countVotes`, but the sender's vote counts only if it is set in `valid`. Used for writes, where the leader votes
+ * once its own disk has the object.
+ */
 export function countDurableVotes(electorate: Electorate, valid: number, nacks: number): Verdict {
   return countIn(electorate.views, valid, nacks, electorate.required);
 }
@@ -85,11 +91,11 @@ function countIn(views: readonly number[], yes: number, no: number, required: Re
     if (possible < wanted) return "nack";
     if (yesVotes < wanted) met = false;
   }
-  // No view at all is met by nobody: an empty set of views must never elect or commit anything.
+  // An empty list of views never has a quorum: it must not elect or commit anything.
   return views.length === 0 ? "nack" : met ? "met" : "waiting";
 }
 
-/** The verdict when the time is up: `allOrQuorum` is content with a majority. */
+/** The verdict when the timer expires. At that point a majority is enough for `allOrQuorum`. */
 export function countVotesAtTimeout(electorate: Electorate, valid: number, nacks: number): "met" | "timeout" {
   const required = electorate.required === "allOrQuorum" ? "quorum" : electorate.required;
   return countVotes({ ...electorate, required }, valid, nacks) === "met" ? "met" : "timeout";
@@ -104,13 +110,13 @@ export interface QuorumReply<Body> {
   readonly body: Body;
 }
 
-/** A round that is awaited: plain data, kept in a chart's context. Source: riak_ensemble_msg `#msgstate{}`. */
+/** An open round, as plain data for a chart's context. Source: riak_ensemble_msg `#msgstate{}`. */
 export interface Round<Body> {
   readonly req: number;
   readonly electorate: Electorate;
   readonly valid: number;
   readonly nacks: number;
-  /** Valid replies, in order of arrival, one a sender. */
+  /** The valid replies in order of arrival, at most one for each peer. */
   readonly replies: readonly QuorumReply<Body>[];
 }
 
@@ -118,7 +124,7 @@ export function openRound<Body>(req: number, electorate: Electorate): Round<Body
   return { req, electorate, valid: 0, nacks: 0, replies: [] };
 }
 
-/** Adds one answer. A second vote of one sender, a foreign sender and the asker itself change nothing (HAZARDS P14). */
+/** Adds a reply. A duplicate vote, a vote from a non-member and the sender's own vote are ignored (HAZARDS P14). */
 export function addReply<Body>(round: Round<Body>, reply: QuorumReply<Body>, isNack: boolean): Round<Body> {
   const bit = bitOf(round.electorate.members, reply.from);
   if (bit === 0 || bit === round.electorate.selfBit || ((round.valid | round.nacks) & bit) !== 0) return round;
@@ -131,8 +137,8 @@ export function verdictOf<Body>(round: Round<Body>): Verdict {
 }
 
 /**
- * The same round counted under other views: votes that were cast stay cast, by name. A candidate that hears of a newer fact
- * needs its quorum under that fact's views (PROTOCOL R4).
+ * Returns the round under new views, keeping each peer's vote. A candidate that learns of a newer fact needs a quorum
+ * under that fact's views (PROTOCOL R4).
  */
 export function recountUnder<Body>(round: Round<Body>, views: Views): Round<Body> {
   const { electorate: before } = round;
@@ -146,15 +152,15 @@ export function recountUnder<Body>(round: Round<Body>, views: Views): Round<Body
 }
 
 /**
- * A quorum in every view of both (PROTOCOL R13): what a round needs that was under way when the views changed. Bits stay
- * where they are.
+ * Extends an electorate so that it needs a quorum in the old and in the new views. A round that is open when the views
+ * change needs that (PROTOCOL R13). Existing members keep their bits.
  */
 export function widenElectorate(electorate: Electorate, views: Views): Electorate {
   const wider = makeElectorate(electorate.self, [electorate.members, ...views], electorate.required);
   return { ...wider, views: [...new Set([...electorate.views, ...wider.views.slice(1)])] };
 }
 
-/** Whom a round is sent to: everybody but the asker. */
+/** The recipients of a round: all members except the sender. */
 export function targetsOf(electorate: Electorate): PeerId[] {
   return electorate.members.filter((peer) => peer !== electorate.self);
 }

@@ -1,11 +1,14 @@
-/** How an ensemble goes on from the data of another one, or of one member alone: docs/decisions/0015. */
+/**
+ * Epochs for an ensemble that continues from the data of another ensemble, or of a single member. See
+ * docs/decisions/0015.
+ */
 import type { Fact, PeerRecord } from "./fact.ts";
 import type { PeerId } from "./identifiers.ts";
 
-/** Far above every epoch that other members may have promised since. */
+/** A recovery raises the epoch by this much, to exceed any epoch that the other members may have promised meanwhile. */
 const epochJump = 2 ** 20;
 
-/** Fencing tokens have 31 bits for the epoch; some are left for later leaders. */
+/** The upper limit of `firstEpoch`. Fencing tokens have 31 bits for the epoch, and the margin is for later leaders. */
 export const maxFirstEpoch = 2 ** 31 - 2 ** 28;
 
 export function isFirstEpoch(value: unknown): value is number {
@@ -13,8 +16,9 @@ export function isFirstEpoch(value: unknown): value is number {
 }
 
 /**
- * The leaders, versions and fencing tokens of an ensemble have higher epochs than this one.
- * @param options the JSON of `EnsembleInfo.options`. @returns null if the epoch is not valid.
+ * Returns an ensemble's `firstEpoch`, or null if it is invalid. All its leaders, versions and fencing tokens have
+ * higher epochs.
+ * @param options the JSON of `EnsembleInfo.options`.
  */
 export function firstEpochIn(options: string): number | null {
   const { firstEpoch = 0 } = (fromJson(options) ?? {}) as { readonly firstEpoch?: unknown };
@@ -30,8 +34,9 @@ function fromJson(text: string): unknown {
 }
 
 /**
- * The record of a member that becomes the only one of its ensemble, with what its disk holds.
- * @param draw a random number below 2^20: should an operator recover two members, one epoch is higher, and its member stays.
+ * Returns the record that makes a peer the only member of its ensemble, trusted with the data on its disk.
+ * @param draw a random number below 2^20. If an operator recovers two members, it gives them different epochs, and the
+ * higher one wins.
  */
 export function recoveredRecord(record: PeerRecord, self: PeerId, draw: number): PeerRecord {
   const epoch = Math.max(record.promised.epoch, record.fact.epoch) + epochJump + draw;

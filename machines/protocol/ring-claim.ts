@@ -1,14 +1,17 @@
 /**
- * Claim: which node owns which partition. Source: riak_core's claim.
+ * The claim algorithm, which assigns the ring's partitions to nodes. Source: riak_core's claim.
  *
- * Wanted, in this order: `spacing` consecutive partitions lie on distinct nodes, where any arrangement of these nodes does
- * that; every node owns its share, give or take one where the spacing allows it; few partitions move when nodes come or go.
+ * Its goals, in order of priority:
+ * 1. Any `spacing` consecutive partitions are on distinct nodes, if that is possible with these nodes.
+ * 2. Every node owns an equal share, within one partition if the spacing allows it.
+ * 3. Few partitions move when nodes join or leave.
  *
- *   a new ring   blocks of all nodes in order, some of them shorter (never shorter than the spacing), so that it closes
- *   a change     what the lost nodes owned, and what the new ones are short of, moves; where that breaks the spacing, a
- *                search repairs it, and as a last resort the new ring that lies closest to the old one is taken
+ * A new ring consists of blocks that list all nodes in order. Some blocks are shortened, never below the spacing, so
+ * that they fill the ring exactly. After a change, only the partitions of departed nodes and the shares of new nodes
+ * move. If that breaks the spacing, a local search repairs it. The last resort is the new ring that is closest to the
+ * old one.
  *
- * Deterministic: the same ring and members give the same result on every node.
+ * The algorithm is deterministic: the same ring and members give the same result on every node.
  */
 import type { NodeName } from "./identifiers.ts";
 import { ownersOf, type Ring } from "./ring.ts";
@@ -20,17 +23,19 @@ export function hasArrangement(nodes: number, partitions: number, spacing: numbe
   return nodes >= spacing && Math.floor(partitions / spacing) * nodes >= partitions;
 }
 
-/** The ring after `members` (each once, in any order) are all that own something. The same ring when nothing changes. */
+/**
+ * Returns the ring in which exactly `members` (in any order) own the partitions, or the same object if nothing changes.
+ */
 export function claim(ring: Ring, members: readonly NodeName[], spacing: number): Ring {
   const nodes = [...new Set(members)].sort();
-  // Nobody came or went: what is there stays, even if another arrangement were better.
+  // If the set of nodes is unchanged, keep the ring, even if a better arrangement exists.
   if (nodes.join() === ownersOf(ring).join()) return ring;
   const owners = nodes.length === 0 ? ring.owners.map(() => "") : claimed(ring.owners, nodes, spacing);
   if (owners.every((owner, index) => owner === ring.owners[index])) return ring;
   return { ...ring, version: ring.version + 1, owners };
 }
 
-/** Partitions whose owner comes again within the spacing, counted once a pair. */
+/** Counts the pairs of partitions that have the same owner and are closer than `spacing`. */
 export function conflictsOf(owners: readonly NodeName[], spacing: number): number {
   let conflicts = 0;
   for (let index = 0; index < owners.length; index += 1) {
@@ -45,17 +50,17 @@ function claimed(before: readonly NodeName[], nodes: readonly NodeName[], spacin
   if (kept.every((owner) => owner === "")) return arranged(nodes, before.length, spacing);
   const plain = balanced(filled(kept, nodes, spacing), nodes, spacing);
   if (!hasArrangement(nodes.length, before.length, spacing)) return balanced(plain, nodes, 1);
-  // Up to a quarter of a share is not worth moving more than need be.
+  // An imbalance of up to a quarter of a share does not justify moving extra partitions.
   const tolerated = Math.max(2, Math.floor(before.length / nodes.length / 4));
   const isGood = (owners: Owners): boolean =>
     conflictsOf(owners, spacing) === 0 && spreadOf(owners, nodes) <= tolerated;
   if (isGood(plain)) return plain;
   const adjusted = (owners: Owners): Owners => balanced(repaired(owners, before, nodes, spacing), nodes, spacing);
-  const anew = closest(arranged(nodes, before.length, spacing), before, nodes);
-  // The shares first, whatever that does to the spacing; the search then mostly exchanges.
-  const rest = [adjusted(plain), adjusted(balanced(plain, nodes, 1)), anew].filter(isGood);
+  const fresh = closest(arranged(nodes, before.length, spacing), before, nodes);
+  // The second candidate balances the shares first and ignores the spacing. Its repair then consists mostly of swaps.
+  const rest = [adjusted(plain), adjusted(balanced(plain, nodes, 1)), fresh].filter(isGood);
   if (rest.length > 0) return rest.reduce((best, one) => (moved(one, before) < moved(best, before) ? one : best));
-  return conflictsOf(plain, spacing) === 0 ? plain : anew;
+  return conflictsOf(plain, spacing) === 0 ? plain : fresh;
 }
 
 function spreadOf(owners: readonly NodeName[], nodes: readonly NodeName[]): number {
@@ -76,7 +81,8 @@ function arranged(nodes: readonly NodeName[], partitions: number, spacing: numbe
   const missing = blocks * nodes.length - partitions;
   const mixed = inBlocks(nodes, deficits(blocks, missing, nodes.length - spacing));
   if (conflictsOf(mixed, spacing) === 0) return balanced(mixed, nodes, spacing);
-  // Each block a beginning of the list: the distance of a node to itself is then the length of a block.
+  // Fallback: make each block a prefix of the node list. A node's distance to its next partition is then the length of
+  // a block.
   const even = Array.from({ length: blocks }, (_, block) => {
     const end = Math.floor(((block + 1) * partitions) / blocks);
     return nodes.slice(0, end - Math.floor((block * partitions) / blocks));
@@ -84,10 +90,10 @@ function arranged(nodes: readonly NodeName[], partitions: number, spacing: numbe
   return balanced(even, nodes, spacing);
 }
 
-/** How many nodes each block leaves out: as few short blocks as can be, spread evenly. */
-function deficits(blocks: number, missing: number, most: number): number[] {
+/** Returns how many nodes each block omits. There are as few short blocks as possible, and they are spread evenly. */
+function deficits(blocks: number, missing: number, maxDeficit: number): number[] {
   const list = Array.from({ length: blocks }, () => 0);
-  const short = missing === 0 ? 0 : Math.ceil(missing / most);
+  const short = missing === 0 ? 0 : Math.ceil(missing / maxDeficit);
   for (let nth = 0, left = missing; nth < short; nth += 1) {
     const deficit = Math.ceil(left / (short - nth));
     list[Math.floor(((nth + 1) * blocks) / short) - 1] = deficit;
@@ -96,7 +102,7 @@ function deficits(blocks: number, missing: number, most: number): number[] {
   return list;
 }
 
-/** Between two full blocks any nodes may be left out; they take turns. */
+/** Builds the blocks. Between two full blocks any nodes may be omitted, so the omitted nodes rotate. */
 function inBlocks(nodes: readonly NodeName[], leftOut: readonly number[]): Owners {
   let next = 0;
   return leftOut.flatMap((count) => {
@@ -105,26 +111,26 @@ function inBlocks(nodes: readonly NodeName[], leftOut: readonly number[]): Owner
   });
 }
 
-/** The arrangement turned and renamed so that most partitions stay where they were. */
+/** Rotates an arrangement and permutes its nodes, so that as many partitions as possible keep their owner. */
 function closest(owners: readonly NodeName[], before: readonly NodeName[], nodes: readonly NodeName[]): Owners {
   const size = owners.length;
   let best: Owners = [...owners];
-  for (let turn = 0; turn < size; turn += 1) {
-    const turned = owners.map((_, index) => owners[(index + turn) % size] as NodeName);
-    const renamed = rename(turned, before, nodes);
+  for (let offset = 0; offset < size; offset += 1) {
+    const rotated = owners.map((_, index) => owners[(index + offset) % size] as NodeName);
+    const renamed = rename(rotated, before, nodes);
     if (moved(renamed, before) < moved(best, before)) best = renamed;
   }
   return best;
 }
 
-/** Gives each name the place of the node that it meets most often in `before`. */
+/** Greedily replaces each node of `owners` with the node of `before` that it overlaps most. */
 function rename(owners: readonly NodeName[], before: readonly NodeName[], nodes: readonly NodeName[]): Owners {
-  const meetings = new Map<string, number>();
+  const overlaps = new Map<string, number>();
   owners.forEach((owner, index) => {
     const pair = `${owner} ${before[index]}`;
-    meetings.set(pair, (meetings.get(pair) ?? 0) + 1);
+    overlaps.set(pair, (overlaps.get(pair) ?? 0) + 1);
   });
-  const pairs = nodes.flatMap((from) => nodes.map((to) => ({ from, to, count: meetings.get(`${from} ${to}`) ?? 0 })));
+  const pairs = nodes.flatMap((from) => nodes.map((to) => ({ from, to, count: overlaps.get(`${from} ${to}`) ?? 0 })));
   pairs.sort((one, other) => other.count - one.count);
   const names = new Map<NodeName, NodeName>();
   const given = new Set<NodeName>();
@@ -144,7 +150,7 @@ function countsOf(owners: readonly NodeName[], nodes: readonly NodeName[]): Map<
   return counts;
 }
 
-/** Times that `node` owns a partition within the spacing of `index`, that one not counted. */
+/** Counts the other partitions closer than `spacing` to `index` that `node` owns. */
 function nearby(owners: readonly NodeName[], index: number, node: NodeName, spacing: number): number {
   const size = owners.length;
   let found = 0;
@@ -155,7 +161,7 @@ function nearby(owners: readonly NodeName[], index: number, node: NodeName, spac
   return found;
 }
 
-/** Gives each ownerless partition to the node with the least, of those that fit there if any does. */
+/** Assigns each unowned partition to the node with the fewest partitions, preferring nodes that keep the spacing. */
 function filled(kept: readonly NodeName[], nodes: readonly NodeName[], spacing: number): Owners {
   const owners = [...kept];
   const counts = countsOf(owners, nodes);
@@ -171,8 +177,8 @@ function filled(kept: readonly NodeName[], nodes: readonly NodeName[], spacing: 
 }
 
 /**
- * Moves partitions from nodes that own much to nodes that own little while that costs no spacing: directly, or by way of a
- * third node that takes one and gives another.
+ * Moves partitions from nodes with many to nodes with few, as long as the spacing does not get worse. A move is direct,
+ * or goes through a third node that takes one partition and gives up another.
  */
 function balanced(owners: readonly NodeName[], nodes: readonly NodeName[], spacing: number): Owners {
   const result = [...owners];
@@ -214,12 +220,13 @@ function isBetter(owners: readonly NodeName[], index: number, to: NodeName, spac
   return nearby(owners, index, to, spacing) <= (nearby(owners, index, owners[index] as NodeName, spacing) > 0 ? 1 : 0);
 }
 
-/** Steps of the search; each looks at every other partition once. */
+/** The maximum number of steps of the local search. Each step examines every partition once. */
 const repairSteps = 400;
 
 /**
- * Mends conflicts by giving a partition to another node or exchanging two, whatever lessens the conflicts most; among equals
- * what moves the least. Sideways steps get it out of corners; the best that was seen is the result.
+ * Repairs spacing conflicts by local search. Each step reassigns one partition or swaps two, choosing the change that
+ * removes the most conflicts and then moves the least. Steps without a gain escape local minima. Returns the best
+ * arrangement found.
  */
 function repaired(
   owners: readonly NodeName[],
@@ -230,12 +237,12 @@ function repaired(
   const now = [...owners];
   let best: Owners = [...owners];
   let fewest = conflictsOf(best, spacing);
-  let lot = 1;
+  let seed = 1;
   for (let step = 0; step < repairSteps && fewest > 0; step += 1) {
     const bad = now.flatMap((owner, index) => (nearby(now, index, owner, spacing) > 0 ? [index] : []));
-    lot = (lot * 48_271) % 2_147_483_647;
-    const index = bad[lot % bad.length] as number;
-    change(now, before, nodes, spacing, index, lot);
+    seed = (seed * 48_271) % 2_147_483_647;
+    const index = bad[seed % bad.length] as number;
+    change(now, before, nodes, spacing, index, seed);
     const conflicts = conflictsOf(now, spacing);
     if (conflicts >= fewest) continue;
     fewest = conflicts;
@@ -244,23 +251,23 @@ function repaired(
   return best;
 }
 
-/** Makes the best change of one partition, in place. */
+/** Applies the best reassignment or swap of the partition `index`, in place. */
 function change(
   now: Owners,
   before: readonly NodeName[],
   nodes: readonly NodeName[],
   spacing: number,
   index: number,
-  lot: number,
+  seed: number,
 ): void {
   const owner = now[index] as NodeName;
   const cost = (at: number): number =>
     nearby(now, at, now[at] as NodeName, spacing) * 4 + (now[at] === before[at] ? 0 : 1);
   let chosen: (() => void) | undefined;
-  let least = Number.POSITIVE_INFINITY;
+  let bestDelta = Number.POSITIVE_INFINITY;
   const consider = (delta: number, make: () => void): void => {
-    if (delta > least || (delta === least && lot % 2 === 0)) return;
-    least = delta;
+    if (delta > bestDelta || (delta === bestDelta && seed % 2 === 0)) return;
+    bestDelta = delta;
     chosen = make;
   };
   const mine = cost(index);

@@ -1,11 +1,11 @@
 /**
- * The bytes that a ring key is hashed as: Erlang's external term format of `{Bucket, Key}`, which is what riak_core hashes.
- * Only what keys need: binaries (tag 109, the same in every OTP release) and, for keys of old clusters, atoms in the
- * encoding up to OTP 25 (tag 100, Latin-1).
+ * Encodes a ring key for hashing, in Erlang's external term format of `{Bucket, Key}`, which is what riak_core hashes.
+ * Only two term types are supported: binaries (tag 109, the same in every OTP release) and, for keys of old clusters,
+ * atoms as encoded up to OTP 25 (tag 100, Latin-1).
  */
 import { QuorateError } from "./errors.ts";
 
-/** An Erlang atom, as a bucket or key. Made by `atom()`. */
+/** An Erlang atom, used as a bucket or key. Created by `atom()`. */
 export interface Atom {
   readonly atom: string;
 }
@@ -22,7 +22,7 @@ const versionTag = 131;
 const smallTupleTag = 104;
 const binaryTag = 109;
 const atomTag = 100;
-/** Erlang's own limit. */
+/** Erlang's limit on the length of an atom. */
 const maxAtomLength = 255;
 
 // eslint-disable-next-line no-control-regex -- all of Latin-1, as the encoding carries it
@@ -44,7 +44,7 @@ export function isAtomText(text: unknown): text is string {
   return typeof text === "string" && text.length > 0 && text.length <= maxAtomLength && latin1.test(text);
 }
 
-/** The whole encoding of `{Bucket, Key}`. Different keys have different bytes. */
+/** Encodes `{Bucket, Key}`. Different keys have different encodings. */
 export function encodeRingKey({ bucket, key }: RingKey): Uint8Array {
   const parts = [Uint8Array.of(versionTag, smallTupleTag, 2), ...encodeTerm(bucket), ...encodeTerm(key)];
   const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));

@@ -1,4 +1,4 @@
-/** What crosses the bus for the ring: between clients and nodes, and between nodes. */
+/** The messages of the ring, between clients and nodes and among nodes. */
 import type { NodeName } from "./identifiers.ts";
 import type { Stamp } from "./ring-stamp.ts";
 import type { RingTerm } from "./ring-key.ts";
@@ -6,7 +6,9 @@ import type { RingTerm } from "./ring-key.ts";
 export const ringOps = ["get", "put", "delete", "ping"] as const;
 export type RingOp = (typeof ringOps)[number];
 
-/** What a ring is asked, whoever asks. `stamp` is null but for writes, `value` but for puts. */
+/**
+ * The fields common to client requests and vnode commands. `stamp` is set only for writes, and `value` only for puts.
+ */
 interface RingRequestFields {
   readonly op: RingOp;
   readonly bucket: RingTerm;
@@ -15,7 +17,10 @@ interface RingRequestFields {
   readonly stamp: Stamp | null;
 }
 
-/** From one node's request to a vnode of another. Source: riak_core "Quorum Requests", `handle_command`. */
+/**
+ * A command from the node that coordinates a request to one vnode. Source: riak_core "Quorum Requests",
+ * `handle_command`.
+ */
 export interface VnodeCommand extends RingRequestFields {
   readonly type: "vnodeCommand";
   readonly req: number;
@@ -33,22 +38,27 @@ export const vnodeErrors = [
   "malformed",
 ] as const;
 /**
- * `stale`: a write of a higher stamp is there. `clock`: the stamp is too far ahead of the vnode's clock. `damaged`: what is
- * stored fails its check. `offline`: the node is down and nobody stands in. `partition`: no such partition here. `tooLarge`: the
- * value is above that node's limit. `malformed`: a write without a stamp, or a put without a value.
+ * - `stale`: a write with a higher stamp is stored.
+ * - `clock`: the stamp is too far ahead of the vnode's clock.
+ * - `damaged`: the stored record fails its check.
+ * - `storage`: the vnode's store has failed.
+ * - `offline`: the node is down, and there is no fallback.
+ * - `partition`: the node has no such partition.
+ * - `tooLarge`: the value exceeds that node's limit.
+ * - `malformed`: a write has no stamp, or a put has no value.
  */
 export type VnodeError = (typeof vnodeErrors)[number];
 
 /** Source: riak_core "Quorum Requests": `{ok, P}`, `{not_found, P, Key}`, `{found, P, {Key, Value}}`; RING `{error, P, Reason}`. */
 export type VnodeBody =
   | { readonly kind: "ok" }
-  /** With the stamp of the deletion, when there was one. */
+  /** If the key was deleted, `stamp` is the timestamp of the deletion. */
   | { readonly kind: "notFound"; readonly stamp: Stamp | null }
   | { readonly kind: "found"; readonly value: Uint8Array; readonly stamp: Stamp }
-  /** With the stamp that is there, when that is why. */
+  /** If `reason` is `stale`, `stamp` is the stored timestamp. */
   | { readonly kind: "error"; readonly reason: VnodeError; readonly stamp: Stamp | null };
 
-/** The vnode echoes the request's id. */
+/** A vnode's reply. `req` is the id of the command. */
 export interface VnodeReply {
   readonly type: "vnodeReply";
   readonly req: number;
@@ -56,15 +66,18 @@ export interface VnodeReply {
   readonly body: VnodeBody;
 }
 
-/** From a client to any node of the cluster, which runs the request. A repeated frame does no harm: writes are stamped. */
+/**
+ * A client's request to any node, which then coordinates it. A duplicate frame is harmless, because writes carry a
+ * stamp.
+ */
 export interface RingRequest extends RingRequestFields {
   readonly type: "ringRequest";
   readonly id: number;
-  /** How many vnodes are asked. */
+  /** The number of vnodes to send the command to. */
   readonly n: number;
-  /** How many valid replies end it: R or W. */
+  /** The number of valid replies that completes the request: R or W. */
   readonly required: number;
-  /** How many of them must come from primaries. */
+  /** How many of the required replies must come from primaries. */
   readonly primaries: number;
   readonly timeoutMs: number;
 }
@@ -88,19 +101,22 @@ export const ringEnds = [
 ] as const;
 export type RingEnd = (typeof ringEnds)[number];
 
-/** How a request ended. Long ones come in several parts, as a frame holds only so much; `replies` of all parts are one list. */
+/**
+ * The result of a ring request. A result too large for one frame is sent in several parts, whose `replies` form one
+ * list.
+ */
 export interface RingResponse {
   readonly type: "ringResponse";
   readonly id: number;
   readonly end: RingEnd;
-  /** From 1 to `parts`. */
+  /** The number of this part, from 1 to `parts`. */
   readonly part: number;
   readonly parts: number;
-  /** In how many partitions the ring is cut: with it an index becomes an id. */
+  /** The ring's partition count, which the client needs to convert a partition index to an id. */
   readonly partitions: number;
-  /** In order of arrival. */
+  /** The vnodes' replies, in order of arrival. */
   readonly replies: readonly RingReply[];
-  /** Partitions that were asked and did not answer. */
+  /** The partitions that got the command but did not reply. */
   readonly missing: readonly number[];
   readonly message: string;
 }

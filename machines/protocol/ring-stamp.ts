@@ -1,16 +1,17 @@
 /**
- * When a value of the ring was written: what a vnode keeps of two writes is the one of the higher stamp, in whatever order
- * they arrive, so that a late or repeated frame changes nothing.
+ * The timestamp of a write to the ring. Of two writes, a vnode keeps the one with the higher stamp regardless of
+ * arrival order, so a late or duplicate frame changes nothing.
  *
- * A client stamps its writes from a hybrid clock: its wall clock, but above every stamp it has seen. So a client's own
- * writes, and a write after a read of what it replaces, are in order whatever the clocks say.
+ * A client takes its stamps from a hybrid logical clock: the wall clock, raised above every stamp that the client has
+ * seen. So a client's own writes are ordered, and so is a write after a read of the value that it replaces, even if
+ * clocks are skewed.
  */
 export interface Stamp {
-  /** Milliseconds since 1970, by the writer's clock or those it has heard of. */
+  /** Milliseconds since 1970: the writer's wall clock, or the highest time that it has seen. */
   readonly ms: number;
-  /** Tells apart the writes of one millisecond. */
+  /** Orders the writes within one millisecond. */
   readonly count: number;
-  /** The client: no two stamps are equal unless the write is the same. */
+  /** The writing client's id. It breaks ties, so that different writes never have equal stamps. */
   readonly writer: string;
 }
 
@@ -21,7 +22,10 @@ export function compareStamps(one: Stamp, other: Stamp): number {
   return one.writer < other.writer ? -1 : 1;
 }
 
-/** How far ahead of a vnode's wall clock a stamp may be: a client whose clock is further off must not decide for ever. */
+/**
+ * How far a stamp may be ahead of a vnode's wall clock. Without this limit, a client with a wrong clock could win over
+ * all later writes.
+ */
 export const maxStampAheadMs = 3_600_000;
 
 export class StampClock {
@@ -34,7 +38,7 @@ export class StampClock {
     this.#wall = wall;
   }
 
-  /** Above everything given or seen before. */
+  /** Returns a stamp higher than every stamp issued or observed so far. */
   next(): Stamp {
     const ms = Math.max(0, Math.floor(this.#wall()));
     const last = this.#last;

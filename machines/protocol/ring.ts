@@ -1,68 +1,71 @@
 /**
- * The ring: the 160-bit space of SHA-1 in equal partitions, each owned by a node. A key's preference list is the partition
- * after the one its hash falls into, and those that follow. Source: riak_core; riak_core "Quorum Requests".
+ * The ring divides the 160-bit SHA-1 space into equal partitions, each owned by a node. A key's preference list starts
+ * at the partition after the one that contains its hash. Source: riak_core; riak_core "Quorum Requests".
  *
- * Pure: a ring is plain data and part of the cluster state; hashing is the caller's (services/features/ring/key-hash.ts).
+ * A ring is plain data, and part of the cluster state. The caller hashes the keys (services/features/ring/key-hash.ts).
  */
 import { invariant } from "./errors.ts";
 import type { NodeName } from "./identifiers.ts";
 
 export interface Ring {
-  /** Counts changes: of two rings the one of the higher version is the newer. */
+  /** Incremented by each change, so the ring with the higher version is newer. */
   readonly version: number;
-  /** How many: a power of two, fixed for the life of a cluster. */
+  /** The number of partitions: a power of two, fixed for the life of the cluster. */
   readonly partitions: number;
-  /** The node of each partition, by index. Empty text while nobody owns it. */
+  /** The owner of each partition, by index. An empty string if the partition is unowned. */
   readonly owners: readonly NodeName[];
 }
 
-/** One line of a preference list. */
+/** One entry of a preference list. */
 export interface Placement {
   /** Index of the partition. */
   readonly partition: number;
-  /** Who serves it now. */
+  /** The node that currently serves the partition. */
   readonly node: NodeName;
-  /** Whether `node` stands in for the partition's owner, which is down. */
+  /** Whether `node` is a fallback for the partition's owner, which is down. */
   readonly fallback: boolean;
 }
 
 const minPartitions = 8;
 export const maxPartitions = 1024;
 export const defaultPartitions = 64;
-/** Bits of the hash that the largest ring looks at, in whole bytes. */
-const lookedAtBits = 16;
+/** The number of leading hash bits that are read. Two bytes are enough for the largest ring. */
+const prefixBits = 16;
 const ringTop = 2n ** 160n;
 
 export function isPartitionCount(count: number): boolean {
   return Number.isInteger(Math.log2(count)) && count >= minPartitions && count <= maxPartitions;
 }
 
-/** A ring that nobody owns a part of yet. */
+/** Returns a ring whose partitions are all unowned. */
 export function emptyRing(partitions: number): Ring {
   invariant(isPartitionCount(partitions), `a ring of ${partitions} partitions`);
   return { version: 0, partitions, owners: Array.from({ length: partitions }, () => "") };
 }
 
-/** The partition's name among people and in riak_core: where it begins in the space of SHA-1, in decimal. */
+/** The partition's id as riak_core shows it: its start in the SHA-1 space, in decimal. */
 export function partitionId(partitions: number, index: number): string {
   return String((BigInt(index) * ringTop) / BigInt(partitions));
 }
 
-/** The first partition of a key's preference list. A hash on a boundary goes to the next partition, as any other. */
+/**
+ * The first partition of a key's preference list: the one after the partition that contains the hash, also for a hash
+ * on a boundary.
+ */
 export function firstPartition(hash: Uint8Array, partitions: number): number {
   const [high = 0, low = 0] = hash;
-  const within = ((high << 8) | low) >>> (lookedAtBits - Math.log2(partitions));
+  const within = ((high << 8) | low) >>> (prefixBits - Math.log2(partitions));
   return (within + 1) % partitions;
 }
 
-/** Nodes that own something, in order of name. */
+/** The nodes that own at least one partition, sorted by name. */
 export function ownersOf(ring: Ring): NodeName[] {
   return [...new Set(ring.owners)].filter((node) => node !== "").sort();
 }
 
 /**
- * The first `n` partitions from `first` on. Where nodes repeat too early, partitions of a node that is in the list already
- * are passed over, until every node is in it; then they may come again.
+ * Returns `n` partitions, walking the ring from `first`. A partition is skipped if its owner is already in the list,
+ * until every node is in it. After that, nodes may repeat.
  */
 export function primaryPartitions(ring: Ring, first: number, n: number): number[] {
   const { partitions, owners } = ring;
@@ -85,8 +88,8 @@ export function primaryPartitions(ring: Ring, first: number, n: number): number[
 }
 
 /**
- * Who answers for a key: the primaries, and for each that is down a fallback, the next live node along the ring; one that
- * is not in the list yet where there is one. Without any live node the owner stays.
+ * Returns the vnodes of a key. A primary that is down is replaced by a fallback: the next live node on the ring,
+ * preferably one that is not in the list yet. If no node is live, the owner stays in the list.
  */
 export function preferenceList(
   ring: Ring,
@@ -100,13 +103,13 @@ export function preferenceList(
   }));
   const used = new Set(primaries.map(({ node }) => node));
   return primaries.map(({ partition, node }) => {
-    const standIn = isDown(node) ? fallbackFor(ring, partition, used, isDown) : undefined;
-    if (standIn !== undefined) used.add(standIn);
-    return { partition, node: standIn ?? node, fallback: standIn !== undefined };
+    const fallbackNode = isDown(node) ? fallbackFor(ring, partition, used, isDown) : undefined;
+    if (fallbackNode !== undefined) used.add(fallbackNode);
+    return { partition, node: fallbackNode ?? node, fallback: fallbackNode !== undefined };
   });
 }
 
-/** The next live node after `partition`, preferably one that `used` does not hold. Undefined when all are down. */
+/** The next live node after `partition`, preferably one that is not in `used`. Undefined if all nodes are down. */
 export function fallbackFor(
   ring: Ring,
   partition: number,

@@ -1,6 +1,7 @@
 /**
- * How the root ensemble changes the cluster state: each operation is a function of the state it finds, what is asked, and the
- * ballot of the write. The leader of the root ensemble evaluates them on the settled state, one at a time (PROTOCOL R1, R2).
+ * The commands with which the root ensemble changes the cluster state. Each is a pure function of the current state,
+ * the command, and the ballot of the write. The root ensemble's leader applies them one at a time, to a state that a
+ * quorum has stored in its epoch (PROTOCOL R1, R2).
  * Source: riak_ensemble_root `root_call`, `root_cast`.
  */
 import type { Rights } from "./access.ts";
@@ -33,18 +34,22 @@ import type { EnsembleName, NodeName, PeerId } from "./identifiers.ts";
 import { maxMembers } from "./quorum.ts";
 import { firstEpochIn } from "./recovery.ts";
 
-/** Ends an ENSEMBLE_EXISTS that refuses the name of a deleted ensemble. `ensureEnsemble` relies on it, also from nodes of earlier releases. */
+/**
+ * Part of the ENSEMBLE_EXISTS message for the name of a deleted ensemble. `ensureEnsemble` searches for this text, also
+ * in messages of earlier releases.
+ */
 export const deletedName = "was deleted, and names are not used again";
 
 export type RootCommand =
   /**
-   * A node asks to be taken in. Asked again by the same data directory it changes nothing. Another directory of a member's name takes its
-   * place: the one before is lost, or will be refused. `known` is what the nodes that answered have heard of views since.
+   * Admits a node. A repeated join of the same data directory changes nothing. A different directory with a member's
+   * name replaces the old one, which is fenced. `known` is the state that the joining node has collected, and may have
+   * newer views.
    */
   | { readonly type: "join"; readonly node: NodeName; readonly instance: string; readonly known: ClusterState }
-  /** Nothing new is placed on the node from now on. */
+  /** Marks the node as leaving, so that it gets no new peers. */
   | { readonly type: "leave"; readonly node: NodeName }
-  /** Takes the node out, once nothing is placed on it; `known` is what the asker has heard of views since. */
+  /** Removes a node that has no peers left. `known` is the caller's state, which may have newer views. */
   | { readonly type: "remove"; readonly node: NodeName; readonly known: ClusterState }
   | {
       readonly type: "createEnsemble";
@@ -54,17 +59,17 @@ export type RootCommand =
       readonly options: string;
     }
   | { readonly type: "deleteEnsemble"; readonly name: EnsembleName }
-  /** What a user may do from now on; null: nothing is said of it any more. */
+  /** Replaces a user's rights. Null removes the user's rule. */
   | { readonly type: "setAccess"; readonly user: string; readonly rights: Rights | null }
-  /** Nodes may use these features from now on, for ever. */
+  /** Permanently enables these features. */
   | { readonly type: "finalize"; readonly features: readonly string[] }
-  /** All of them in one write, or none. */
+  /** Applies all commands in one write, or none if one is rejected. */
   | { readonly type: "batch"; readonly commands: readonly RootCommand[] }
-  /** What leaders have said of their ensembles. Source: `gossip`, `set_ensemble`. */
+  /** Merges the placements that leaders have reported. Source: riak_ensemble_root `gossip`, `set_ensemble`. */
   | { readonly type: "setEnsemble"; readonly known: ClusterState };
 
 export type RootOutcome =
-  /** `state` is the one that was there when nothing had to be changed. */
+  /** If the command changes nothing, `state` is the input object itself. */
   | { readonly ok: true; readonly state: ClusterState }
   | { readonly ok: false; readonly code: ErrorCode; readonly message: string };
 
@@ -76,7 +81,7 @@ function done(state: ClusterState): RootOutcome {
   return { ok: true, state };
 }
 
-/** @param vsn the ballot that the result will be written with: above every one before. */
+/** @param vsn the ballot with which the result will be written. It is higher than all earlier ones. */
 export function applyRootCommand(state: ClusterState, command: RootCommand, vsn: Ballot): RootOutcome {
   switch (command.type) {
     case "join":
@@ -112,14 +117,15 @@ function setAccess(state: ClusterState, user: string, rights: Rights | null, vsn
 }
 
 function withMembers(state: ClusterState, nodes: readonly ClusterMember[], vsn: Ballot): RootOutcome {
-  // Source: riak_ensemble_state `add_member`, `del_member`: refused when not newer. The root's ballots rise, so they are.
+  // As in riak_ensemble_state `add_member` and `del_member`, reject a version that is not newer. Root ballots increase,
+  // so this is only a safeguard.
   if (compareBallots(vsn, state.members.vsn) <= 0)
     return refused("UNAVAILABLE", "the root ensemble's leader is behind the cluster state; ask again");
   const { ring, access } = state.members;
   return done({ ...state, members: { vsn, nodes, access, ring: ring === null ? null : rebalancedRing(ring, nodes) } });
 }
 
-/** The ring of those that stay: one that is to be removed serves nothing new. */
+/** Reassigns the ring's partitions to the nodes that are not leaving. */
 function rebalancedRing(ring: ClusterRing, nodes: readonly ClusterMember[]): ClusterRing {
   const stay = nodes.filter(({ leaving }) => !leaving).map(({ name }) => name);
   return { ...claim(ring, stay, ring.spacing), spacing: ring.spacing };
@@ -136,7 +142,8 @@ function join(state: ClusterState, node: NodeName, instance: string, vsn: Ballot
       : done(state);
   }
   const needed = present === undefined ? [] : neededBy(state, peerOf(present));
-  // Their leaders replace the directories that were removed before: it ends by itself if they have a quorum.
+  // The quorum is missing only because of directories that were fenced earlier. Leaders replace those if they have a
+  // quorum, so a retry can succeed.
   if (needed.length > 0 && present !== undefined && neededBy({ ...state, removed: [] }, peerOf(present)).length === 0)
     return refused(
       "CHANGE_IN_PROGRESS",
@@ -154,7 +161,7 @@ function join(state: ClusterState, node: NodeName, instance: string, vsn: Ballot
   const nodes = upsertByName(state.members.nodes, { name: node, incarnation, instance, leaving: false });
   const outcome = withMembers(state, nodes, vsn);
   if (!outcome.ok || present === undefined) return outcome;
-  // The lost directory never counts again (HAZARDS P13).
+  // Fence the replaced directory, so that it is never accepted again (HAZARDS P13).
   return done({ ...outcome.state, removed: upsertByName(outcome.state.removed, fenceFor(present)) });
 }
 
@@ -162,7 +169,10 @@ function fenceFor({ name, incarnation }: ClusterMember): Fence {
   return { name, incarnation };
 }
 
-/** Ensembles that have no quorum without that peer, now or in a view to come. Those of removed directories do not count either. */
+/**
+ * The ensembles that would have no quorum without this peer, in a current or a pending view. Fenced peers do not count
+ * as votes.
+ */
 function neededBy(state: ClusterState, peer: PeerId): readonly EnsembleName[] {
   const isLeft = (one: PeerId): boolean => one !== peer && !isFenced(state, one);
   const isStuck = (view: View): boolean => view.includes(peer) && 2 * view.filter(isLeft).length <= view.length;
@@ -175,21 +185,22 @@ function leave(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
   const member = memberNamed(state, node);
   if (member === undefined) return refused("NOT_IN_CLUSTER", `node ${node} is not in the cluster`);
   if (member.leaving) return done(state);
-  if (!someoneStays(state, node)) return refused("INVALID_ARGUMENT", lastOne(node));
+  if (!hasRemainingMember(state, node)) return refused("INVALID_ARGUMENT", lastMemberMessage(node));
   return withMembers(state, upsertByName(state.members.nodes, { ...member, leaving: true }), vsn);
 }
 
-/** Whether a node other than this one is there that does not leave. */
-function someoneStays(state: ClusterState, node: NodeName): boolean {
+/** Whether the cluster has another member that is not leaving. */
+function hasRemainingMember(state: ClusterState, node: NodeName): boolean {
   return state.members.nodes.some(({ name, leaving }) => name !== node && !leaving && memberNamed(state, name));
 }
 
-const lastOne = (node: NodeName): string => `node ${node} is the last one that stays in the cluster: stop it instead`;
+const lastMemberMessage = (node: NodeName): string =>
+  `node ${node} is the last one that stays in the cluster: stop it instead`;
 
 function remove(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
   const member = memberNamed(state, node);
   if (member === undefined) return refused("NOT_IN_CLUSTER", `node ${node} is not in the cluster`);
-  if (!someoneStays(state, node)) return refused("INVALID_ARGUMENT", lastOne(node));
+  if (!hasRemainingMember(state, node)) return refused("INVALID_ARGUMENT", lastMemberMessage(node));
   const peer = peerOf(member);
   const holding = ensemblesIn(state)
     .filter((info) => placesOf(state, info).includes(peer))
@@ -249,9 +260,9 @@ function destroy(state: ClusterState, name: EnsembleName): RootOutcome {
   return done({ ...state, ensembles: upsertByName(state.ensembles, gone) });
 }
 
-/** A few names, and how many more there are. */
+/** Formats the first few names of a list, and the number of the others. */
 export function shownList(names: readonly string[]): string {
-  const most = 5;
-  const shown = names.slice(0, most).join(", ");
-  return names.length > most ? `${shown} and ${names.length - most} more` : shown;
+  const maxNames = 5;
+  const shown = names.slice(0, maxNames).join(", ");
+  return names.length > maxNames ? `${shown} and ${names.length - maxNames} more` : shown;
 }

@@ -21,7 +21,10 @@ const forms: readonly (readonly [pattern: RegExp, replacement: string])[] = [
   [/(\\?"(?:token|password|pass|passphrase)\\?":\s?\\?")(?:[^"\\]|\\[^"])*/g, `$1${mask}`],
 ];
 
-/** Every form contains one of these. Errors are frequent under contention, so most texts are passed on after this one test. */
+/**
+ * A cheap pre-check that every form matches. Errors are frequent under contention, so most texts should need only this
+ * test.
+ */
 const suspect = /BEGIN |[A-Z2-7]{30}|eyJ|@|token|pass/;
 
 /** Replaces everything in `text` that has the form of a credential. A bare password has no form: callers must not quote fields that may hold one. */
@@ -32,7 +35,10 @@ export function redact(text: string): string {
   return result;
 }
 
-/** Returns the first nkey seed in `text`. A seed is also a valid name and a valid host name, so those are checked with this. */
+/**
+ * Returns the first nkey seed in `text`. A seed is also a valid name and a valid host name, so callers check those for
+ * one.
+ */
 export function seedIn(text: string): string | undefined {
   return seedPattern.exec(text)?.[0];
 }

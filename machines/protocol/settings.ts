@@ -1,72 +1,102 @@
 /**
- * Settings: one catalogue with defaults, units, reasons and the relations that must hold between them. Read at use, so
- * they may be changed while a node runs. docs/SETTINGS.md is held to it by a test.
+ * The catalogue of settings, with their defaults and the relations that must hold between them. Services read a setting
+ * each time that they use it. A test checks docs/SETTINGS.md against this file.
  */
 import { QuorateError } from "./errors.ts";
 import { defaultMaxValueBytes, largestValueBytes } from "./object.ts";
 import { defaultPartitions, isPartitionCount } from "./ring.ts";
 
-/** When a peer that starts again reads and checks all that it holds: see `Settings.treeValidation`. */
+/** When a restarted peer verifies all its objects. See `Settings.treeValidation`. */
 export type TreeValidation = "whenDamaged" | "always";
 
 export interface Settings {
-  /** Pause between a leader's commits; all leaders of a node commit at the same multiples of it. Source: riak_ensemble `ensemble_tick` (500). */
+  /**
+   * The interval between a leader's commits (heartbeats). All leaders on a node commit at the same multiples of it.
+   * Source: riak_ensemble `ensemble_tick` (500).
+   */
   readonly tickMs: number;
-  /** What a follower grants a leader with each accepted commit. Source: `lease_duration` (tick * 3 div 2). */
+  /**
+   * The duration of the lease that a follower grants with each accepted commit. Source: `lease_duration` (tick * 3 div
+   * 2).
+   */
   readonly leaseMs: number;
-  /** How far a clock's rate may be off, as a fraction. The lease a leader counts on is shorter by twice that (PROTOCOL R11, R19). */
+  /**
+   * The maximum error of a clock's rate, as a fraction. A leader shortens its lease by twice this fraction (PROTOCOL
+   * R11, R19).
+   */
   readonly clockDrift: number;
-  /** Without a commit for this long a follower probes. Source: `follower_timeout` (lease * 4). */
+  /** A follower that receives no commit for this long probes for a leader. Source: `follower_timeout` (lease * 4). */
   readonly followerTimeoutMs: number;
-  /** An election waits a random time below this, so that candidates do not collide. Source: `election_timeout`. */
+  /** A candidate waits for a random time below this, so that elections do not collide. Source: `election_timeout`. */
   readonly electionJitterMs: number;
-  /** How long a promise waits for its new epoch. Source: `prefollow_timeout` (tick * 2). */
+  /**
+   * How long a peer that has made a promise waits for the new epoch to begin. Source: `prefollow_timeout` (tick * 2).
+   */
   readonly prefollowTimeoutMs: number;
-  /** How long a peer that is in no view waits to be taken in. Source: `pending_timeout` (tick * 10). */
+  /** How long a peer that is in no view waits to be added. Source: `pending_timeout` (tick * 10). */
   readonly pendingTimeoutMs: number;
-  /** Pause between probes without a quorum. Source: `probe_delay` (1000). */
+  /** The delay before a probe that found no quorum is repeated. Source: `probe_delay` (1000). */
   readonly probeDelayMs: number;
-  /** How long a quorum round waits. Source: riak_ensemble_msg, one tick. */
+  /** The timeout of a quorum round. Source: riak_ensemble_msg, one tick. */
   readonly quorumTimeoutMs: number;
-  /** How long an exchange may go without progress. */
+  /** How long an exchange may run without progress. */
   readonly exchangeTimeoutMs: number;
-  /** How long a proposed change of members waits for a quorum of the new ones to appear, before it is given up. */
+  /** How long a proposed membership change waits for a quorum of the new members before it is abandoned. */
   readonly changeTimeoutMs: number;
-  /** False: every read asks a quorum. Source: `trust_lease`. */
+  /** If false, every read confirms the leadership with a quorum. Source: `trust_lease`. */
   readonly trustLease: boolean;
   /**
-   * `whenDamaged`: a peer checks all its objects after a start that found damage. `always`: after every start, before it takes part.
+   * `whenDamaged`: a peer verifies all its objects after a start that found damage. `always`: it does so after every
+   * start, before it takes part.
    * Source: riak_ensemble `tree_validation` (true, which is `always`).
    */
   readonly treeValidation: TreeValidation;
-  /** What a client waits for an answer unless it says otherwise. Source: `peer_get_timeout`, `peer_put_timeout` (60000). */
+  /**
+   * The default timeout of a call. Clients that set none adopt the value of the nodes. Source: `peer_get_timeout`,
+   * `peer_put_timeout` (60000).
+   */
   readonly requestTimeoutMs: number;
-  /** Values above this are refused. A setting above `largestValueBytes` counts as that. */
+  /** Larger values are rejected. The setting is capped at `largestValueBytes`. */
   readonly maxValueBytes: number;
-  /** Requests that one key may have waiting at its leader; more are answered UNAVAILABLE. */
+  /** The maximum number of requests queued for one key at its leader. Further requests fail with UNAVAILABLE. */
   readonly maxQueuedPerKey: number;
-  /** Clients of one user whose writes one node remembers. If more come, it forgets those that were silent for longest, and runs no late write of theirs. */
+  /**
+   * The maximum number of clients per user whose writes a node remembers for deduplication. Beyond that, it forgets the
+   * longest idle clients, and does not execute their late writes.
+   */
   readonly maxClients: number;
-  /** A write that the network delivers later than this is not run. So a client that is silent for this long can be forgotten. */
+  /**
+   * A write that the network delays for longer than this is not executed. So a node can forget a client that has been
+   * idle for this long.
+   */
   readonly clientMemoryMs: number;
-  /** How often a data directory that is written to grows older. A copy from before that is noticed when it is put back: docs/decisions/0016. */
+  /**
+   * The interval at which the age of a written data directory is incremented. A restored copy that is older than that
+   * is detected (docs/decisions/0016).
+   */
   readonly directoryAgeMs: number;
-  /** Pause between a manager's rounds of gossip. Source: riak_ensemble_manager's tick (2000). */
+  /** The interval between a manager's rounds of gossip. Source: riak_ensemble_manager's tick (2000). */
   readonly gossipMs: number;
-  /** How many peers the root ensemble grows to with the cluster. The original leaves that to the user. */
+  /** The number of peers to which the root ensemble grows as nodes join. riak_ensemble leaves that to the user. */
   readonly rootPeers: number;
-  /** First pause before a crashed child is started again; doubles up to `restartMaxMs`. */
+  /** The first delay before a crashed child is restarted. It doubles up to `restartMaxMs`. */
   readonly restartMinMs: number;
   readonly restartMaxMs: number;
-  /** Partitions of the ring; the same on all nodes, for the life of the cluster. Source: riak_core `ring_creation_size` (64). */
+  /**
+   * The number of ring partitions. It must be the same on all nodes, for the life of the cluster. Source: riak_core
+   * `ring_creation_size` (64).
+   */
   readonly ringPartitions: number;
   /** How many consecutive partitions of the ring lie on distinct nodes where that is possible. Source: riak_core `target_n_val`. */
   readonly ringReplicas: number;
-  /** Pause between two pings of a node of the ring, while requests are made; three without an answer, and it is taken for down. */
+  /**
+   * The interval between pings to a ring node while requests are being made. After three unanswered pings, the node
+   * counts as down.
+   */
   readonly ringPingMs: number;
-  /** How long a deletion in the ring is remembered, so that an older write which comes late does not undo it. */
+  /** How long the ring keeps a tombstone, so that a delayed older write cannot undo the deletion. */
   readonly ringTombstoneMs: number;
-  /** Ring requests that one node runs at a time; more are answered UNAVAILABLE. */
+  /** The maximum number of ring requests that one node runs at a time. Further requests fail with UNAVAILABLE. */
   readonly maxRingRequests: number;
 }
 
@@ -101,17 +131,17 @@ export const defaultSettings: Settings = {
   maxRingRequests: 20_000,
 };
 
-/** What a leader may count on of a granted lease: both clocks may be off, in opposite ways. */
+/** The part of a granted lease that the leader may rely on. The two clocks may drift in opposite directions. */
 export function countedLeaseMs(grantedMs: number, clockDrift: number): number {
   return (grantedMs * (1 - clockDrift)) / (1 + clockDrift);
 }
 
-/** How long a peer that granted a lease promises nobody after a restart (PROTOCOL R11, HAZARDS P5). */
+/** How long a peer that may have granted a lease makes no promise after a restart (PROTOCOL R11, HAZARDS P5). */
 export function restartWaitMs(settings: Settings): number {
   return (settings.leaseMs * (1 + settings.clockDrift)) / (1 - settings.clockDrift);
 }
 
-/** How long a leader that leaves waits for what it has begun: a round, and its repetition. */
+/** How long a leader that steps down waits for its operations in flight: one quorum round and one retry. */
 export function drainTimeoutMs(settings: Settings): number {
   return 2 * settings.quorumTimeoutMs;
 }
@@ -121,7 +151,9 @@ interface Relation {
   holds(settings: Settings): boolean;
 }
 
-/** Exported so that the documentation shows exactly these. */
+/**
+ * The relations that valid settings satisfy. They are exported so that a test can check the documentation against them.
+ */
 export const settingRelations: readonly Relation[] = [
   { text: "0 <= clockDrift < 0.2", holds: (s) => s.clockDrift >= 0 && s.clockDrift < 0.2 },
   {
@@ -135,7 +167,7 @@ export const settingRelations: readonly Relation[] = [
   { text: "followerTimeoutMs >= 3 * tickMs", holds: (s) => s.followerTimeoutMs >= 3 * s.tickMs },
   { text: "quorumTimeoutMs >= tickMs", holds: (s) => s.quorumTimeoutMs >= s.tickMs },
   {
-    // A pause of nothing is a loop that lets no time pass.
+    // A delay of zero would cause a busy loop.
     text: "tickMs, electionJitterMs, prefollowTimeoutMs, pendingTimeoutMs, probeDelayMs, exchangeTimeoutMs, changeTimeoutMs, directoryAgeMs and restartMinMs >= 1",
     holds: (s) =>
       Math.min(
@@ -172,8 +204,8 @@ export const settingRelations: readonly Relation[] = [
 ];
 
 /**
- * Defaults overlaid with `partial`, checked.
- * @throws QuorateError CONFIG naming the setting or the relation that does not hold.
+ * Merges `partial` into the defaults, and validates the result.
+ * @throws QuorateError CONFIG, naming the setting or the relation that is violated.
  */
 export function makeSettings(partial: Partial<Settings> = {}): Settings {
   const settings: Settings = { ...defaultSettings };

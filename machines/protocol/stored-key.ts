@@ -5,13 +5,13 @@
  */
 import { maxKeyBytes } from "./object.ts";
 
-/** The stored form of the lowest key of a user, U+0000. Each escaped key begins with it. */
+/** The stored form of the lowest user key, U+0000. Every escaped key starts with it. */
 export const firstUserKey = "\u0000~";
 /** The lowest stored key that is not escaped. */
 export const firstPlainKey = "\u0001";
-/** A text that is higher than each internal key, and lower than each key of a user. */
+/** A string that sorts after every internal key and before every user key. */
 export const afterInternalKeys = "\u0000}";
-/** An escaped key is one byte longer than the key of its user. */
+/** Escaping makes a stored key one byte longer than the user's key. */
 export const maxStoredKeyBytes = maxKeyBytes + 1;
 
 /** The key under which an ensemble stores a user's key. It also maps a prefix or a bound of a range. */

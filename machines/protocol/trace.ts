@@ -1,41 +1,54 @@
 /**
- * The one trace record. A live node streams it, the simulator writes it, the inspector plays it, coverage counts it.
+ * The trace record, which all tools share. A node streams it, the simulator writes it, the inspector replays it, and
+ * the coverage tool counts it.
  */
 
-/** JSON data only. */
+/** A JSON value. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 export interface TraceRecord {
   readonly node: string;
-  /** Changes with every start of the node: (node, boot, n) names a record for ever. */
+  /** The node's boot id. The triple (node, boot, n) identifies a record uniquely. */
   readonly boot: string;
   readonly n: number;
-  /** Wall clock of the node, milliseconds since 1970. For people: never used to order across nodes. */
+  /** The node's wall clock, in milliseconds since 1970. For display only, never for ordering records across nodes. */
   readonly at: number;
-  /** `peer:demo/n1`, `lease:demo/n1`, `exchange:demo/n1`, `manager:n1`, `supervisor:n1`, `request:n1#17`. */
+  /**
+   * The actor's id, such as `peer:demo/n1`, `lease:demo/n1`, `exchange:demo/n1`, `manager:n1`, `supervisor:n1` or
+   * `request:n1#17`.
+   */
   readonly actor: string;
-  /** Which machine of the catalogue: `peer`, `lease`, `exchange`, `manager`, `supervisor`, `request`. */
+  /** The machine's name in the catalogue, such as `peer`, `lease`, `exchange`, `manager`, `supervisor` or `request`. */
   readonly machine: string;
-  /** `snapshot` says where an actor is (sent when a watch begins, and when an actor starts), `step` is a transition, `stopped` its end. */
+  /**
+   * `snapshot` reports an actor's current state, for example when an inspector starts watching. `step` is a transition,
+   * and `stopped` is the actor's end.
+   */
   readonly kind: "snapshot" | "step" | "stopped";
   /** The event's type, empty in a snapshot. */
   readonly event: string;
-  /** What of the event helps a reader: sender, epoch, request id. */
+  /** Selected fields of the event, such as sender, epoch and request id. */
   readonly data: { readonly [key: string]: Json };
   /** Stable ids of the transitions taken, see machines/transition-id. */
   readonly transitions: readonly string[];
-  /** State values as dotted paths, parallel regions each: `["leading.tree.ready", "leading.commit.idle"]`. */
+  /**
+   * The active states before and after the step, as one dotted path for each parallel region: `["leading.tree.ready",
+   * "leading.commit.idle"]`.
+   */
   readonly before: readonly string[];
   readonly after: readonly string[];
-  /** Names of the actions carried out, in order. */
+  /** The names of the executed actions, in order. */
   readonly effects: readonly string[];
-  /** The request that caused it, as `<node or client>:<id>`; empty when nobody's. */
+  /** The request that caused the step, as `<node or client>:<id>`. Empty if no request caused it. */
   readonly cause: string;
-  /** What a reader wants beside the state: epoch, seq, leader, trusted. */
+  /** Selected fields of the actor's context, such as epoch, seq, leader and trusted. */
   readonly context: { readonly [key: string]: Json };
 }
 
-/** The context of a record of the machine `locks`: what one leader knows of locks. Lists are cut, counts are whole. */
+/**
+ * The context of a record of the machine `locks`: one leader's view of its locks. The lists are truncated, but the
+ * counts are exact.
+ */
 export type LocksReport = {
   readonly sessions: number;
   /** How many locks have a holder. */
@@ -44,10 +57,10 @@ export type LocksReport = {
     /** `lock`, `election` or `semaphore`. */
     readonly kind: string;
     readonly name: string;
-    /** The first letters of their sessions. */
+    /** The first characters of each holder's session id. */
     readonly holders: readonly string[];
     readonly holding: number;
-    /** The same of those who wait, the next holder first. */
+    /** The first characters of each waiter's session id, next holder first. */
     readonly queue: readonly string[];
     readonly waiting: number;
   }[];

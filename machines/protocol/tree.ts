@@ -1,8 +1,9 @@
 /**
- * The Merkle tree of one peer's objects, as ports and messages show it. Source: riak_ensemble "Peer trees", `synctree`.
+ * The Merkle tree over a peer's objects, as it appears in ports and messages. Source: riak_ensemble "Peer trees",
+ * `synctree`.
  *
- * `treeHeight` levels of inner pages, each a list of `treeWidth` child hashes; level 0 is the one page at the top. Below the
- * last of them stand the segments, at level `treeHeight`: each lists the entries of the keys that fall into it.
+ * The tree has `treeHeight` levels of inner pages, each with `treeWidth` child hashes. Level 0 is the single top page.
+ * The leaves, at level `treeHeight`, are segments. A segment lists the entries of the keys that hash to it.
  */
 import { hashBytes, type LeafEntry } from "./object.ts";
 
@@ -11,35 +12,35 @@ export const treeHeight = 5;
 export const segmentCount = treeWidth ** treeHeight;
 
 /**
- * An inner page as it is shown to others: a mask of its non-empty children (16 bits, child 0 in the lowest, big endian), then
- * their hashes, `hashBytes` each, in order of their index. Without any child: no bytes at all.
+ * The wire form of an inner page: a mask of its non-empty children (16 bits, big endian, child 0 in the lowest bit),
+ * then their hashes in index order, `hashBytes` each. A page without children is empty.
  */
 export type InnerPage = Uint8Array;
 
 export interface SegmentPage {
   readonly index: number;
-  /** In the order of their keys' UTF-8 bytes. */
+  /** Sorted by the UTF-8 bytes of their keys. */
   readonly entries: readonly LeafEntry[];
 }
 
-/** Where a path failed. `level` is `treeHeight` for a segment. */
+/** The position at which a path failed verification. `level` is `treeHeight` for a segment. */
 export interface TreeDamage {
   readonly level: number;
   readonly index: number;
-  /** For people. */
+  /** A human-readable description. */
   readonly what: string;
 }
 
-/** Pages in the order that they were asked for, all verified; or the first that is not. */
+/** Either all requested pages, verified and in request order, or the first damaged one. */
 export type TreeRead<T> =
   { readonly kind: "pages"; readonly pages: readonly T[] } | { readonly kind: "damaged"; readonly damage: TreeDamage };
 
-/** Which children an inner page has: child 0 in the lowest bit. */
+/** The bit mask of an inner page's non-empty children. Child 0 is the lowest bit. */
 export function maskOf(page: InnerPage): number {
   return page.length === 0 ? 0 : ((page[0] as number) << 8) | (page[1] as number);
 }
 
-/** Whether bytes from elsewhere are an inner page. */
+/** Whether received bytes are a well-formed inner page. */
 export function isInnerPage(page: Uint8Array): boolean {
   if (page.length === 0) return true;
   if (page.length < 2) return false;

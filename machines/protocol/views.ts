@@ -1,14 +1,14 @@
 /**
- * A membership change, as the steps of a fact. Source: riak_ensemble "Modifying ensembles", "Facts"; PROTOCOL R12-R14;
- * docs/decisions/0010-membership.md argues each step.
+ * The stages of a membership change. Each step produces a new fact. Source: riak_ensemble "Modifying ensembles",
+ * "Facts"; PROTOCOL R12-R14. docs/decisions/0010-membership.md justifies each step.
  *
- *   stable    -- proposeViews -->  proposed   pending = [new, old]; the new peers are told, nothing counts differently
- *   proposed  -- joinViews ----->  joint      views = [new, old]: everything needs a quorum of both
+ *   stable    -- proposeViews -->  proposed   pending = [new, old]; new peers start, but quorums are unchanged
+ *   proposed  -- joinViews ----->  joint      views = [new, old]; every decision needs a quorum of both
  *   joint     -- settleViews --->  settling   views = [new], once a quorum of the new view has copied the leader (R12)
- *   settling  -- clearPending -->  stable     once that commit has its quorum; until then writes count in both (R14)
+ *   settling  -- clearPending -->  stable     once a quorum has accepted that fact; until then writes need both (R14)
  *
- * `proposed` may also be given up (clearPending): nothing has changed yet. There is one change at a time, so there are
- * never more than two views.
+ * A `proposed` change can also be abandoned with `clearPending`, because nothing has changed yet. Only one change runs
+ * at a time, so there are never more than two views.
  */
 import { compareBallots, type Ballot } from "./ballot.ts";
 import { invariant } from "./errors.ts";
@@ -25,41 +25,47 @@ export function stageOf({ views, pending, pendVsn }: Fact): ViewStage {
 }
 
 /**
- * Whether a fact by itself shows that its views have been committed by a quorum: a leader clears `pending`, or proposes
- * the next change, only after the commit of [new] had one.
+ * Whether the fact alone proves that a quorum has committed its views. A leader clears `pending`, or proposes the next
+ * change, only after a quorum has accepted the fact with [new].
  */
 export function showsCommittedViews(fact: Fact): boolean {
   const stage = stageOf(fact);
   return stage === "stable" || stage === "proposed";
 }
 
-/** Whether the fact has any use for a peer: as a member, or as one that is to become a member. */
+/** Whether the peer is a current or a pending member in this fact. */
 export function includesPeer(fact: Fact, peer: PeerId): boolean {
   return isMember(peer, fact.views) || isMember(peer, fact.pending.views);
 }
 
-/** The view that stands alone in the end. */
+/** The newest view, which is the only one once a change is complete. */
 export function newestView({ views }: Fact): View {
   return views[0] ?? [];
 }
 
-/** Which members a new leader reads. While views are joint, the new one may have nothing yet: the old one alone counts (PROTOCOL R14). */
+/**
+ * The views whose members a new leader reads. With joint views only the old one counts, because the new members may
+ * have no data yet (PROTOCOL R14).
+ */
 export function exchangeViews(views: Views): Views {
   return views.length > 1 ? views.slice(-1) : views;
 }
 
 /**
- * The views in which K/V rounds count: both until the commit of [new] has its quorum (PROTOCOL R14). Another leader may
- * still come that has seen the joint views only, and syncs with the old one.
+ * The views in which key/value rounds need a quorum. Both views count until a quorum has accepted the fact with [new]
+ * (PROTOCOL R14), because a later leader may have seen only the joint views, and would sync with the old one.
  *
- * @param committedSeq the newest fact of this leader that a quorum has accepted.
+ * @param committedSeq the seq of this leader's newest fact that a quorum has accepted.
  */
 export function dataViews(fact: Fact, committedSeq: number): Views {
   const isUncommitted = stageOf(fact) === "settling" && committedSeq < seqSince(fact, fact.viewVsn);
   return isUncommitted ? fact.pending.views : fact.views;
 }
 
-/** The first seq of this fact's epoch whose fact holds what `vsn` names; what an earlier epoch set is in all of them. */
+/**
+ * The first seq in this fact's epoch whose fact includes the change `vsn`. A change of an earlier epoch is included
+ * from seq 1.
+ */
 export function seqSince({ epoch }: Fact, vsn: Ballot): number {
   return vsn.epoch === epoch ? vsn.seq : 1;
 }
@@ -101,7 +107,7 @@ export function clearPending(fact: Fact): Fact {
 
 // ---------------------------------------------------------------------------------------------------------- validation
 
-/** One change of a view. */
+/** The addition or removal of one peer. */
 export interface ViewChange {
   readonly op: "add" | "remove";
   readonly peer: PeerId;
@@ -116,8 +122,9 @@ export type ChangedView =
     };
 
 /**
- * HAZARDS P12: never empty, nobody twice, one peer a node, never more than a round can count. A node may replace its peer by that of a
- * later data directory: the earlier one does not run any more.
+ * Applies changes to a view, and validates the result (HAZARDS P12): it is not empty, has no peer twice, has one peer
+ * per node, and fits into a round. A node's peer may be replaced by a later incarnation in one change, because the
+ * earlier one no longer runs.
  */
 export function changeView(view: View, changes: readonly ViewChange[]): ChangedView {
   const invalid = (message: string): ChangedView => ({ ok: false, code: "INVALID_ARGUMENT", message });

@@ -1,17 +1,17 @@
-/** The port behind a node's vnodes: what each of them keeps, apart from the ensembles' store. */
+/** The storage port of a node's vnodes, which is separate from the ensembles' store. */
 import type { Stamp } from "./ring-stamp.ts";
 
 export interface VnodeEntry {
-  /** Null says that the key was deleted: kept for a while, so that an older write that comes late does not bring it back. */
+  /** Null is a tombstone. It is kept for a while, so that a delayed older write cannot bring the key back. */
   readonly value: Uint8Array | null;
   readonly stamp: Stamp;
 }
 
 export interface VnodeWrite {
   readonly partition: number;
-  /** A text that no other bucket and key share, one byte a character. */
+  /** The encoded bucket and key, as a binary string (one character per byte). It is unique for each pair. */
   readonly key: string;
-  /** Null removes what is there. */
+  /** Null removes the stored entry. */
   readonly entry: VnodeEntry | null;
 }
 
@@ -21,14 +21,23 @@ export type VnodeRead =
   /** The record fails its check. */
   | { readonly kind: "damaged"; readonly what: string };
 
-/** Reads see every pending `commit`. Commits are carried out in the order of their calls, each as a whole or not at all. */
+/** Reads see every pending `commit`. Commits are atomic, and are applied in call order. */
 export interface VnodeStore {
-  /** May be opened again after a failed commit: then it shows what is durable. @throws QuorateError LOCKED, CONFIG. */
+  /**
+   * Opens the store. After a failed commit it may be reopened, and then has only the durable data.
+   * @throws QuorateError LOCKED, CONFIG.
+   */
   open(): Promise<void>;
   read(partition: number, key: string): VnodeRead;
-  /** Resolves when all of it is durable. @throws what the disk says; nothing is committed any more until it is opened again. */
+  /**
+   * Resolves when all writes are durable.
+   * @throws the disk's error. All later commits fail until the store is reopened.
+   */
   commit(writes: readonly VnodeWrite[]): Promise<void>;
-  /** Deletions stamped before `beforeMs`, at most `limit`. They may have been written over by the time they are looked at. */
+  /**
+   * Returns at most `limit` keys whose tombstone is stamped before `beforeMs`. A key may have been overwritten by the
+   * time the caller gets it.
+   */
   tombstones(beforeMs: number, limit: number): Promise<{ readonly partition: number; readonly key: string }[]>;
   close(): Promise<void>;
 }

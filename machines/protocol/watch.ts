@@ -1,77 +1,85 @@
-/** What a client and a leader say to each other about watched keys. */
+/** The messages that clients and leaders exchange for watches. */
 import { type Ballot, compareBallots } from "./ballot.ts";
 import { isName, type EnsembleName } from "./identifiers.ts";
 import { isBound } from "./list.ts";
 import { fromJsonBytes } from "./lock.ts";
 
-/** The keys that begin with the request's key. Sent again now and then, for as long as somebody watches. */
+/** Watches the keys whose prefix is the request's key. The client resends it periodically to keep the watch alive. */
 export interface WatchRequest {
   readonly id: string;
-  /** Empty: no such bound. */
+  /** The range of watched keys. An empty string means no bound. */
   readonly start: string;
   readonly end: string;
   readonly values: boolean;
-  /** The newest change of a key is enough. Otherwise the leader sends each one. */
+  /** The leader may skip all but the newest change of a key. Otherwise it sends every change. */
   readonly latest?: boolean;
-  /** Nobody watches any more. */
+  /** Ends the watch. */
   readonly isOver: boolean;
-  /** The leader may collect changes for so long, and send them together. At most `maxLingerMs`. */
+  /** The leader may buffer changes for this long, and send them together. Capped at `maxLingerMs`. */
   readonly lingerMs?: number;
-  /** Asks for the changes after this position, too. */
+  /** Also requests the changes after this position in the leader's history. */
   readonly since?: number;
-  /** Asks for the changes that were missed at the end of the epoch before, too. */
+  /** Also requests the changes that the watch missed at the end of the previous epoch. */
   readonly inherit?: Progress;
 }
 
 export const maxLingerMs = 50;
 
-/** How far a watch has come in the ballots of one epoch. */
+/** The progress of a watch through the ballots of one epoch. */
 export interface Progress {
   readonly epoch: number;
-  /** It has all changes up to this seq. */
+  /** The watch has received all changes up to this seq. */
   readonly frontier: number;
-  /** It has no change after this seq. */
+  /** The watch has received no change after this seq. */
   readonly newest: number;
 }
 
-/** The answer to a `WatchRequest`. A leader of an older version has no history, and sends only the count. */
+/** The response to a `WatchRequest`. A leader of an older version has no history, and sends only the count. */
 export interface WatchAnswer {
-  /** Of the last change that this watch was told of. */
+  /** The `count` of the last change that was sent to this watch. */
   readonly count: number;
-  /** Names this leader's history: letters, digits and `-`. */
+  /** The id of this leader's history. It consists of letters, digits and `-`. */
   readonly history?: string;
-  /** Of the last change of any key. With `missed`: up to where these go. */
+  /** The position of the last change of any key. If `missed` is set, the position up to which that list is complete. */
   readonly position?: number;
-  /** Of a watch that has all changes up to `position`. */
+  /** The progress of a watch that has received all changes up to `position`. */
   readonly progress?: Progress;
-  /** The first changes that `since` or `inherit` asks for; none if there are no more. Absent if the leader does not have them. */
+  /**
+   * The first of the changes that `since` or `inherit` requested. Empty if there are no more, and absent if the leader
+   * no longer has them.
+   */
   readonly missed?: readonly MissedChange[];
 }
 
-/** With its value in Base64. */
+/** A missed change, with its value in Base64. */
 export type MissedChange = Omit<KeyChange, "value"> & { readonly value: string | null };
 
-/** What all watchers of a key are told alike. */
+/** The fields of a change that are the same for all watchers of the key. */
 export type KeyChange = Pick<Change, "key" | "version" | "isDeleted" | "value" | "position">;
 
-/** No entry has this key. Its version is the ballot of the frontier. It has a value if the leader steps down. */
+/**
+ * The key of a pseudo-change that reports the frontier. No entry has this key. The change's version is the frontier's
+ * ballot, and it has a value if the leader is stepping down.
+ */
 export const frontierKey = "\u0000frontier";
 
-/** From a leader to a client: a quorum has this. */
+/** A leader notifies a watching client of a write that a quorum has stored. */
 export interface Change {
   readonly type: "change";
   readonly ensemble: EnsembleName;
-  /** Of the watch. */
+  /** The id of the watch. */
   readonly id: string;
   readonly epoch: number;
-  /** Grows by one with each change that this watch is told of in that epoch. It does not begin at 1. */
+  /** Increases by one with each change sent to this watch in this epoch. It does not start at 1. */
   readonly count: number;
   readonly key: string;
   readonly version: string;
   readonly isDeleted: boolean;
-  /** Null as well when only keys are watched. Of a deleted key: not null when it has expired. */
+  /**
+   * The new value, or null if only keys are watched. For a deleted key, a non-null value means that the entry expired.
+   */
   readonly value: Uint8Array | null;
-  /** Grows by one with each change of any key in that epoch. 0 from a leader of an older version. */
+  /** Increases by one with each change of any key in this epoch. A leader of an older version sends 0. */
   readonly position: number;
 }
 
@@ -84,16 +92,16 @@ export function readWatchRequest(bytes: Uint8Array | null): WatchRequest | null 
   return isName(id) && [start, end].every(isBound) && areFlags ? (found as unknown as WatchRequest) : null;
 }
 
-/** Versions of one key: a later write has a higher one. */
+/** Compares two versions of one key. A later write has a higher version. */
 export function compareVersions(a: string, b: string): number {
   return compareBallots(ballotOf(a), ballotOf(b));
 }
 
 const [dot, digitZero, letterA] = [0x2e, 0x30, 0x61];
 
-/** The ballot of the write that has made this version. */
+/** Parses a version into the ballot of the write that created it. */
 export function ballotOf(version: string): Ballot {
-  // Not `parseInt`: it takes ten times as long, and each watch needs six for each change.
+  // Parse by hand, because `parseInt` is ten times slower, and each watch parses six numbers for each change.
   let epoch = 0;
   let seq = 0;
   for (let at = 0; at < version.length; at += 1) {

@@ -1,4 +1,7 @@
-/** Checks of what callers hand in to change a cluster, on a node or through a client. Every refusal is INVALID_ARGUMENT. */
+/**
+ * Validates the arguments of calls that change a cluster, on a node or through a client. Every failure is
+ * INVALID_ARGUMENT.
+ */
 import { type Rights, scopeOf } from "#machines/protocol/access";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { maxOptionsLength } from "#machines/protocol/cluster-state";
@@ -36,7 +39,7 @@ function checkNames(what: string, names: unknown): asserts names is readonly Nod
   if (new Set(names).size < names.length) throw invalid(`${what} names a node twice`);
 }
 
-/** What `updateMembers` takes. */
+/** Validates the `changes` argument of `updateMembers`. */
 export function checkChanges(changes: readonly MemberChange[]): readonly MemberChange[] {
   if (!Array.isArray(changes) || changes.length === 0)
     throw invalid("changes takes at least one { add: node } or { remove: node }");
@@ -51,10 +54,12 @@ export function checkChanges(changes: readonly MemberChange[]): readonly MemberC
   return changes;
 }
 
-/** The message that carries them has room for `maxOptionsLength`. */
+/**
+ * The rights are sent in a message field of at most `maxOptionsLength` characters, which also holds the user's name.
+ */
 const maxRightsLength = maxOptionsLength - 200;
 
-/** What `setAccess` takes. */
+/** Validates the `rights` argument of `setAccess`, and converts its patterns to scopes. */
 export function checkRights(rights: UserRights | null): Rights | null {
   if (rights === null) return null;
   if (typeof rights !== "object" || Array.isArray(rights)) throw invalid("setAccess takes { read, write }, or null");
@@ -77,5 +82,5 @@ export function checkRights(rights: UserRights | null): Rights | null {
   return checked;
 }
 
-/** Moving data takes a while: `remove`, `updateMembers` and `recover` wait this long unless they are told how long. */
+/** The default timeout of `remove`, `updateMembers` and `recover`. It is long, because these calls move data. */
 export const moveTimeoutMs = 60_000;

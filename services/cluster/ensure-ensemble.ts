@@ -1,4 +1,7 @@
-/** `ensureEnsemble`, for nodes and clients alike: creates an ensemble unless it exists, and waits until it has a leader that serves. */
+/**
+ * Implements `ensureEnsemble` for nodes and clients: creates an ensemble unless it exists, and waits until its leader
+ * serves.
+ */
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -15,13 +18,13 @@ export interface EnsurePorts {
   create(options: CallOptions): Promise<void>;
 }
 
-/** The call is made while a service starts, when the other nodes may still be starting. */
+/** The default is long, because the call is typically made at startup, when other nodes may still be starting. */
 const defaultTimeoutMs = 60_000;
-/** A creation whose answer is lost is repeated after this time. */
+/** The timeout of one attempt to create the ensemble. If the response is lost, the attempt is repeated. */
 const attemptMs = 5000;
 const pauseMs = 100;
 
-/** Another attempt may succeed after these. It does no harm, since a second creation is refused. */
+/** Error codes after which the call is retried. A retry is safe, because a second creation is rejected. */
 const transient: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   ...(["NOT_ENABLED", "NO_SUCH_ENSEMBLE", "CHANGE_IN_PROGRESS"] as const),
   ...(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"] as const),
@@ -45,36 +48,36 @@ export async function ensureEnsemble(
     timeoutMs: Math.max(1, Math.min(maxMs, deadlineMs - clock.now())),
   });
   let exists = false;
-  let obstacle = "";
+  let lastProblem = "";
   do {
     try {
-      // Looking first needs neither the root ensemble nor the rights of an operator.
-      const answers = await discovery.survey(`ensemble ${ensemble}`, ensemble, within(Infinity));
-      if (servingPeer(answers, ensemble) !== undefined) return;
-      exists ||= isNamed(answers, ensemble) || (await created(ports, within(attemptMs)));
-      obstacle = "it exists, but has no leader: check that a majority of its nodes runs";
+      // Look the ensemble up first, which needs neither the root ensemble nor operator rights.
+      const replies = await discovery.survey(`ensemble ${ensemble}`, ensemble, within(Infinity));
+      if (servingPeer(replies, ensemble) !== undefined) return;
+      exists ||= isListed(replies, ensemble) || (await createIfMissing(ports, within(attemptMs)));
+      lastProblem = "it exists, but has no leader: check that a majority of its nodes runs";
     } catch (error) {
       if (!(error instanceof QuorateError) || !transient.has(error.code)) throw error;
-      // An attempt that the deadline has cut short says less than the one before it.
-      if (obstacle === "" || clock.now() < deadlineMs) obstacle = error.message;
+      // Keep the previous error if the deadline cut this attempt short, because that error is more informative.
+      if (lastProblem === "" || clock.now() < deadlineMs) lastProblem = error.message;
     }
     await new Promise<void>((resolve) => clock.setTimer(resolve, Math.min(pauseMs, deadlineMs - clock.now())));
   } while (clock.now() < deadlineMs);
-  throw new QuorateError("TIMEOUT", `ensemble ${ensemble} did not serve within ${timeoutMs} ms: ${obstacle}`);
+  throw new QuorateError("TIMEOUT", `ensemble ${ensemble} did not serve within ${timeoutMs} ms: ${lastProblem}`);
 }
 
-function isNamed(answers: SurveyReplies, ensemble: EnsembleName): boolean {
-  if (statusesOf(answers, ensemble).next().done !== true) return true;
-  return [...answers.values()].some(({ membership }) => membership?.ensembles.includes(ensemble) === true);
+function isListed(replies: SurveyReplies, ensemble: EnsembleName): boolean {
+  if (statusesOf(replies, ensemble).next().done !== true) return true;
+  return [...replies.values()].some(({ membership }) => membership?.ensembles.includes(ensemble) === true);
 }
 
-async function created(ports: EnsurePorts, options: CallOptions): Promise<true> {
+async function createIfMissing(ports: EnsurePorts, options: CallOptions): Promise<true> {
   try {
     await ports.create(options);
   } catch (error) {
-    // The name of a deleted ensemble is refused with the same code, and that one will never serve.
-    const isThere = error instanceof QuorateError && error.code === "ENSEMBLE_EXISTS";
-    if (!isThere || error.message.includes(deletedName)) throw error;
+    // The name of a deleted ensemble is also rejected with ENSEMBLE_EXISTS, but that ensemble will never serve.
+    const isDuplicate = error instanceof QuorateError && error.code === "ENSEMBLE_EXISTS";
+    if (!isDuplicate || error.message.includes(deletedName)) throw error;
   }
   return true;
 }

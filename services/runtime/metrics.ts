@@ -1,7 +1,8 @@
 /**
- * What a node counts, in the text format of Prometheus. docs/OPERATIONS.md lists it, and a test compares.
+ * The metrics of a node, in the Prometheus text format. docs/OPERATIONS.md lists them, and a test checks that list.
  *
- * Times of requests are measured from the first look on: who never looks pays nothing. The log hears of a slow disk.
+ * Request latencies are measured only after the first scrape, so they cost nothing on a node that is never scraped.
+ * Slow disk writes are also logged.
  */
 import type { ResponseCode } from "#machines/protocol/messages";
 import type { Clock, Log } from "#machines/protocol/ports";
@@ -9,27 +10,27 @@ import type { NodeStatus } from "#machines/protocol/public-types";
 import { counter, gauge, head, Histogram } from "./prometheus.ts";
 import { type ClientOp, operations } from "#machines/protocol/operations";
 
-/** Answers that are no failure of the cluster. */
-const sound: ReadonlySet<ResponseCode> = new Set(["ok", "absent", "redirect", "PRECONDITION_FAILED"]);
+/** Response codes that do not count as errors of the cluster. */
+const nonErrorCodes: ReadonlySet<ResponseCode> = new Set(["ok", "absent", "redirect", "PRECONDITION_FAILED"]);
 
-/** Shown from the start: Prometheus cannot see the first increase of a series that was not there. */
-const expected: readonly ResponseCode[] = ["UNAVAILABLE", "UNKNOWN_OUTCOME", "CORRUPT"];
-/** Two looks at the clock cost 2 % of a get. So of gets that come this close together, only one in 16 is timed. */
-const closeMs = 0.2;
+/** These error counters are exported from the start, because Prometheus misses the first increase of a new series. */
+const initialErrorCodes: readonly ResponseCode[] = ["UNAVAILABLE", "UNKNOWN_OUTCOME", "CORRUPT"];
+/** Reading the clock twice costs 2 % of a get. So if gets arrive less than this far apart, only one in 16 is timed. */
+const burstGapMs = 0.2;
 const untimedGets = 15;
 const asLastGet = -1;
 const slowDiskMs = 200;
-/** Between two lines about a slow disk. */
-const quietMs = 60_000;
+/** The minimum time between two log lines about a slow disk. */
+const slowDiskLogIntervalMs = 60_000;
 
 export class Metrics {
-  /** How often a peer of this node has begun to lead. */
+  /** The number of times that a peer of this node became leader. */
   elections = 0;
   /** Objects and pages that were found damaged. */
   damages = 0;
-  /** Damaged objects that were fetched again, and segments that were made anew. */
+  /** Damaged objects that were fetched again, and tree segments that were rebuilt. */
   repairs = 0;
-  /** Questions of its leaders to a quorum, for reads and writes. */
+  /** Quorum rounds that this node's leaders started for reads and writes. */
   quorumRounds = 0;
   connectionLosses = 0;
   #slowAtMs = -Infinity;
@@ -38,7 +39,7 @@ export class Metrics {
   readonly #reads = new Histogram();
   readonly #writes = new Histogram();
   readonly #disk = new Histogram();
-  readonly #errors = new Map(expected.map((code) => [code, 0]));
+  readonly #errors = new Map(initialErrorCodes.map((code) => [code, 0]));
   #isMeasuring = false;
   #untimedLeft = 0;
   #lastGetAtMs = -Infinity;
@@ -49,19 +50,22 @@ export class Metrics {
     this.#log = log;
   }
 
-  /** @returns what `answered` wants to know; 0 while nobody looks. */
+  /**
+   * Called when a request arrives. @returns the start time to pass in with its response, or 0 before the first scrape.
+   */
   begin(op: ClientOp): number {
     if (!this.#isMeasuring) return 0;
     if (op !== "get") return this.#clock.now();
     if (this.#untimedLeft-- > 0) return asLastGet;
     const nowMs = this.#clock.now();
-    this.#untimedLeft = nowMs - this.#lastGetAtMs < closeMs ? untimedGets : 0;
+    this.#untimedLeft = nowMs - this.#lastGetAtMs < burstGapMs ? untimedGets : 0;
     this.#lastGetAtMs = nowMs;
     return nowMs;
   }
 
   answered(op: ClientOp, code: ResponseCode, sinceMs: number): void {
-    if (code !== "ok" && !sound.has(code)) return void this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1);
+    if (code !== "ok" && !nonErrorCodes.has(code))
+      return void this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1);
     if (sinceMs === 0 || code === "redirect") return;
     if (op === "get") {
       if (sinceMs !== asLastGet) this.#lastGetMs = this.#clock.now() - sinceMs;
@@ -71,16 +75,17 @@ export class Metrics {
     if (histogram !== "none") (histogram === "write" ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
   }
 
-  /** A write to disk has ended. */
+  /** Records the duration of a completed disk write, and logs a slow one. */
   stored(durationMs: number): void {
     this.#disk.add(durationMs);
-    if (durationMs < slowDiskMs || this.#clock.now() - this.#slowAtMs < quietMs) return;
+    if (durationMs < slowDiskMs || this.#clock.now() - this.#slowAtMs < slowDiskLogIntervalMs) return;
     this.#slowAtMs = this.#clock.now();
     this.#log.write("info", `the disk is slow: a write took ${Math.round(durationMs)} ms`);
   }
 
   /**
-   * @param bytes what the connection to NATS has carried.
+   * Formats all metrics. The first call turns on the measurement of request latencies.
+   * @param bytes the traffic of the NATS connection.
    * @param copying the number of ensembles whose data this node does not have in full.
    */
   show(status: NodeStatus, bytes: { readonly sent: number; readonly received: number }, copying = 0): string {

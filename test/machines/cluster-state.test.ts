@@ -8,8 +8,8 @@ import {
   digestOf,
   emptyState,
   ensembleNamed,
-  faultOfState,
-  faultOfViews,
+  validateState,
+  validateViews,
   fenceOf,
   hasNews,
   isFenced,
@@ -80,7 +80,7 @@ describe("merge", () => {
     fc.assert(
       fc.property(states, ([a, b]) => {
         const both = mergeStates(a, b);
-        expect(faultOfState(both)).toBeNull();
+        expect(validateState(both)).toBeNull();
         for (const { name, incarnation } of a.removed) expect(fenceOf(both, name)).toBeGreaterThanOrEqual(incarnation);
         for (const { name, deleted } of a.ensembles) if (deleted) expect(ensembleNamed(both, name)).toBeUndefined();
         expect(both.enabled).toBe(a.enabled || b.enabled);
@@ -125,7 +125,7 @@ describe("digests", () => {
     fc.assert(
       fc.property(clusterState("c"), fc.integer({ min: 1, max: 3 }), (state, most) => {
         const pieces = splitState(state, most);
-        for (const piece of pieces) expect(faultOfState(piece)).toBeNull();
+        for (const piece of pieces) expect(validateState(piece)).toBeNull();
         const whole = pieces.toReversed().reduce(mergeStates, emptyState("c", false));
         expect(mergeStates(whole, state)).toEqual(whole);
         expect(mergeStates(state, whole)).toEqual(state);
@@ -143,7 +143,7 @@ describe("root operations", () => {
     const back = applied(placed, join("n2", "x"));
     expect(memberNamed(back, "n2")).toMatchObject({ incarnation: 2, instance: instance("x") });
     expect([isFenced(back, "n2"), isFenced(back, "n2#2")]).toEqual([true, false]);
-    expect(faultOfState(back)).toBeNull();
+    expect(validateState(back)).toBeNull();
     // Its old directory may ask as often as it likes.
     expect(memberNamed(applied(back, join("n2", "x")), "n2")?.incarnation).toBe(2);
   });
@@ -260,7 +260,7 @@ describe("root operations", () => {
         for (const next of commands) {
           const outcome = apply(state, next);
           if (!outcome.ok) continue;
-          expect(faultOfState(outcome.state)).toBeNull();
+          expect(validateState(outcome.state)).toBeNull();
           expect(mergeStates(state, outcome.state)).toEqual(outcome.state);
           state = outcome.state;
         }
@@ -305,12 +305,12 @@ describe("the ring", () => {
     const moved = ringIn(five)?.owners.filter((owner, index) => owner !== ringIn(four)?.owners[index]);
     expect(new Set(moved)).toEqual(new Set(["n5"]));
     expect(ringIn(five)?.version).toBe((ringIn(four)?.version ?? 0) + 1);
-    expect(faultOfState(five)).toBeNull();
+    expect(validateState(five)).toBeNull();
     const leaving = applied(five, { type: "leave", node: "n2" });
     expect(owners(leaving)).toEqual(["n1", "n3", "n4", "n5"]);
     const gone = applied(leaving, { type: "remove", node: "n2", known: leaving });
     expect(ringIn(gone)).toEqual(ringIn(leaving));
-    expect(faultOfState(gone)).toBeNull();
+    expect(validateState(gone)).toBeNull();
     expect(owners(applied(gone, join("n2", "z")))).toEqual(["n1", "n2", "n3", "n4", "n5"]);
   });
 
@@ -348,11 +348,11 @@ describe("validation", () => {
     ["a spacing that is none", withRing({ spacing: 0 })],
     ["a fence of nothing", { ...three, removed: [{ name: "n9", incarnation: 0 }] }],
   ])("refuses %s", (_, state) => {
-    expect(faultOfState(state)).not.toBeNull();
+    expect(validateState(state)).not.toBeNull();
   });
 
   it("takes any sound state", () => {
-    expect(faultOfState(three)).toBeNull();
-    expect(faultOfViews("a", [["n1"], ["n2#3"]])).toBeNull();
+    expect(validateState(three)).toBeNull();
+    expect(validateViews("a", [["n1"], ["n2#3"]])).toBeNull();
   });
 });

@@ -1,36 +1,35 @@
 /**
- * Which cluster a node is in, on its bus: each frame that it sends names the cluster's id, and frames of another id are refused. Two
- * clusters of one name use the same subjects, so without this their members would take each other's messages for their own. See
- * docs/decisions/0016-identity.md.
+ * Wraps a node's bus so that it drops frames with another cluster's id. Two clusters with the same name use the same
+ * NATS subjects, so their nodes would otherwise accept each other's messages. See docs/decisions/0016-identity.md.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Batch, Bus, Clock, Log } from "#machines/protocol/ports";
 
-export interface OwnClusterOptions {
+export interface ClusterIdFilterOptions {
   readonly node: NodeName;
-  /** The cluster's name, for messages. */
+  /** The cluster's name, for log messages. */
   readonly cluster: string;
   readonly bus: Bus;
   readonly clock: Clock;
   readonly log: Log;
-  /** Another cluster has sent this to the channel that only nodes use. */
-  metOther(batch: Batch): void;
+  /** Called with a batch that another cluster sent to this node's peer channel. */
+  onForeignBatch(batch: Batch): void;
 }
 
-/** Each other cluster is reported once in this time. */
+/** Each foreign cluster is logged at most once in this interval. */
 const reportEveryMs = 60_000;
-/** Other clusters that are counted apart. */
+/** The maximum number of foreign clusters that are logged in one interval. */
 const maxReported = 100;
 
 export class ClusterIdFilter {
-  /** What the parts of the node speak on. */
+  /** The filtered bus, which the parts of the node use. */
   readonly bus: Bus;
-  readonly #options: OwnClusterOptions;
+  readonly #options: ClusterIdFilterOptions;
   readonly #reportedAt = new Map<string, number>();
   #id = "";
   #refused = 0;
 
-  constructor(options: OwnClusterOptions) {
+  constructor(options: ClusterIdFilterOptions) {
     this.#options = options;
     const { bus } = options;
     this.bus = {
@@ -42,7 +41,7 @@ export class ClusterIdFilter {
       subscribe: (channel, onBatch) =>
         bus.subscribe(channel, (batch) => {
           if (this.#isOwn(batch)) onBatch(batch);
-          else if (channel.kind === "peer") options.metOther(batch);
+          else if (channel.kind === "peer") options.onForeignBatch(batch);
         }),
       subscribeTraces: (onBatch) => bus.subscribeTraces(onBatch),
       publish: (channel, messages) => bus.publish(channel, messages),
@@ -56,12 +55,15 @@ export class ClusterIdFilter {
     };
   }
 
-  /** Frames of other clusters since the start. */
+  /** The number of frames of other clusters that were dropped since the node started. */
   get refused(): number {
     return this.#refused;
   }
 
-  /** Who is in no cluster may talk to everybody: clients, and nodes that are about to join. */
+  /**
+   * Whether to accept a batch. A side without a cluster id (a client, or a node that has not joined yet) is never
+   * filtered.
+   */
   #isOwn({ cluster, sender }: Batch): boolean {
     if (cluster === this.#id || cluster === "" || this.#id === "") return true;
     this.#refused += 1;
@@ -73,7 +75,7 @@ export class ClusterIdFilter {
     const { clock, log, cluster, node } = this.#options;
     const now = clock.now();
     if (now - (this.#reportedAt.get(other) ?? -Infinity) < reportEveryMs) return;
-    // A client may claim any id: it must not fill the log.
+    // A client can claim any id, so bound the number of logged ids.
     for (const [id, reportedAt] of this.#reportedAt) if (now - reportedAt >= reportEveryMs) this.#reportedAt.delete(id);
     if (this.#reportedAt.size >= maxReported) return;
     this.#reportedAt.set(other, now);

@@ -1,13 +1,15 @@
 /**
- * Nodes introduce themselves to each other, so that no two processes take part as one node, and no old copy of a data directory does.
- * See docs/decisions/0016-identity.md.
+ * The handshake between nodes. It prevents two processes from acting as the same node, and an outdated copy of a data
+ * directory from taking part. See docs/decisions/0016-identity.md.
  *
- *   before a start counts    hello to all known nodes and to the own name; each answers with its own hello
- *   once it is durable       hello again: everybody remembers this start, and from now on listens to no other one
- *   a frame of an unknown start is dropped, and its sender gets a hello, which it answers
+ * 1. Before a node records its start, it sends a hello to all known nodes and to its own name. Each replies with its
+ *    own hello.
+ * 2. Once the start is durable, the node sends a second hello. The receivers store this start, and from then on accept
+ *    frames only from it.
+ * 3. A frame from an unknown start is dropped, and its sender gets a hello, to which it replies.
  *
- * Whoever knows a start of a directory that the directory itself has not seen says so (`staleStart`). That directory is an old copy, or
- * a copy of it runs: its node stops.
+ * A node that knows a start which the directory itself does not remember replies with `staleStart`. The directory is
+ * then an old copy, or a copy of it has run, and its node stops.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
@@ -23,19 +25,19 @@ export interface HandshakePorts {
   readonly clock: Clock;
   readonly record: NodeRecord;
   readonly versions: Versions;
-  /** The nodes that this one knows; itself may be among them. */
+  /** The nodes that this node knows. The list may include the node itself. */
   others(): readonly NodeName[];
-  /** How long nodes have to answer the first hello. */
+  /** How long to wait for replies to the first hello. */
   timeoutMs(): number;
-  /** This node must not go on. */
+  /** Called when this node must stop. */
   refused(error: QuorateError): void;
 }
 
-/** Pause before somebody who does not answer gets another hello. */
-const againMs = 100;
+/** The minimum interval between two hellos to a node that has not replied. */
+const retryMs = 100;
 const maxKnown = 10_000;
 
-interface Known {
+interface KnownBoot {
   readonly boot: string;
   readonly versions: Versions;
 }
@@ -43,11 +45,11 @@ interface Known {
 export class Handshake {
   readonly #ports: HandshakePorts;
   readonly #subscriptions: readonly Subscription[];
-  /** Whose messages count, by node. */
-  readonly #known = new Map<NodeName, Known>();
+  /** The current boot of each other node. Only frames of that boot are accepted. */
+  readonly #known = new Map<NodeName, KnownBoot>();
   readonly #greetedAt = new Map<NodeName, number>();
   /** Nodes that have not answered the first hello yet. */
-  readonly #silent = new Set<NodeName>();
+  readonly #awaited = new Set<NodeName>();
   #end: ((error: QuorateError | null) => void) | null = null;
 
   constructor(ports: HandshakePorts) {
@@ -67,19 +69,20 @@ export class Handshake {
     this.#end?.(null);
   }
 
-  /** What other nodes have said of themselves. */
+  /** The versions that other nodes have announced. */
   versions(): ReadonlyMap<NodeName, Versions> {
     return new Map([...this.#known].map(([node, { versions }]) => [node, versions]));
   }
 
   /**
-   * Before this start counts, and before the node listens to others: resolves when nobody has anything against it.
+   * Sends the first hello, before this start is recorded and before the node handles other messages. Resolves when all
+   * nodes have replied or are unreachable, or at the timeout, unless one has objected.
    * @throws QuorateError DUPLICATE_NODE, STALE_DATA
    */
-  async ask(): Promise<void> {
+  async negotiate(): Promise<void> {
     const { node, clock } = this.#ports;
-    this.#silent.clear();
-    for (const other of [node, ...this.#ports.others()]) this.#silent.add(other);
+    this.#awaited.clear();
+    for (const other of [node, ...this.#ports.others()]) this.#awaited.add(other);
     const untilMs = clock.now() + this.#ports.timeoutMs();
     await new Promise<void>((resolve, reject) => {
       const end = (error: QuorateError | null): void => {
@@ -89,27 +92,27 @@ export class Handshake {
       };
       const send = (): void => {
         if (this.#end !== end) return;
-        if (this.#silent.size === 0 || clock.now() >= untilMs) return end(null);
-        for (const other of this.#silent) this.#send(other, this.#hello({ isBeginning: true }));
-        clock.setTimer(send, againMs);
+        if (this.#awaited.size === 0 || clock.now() >= untilMs) return end(null);
+        for (const other of this.#awaited) this.#send(other, this.#hello({ isBeginning: true }));
+        clock.setTimer(send, retryMs);
       };
       this.#end = end;
       send();
     });
   }
 
-  /** This start is durable, at its present age. */
+  /** Announces this start and its current age to all nodes. Call this only after that age is durable. */
   announce(wantsAnswer: boolean): void {
     for (const other of new Set([this.#ports.node, ...this.#ports.others()]))
       this.#send(other, this.#hello({ wantsAnswer }));
   }
 
-  /** Whether a frame is of the start that counts for its sender. Else the sender is asked who it is. */
+  /** Whether a batch comes from its sender's current boot. If not, sends the sender a hello, at a limited rate. */
   isCurrent({ sender, boot }: Batch): boolean {
     if (sender === this.#ports.node) return boot === this.#ports.boot;
     if (this.#known.get(sender)?.boot === boot) return true;
     const now = this.#ports.clock.now();
-    if (now - (this.#greetedAt.get(sender) ?? -Infinity) >= againMs) {
+    if (now - (this.#greetedAt.get(sender) ?? -Infinity) >= retryMs) {
       this.#greetedAt.set(sender, now);
       this.#send(sender, this.#hello());
     }
@@ -118,34 +121,34 @@ export class Handshake {
 
   receive(batch: Batch, message: Hello | StaleStart): void {
     if (batch.boot === this.#ports.boot) return;
-    if (message.type === "staleStart") this.#beRefused(message);
-    else if (batch.sender === this.#ports.node) this.#meetTwin(batch, message);
-    else this.#meet(batch, message);
+    if (message.type === "staleStart") this.#onStaleStart(message);
+    else if (batch.sender === this.#ports.node) this.#onTwinHello(batch, message);
+    else this.#onHello(batch, message);
   }
 
-  #meet({ sender, boot, replyTo }: Batch, hello: Hello): void {
+  #onHello({ sender, boot, replyTo }: Batch, hello: Hello): void {
     const { record } = this.#ports;
     const { instance, starts, isBeginning, wantsAnswer, versions } = hello;
     const known = record.lastStartOf(instance);
-    const answers: Message[] = [];
+    const replies: Message[] = [];
     if (known !== undefined && !hasSeen(starts, known)) {
-      answers.push({ type: "staleStart", instance, start: known });
+      replies.push({ type: "staleStart", instance, start: known });
     } else if (!isBeginning) {
       const last = starts.at(-1);
-      // Names come from strangers too; whoever is forgotten is asked again.
+      // Any sender can invent names, so bound the map. A forgotten node is simply greeted again.
       if (this.#known.size >= maxKnown) this.#known.clear();
       this.#known.set(sender, { boot, versions });
       if (last !== undefined && (known === undefined || known.age < last.age)) record.remember(instance, last);
     }
-    if (wantsAnswer) answers.push(this.#hello({ wantsAnswer: false }));
-    // An answer names no address. Its sender runs, and hears what comes under its name.
+    if (wantsAnswer) replies.push(this.#hello({ wantsAnswer: false }));
+    // A hello that is itself a reply has no reply address. Its sender is running, so use its peer channel.
     const to: Channel = replyTo === "" ? { kind: "peer", node: sender } : { kind: "reply", id: replyTo };
-    if (answers.length > 0) this.#ports.bus.publish(to, answers);
-    this.#noteNode(sender);
+    if (replies.length > 0) this.#ports.bus.publish(to, replies);
+    this.#stopAwaiting(sender);
   }
 
-  /** Another process has this node's name. One of the two ends. */
-  #meetTwin({ boot, replyTo }: Batch, hello: Hello): void {
+  /** Handles a hello from another process with this node's name. One of the two processes must stop. */
+  #onTwinHello({ boot, replyTo }: Batch, hello: Hello): void {
     const { node } = this.#ports;
     if (!this.#outranks(boot, hello))
       return this.#refuse(
@@ -158,20 +161,20 @@ export class Handshake {
       this.#ports.bus.publish({ kind: "reply", id: replyTo }, [this.#hello({ wantsAnswer: false })]);
   }
 
-  /** Whether this process stays. The first rule that tells the two apart decides. */
+  /** Whether this process keeps running rather than its twin. The first rule that distinguishes the two decides. */
   #outranks(boot: string, twin: Hello): boolean {
     const { instance, incarnation, starts } = this.#ports.record;
     const newer = twin.instance === instance ? 0 : incarnation - (twin.incarnation ?? incarnation);
-    // The cluster has replaced one directory by the other.
+    // If the cluster has replaced one directory with the other, the higher incarnation wins.
     if (newer !== 0 && incarnation > 0 && twin.incarnation !== 0) return newer > 0;
-    // The one that runs stays.
+    // A process that is already running wins over one that is starting.
     if (this.#end !== null || twin.isBeginning) return this.#end === null;
-    // An empty directory must not take the place of a full one.
+    // The directory with the higher incarnation or age wins, so that an empty directory never replaces a full one.
     const more = newer || (starts.at(-1)?.age ?? 0) - (twin.starts.at(-1)?.age ?? 0);
     return more === 0 ? this.#ports.boot < boot : more > 0;
   }
 
-  #beRefused({ instance, start }: StaleStart): void {
+  #onStaleStart({ instance, start }: StaleStart): void {
     const { record, node } = this.#ports;
     if (instance !== record.instance || hasSeen(record.starts, start)) return;
     this.#refuse(
@@ -188,13 +191,13 @@ export class Handshake {
     else this.#end(error);
   }
 
-  /** Nobody subscribes there. */
+  /** No process subscribes to that node's channel, so do not wait for its reply. */
   #undelivered(channel: Channel): void {
-    if (channel.kind === "peer") this.#noteNode(channel.node);
+    if (channel.kind === "peer") this.#stopAwaiting(channel.node);
   }
 
-  #noteNode(node: NodeName): void {
-    if (this.#silent.delete(node) && this.#silent.size === 0) this.#end?.(null);
+  #stopAwaiting(node: NodeName): void {
+    if (this.#awaited.delete(node) && this.#awaited.size === 0) this.#end?.(null);
   }
 
   #hello(parts: Partial<Hello> = {}): Hello {

@@ -1,4 +1,7 @@
-/** Who a node is: its data directory, its cluster, and this start. Everything that it sends and hears goes by it. */
+/**
+ * The identity of a node: its data directory, its cluster and its current start. It combines the node record, the
+ * handshake and the cluster id filter.
+ */
 import { emptyState } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
@@ -9,7 +12,7 @@ import type { Outbox } from "../../runtime/outbox.ts";
 import { Handshake } from "./handshake.ts";
 import { NodeRecord } from "./node-record.ts";
 import { ClusterIdFilter } from "./cluster-id-filter.ts";
-import { isDuplicateCluster, wasMadeBefore } from "./split-cluster.ts";
+import { isDuplicateCluster, wasCreatedBefore } from "./split-cluster.ts";
 
 export interface IdentityPorts {
   readonly node: NodeName;
@@ -18,37 +21,39 @@ export interface IdentityPorts {
   readonly bus: Bus;
   readonly clock: Clock;
   readonly log: Log;
-  /** For a directory that has none yet. */
+  /** The instance id to use if the data directory has none yet. */
   readonly instance: string;
-  /** What this node knows. */
+  /** The wire versions and features that this node supports. */
   readonly versions: Versions;
   /** Null while the store is closed. */
   outbox(): Outbox | null;
-  /** Nodes that this one knows by its options. */
+  /** The other nodes that this node's options name. */
   others(): readonly NodeName[];
   timeoutMs(): number;
-  /** A directory that is written to grows older so often: a copy of it that is older than this is noticed. */
+  /**
+   * The interval at which the age of a written directory is incremented. A copy older than this interval is detected.
+   */
   growMs(): number;
-  /** This node must not go on. */
+  /** Called when this node must stop. */
   refused(error: QuorateError): void;
 }
 
-/** Pause between two questions to an older cluster of the same name. */
-const askOlderMs = 100;
+/** The minimum interval between two `askCluster` messages to an older cluster of the same name. */
+const queryOlderMs = 100;
 
 export class Identity {
   readonly record: NodeRecord;
   readonly #ports: IdentityPorts;
-  readonly #cluster: ClusterIdFilter;
+  readonly #filter: ClusterIdFilter;
   readonly #handshake: Handshake;
   #written = 0;
   #timer: unknown = null;
-  #askedOlderAt = -Infinity;
+  #queriedOlderAt = -Infinity;
 
   constructor(ports: IdentityPorts) {
     const { node, boot, clock, timeoutMs, refused, instance, versions } = ports;
     this.#ports = ports;
-    this.#cluster = new ClusterIdFilter({ ...ports, metOther: (batch) => this.#metOther(batch) });
+    this.#filter = new ClusterIdFilter({ ...ports, onForeignBatch: (batch) => this.#onForeignBatch(batch) });
     this.record = new NodeRecord(instance, (bytes) => ports.outbox()?.saveManager(bytes));
     this.#handshake = new Handshake({
       ...{ node, boot, clock, timeoutMs, refused, versions, bus: this.bus, record: this.record },
@@ -56,43 +61,44 @@ export class Identity {
     });
   }
 
-  /** What the parts of the node speak on: it carries the cluster's id, and lets no other cluster in. */
+  /** The bus that the parts of the node use. It sends the cluster's id, and drops frames of other clusters. */
   get bus(): Bus {
-    return this.#cluster.bus;
+    return this.#filter.bus;
   }
 
-  /** Frames of other clusters since the start. */
+  /** The number of frames of other clusters that were dropped since the node started. */
   get refusedFrames(): number {
-    return this.#cluster.refused;
+    return this.#filter.refused;
   }
 
-  /** Of the other nodes. */
+  /** The versions that other nodes have announced. */
   versions(): ReadonlyMap<NodeName, Versions> {
     return this.#handshake.versions();
   }
 
   /**
-   * Takes the directory for this start, once nobody has anything against it. Does nothing when a store is opened again.
+   * Runs the handshake, then durably records this start in the directory. If the store is reopened within the same
+   * boot, only rereads the record.
    * @throws QuorateError DUPLICATE_NODE, STALE_DATA, SPLIT_CLUSTER, CONFIG, CORRUPT
    */
   async begin(storage: Storage): Promise<void> {
     const { record } = this;
     const { boot } = this.#ports;
     record.read(storage);
-    if (record.firstCluster !== "") throw this.#secondCluster();
+    if (record.firstCluster !== "") throw this.#splitClusterError();
     const { manager } = record;
     if (manager !== null && manager.phase !== "accepted") this.bus.identify(manager.state.id);
     if (record.starts.at(-1)?.boot === boot) return;
-    await this.#handshake.ask();
-    const { bytes, saved } = record.grow(boot);
+    await this.#handshake.negotiate();
+    const { bytes, onDurable } = record.grow(boot);
     await storage.commit({ records: new Map(), objects: [], removed: [], manager: bytes });
-    saved();
+    onDurable();
   }
 
-  /** The node can be reached by its name now. */
+  /** Announces the node to the others. Call this once it receives messages on its peer channel. */
   announce(): void {
     this.#handshake.announce(true);
-    this.#growLater();
+    this.#scheduleGrow();
   }
 
   isCurrent(batch: Batch): boolean {
@@ -109,10 +115,10 @@ export class Identity {
   }
 
   /**
-   * Nodes of two clusters tell each other only which cluster they are in. The younger one asks: it may have been made by mistake, and then
-   * this node ends.
+   * Handles a batch from another cluster of the same name. The two clusters exchange only their ids and members. A node
+   * of the newer cluster asks, because that cluster may have been created by mistake, in which case the node stops.
    */
-  #metOther({ cluster, sender, messages }: Batch): void {
+  #onForeignBatch({ cluster, sender, messages }: Batch): void {
     const { node, clock } = this.#ports;
     const { manager, instance } = this.record;
     if (manager?.phase !== "member") return;
@@ -125,22 +131,25 @@ export class Identity {
       }
       if (message.type !== "knownCluster" || message.state === null) continue;
       if (isDuplicateCluster(manager.state, message.state, { name: node, instance }))
-        return this.#giveWay(message.state.id);
+        return this.#stopAsDuplicate(message.state.id);
     }
-    if (!wasMadeBefore(cluster, id) || clock.now() - this.#askedOlderAt < askOlderMs) return;
-    this.#askedOlderAt = clock.now();
+    if (!wasCreatedBefore(cluster, id) || clock.now() - this.#queriedOlderAt < queryOlderMs) return;
+    this.#queriedOlderAt = clock.now();
     sendBack({ type: "askCluster" });
   }
 
-  /** For ever: this directory must not serve when the first cluster is down again. */
-  #giveWay(firstCluster: string): void {
+  /**
+   * Durably marks this directory as part of a duplicate cluster, then stops the node. The mark is permanent, so that
+   * the directory does not serve when the first cluster is down again.
+   */
+  #stopAsDuplicate(firstCluster: string): void {
     const outbox = this.#ports.outbox();
     if (outbox === null || this.record.firstCluster !== "") return;
     this.record.saveFirstCluster(firstCluster);
-    outbox.whenDurable(() => this.#ports.refused(this.#secondCluster()));
+    outbox.whenDurable(() => this.#ports.refused(this.#splitClusterError()));
   }
 
-  #secondCluster(): QuorateError {
+  #splitClusterError(): QuorateError {
     const { node, cluster } = this.#ports;
     const { firstCluster, manager } = this.record;
     return new QuorateError(
@@ -151,25 +160,28 @@ export class Identity {
     );
   }
 
-  /** If the node has written since the last time, the other nodes refuse each copy from before now. */
+  /**
+   * Increments the directory's age if the node has written since the last call. Other nodes then reject any earlier
+   * copy of the directory.
+   */
   grow(): void {
     const outbox = this.#ports.outbox();
     if (outbox === null || outbox.written === this.#written) return;
-    const { bytes, saved } = this.record.grow(this.#ports.boot);
+    const { bytes, onDurable } = this.record.grow(this.#ports.boot);
     outbox.saveManager(bytes);
     outbox.whenDurable(() => {
-      saved();
+      onDurable();
       this.#handshake.announce(false);
     });
     this.#written = outbox.written;
   }
 
-  #growLater(): void {
+  #scheduleGrow(): void {
     const { clock } = this.#ports;
     if (this.#timer !== null) clock.clearTimer(this.#timer);
     this.#timer = clock.setTimer(() => {
       this.grow();
-      this.#growLater();
+      this.#scheduleGrow();
     }, this.#ports.growMs());
   }
 

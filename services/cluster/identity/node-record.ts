@@ -1,6 +1,6 @@
 /**
- * What a data directory says of its node: who it is, which starts it has seen, the last start that it knows of each other directory,
- * and the manager's record. One blob in the save file, written as a whole. JSON, so that people can read it.
+ * The node record of a data directory: its instance id, its own starts, the last known start of each other directory,
+ * and the manager's record. It is stored as one blob in the metadata file, in JSON so that operators can read it.
  */
 import type { ManagerRecord } from "#machines/manager/types";
 import { isInstance } from "#machines/protocol/cluster-state";
@@ -8,30 +8,36 @@ import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import type { Start } from "#machines/protocol/messages";
 import type { Storage } from "#machines/protocol/ports";
-import { managerRecordIn, managerRecordText, parseJson } from "../manager/state-codec.ts";
+import { parseManagerRecord, managerRecordText, parseJson } from "../manager/state-codec.ts";
 
 interface Content {
-  /** Names the directory for ever. */
+  /** The permanent random id of the data directory. */
   readonly instance: string;
-  /** Its last starts, oldest first. */
+  /** The directory's most recent starts, oldest first. */
   readonly starts: readonly Start[];
-  /** By instance. */
+  /** The last known start of each other directory, by instance id. */
   readonly others: ReadonlyMap<string, Start>;
   readonly manager: ManagerRecord | null;
-  /** The id of the first cluster, when this directory belongs to a second one of the same name; else empty. */
+  /** If this directory belongs to a duplicate cluster, the id of the original cluster of that name. Otherwise empty. */
   readonly firstCluster: string;
 }
 
-/** Starts that are kept. An old copy that was started alone more often than that could pass for the newest one. */
+/**
+ * The number of starts that are kept. An old copy that is started in isolation more often than this could pass for the
+ * newest one.
+ */
 const maxStarts = 32;
-/** Other directories that are remembered. */
+/** The maximum number of other directories that are remembered. */
 const maxOthers = 4096;
 const format = 2;
-/** Of a cluster that uses features. Versions that do not know the list of features refuse this format. */
+/** The format used once the cluster has features. Versions that do not know about features refuse it. */
 const formatWithFeatures = 3;
 const encoder = new TextEncoder();
 
-/** Whether a directory with these starts has seen that one too. One from before the first that it remembers counts as seen. */
+/**
+ * Whether the history `starts` includes the given start. If the history is full, a start older than its first entry
+ * counts as included.
+ */
 export function hasSeen(starts: readonly Start[], { boot, age }: Start): boolean {
   const same = starts.find((start) => start.boot === boot);
   if (same !== undefined) return same.age >= age;
@@ -40,13 +46,15 @@ export function hasSeen(starts: readonly Start[], { boot, age }: Start): boolean
 
 export class NodeRecord {
   #content: Content;
-  /** What others may hear of: they refuse a directory that has forgotten a start of its own. */
+  /**
+   * Only durable starts are announced, because other nodes reject a directory that has forgotten an announced start.
+   */
   #durableStarts: readonly Start[] = [];
   readonly #save: (bytes: Uint8Array) => void;
 
   /**
-   * @param instance for a directory that has none yet.
-   * @param save makes the record durable, after everything before and before everything later.
+   * @param instance the id to use if the directory has none yet.
+   * @param save makes the record durable, in order with the node's other writes.
    */
   constructor(instance: string, save: (bytes: Uint8Array) => void) {
     this.#content = emptyContent(instance);
@@ -57,7 +65,7 @@ export class NodeRecord {
     return this.#content.instance;
   }
 
-  /** Those that are durable. */
+  /** The starts that are durable, oldest first. */
   get starts(): readonly Start[] {
     return this.#durableStarts;
   }
@@ -66,7 +74,7 @@ export class NodeRecord {
     return this.#content.manager;
   }
 
-  /** Of this directory in its cluster; 0 if it is no member. */
+  /** The incarnation of this directory in its cluster, or 0 if it is not a member. */
   get incarnation(): number {
     const { manager, instance } = this.#content;
     return manager?.state.members.nodes.find((member) => member.instance === instance)?.incarnation ?? 0;
@@ -76,7 +84,10 @@ export class NodeRecord {
     return this.#content.firstCluster;
   }
 
-  /** Takes what the disk holds, and nothing that did not become durable. @throws QuorateError CONFIG, CORRUPT */
+  /**
+   * Loads the record from storage, discarding changes that did not become durable.
+   * @throws QuorateError CONFIG, CORRUPT
+   */
   read(storage: Storage): void {
     const bytes = storage.manager();
     const { instance } = this.#content;
@@ -85,16 +96,16 @@ export class NodeRecord {
   }
 
   /**
-   * A start begins, or goes on: each copy that was made before is an old one, once this is durable.
-   * @returns what is to become durable, and what to call then.
+   * Records the start `boot` with the next age. Once that is durable, every earlier copy of the directory is outdated.
+   * @returns the bytes to store, and a function to call when they are durable.
    */
-  grow(boot: string): { readonly bytes: Uint8Array; readonly saved: () => void } {
+  grow(boot: string): { readonly bytes: Uint8Array; readonly onDurable: () => void } {
     const { starts } = this.#content;
     const age = (starts.at(-1)?.age ?? 0) + 1;
     const before = starts.filter((start) => start.boot !== boot);
     const grown = [...before, { boot, age }].slice(-maxStarts);
     this.#content = { ...this.#content, starts: grown };
-    return { bytes: encode(this.#content), saved: () => void (this.#durableStarts = grown) };
+    return { bytes: encode(this.#content), onDurable: () => void (this.#durableStarts = grown) };
   }
 
   lastStartOf(instance: string): Start | undefined {
@@ -103,7 +114,7 @@ export class NodeRecord {
 
   remember(instance: string, start: Start): void {
     const others = new Map(this.#content.others);
-    // The one heard last stands last, and stays longest.
+    // Reinsert the entry, so that the map is in LRU order and the oldest entry is evicted first.
     others.delete(instance);
     others.set(instance, start);
     const [oldest] = others.keys();
@@ -143,19 +154,19 @@ function decode(bytes: Uint8Array): Content {
       "CONFIG",
       `another version of Quorate has written the node's record (format ${found["format"]})`,
     );
-  const isSound =
+  const isValid =
     isInstance(instance) &&
     Array.isArray(starts) &&
     starts.every(isStart) &&
     Array.isArray(others) &&
     others.every((one: unknown) => Array.isArray(one) && isInstance(one[0]) && isStart(one[1])) &&
     typeof firstCluster === "string";
-  if (!isSound) throw new QuorateError("CORRUPT", "the node's record cannot be used: it is incomplete");
+  if (!isValid) throw new QuorateError("CORRUPT", "the node's record cannot be used: it is incomplete");
   return {
     instance,
     starts,
     others: new Map(others as [string, Start][]),
-    manager: manager === null ? null : managerRecordIn(manager),
+    manager: manager === null ? null : parseManagerRecord(manager),
     firstCluster,
   };
 }

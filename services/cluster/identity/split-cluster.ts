@@ -1,7 +1,7 @@
 /**
- * A node that was started alone makes a cluster of itself. If it was in a cluster before and lost its disk while all others were down, that
- * is a second cluster, without the data of the first. These rules find that out as soon as a node of the first one is there. See
- * docs/decisions/0016-identity.md.
+ * Detects a duplicate cluster. A node that is started alone creates a new cluster. If it was a cluster member before,
+ * and lost its disk while all other nodes were down, the result is a second cluster without the data of the first.
+ * These rules detect that as soon as a node of the first cluster runs. See docs/decisions/0016-identity.md.
  */
 import {
   ensembleNamed,
@@ -14,10 +14,13 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { Random } from "#machines/protocol/ports";
 import { drawId } from "../../runtime/draw-id.ts";
 
-/** Short, because each frame carries it: 6 characters for the second in which the cluster was made, and 36 random bits. */
+/**
+ * A cluster id is short, because every frame carries it: 6 characters for the creation time in seconds, and 7 random
+ * ones (36 bits).
+ */
 const idLength = 13;
 const timeLength = 6;
-/** The beginning of 2020. */
+/** The epoch of the creation time: 2020-01-01, in Unix seconds. */
 const firstSecond = 1_577_836_800;
 
 export function drawClusterId(random: Random, wallMs: number): string {
@@ -25,17 +28,16 @@ export function drawClusterId(random: Random, wallMs: number): string {
   return second.toString(36).padStart(timeLength, "0") + drawId(random, idLength).slice(timeLength);
 }
 
-export function wasMadeBefore(id: string, other: string): boolean {
+export function wasCreatedBefore(id: string, other: string): boolean {
   return id.length === other.length && id.slice(0, timeLength) < other.slice(0, timeLength);
 }
 
 /**
- * Whether `own` is the second cluster, and `other` the first. Each condition protects a healthy cluster:
- *
- *   one node alone has made `own`             clusters that several nodes have made together never give way
- *   `other` is older                          the first cluster never gives way to the second
- *   `other` has this node, in another place   a node gives way only where it has a place
- *   `other` has all nodes of `own`, and more  two separate deployments with equal names do not end each other
+ * Whether `own` is a duplicate of the cluster `other`, and must stop. Each condition protects a healthy cluster:
+ * - A single node created `own`. A cluster that several nodes created together never stops.
+ * - `other` is older. The first cluster never yields to the second.
+ * - `other` lists this node's name, but not with this data directory. A node yields only to a cluster that knows it.
+ * - `other` lists all nodes of `own`, and more. Separate deployments with equal names do not stop each other.
  */
 export function isDuplicateCluster(
   own: ClusterState,
@@ -46,7 +48,7 @@ export function isDuplicateCluster(
   return (
     ensembleNamed(own, rootEnsemble)?.created.length === 1 &&
     other.enabled &&
-    wasMadeBefore(other.id, own.id) &&
+    wasCreatedBefore(other.id, own.id) &&
     memberNamed(other, name)?.instance !== instance &&
     otherNames.has(name) &&
     otherNames.size > ownNames.size &&
@@ -54,7 +56,7 @@ export function isDuplicateCluster(
   );
 }
 
-/** Removed ones too: a node that was removed must not serve under the cluster's name either. */
+/** Includes removed nodes, because a removed node must not serve under the cluster's name either. */
 function namesIn({ members, removed }: ClusterState): ReadonlySet<NodeName> {
   return new Set([...members.nodes, ...removed].map(({ name }) => name));
 }

@@ -1,5 +1,6 @@
 /**
- * The calls that change a cluster, on a node that is a member, and what the root ensemble's leader does by itself.
+ * The calls that change a cluster, as a member node executes them, and the background work of the root ensemble's
+ * leader.
  * Source: riak_ensemble "Removing a node", "Creating an ensemble", "Modifying ensembles", "Root ensemble".
  */
 import type { AccessRule, Rights } from "#machines/protocol/access";
@@ -17,7 +18,7 @@ import type { CallOptions, MemberChange, NewEnsemble } from "#machines/protocol/
 import type { Manager } from "./manager.ts";
 import {
   peerChanges,
-  replacementsIn,
+  planReplacements,
   rootChanges,
   type PeerChange,
   type PeerMembership,
@@ -33,21 +34,27 @@ export interface ClusterCallPorts {
   readonly log: Log;
   readonly root: RootClient;
   readonly membership: PeerMembership;
-  /** Undefined while it is not running. */
+  /** Returns undefined while the manager is not running. */
   manager(): Manager | undefined;
   settings(): Settings;
   /** See `rootBallotOf`. */
   rootBallot(): string | null;
-  /** Of the ensembles that peers of this node lead. */
+  /** The placements of the ensembles that this node leads. */
   placements(): readonly PeerPlacement[];
-  /** Resolves when `condition` holds, looking whenever something changed; false at the deadline. */
+  /**
+   * Resolves with true when `condition` holds, or with false at the timeout. The condition is checked after each state
+   * change.
+   */
   waitFor(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
 }
 
 export class ClusterCalls {
   readonly #ports: ClusterCallPorts;
   #isSyncingRoot = false;
-  /** What this node and the root ensemble held before their last exchange. */
+  /**
+   * The local cluster state and the root ensemble's ballot before the last sync. If neither has changed, no sync is
+   * needed.
+   */
   #lastChecked: { readonly state: ClusterState; readonly ballot: string } | null = null;
   readonly #creations: RootBatches;
   readonly #replacing = new Set<EnsembleName>();
@@ -71,7 +78,7 @@ export class ClusterCalls {
   async createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
     checkName("the ensemble", ensemble);
     const command = { type: "createEnsemble", name: ensemble, ...checkNewEnsemble(config) } as const;
-    // Only a command of its own can be cancelled.
+    // A batched command cannot be cancelled, so a call with a signal is sent alone.
     if (options?.signal === undefined) await this.#creations.add(command, this.#timeout(options));
     else await this.#change(command, options);
   }
@@ -87,18 +94,18 @@ export class ClusterCalls {
     await this.#change({ type: "deleteEnsemble", name: ensemble }, options);
   }
 
-  /** @param rights null: nothing is said of that user any more. */
+  /** @param rights null removes the user's rule. */
   async setAccess(user: string, rights: Rights | null, options?: CallOptions): Promise<void> {
     checkName("the user", user);
     await this.#change({ type: "setAccess", user, rights }, options);
   }
 
-  /** What the root ensemble holds now. */
+  /** Returns the current access rules, read from the root ensemble. */
   async access(): Promise<readonly AccessRule[]> {
-    return (await this.#exchange(this.#member().state)).members.access;
+    return (await this.#syncWithRoot(this.#member().state)).members.access;
   }
 
-  /** Every node of the cluster knows these features: they may be used from now on. */
+  /** Enables these features for the cluster. The caller has checked that every node supports them. */
   async finalize(features: readonly string[], options?: CallOptions): Promise<void> {
     await this.#change({ type: "finalize", features }, options);
   }
@@ -107,12 +114,15 @@ export class ClusterCalls {
     checkName("the ensemble", ensemble);
     const wanted = checkChanges(changes);
     const timeoutMs = checkOptions(options, moveTimeoutMs);
-    const all = await this.#planned(ensemble, wanted);
+    const all = await this.#planChanges(ensemble, wanted);
     await this.#abortOnSignal(options, this.#ports.membership.updateMembers(ensemble, all, { ...options, timeoutMs }));
   }
 
-  /** What this node knows may be old: it is refused only by what the root ensemble knows, too. */
-  async #planned(ensemble: EnsembleName, changes: readonly MemberChange[]): Promise<readonly PeerChange[]> {
+  /**
+   * Plans the peer changes. The local cluster state may be stale, so a rejection is confirmed with the root ensemble's
+   * state.
+   */
+  async #planChanges(ensemble: EnsembleName, changes: readonly MemberChange[]): Promise<readonly PeerChange[]> {
     const plan = (state: ClusterState): readonly PeerChange[] => {
       const info = ensembleNamed(state, ensemble);
       if (info === undefined)
@@ -125,10 +135,10 @@ export class ClusterCalls {
     } catch (error) {
       if (!(error instanceof QuorateError) || error.code === "INVALID_ARGUMENT") throw error;
     }
-    return plan(await this.#exchange(state));
+    return plan(await this.#syncWithRoot(state));
   }
 
-  /** First nothing new is placed there, then its peers are moved, then it is taken out. Asked again it goes on. */
+  /** Removes a node: marks it as leaving, moves its peers, then fences it. A repeated call resumes the removal. */
   async remove(node: NodeName, options?: CallOptions): Promise<void> {
     checkName("the node", node);
     if (node === this.#ports.self) throw invalid(`node ${node} cannot remove itself: ask another node of the cluster`);
@@ -137,7 +147,7 @@ export class ClusterCalls {
       ...{ clock, waitFor },
       isMember: () => (this.#ports.manager()?.state ?? null) !== null,
       state: () => this.#member().state,
-      sync: () => this.#exchange(this.#member().state),
+      sync: () => this.#syncWithRoot(this.#member().state),
       change: (command, call) => this.#change(command, call),
       updateMembers: (ensemble, changes, call) =>
         this.#abortOnSignal(call, membership.updateMembers(ensemble, changes, call)),
@@ -166,10 +176,12 @@ export class ClusterCalls {
 
   // ---------------------------------------------------------------------------------------------------------- private
 
-  /** Nodes that lost their directory have a new one: their peers get their places back. */
+  /**
+   * Adds the new incarnation of a node that lost its directory to each ensemble led here, in place of the lost peer.
+   */
   #replaceLost(state: ClusterState): void {
     const { membership, placements, log } = this.#ports;
-    for (const { ensemble, changes } of replacementsIn(state, placements())) {
+    for (const { ensemble, changes } of planReplacements(state, placements())) {
       if (this.#replacing.has(ensemble)) continue;
       this.#replacing.add(ensemble);
       const fields = { ensemble, changes: changes.map(({ op, peer }) => `${op} ${peer}`) };
@@ -191,7 +203,7 @@ export class ClusterCalls {
 
   async #syncRoot(state: ClusterState, ballot: string): Promise<void> {
     const isUnchanged = this.#lastChecked?.state === state && this.#lastChecked.ballot === ballot;
-    const known = isUnchanged ? state : await this.#exchange(state);
+    const known = isUnchanged ? state : await this.#syncWithRoot(state);
     this.#lastChecked = { state, ballot };
     const changes = rootChanges(known, this.#ports.settings().rootPeers);
     if (changes !== null)
@@ -199,10 +211,11 @@ export class ClusterCalls {
   }
 
   /**
-   * Tells the root ensemble what is known here, and hears what it holds: a linearizable read, when there is nothing to tell.
+   * Merges the local cluster state into the root ensemble, and returns the result. If there is nothing new to merge,
+   * this is a linearizable read.
    * Source: riak_ensemble_root `gossip`.
    */
-  async #exchange(state: ClusterState): Promise<ClusterState> {
+  async #syncWithRoot(state: ClusterState): Promise<ClusterState> {
     await this.#change({ type: "setEnsemble", known: state });
     return this.#member().state;
   }
@@ -234,7 +247,7 @@ export class ClusterCalls {
     throw new QuorateError("NOT_ENABLED", `node ${self} is in no cluster: enable it, or let it join one`);
   }
 
-  /** A call whose signal fires is given up by its caller; what it began goes on. */
+  /** Rejects with CANCELLED when the signal fires. The work itself continues. */
   #abortOnSignal<T>(options: CallOptions | undefined, work: Promise<T>): Promise<T> {
     const signal = options?.signal;
     if (signal === undefined) return work;

@@ -1,10 +1,13 @@
 /**
- * Gossip between the managers of one cluster. Source: riak_ensemble_manager `send_gossip`: now and then to a random sample of
- * ten. The original sends its whole state each time; here
+ * Gossip between the managers of one cluster. Source: riak_ensemble_manager `send_gossip`, which periodically sends the
+ * whole state to ten random nodes. Here a round sends only differences:
+ * 1. A sends a summary, which is a hash of its state.
+ * 2. If B's summary differs, B replies with a digest of its versions.
+ * 3. A sends the entries that B lacks, and its own digest if B has entries that A lacks.
+ * 4. B sends those entries.
  *
- *   a summary -> (another one here) my versions -> what you lack, and my versions when you have what I lack -> that
- *
- * and a node that has news of its own sends them at once. Frames may be lost or repeated: every part merges by itself.
+ * A node also pushes its own changes at once. Frames may be lost or repeated, because each message merges
+ * independently.
  */
 import { hash } from "node:crypto";
 import {
@@ -21,9 +24,9 @@ import type { Gossip, Message } from "#machines/protocol/messages";
 import type { Random } from "#machines/protocol/ports";
 import { encodeState } from "./state-codec.ts";
 
-/** How many nodes are told at a time. */
+/** The number of random nodes that receive each round of gossip. */
 const sampleSize = 10;
-/** Ensembles in one message: some hundred bytes each, so that it fits into a frame. */
+/** The maximum number of ensembles in one message. Each takes a few hundred bytes, so the message fits into a frame. */
 const ensemblesPerMessage = 500;
 
 export interface GossipPorts {
@@ -41,12 +44,12 @@ export class Gossiper {
     this.#ports = ports;
   }
 
-  /** At each interval: does anybody know something else? */
+  /** Starts a round of gossip by sending the summary to a random sample of nodes. */
   round(state: ClusterState): void {
     for (const node of this.#sample(state)) this.#send(node, state, {});
   }
 
-  /** At once: `news` is a piece of `state`. Those whom it is about are among those who are told. */
+  /** Pushes `news`, a part of `state`, to a random sample of nodes and to all nodes that it concerns. */
   spread(state: ClusterState, news: ClusterState): void {
     const concerned = new Set<NodeName>(this.#sample(state));
     for (const info of news.ensembles) for (const peer of placesOf(state, info)) concerned.add(nodeOf(peer));
@@ -60,8 +63,8 @@ export class Gossiper {
     for (const piece of splitState(news, ensemblesPerMessage)) this.#send(node, state, { news: piece });
   }
 
-  /** Answers a message, once what it brought has been merged into `state`. */
-  answer(state: ClusterState, message: Gossip): void {
+  /** Responds to a gossip message. The caller has already merged the message's entries into `state`. */
+  respond(state: ClusterState, message: Gossip): void {
     const { node, digest, news } = message;
     if (digest !== null) {
       const lacking = deltaSince(state, digest);

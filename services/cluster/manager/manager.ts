@@ -1,8 +1,9 @@
 /**
- * The manager of one node: carries out what its chart decides. Source: riak_ensemble "Manager".
+ * The manager of one node. It executes the effects of the manager chart. Source: riak_ensemble "Manager".
  *
- * What the chart saves goes into the turn's batch; peers are started and stopped, calls answered and other nodes told only
- * once that is durable. Calls that change the cluster go to the root ensemble; what it answers is gossip like any other.
+ * The chart's saved state goes into the turn's write batch. Only when that is durable does the manager start and stop
+ * peers, respond to calls and notify other nodes. Calls that change the cluster go to the root ensemble, whose response
+ * is merged like gossip.
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import type { Actor } from "xstate";
@@ -46,14 +47,14 @@ import { Gossiper } from "./gossiper.ts";
 import { reportOf, type PeerKnowledge, type PeerPlacement } from "./membership.ts";
 import type { RootClient } from "./root.ts";
 
-/** The peers that this node runs for the cluster; those of `options.ensembles` are none of the manager's business. */
+/** The peers that the manager runs on this node. The static peers of `options.ensembles` are not included. */
 export interface ManagedPeers {
-  /** By ensemble; one that is being stopped counts until it is gone. */
+  /** The running peers, by ensemble. A stopping peer is included until it has stopped. */
   running(): ReadonlyMap<EnsembleName, PeerId>;
-  /** `vsn` is the fact by which the peer is wanted. */
+  /** Starts a peer. `vsn` is the ballot of the fact that places the peer on this node. */
   start(info: EnsembleInfo, peer: PeerId, members: View, vsn: Ballot): void;
   stop(ensemble: EnsembleName): void;
-  /** What the leaders among them have had committed. */
+  /** The committed placements of the ensembles that these peers lead. */
   placements(): readonly PeerPlacement[];
   hosts(): Iterable<PeerKnowledge>;
 }
@@ -67,20 +68,20 @@ export interface ManagerOptions {
   readonly tracer: Tracer;
   readonly log: Log;
   readonly root: RootClient;
-  /** What this node knows beyond the oldest version. */
+  /** The features that this node supports. */
   readonly features: readonly string[];
   readonly peers: ManagedPeers;
-  /** The nodes that make the cluster together, in order; empty when this node waits for calls. */
+  /** The initial members that create the cluster together, in order. Empty if the node waits for `enable` or `join`. */
   readonly members: readonly NodeName[];
   settings(): Settings;
-  /** The node is in the cluster of this id from now on. */
+  /** Sets the cluster id that the node's bus sends and accepts. */
   identify(cluster: string): void;
-  /** Its state changed. */
+  /** Called after each step of the manager chart. */
   changed(): void;
-  /** The cluster has removed this node. */
+  /** Called when the cluster has removed this node. */
   removed(): void;
   crashed(error: unknown): void;
-  /** At each interval of gossip, while it is a member. */
+  /** Called at each gossip interval while the node is a member. */
   onGossipTick(): void;
 }
 
@@ -89,7 +90,10 @@ interface OpenCall {
   reject(error: QuorateError): void;
 }
 
-/** Why the node is in no cluster yet is logged when it has waited for so long, then when the reason changes, and again after a while. */
+/**
+ * A node that is in no cluster yet logs the reason after `waitMs`. It logs a changed reason after `changedReasonMs`,
+ * and repeats the same reason after `waitReportMs`.
+ */
 const waitMs = 2000;
 const changedReasonMs = 5000;
 const waitReportMs = 60_000;
@@ -103,14 +107,17 @@ export class Manager {
   #unfollow: () => void = () => undefined;
   #nextReq = 1;
   #saved: ManagerRecord | null = null;
-  /** Why this node is in no cluster yet, since when it has waited, and what of it was logged when. */
+  /** Why this node is in no cluster yet and since when, and the last reason that was logged, with its time. */
   #wait = { reason: "", sinceMs: 0, logged: "", loggedAtMs: -Infinity };
   /** The time of the last notice to each removed node. There is at most one entry for each fence. */
   readonly #removalNoticeAt = new Map<NodeName, number>();
   #stopped = false;
-  /** The write batch after which peers are started and stopped next: once is enough for each. */
-  #appliedWith = -1;
-  /** Peers have changed, and it is yet to be said. */
+  /**
+   * The id of the write batch after which peers were last scheduled to be started and stopped. Once per batch is
+   * enough.
+   */
+  #appliedBatchId = -1;
+  /** A report of changed peers is scheduled. */
   #isReporting = false;
 
   constructor(options: ManagerOptions) {
@@ -135,8 +142,8 @@ export class Manager {
   }
 
   /**
-   * @throws QuorateError CORRUPT (its state cannot be read), NOT_A_MEMBER (this directory was removed from its cluster), CONFIG (this version
-   * is too old for the cluster).
+   * @throws QuorateError CORRUPT if the stored state is unreadable, NOT_A_MEMBER if this directory was removed from its
+   * cluster, CONFIG if this version is too old for the cluster.
    */
   start(): void {
     const { tracer, self } = this.#options;
@@ -157,7 +164,7 @@ export class Manager {
     this.send({ type: "loaded", record, members: this.#options.members });
   }
 
-  /** Calls that wait end CLOSED. */
+  /** Stops the manager, and rejects pending calls with CLOSED. */
   stop(): void {
     if (this.#stopped) return;
     this.#actor.send({ type: "stop" });
@@ -172,24 +179,29 @@ export class Manager {
     return typeof value === "string" ? value : (Object.keys(value)[0] ?? "");
   }
 
-  /** The cluster as far as this node, being a member, knows it. */
+  /** This node's view of the cluster state, or null if the node is not a member. */
   get state(): ClusterState | null {
     const { record } = this.#context();
     return record?.phase === "member" ? record.state : null;
   }
 
-  /** Drops whatever comes from a peer whose node was removed: it may not know (HAZARDS P13). */
+  /**
+   * Whether the peer's node was removed. Its messages must be dropped, because it may not know of its removal (HAZARDS
+   * P13).
+   */
   isFenced(peer: PeerId): boolean {
     const state = this.#context().record?.state ?? null;
     return state !== null && state.removed.length > 0 && isFenced(state, peer);
   }
 
-  /** Empty while everybody may do everything. */
+  /** The access rules. An empty list allows every user everything. */
   get access(): readonly AccessRule[] {
     return this.#saved?.state.members.access ?? [];
   }
 
-  /** Whether every node of the cluster knows `feature`, and will. */
+  /**
+   * Whether the cluster has enabled `feature`, so that all present and future nodes support it. True outside a cluster.
+   */
   uses(feature: string): boolean {
     return this.#saved?.state.features.includes(feature) ?? true;
   }
@@ -213,7 +225,7 @@ export class Manager {
     };
   }
 
-  /** @param ensemble the one that is asked for; null: all. */
+  /** @param ensemble the ensemble to include, or null for all. */
   membership(ensemble: EnsembleName | null): Membership | null {
     const { state } = this;
     if (state === null) return null;
@@ -233,14 +245,14 @@ export class Manager {
     return this.#call((req) => ({ type: "join", req, target, timeoutMs }));
   }
 
-  /** What the root ensemble, or a leader here, says: merged, and told to others at once. */
+  /** Merges state from the root ensemble or from a local leader, and pushes the changes to other nodes at once. */
   report(state: ClusterState): void {
     this.send({ type: "reported", state });
   }
 
   /**
-   * Peers of this node changed: leaders among them say where their ensembles are. Not within the peer's own step, and once for all that
-   * change in one turn.
+   * Called when a local peer has changed. Schedules a report of the placements that local leaders have committed. The
+   * report runs outside the peer's step, and covers all changes until then.
    */
   peersChanged(): void {
     if (this.#isReporting || this.state === null || this.#stopped) return;
@@ -250,17 +262,18 @@ export class Manager {
       this.#isReporting = false;
       this.#reportPeers();
     };
-    // Every node stores the whole state again after a report. So with many ensembles, more changes go into one.
+    // After a report, every node stores the whole state again. So with many ensembles, wait longer to batch more
+    // changes.
     const count = this.state.ensembles.length;
     if (count <= fewEnsembles) clock.defer(report);
     else clock.setTimer(report, Math.min(count, this.#options.settings().gossipMs));
   }
 
-  /** Starts and stops peers by difference, when what is known is durable. */
+  /** Once the current cluster state is durable, starts and stops peers to match it. */
   apply(): void {
-    const { batchId: number } = this.#options.outbox;
-    if (this.#appliedWith === number) return;
-    this.#appliedWith = number;
+    const { batchId } = this.#options.outbox;
+    if (this.#appliedBatchId === batchId) return;
+    this.#appliedBatchId = batchId;
     this.#whenDurable(() => this.#apply());
   }
 
@@ -278,12 +291,12 @@ export class Manager {
     if (this.#stopped) return;
     switch (message.type) {
       case "askCluster":
-        return this.#sendTo(batch.sender, this.#known(this.#context()));
+        return this.#sendTo(batch.sender, this.#knownClusterMessage(this.#context()));
       case "knownCluster":
-        // A node speaks for itself only.
+        // Accept only a message that describes its own sender.
         return message.node === batch.sender ? this.#onKnownCluster(message) : undefined;
       case "gossip":
-        return message.node === batch.sender ? this.#gossiped(message) : undefined;
+        return message.node === batch.sender ? this.#onGossip(message) : undefined;
       default:
         return undefined;
     }
@@ -300,7 +313,7 @@ export class Manager {
     this.#gossip.sendTo(node, state, { ...emptyState(state.id, true), removed });
   }
 
-  #known(context: ManagerContext): KnownCluster {
+  #knownClusterMessage(context: ManagerContext): KnownCluster {
     const { self, members, record } = this.#options;
     return {
       ...{ type: "knownCluster", node: self, instance: record.instance, members },
@@ -312,10 +325,10 @@ export class Manager {
     this.send({ type: "clusterAnswered", answer: { name: node, instance, members, state } });
   }
 
-  #gossiped(message: Gossip): void {
+  #onGossip(message: Gossip): void {
     if (message.news !== null) this.send({ type: "gossiped", state: message.news });
     const { state } = this;
-    if (state !== null && message.cluster === state.id) this.#gossip.answer(state, message);
+    if (state !== null && message.cluster === state.id) this.#gossip.respond(state, message);
   }
 
   #sendTo(node: NodeName, message: Message): void {
@@ -330,11 +343,12 @@ export class Manager {
         load: () => undefined,
         save: ({ context }) => this.#save(context),
         apply: () => this.apply(),
-        answer: (_, params: CallAnswerParams) => this.#whenDurable(() => this.#answer(params)),
-        askCluster: (_, { node }: { readonly node: string }) => this.#ask(node),
+        answer: (_, params: CallAnswerParams) => this.#whenDurable(() => this.#settleCall(params)),
+        askCluster: (_, { node }: { readonly node: string }) => this.#queryCluster(node),
         askRoot: (_, params: JoinParams) => this.#whenDurable(() => this.#join(params)),
         notifyMembers: ({ context }) => {
-          for (const member of context.members) if (member !== context.self) this.#sendTo(member, this.#known(context));
+          for (const member of context.members)
+            if (member !== context.self) this.#sendTo(member, this.#knownClusterMessage(context));
         },
         reportWait: (_, { reason }: WaitParams) => this.#reportWait(reason),
         gossip: ({ context }) => this.#onGossipTick(context),
@@ -361,7 +375,10 @@ export class Manager {
     if (!wasMember && record.phase === "member" && record.state.members.nodes.length === 1) this.#warnAlone(record);
   }
 
-  /** It cannot know what a node knows that is down. */
+  /**
+   * Warns that the new single-node cluster may be a duplicate. The node cannot check that while the other nodes are
+   * down.
+   */
   #warnAlone({ state: { id } }: ManagerRecord): void {
     const { self, log } = this.#options;
     log.write(
@@ -386,18 +403,22 @@ export class Manager {
     const running = peers.running();
     for (const [ensemble, peer] of running) if (wanted.get(ensemble)?.peer !== peer) peers.stop(ensemble);
     for (const [ensemble, { info, peer, vsn }] of wanted) {
-      // One that was not there from the beginning waits for a commit that takes it in: views never come from gossip (PROTOCOL R4).
+      // A peer that is not an initial member starts without a view, and waits for a commit that adds it. Views never
+      // come from gossip (PROTOCOL R4).
       if (!running.has(ensemble)) peers.start(info, peer, info.created.includes(peer) ? info.created : [], vsn);
     }
   }
 
-  #ask(node: NodeName | ""): void {
+  #queryCluster(node: NodeName | ""): void {
     const message: Message = { type: "askCluster" };
     if (node === "") this.#options.outbox.publish({ kind: "gossip" }, message);
     else this.#sendTo(node, message);
   }
 
-  /** Hears no other cluster meanwhile: there may be two of the name. */
+  /**
+   * Asks the root ensemble to admit this node. The cluster id is set first, to filter out another cluster of the same
+   * name.
+   */
   #join({ req, known, timeoutMs }: JoinParams): void {
     const { root, self, record, identify } = this.#options;
     const joins = async (): Promise<ClusterState> => {
@@ -420,7 +441,7 @@ export class Manager {
     );
   }
 
-  /** @throws QuorateError CONFIG */
+  /** @throws QuorateError CONFIG if the cluster uses a feature that this version does not support. */
   #checkFeatures({ features }: ClusterState): void {
     const unknown = features.filter((feature) => !this.#options.features.includes(feature));
     if (unknown.length === 0) return;
@@ -430,7 +451,10 @@ export class Manager {
     );
   }
 
-  /** The reason may name what changes all the time, such as the states of peers. So its age does not count. */
+  /**
+   * Logs why the node is in no cluster yet. The delay counts from the manager's start, not from the last change of the
+   * reason, which may include changing peer states.
+   */
   #reportWait(reason: string): void {
     const now = this.#options.clock.now();
     const { sinceMs, logged, loggedAtMs } = this.#wait;
@@ -460,7 +484,7 @@ export class Manager {
     });
   }
 
-  #answer({ req, code, message }: CallAnswerParams): void {
+  #settleCall({ req, code, message }: CallAnswerParams): void {
     const call = this.#calls.get(req);
     this.#calls.delete(req);
     if (code === "ok") call?.resolve();
@@ -477,7 +501,10 @@ export class Manager {
     });
   }
 
-  /** Nobody else hears what it throws: it ends this manager, which is started again. */
+  /**
+   * Runs `callback` when the current batch is durable. An exception crashes only this manager, which its supervisor
+   * restarts.
+   */
   #whenDurable(callback: () => void): void {
     this.#options.outbox.whenDurable(() => {
       if (this.#stopped) return;
@@ -512,7 +539,10 @@ function asQuorateError(error: unknown): QuorateError {
   return error instanceof QuorateError ? error : new QuorateError("UNKNOWN_OUTCOME", String(error), { cause: error });
 }
 
-/** With those that still have a lost directory of this node as a member: they need its new one. */
+/**
+ * The ensembles that have a peer on this node. Includes those that still list a lost directory of the node, because
+ * they need its new one.
+ */
 function heldBy(state: ClusterState, self: NodeName): EnsembleName[] {
   return ensemblesIn(state)
     .filter((info) => placesOf(state, info).some((peer) => nodeOf(peer) === self))

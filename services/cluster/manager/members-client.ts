@@ -1,6 +1,6 @@
 /**
- * Changes of members, asked of whoever leads the ensemble: this node, or another by message. A request is sent again until it
- * is answered; its receiver executes it once (router.ts), so nothing is asked twice.
+ * Sends membership changes to the leader of an ensemble, which may be this node or another. A request is resent until
+ * it gets a response. That is safe, because the receiver executes it only once (router.ts).
  */
 import { ensemblesIn, find, placesOf } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
@@ -19,13 +19,13 @@ export interface MembersPorts {
   readonly clock: Clock;
   manager(): Manager | undefined;
   timeoutMs(): number;
-  local(ensemble: EnsembleName, changes: readonly ViewChange[], answer: (outcome: MembersOutcome) => void): void;
+  local(ensemble: EnsembleName, changes: readonly ViewChange[], respond: (outcome: MembersOutcome) => void): void;
 }
 
 type MembersResult = Omit<MembersOutcome, "leader"> & { readonly leader: NodeName | "" };
 
-/** Pause before a request that nobody answered is sent again, and before another node is asked. */
-const againMs = 250;
+/** The delay before an unanswered request is resent, and before another node is tried. */
+const retryMs = 250;
 
 export class MembersClient implements PeerMembership {
   readonly #ports: MembersPorts;
@@ -49,43 +49,43 @@ export class MembersClient implements PeerMembership {
   async updateMembers(ensemble: EnsembleName, changes: readonly ViewChange[], options: CallOptions): Promise<void> {
     const { clock } = this.#ports;
     const deadline = clock.now() + (options.timeoutMs ?? this.#ports.timeoutMs());
-    let asked: NodeName | "" = "";
-    let last = `nobody who leads ${ensemble} was found in time`;
-    for (let turn = 0; clock.now() < deadline; turn += 1) {
+    let target: NodeName | "" = "";
+    let lastError = `nobody who leads ${ensemble} was found in time`;
+    for (let attempt = 0; clock.now() < deadline; attempt += 1) {
       if (options.signal?.aborted === true)
         throw new QuorateError("CANCELLED", "the change was given up before it began");
       if (this.#isClosed) throw new QuorateError("CLOSED", `${this.#ports.self} is stopped`);
-      const node: NodeName | "" = asked === "" ? this.#guess(ensemble, turn) : asked;
+      const node: NodeName | "" = target === "" ? this.#pickNode(ensemble, attempt) : target;
       if (node === "") throw new QuorateError("NO_SUCH_ENSEMBLE", `there is no ensemble ${ensemble}`);
-      const outcome = await this.#ask(node, ensemble, changes, deadline);
+      const outcome = await this.#request(node, ensemble, changes, deadline);
       if (outcome.code === "ok") return;
-      last = outcome.message;
+      lastError = outcome.message;
       const isElsewhere = outcome.code === "redirect" || outcome.code === "NO_SUCH_ENSEMBLE";
       if (!isElsewhere) throw new QuorateError(outcome.code as "UNAVAILABLE", outcome.message);
-      asked = outcome.leader === node ? "" : outcome.leader;
-      if (asked === "") await this.#pause(againMs);
+      target = outcome.leader === node ? "" : outcome.leader;
+      if (target === "") await this.#pause(retryMs);
     }
-    throw new QuorateError("UNAVAILABLE", `${last}; ask again`);
+    throw new QuorateError("UNAVAILABLE", `${lastError}; ask again`);
   }
 
-  /** The leader by gossip, then its members one after the other. */
-  #guess(ensemble: EnsembleName, turn: number): NodeName | "" {
+  /** Picks the node for an attempt: first the leader according to gossip, then each member in turn. */
+  #pickNode(ensemble: EnsembleName, attempt: number): NodeName | "" {
     const state = this.#ports.manager()?.state ?? null;
     const info = state === null ? undefined : find(ensemblesIn(state), ensemble);
     if (state === null || info === undefined) return "";
     const places = placesOf(state, info).map(nodeOf);
     const all = info.leader === "" ? places : [nodeOf(info.leader), ...places];
-    return all[turn % all.length] ?? "";
+    return all[attempt % all.length] ?? "";
   }
 
-  #ask(
+  #request(
     node: NodeName,
     ensemble: EnsembleName,
     changes: readonly ViewChange[],
     deadline: number,
   ): Promise<MembersResult> {
     const { self, local } = this.#ports;
-    if (node !== self) return this.#askRemote(node, ensemble, changes, deadline);
+    if (node !== self) return this.#requestRemote(node, ensemble, changes, deadline);
     return new Promise((resolve) =>
       local(ensemble, changes, ({ code, message, leader }) =>
         resolve({ code, message, leader: leader === "" ? "" : nodeOf(leader) }),
@@ -93,7 +93,7 @@ export class MembersClient implements PeerMembership {
     );
   }
 
-  #askRemote(
+  #requestRemote(
     node: NodeName,
     ensemble: EnsembleName,
     changes: readonly ViewChange[],
@@ -114,7 +114,7 @@ export class MembersClient implements PeerMembership {
       }
       bus.publish({ kind: "admin", node }, [{ type: "members", id, ensemble, changes }]);
       isSent = true;
-      clock.setTimer(() => send(id), againMs);
+      clock.setTimer(() => send(id), retryMs);
     };
     return this.#pending.start(node, send);
   }

@@ -1,5 +1,6 @@
 /**
- * Changes of an ensemble's members as the manager sees them: what it asks of the peers, and which changes it wants by itself.
+ * Plans changes of an ensemble's members, for callers and for the manager itself, and reports placements to the cluster
+ * state.
  * Source: riak_ensemble "Modifying ensembles", "Root ensemble".
  */
 import { compareBallots } from "#machines/protocol/ballot";
@@ -25,35 +26,36 @@ import type { CallOptions, MemberChange } from "#machines/protocol/public-types"
 
 export type PeerChange = ViewChange;
 
-/** What the manager asks of an ensemble's peers, wherever they run. */
+/** The manager's interface to the peers of an ensemble, whichever node they run on. */
 export interface PeerMembership {
   /**
-   * Resolves when the new view stands alone and nothing is pending.
-   * @throws QuorateError INVALID_ARGUMENT, ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS, NO_SUCH_ENSEMBLE, UNAVAILABLE (definitely
-   * not begun), UNKNOWN_OUTCOME (may be under way).
+   * Resolves when the new view is the only view and no change is pending.
+   * @throws QuorateError INVALID_ARGUMENT, ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS, NO_SUCH_ENSEMBLE,
+   * UNAVAILABLE (definitely not started), UNKNOWN_OUTCOME (may be in progress).
    */
   updateMembers(ensemble: EnsembleName, changes: readonly PeerChange[], options: CallOptions): Promise<void>;
 }
 
-/** Where an ensemble's peers are, as its leader has had it committed by a quorum. */
+/** The members of an ensemble, according to the last fact that its leader committed with a quorum. */
 export interface PeerPlacement {
   readonly ensemble: EnsembleName;
   readonly leader: PeerId;
   readonly fact: Fact;
 }
 
-/** The newest fact that a peer has accepted, and its leader; empty while it knows none. */
+/** The newest fact that a peer has accepted, and the peer's current leader, which is empty if it has none. */
 export interface PeerKnowledge {
   readonly ensemble: EnsembleName;
   readonly context: { readonly fact: Fact; readonly leader: PeerId | "" };
 }
 
 /**
- * What leaders say of their ensembles that the state does not have yet, as a piece of cluster state; null when it has all of it.
- * Source: riak_ensemble_peer `maybe_update_ensembles`.
+ * Returns the placements that `state` does not have yet, as a partial cluster state, or null if there are none. Source:
+ * riak_ensemble_peer `maybe_update_ensembles`.
  *
- * A leader may be gone for good before it has told anybody of its last change. Then a new member has no peer yet, and the others may
- * need its vote. So those that know no leader say where peers have to run. They speak for no quorum: that starts peers, and stops none.
+ * A leader may fail permanently before it has gossiped its last membership change. A new member then has no running
+ * peer, although the others may need its vote. So peers without a leader also report their views. Such a report is not
+ * backed by a quorum, so it only starts peers and never stops one.
  */
 export function reportOf(
   state: ClusterState,
@@ -67,7 +69,7 @@ export function reportOf(
     if (info === undefined) continue;
     const vsn = { epoch: fact.epoch, seq: fact.seq };
     if (!isKnown(info, leader, fact)) ensembles.push({ ...info, vsn, leader, views: fact.views });
-    // Above the views' own version while they are still to come, so that a manager starts their peers (`placesOf`).
+    // Pending views get a higher version than the current ones, so that managers start their peers (`placesOf`).
     if (fact.pending.views.length > 0)
       pending.push({ name: ensemble, vsn: { epoch: vsn.epoch, seq: vsn.seq + 1 }, views: fact.pending.views });
   }
@@ -81,19 +83,19 @@ export function reportOf(
     pending.push({ name: ensemble, vsn: { epoch: fact.epoch, seq: fact.seq + 1 }, views });
   }
   if (ensembles.length === 0 && pending.length === 0) return null;
-  // Lists of the state are ordered by name.
+  // The lists of a cluster state must be sorted by name.
   const byName = (a: { name: string }, b: { name: string }): number => (a.name < b.name ? -1 : 1);
   return { ...emptyState(state.id, true), ensembles: ensembles.toSorted(byName), pending: pending.toSorted(byName) };
 }
 
-/** At rest that is so of every ensemble, each time that it is asked for. */
+/** Whether `info` already matches the fact. This is the common case for every idle ensemble, so it must be cheap. */
 function isKnown(info: EnsembleInfo, leader: PeerId, { epoch, seq, views }: Fact): boolean {
   const isSame = info.leader === leader && info.vsn.epoch === epoch && info.vsn.seq === seq;
   return isSame && (info.views === views || JSON.stringify(info.views) === JSON.stringify(views));
 }
 
 /**
- * Names of nodes as peers of their present incarnation. Refusals come here, where nothing has been sent.
+ * Validates changes that name nodes, and converts them to changes of peers. Runs before anything is sent.
  * @throws QuorateError NOT_IN_CLUSTER, ALREADY_MEMBER, NOT_A_MEMBER, INVALID_ARGUMENT
  */
 export function peerChanges(
@@ -108,7 +110,7 @@ export function peerChanges(
   if (new Set(named).size < named.length)
     throw new QuorateError("INVALID_ARGUMENT", "a node may be named only once in a change");
   const planned = changes.map((change): PeerChange => {
-    if ("add" in change) return { op: "add", peer: joiner(state, view, info.name, change.add) };
+    if ("add" in change) return { op: "add", peer: peerToAdd(state, view, info.name, change.add) };
     const peer = view.find((one) => nodeOf(one) === change.remove);
     if (peer === undefined)
       throw new QuorateError(
@@ -123,7 +125,7 @@ export function peerChanges(
   return planned;
 }
 
-function joiner(state: ClusterState, view: readonly PeerId[], ensemble: EnsembleName, node: NodeName): PeerId {
+function peerToAdd(state: ClusterState, view: readonly PeerId[], ensemble: EnsembleName, node: NodeName): PeerId {
   const member = memberNamed(state, node);
   if (member === undefined || member.leaving)
     throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster, or is being removed`);
@@ -133,8 +135,9 @@ function joiner(state: ClusterState, view: readonly PeerId[], ensemble: Ensemble
 }
 
 /**
- * What the root ensemble lacks: it has a peer on each node, up to `size`, and none on nodes that leave or are gone. Peers that are
- * there stay where they are. Null when nothing is to be done. The original leaves this to its users.
+ * Returns the changes that give the root ensemble one peer per node, up to `size`, and none on leaving or removed
+ * nodes. Existing peers are kept where possible. Returns null if no change is needed. riak_ensemble leaves this to its
+ * users.
  */
 export function rootChanges(state: ClusterState, size: number): readonly PeerChange[] | null {
   const root = ensembleNamed(state, rootEnsemble);
@@ -147,7 +150,7 @@ export function rootChanges(state: ClusterState, size: number): readonly PeerCha
   const added = free.slice(0, Math.max(0, size - kept.length));
   const keeps = new Set(kept.map(peerOf));
   const removed = view.filter((peer) => !keeps.has(peer));
-  // Somebody has to be left who knows the cluster.
+  // Never remove the last member, which holds the cluster state.
   if (kept.length + added.length === 0 || added.length + removed.length === 0) return null;
   return [
     ...added.map((member): PeerChange => ({ op: "add", peer: peerOf(member) })),
@@ -161,15 +164,16 @@ export interface MemberMove {
 }
 
 /**
- * Where a node has another data directory than the one that a view names: its new peer takes the place of the lost one. One at a time,
- * so that the others always have a quorum of the new view.
+ * Plans the replacement of lost peers: where a view names an old data directory of a node, the node's new peer takes
+ * its place. Each ensemble replaces one peer at a time, so that the remaining members always form a quorum of the new
+ * view.
  */
-export function replacementsIn(state: ClusterState, placements: readonly PeerPlacement[]): readonly MemberMove[] {
+export function planReplacements(state: ClusterState, placements: readonly PeerPlacement[]): readonly MemberMove[] {
   return placements.flatMap(({ ensemble, fact }) => {
     const [view = [], ...others] = fact.views;
     const lost = view.find((peer) => isFenced(state, peer) && memberNamed(state, nodeOf(peer))?.leaving === false);
     const member = lost === undefined ? undefined : memberNamed(state, nodeOf(lost));
-    // The root ensemble's leader sees to that one.
+    // The root ensemble is skipped, because `rootChanges` handles it.
     if (
       ensemble === rootEnsemble ||
       lost === undefined ||
@@ -187,14 +191,14 @@ export function replacementsIn(state: ClusterState, placements: readonly PeerPla
 }
 
 /**
- * How the peers of a node that leaves are moved: each is replaced by one on the node with the fewest, or just taken out
- * where every node holds one.
- * @throws QuorateError INVALID_ARGUMENT when an ensemble would have no member left.
+ * Plans the moves of a leaving node's peers. Each is replaced by a peer on the node with the fewest peers, or is just
+ * removed if all other nodes are members already.
+ * @throws QuorateError INVALID_ARGUMENT if an ensemble would have no member left.
  */
-export function movesFrom(state: ClusterState, node: NodeName): readonly MemberMove[] {
-  const leaver = memberNamed(state, node);
-  if (leaver === undefined) return [];
-  const peer = peerOf(leaver);
+export function planMoves(state: ClusterState, node: NodeName): readonly MemberMove[] {
+  const leavingMember = memberNamed(state, node);
+  if (leavingMember === undefined) return [];
+  const peer = peerOf(leavingMember);
   const candidates = membersIn(state).filter(({ name, leaving }) => name !== node && !leaving);
   const load = new Map(candidates.map(({ name }) => [name, 0]));
   for (const info of ensemblesIn(state))
@@ -204,22 +208,22 @@ export function movesFrom(state: ClusterState, node: NodeName): readonly MemberM
     const places = placesOf(state, info);
     if (!places.includes(peer)) continue;
     const held = new Set(places.map(nodeOf));
-    const spare = candidates
+    const replacement = candidates
       .filter(({ name }) => !held.has(name))
       .toSorted((a, b) => (load.get(a.name) ?? 0) - (load.get(b.name) ?? 0))[0];
-    if (spare === undefined && (info.views[0] ?? []).every((one) => one === peer))
+    if (replacement === undefined && (info.views[0] ?? []).every((one) => one === peer))
       throw new QuorateError(
         "INVALID_ARGUMENT",
         `node ${node} holds the only member of ${info.name}, and no other node could take it`,
       );
-    if (spare !== undefined) load.set(spare.name, (load.get(spare.name) ?? 0) + 1);
-    const add: PeerChange[] = spare === undefined ? [] : [{ op: "add", peer: peerOf(spare) }];
+    if (replacement !== undefined) load.set(replacement.name, (load.get(replacement.name) ?? 0) + 1);
+    const add: PeerChange[] = replacement === undefined ? [] : [{ op: "add", peer: peerOf(replacement) }];
     moves.push({ ensemble: info.name, changes: [...add, { op: "remove", peer }] });
   }
   return moves;
 }
 
-/** Whether a peer is of the node's present incarnation. */
+/** Whether a peer belongs to the current incarnation of its node. */
 export function isPresent(state: ClusterState, peer: PeerId): boolean {
   const member = memberNamed(state, nodeOf(peer));
   return member !== undefined && member.incarnation === incarnationOf(peer);

@@ -1,4 +1,7 @@
-/** Takes a node out of its cluster: nothing new is placed on it, its peers move to other nodes, and then it is fenced. */
+/**
+ * Removes a node from its cluster: marks it as leaving so that it gets no new peers, moves its peers to other nodes,
+ * then fences it.
+ */
 import {
   ensemblesIn,
   memberNamed,
@@ -12,7 +15,7 @@ import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import { shownList, type RootCommand } from "#machines/protocol/root-operations";
 import type { CallOptions } from "#machines/protocol/public-types";
-import { movesFrom, type PeerChange } from "./membership.ts";
+import { planMoves, type PeerChange } from "./membership.ts";
 
 export interface RemovalPorts {
   readonly clock: Clock;
@@ -28,15 +31,22 @@ export interface RemovalPorts {
   waitFor(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
 }
 
-/** The placements in the cluster state come from gossip. A move that is planned from old ones is refused with one of these codes. */
+/**
+ * The placements in the cluster state come from gossip. A move that was planned from stale placements fails with one of
+ * these codes.
+ */
 const outdatedPlan: readonly ErrorCode[] = ["NOT_A_MEMBER", "ALREADY_MEMBER", "CHANGE_IN_PROGRESS", "NO_SUCH_ENSEMBLE"];
-/** Each step may be repeated, so a change of leader in its middle does no harm. */
+/**
+ * A step that fails with one of these codes, for example in a change of leader, is retried. Every step is idempotent.
+ */
 const interrupted: readonly ErrorCode[] = ["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"];
 const replanMs = 250;
 
 /**
- * Plans again from the newest state after each step that fails for a passing reason, until the timeout. A later call goes on where this one ended.
- * @throws QuorateError NOT_IN_CLUSTER, INVALID_ARGUMENT, CANCELLED; at the timeout CHANGE_IN_PROGRESS, UNAVAILABLE or UNKNOWN_OUTCOME.
+ * Removes the node. After a transient failure, plans again from the newest state until the timeout. A later call
+ * resumes the removal.
+ * @throws QuorateError NOT_IN_CLUSTER, INVALID_ARGUMENT, CANCELLED; at the timeout CHANGE_IN_PROGRESS, UNAVAILABLE or
+ * UNKNOWN_OUTCOME.
  */
 export async function removeNode(
   ports: RemovalPorts,
@@ -48,20 +58,20 @@ export async function removeNode(
   const leftMs = (): number => deadlineMs - ports.clock.now();
   const rest = (): CallOptions => ({ ...(signal && { signal }), timeoutMs: Math.max(1, leftMs()) });
   const state = await ports.sync();
-  const leaver = memberNamed(state, node);
-  if (leaver === undefined) throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster`);
-  // An ensemble that would lose its only member is refused before anything is begun.
-  movesFrom(state, node);
+  const leavingMember = memberNamed(state, node);
+  if (leavingMember === undefined) throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster`);
+  // Plan once before anything changes: this throws if an ensemble would lose its only member.
+  planMoves(state, node);
   for (;;) {
     try {
       return await attempt(ports, node, rest);
     } catch (error) {
       if (!ports.isMember()) throw error;
-      // The last step may have succeeded without an answer.
+      // The last step may have succeeded although its response was lost.
       if (memberNamed(ports.state(), node) === undefined) return undefined;
       const isOutdated = error instanceof QuorateError && outdatedPlan.includes(error.code);
       if (!isOutdated && !(error instanceof QuorateError && interrupted.includes(error.code))) throw error;
-      if (leftMs() <= replanMs) throw isOutdated ? stillHolds(ports.state(), node) : error;
+      if (leftMs() <= replanMs) throw isOutdated ? stillHoldsError(ports.state(), node) : error;
     }
     await ports.waitFor(() => false, replanMs, signal);
   }
@@ -69,18 +79,19 @@ export async function removeNode(
 
 async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOptions): Promise<void> {
   await ports.change({ type: "leave", node }, rest());
-  for (const { ensemble, changes } of movesFrom(ports.state(), node)) {
+  for (const { ensemble, changes } of planMoves(ports.state(), node)) {
     // The root ensemble's leader changes its own members.
     if (ensemble !== rootEnsemble) await ports.updateMembers(ensemble, changes, rest());
   }
-  // The condition runs within steps of the manager, so it must not throw when this node is removed itself meanwhile.
+  // The condition runs inside steps of the manager, so it must not throw if this node is itself removed meanwhile.
   const isClear = (): boolean => !ports.isMember() || heldBy(ports.state(), node).length === 0;
   const { timeoutMs = 0, signal } = rest();
-  if (!(await ports.waitFor(isClear, Math.min(timeoutMs, 8 * replanMs), signal))) throw stillHolds(ports.state(), node);
+  if (!(await ports.waitFor(isClear, Math.min(timeoutMs, 8 * replanMs), signal)))
+    throw stillHoldsError(ports.state(), node);
   await ports.change({ type: "remove", node, known: ports.state() }, rest());
 }
 
-function stillHolds(state: ClusterState, node: NodeName): QuorateError {
+function stillHoldsError(state: ClusterState, node: NodeName): QuorateError {
   const message = `node ${node} still holds peers of ${shownList(heldBy(state, node))}: ask again, or move them with updateMembers`;
   return new QuorateError("CHANGE_IN_PROGRESS", message);
 }

@@ -1,4 +1,7 @@
-/** Group commit for the root ensemble. Each change writes the whole cluster state, so commands that wait go into one write. */
+/**
+ * Group commit for the root ensemble. Each change rewrites the whole cluster state, so queued commands are combined
+ * into one write.
+ */
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { RootCommand } from "#machines/protocol/root-operations";
@@ -13,7 +16,7 @@ interface QueuedCommand {
   readonly reject: (error: unknown) => void;
 }
 
-/** Commands in one write. */
+/** The maximum number of commands in one write. */
 const maxCommands = 32;
 
 export class RootBatches {
@@ -27,7 +30,10 @@ export class RootBatches {
     this.#send = send;
   }
 
-  /** Ends as the command would by itself. @throws QuorateError UNAVAILABLE also if its time ends before it is sent. */
+  /**
+   * Queues a command. The outcome is the same as if it were sent alone.
+   * @throws QuorateError also UNAVAILABLE if the timeout expires before the command is sent.
+   */
   add(command: RootCommand, timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = this.#clock.setTimer(() => {
@@ -52,28 +58,31 @@ export class RootBatches {
     while (this.#waiting.size > 0) {
       const batch = [...this.#waiting].slice(0, maxCommands);
       for (const one of batch) this.#waiting.delete(one);
-      const together = batch.length === 1 ? null : this.#sendTogether(batch);
-      await Promise.all(batch.map((one) => this.#end(one, together).then(one.resolve, one.reject)));
+      const batchResult = batch.length === 1 ? null : this.#sendBatch(batch);
+      await Promise.all(batch.map((one) => this.#finish(one, batchResult).then(one.resolve, one.reject)));
     }
     this.#isSending = false;
   }
 
-  async #end(one: QueuedCommand, together: Promise<boolean> | null): Promise<void> {
+  async #finish(one: QueuedCommand, batchResult: Promise<boolean> | null): Promise<void> {
     try {
-      if (together !== null && (await together)) return;
+      if (batchResult !== null && (await batchResult)) return;
     } finally {
       this.#clock.clearTimer(one.timer);
     }
     await this.#send(one.command, this.#leftMs([one]));
   }
 
-  /** @returns false if none was applied: one of them is refused, or the leader is too old for batches. */
-  async #sendTogether(batch: readonly QueuedCommand[]): Promise<boolean> {
+  /**
+   * @returns false if no command was applied, because one of them was rejected or the leader's version does not support
+   * batches.
+   */
+  async #sendBatch(batch: readonly QueuedCommand[]): Promise<boolean> {
     try {
       await this.#send({ type: "batch", commands: batch.map(({ command }) => command) }, this.#leftMs(batch));
       return true;
     } catch (error) {
-      if (error instanceof QuorateError && refusals.has(error.code)) return false;
+      if (error instanceof QuorateError && rejectionCodes.has(error.code)) return false;
       throw error;
     }
   }
@@ -83,4 +92,9 @@ export class RootBatches {
   }
 }
 
-const refusals: ReadonlySet<string> = new Set(["ENSEMBLE_EXISTS", "INVALID_ARGUMENT", "NOT_IN_CLUSTER", "UNAVAILABLE"]);
+const rejectionCodes: ReadonlySet<string> = new Set([
+  "ENSEMBLE_EXISTS",
+  "INVALID_ARGUMENT",
+  "NOT_IN_CLUSTER",
+  "UNAVAILABLE",
+]);

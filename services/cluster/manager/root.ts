@@ -1,9 +1,9 @@
 /**
- * The root ensemble from both sides: the modifier that its leader runs, and the calls that managers make.
+ * Both sides of the root ensemble: the modifier that its leader runs, and the client that managers use.
  * Source: riak_ensemble_root; "Root ensemble".
  */
 import type { ClusterState } from "#machines/protocol/cluster-state";
-import { emptyState, faultOfState, rootEnsemble, rootModifierName } from "#machines/protocol/cluster-state";
+import { emptyState, validateState, rootEnsemble, rootModifierName } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { applyRootCommand, type RootCommand } from "#machines/protocol/root-operations";
 import type { Batch, Bus, Clock, Random, Storage, Subscription } from "#machines/protocol/ports";
@@ -19,10 +19,13 @@ import { encodeModification, type ByteModifier } from "../../consensus/leader/mo
 import type { CallOptions } from "#machines/protocol/public-types";
 import { decodeRequest, decodeState, encodeRequest, encodeState } from "./state-codec.ts";
 
-/** The one key of the root ensemble. */
+/** The only key of the root ensemble. Its value is the cluster state. */
 const clusterKey = "cluster";
 
-/** What the leader of the root ensemble does with a command. @throws QuorateError what `applyRootCommand` refuses. */
+/**
+ * Applies a command to the cluster state, on the root ensemble's leader.
+ * @throws QuorateError if `applyRootCommand` rejects the command.
+ */
 export const rootModifier: ByteModifier = (value, argument, vsn) => {
   const { cluster, command } = decodeRequest(argument);
   const state = decodeState(value);
@@ -34,20 +37,23 @@ export const rootModifier: ByteModifier = (value, argument, vsn) => {
   const outcome = applyRootCommand(state, command, vsn);
   if (!outcome.ok) throw new QuorateError(outcome.code, outcome.message);
   if (outcome.state === state) return value;
-  // Whatever was asked: what is written can be read again by everybody.
-  const fault = faultOfState(outcome.state);
+  // Validate the result of every command, so that the stored state can always be decoded again.
+  const fault = validateState(outcome.state);
   if (fault !== null) throw new QuorateError("INVALID_ARGUMENT", `the cluster state would not be sound: ${fault}`);
   return encodeState(outcome.state);
 };
 
-/** Changes with each write of the cluster state, and with each leader. Null unless this node's peer serves the root ensemble. */
+/**
+ * Returns a token that changes with each write of the cluster state and with each new leader. Null unless this node is
+ * the serving leader of the root ensemble.
+ */
 export function rootBallotOf(gate: Gate | undefined, storage: Storage): string | null {
   if (gate?.serving !== true) return null;
   try {
     const leaf = storage.leaf(rootEnsemble, clusterKey);
     return `${gate.epoch} ${leaf.kind === "found" ? versionOf(leaf.entry.ballot) : leaf.kind}`;
   } catch {
-    // The store has failed. Its supervisor sees to that.
+    // The store has failed, which its supervisor handles.
     return null;
   }
 }
@@ -61,9 +67,11 @@ export interface RootPorts {
   clientMemoryMs(): number;
 }
 
-/** A client of the root ensemble, inside a node. It speaks on the admin channel: clients cannot change the cluster. */
+/**
+ * A node's client of the root ensemble. It uses the admin channel, because ordinary clients may not change the cluster.
+ */
 export class RootClient {
-  /** Asks all nodes about their peers. */
+  /** Queries all nodes for the status of their peers. */
   readonly discovery: Discovery;
   readonly #ports: RootPorts;
   readonly #deadlines: Deadlines;
@@ -109,15 +117,16 @@ export class RootClient {
   }
 
   /**
-   * @param known what to begin from where the root ensemble holds nothing yet.
+   * Sends a command to the root ensemble.
+   * @param known the initial state, used if the root ensemble stores none yet.
    * @returns the cluster state after the command.
-   * @throws QuorateError what the root ensemble refuses; UNAVAILABLE, UNKNOWN_OUTCOME, CANCELLED.
+   * @throws QuorateError the root ensemble's rejection; UNAVAILABLE, UNKNOWN_OUTCOME, CANCELLED.
    */
   change(known: ClusterState, cluster: string, command: RootCommand, options: CallOptions = {}): Promise<ClusterState> {
     const value = encodeModification({
       name: rootModifierName,
       argument: encodeRequest({ cluster, command }),
-      // Such a command merges what is known by itself.
+      // A command with a `known` field merges that state itself, so an empty initial state is enough.
       initial: encodeState("known" in command ? emptyState(known.id, true) : known),
     });
     const call = { timeoutMs: this.#ports.timeoutMs(), ...options };

@@ -1,7 +1,9 @@
-/** The cluster state and the manager's record as bytes: JSON, so that people can read what the root ensemble holds. */
+/**
+ * Encodes the cluster state and the manager's record as JSON, so that operators can read what the root ensemble stores.
+ */
 import type { ManagerRecord } from "#machines/manager/types";
 import {
-  faultOfState,
+  validateState,
   legacyBackend,
   type ClusterRing,
   type ClusterState,
@@ -13,12 +15,15 @@ import type { RootCommand } from "#machines/protocol/root-operations";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true });
 
-/** Properties in one order, so that equal states are equal bytes. */
+/** Encodes the state with a fixed property order, so that equal states have equal bytes. */
 export function encodeState(state: ClusterState): Uint8Array {
   return encoder.encode(stateText(state));
 }
 
-/** A state with many ensembles is stored, summarized and sent at each change, and few of them differ. */
+/**
+ * Caches the JSON of each ensemble. The whole state is stored, hashed and sent at each change, but few ensembles
+ * differ.
+ */
 const ensembleTexts = new WeakMap<EnsembleInfo, string>();
 
 function ensembleText(info: EnsembleInfo): string {
@@ -38,26 +43,29 @@ function stateText(state: ClusterState): string {
   return `${before.slice(0, -1)},"ensembles":[${state.ensembles.map(ensembleText).join(",")}],${after.slice(1)}`;
 }
 
-/** @throws QuorateError CORRUPT when the bytes are no sound cluster state (HAZARDS P18: never taken as an empty one). */
+/**
+ * @throws QuorateError CORRUPT if the bytes are not a valid cluster state. They are never treated as an empty state
+ * (HAZARDS P18).
+ */
 export function decodeState(bytes: Uint8Array): ClusterState {
-  return stateIn(parseJson(bytes), "the cluster state");
+  return parseState(parseJson(bytes), "the cluster state");
 }
 
-/** As JSON. */
+/** Encodes the manager's record as JSON text. */
 export function managerRecordText(record: ManagerRecord | null): string {
   return record === null ? "null" : `{"phase":"${record.phase}","state":${stateText(record.state)}}`;
 }
 
-/** @throws QuorateError CORRUPT */
-export function managerRecordIn(value: unknown): ManagerRecord {
+/** Validates a parsed manager record. @throws QuorateError CORRUPT */
+export function parseManagerRecord(value: unknown): ManagerRecord {
   const { phase, state } = (value ?? {}) as Partial<ManagerRecord>;
   if (phase !== "accepted" && phase !== "member" && phase !== "removed")
     throw corrupt("the manager's record", "it is incomplete");
-  return { phase, state: stateIn(state, "the manager's record") };
+  return { phase, state: parseState(state, "the manager's record") };
 }
 
 export interface RootRequest {
-  /** The cluster that is meant: another one of the same name refuses. */
+  /** The id of the target cluster. Another cluster with the same name rejects the request. */
   readonly cluster: string;
   readonly command: RootCommand;
 }
@@ -66,7 +74,7 @@ export function encodeRequest({ cluster, command }: RootRequest): Uint8Array {
   return encoder.encode(JSON.stringify({ cluster, command: withLegacyBackend(command) }));
 }
 
-/** The leader of the root ensemble may run an older version. */
+/** Adds the `backend` field, which a root leader of an older version requires. */
 function withLegacyBackend(command: RootCommand): object {
   if (command.type === "batch") return { ...command, commands: command.commands.map(withLegacyBackend) };
   if (command.type === "createEnsemble") return { ...command, backend: legacyBackend };
@@ -75,18 +83,18 @@ function withLegacyBackend(command: RootCommand): object {
   return { ...command, known: { ...command.known, ensembles } };
 }
 
-/** @throws QuorateError INVALID_ARGUMENT */
+/** @throws QuorateError INVALID_ARGUMENT if the request is malformed. */
 export function decodeRequest(bytes: Uint8Array): RootRequest {
   const request = parseJson(bytes) as RootRequest | null;
   if (typeof request !== "object" || typeof request?.cluster !== "string" || typeof request.command?.type !== "string")
     throw new QuorateError("INVALID_ARGUMENT", "the request to the root ensemble is malformed");
   const { cluster, command } = request;
   if ("known" in command)
-    return { cluster, command: { ...command, known: stateIn(command.known, "what the asker knows") } };
+    return { cluster, command: { ...command, known: parseState(command.known, "what the asker knows") } };
   return { cluster, command };
 }
 
-/** Null when the bytes are no JSON. */
+/** Returns null if the bytes are not valid JSON. */
 export function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(decoder.decode(bytes)) as unknown;
@@ -95,17 +103,17 @@ export function parseJson(bytes: Uint8Array): unknown {
   }
 }
 
-function stateIn(value: unknown, what: string): ClusterState {
+function parseState(value: unknown, what: string): ClusterState {
   let fault: string | null;
   let state = value as ClusterState;
   try {
-    // An older version has stored it.
+    // A state stored by an older version lacks `access` and `features`.
     if ((state.members.access as unknown) === undefined)
       state = { ...state, members: { ...state.members, access: [] } };
     if ((state.features as unknown) === undefined) state = { ...state, features: [] };
-    fault = faultOfState(state);
+    fault = validateState(state);
   } catch {
-    // Something that is not there, or is no list.
+    // Validation throws if a field is missing or is not a list.
     fault = "it is incomplete";
   }
   if (fault !== null) throw corrupt(what, fault);

@@ -6,7 +6,7 @@ it("a start is told to others once it is durable: else a disk that fails turns i
   const record = new NodeRecord("11111111", () => undefined);
   const first = record.grow("b1");
   expect(record.starts).toEqual([]);
-  first.saved();
+  first.onDurable();
   expect(record.starts).toEqual([{ boot: "b1", age: 1 }]);
   // The disk takes this one never.
   record.grow("b1");
