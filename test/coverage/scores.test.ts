@@ -1,4 +1,4 @@
-/** The mutation scores of Quorate's machines, with plans made anew. docs/evidence/coverage.md has the figures. */
+/** The mutation scores of Quorate's machines, with plans made anew. docs/COVERAGE.md has the figures. */
 import { describe, expect, it } from "vitest";
 import { mutate, planTests, type MutationReport } from "#coverage/coverage";
 import { isFull } from "#test/support/short-run";
