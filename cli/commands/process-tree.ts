@@ -27,16 +27,17 @@ export class ProcessTree {
 
   constructor(file: string, args: readonly string[], env: NodeJS.ProcessEnv) {
     const markers = `${env[markerVariable] ?? ""} ${this.#marker}`.trim();
+    // The watchdog starts first, because this process can be killed while the command already runs.
+    this.#watchdog = this.isDetached ? startWatchdog(this.#marker) : undefined;
     this.command = spawn(file, args, {
       stdio: "inherit",
       detached: this.isDetached,
       env: { ...env, [markerVariable]: markers },
     });
     const { pid } = this.command;
+    this.#watchdog?.stdin?.write(`${pid ?? ""}\n`);
     this.#startTime = (pid === undefined ? undefined : processInfo(pid)?.startTime) ?? Infinity;
-    if (pid === undefined) return;
-    this.#members.set(pid, this.#startTime);
-    if (this.isDetached) this.#watchdog = killWithCaller(pid);
+    if (pid !== undefined) this.#members.set(pid, this.#startTime);
   }
 
   /** The processes that run now. Where the system lists none, a negative number stands for the command's process group. */
@@ -92,9 +93,18 @@ function hasTerminal(): boolean {
   }
 }
 
-/** A SIGKILL for the caller's process group misses a detached command. This shell kills that group unless the caller writes a line first. */
-function killWithCaller(group: number): ChildProcess {
-  const watchdog = spawn("/bin/sh", ["-c", 'read line || kill -s KILL -- "-$0"', String(group)], {
+/**
+ * The first line of input is the command's process group, and the second one dismisses the watchdog. If the input ends before the first line, the
+ * watchdog finds the command by the marker `$0` in its environment, which works on Linux.
+ */
+const watchdogScript = `
+if read groups; then read line && exit
+else groups=$(grep -ls -e "$0" /proc/[0-9]*/environ | cut -d/ -f3); fi
+for group in $groups; do kill -s KILL -- "-$group"; done`;
+
+/** Starts a shell that kills the command's process group if this process dies. A SIGKILL for this process's group misses a detached command. */
+function startWatchdog(marker: string): ChildProcess {
+  const watchdog = spawn("/bin/sh", ["-c", watchdogScript, marker], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
   });

@@ -25,7 +25,7 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 
 /** Runs the shell script under a lock of its own, in a directory that has `job.sh`. */
-function run(verb: "lock" | "elect", script: string, isOnTerminal = false, ...flags: string[]) {
+function run(verb: "lock" | "elect", script: string, { isOnTerminal = false, flags = [] as string[], env = {} } = {}) {
   const cwd = mkdtempSync(join(cluster.directory, "run-"));
   for (const [name, text] of Object.entries({ work: "", "job.sh": job, "main.sh": script }))
     writeFileSync(join(cwd, name), text);
@@ -33,7 +33,7 @@ function run(verb: "lock" | "elect", script: string, isOnTerminal = false, ...fl
   const line = `exec ${[process.execPath, ...words].map((word) => `'${word}'`).join(" ")}`;
   const child = isOnTerminal
     ? spawn("script", ["--quiet", "--return", "--command", line, "/dev/null"], { cwd })
-    : spawn(process.execPath, words, { cwd, detached: true });
+    : spawn(process.execPath, words, { cwd, detached: true, env: { ...process.env, ...env } });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (data: Buffer) => (output += data.toString()));
   const read = (name: string) => (existsSync(join(cwd, name)) ? readFileSync(join(cwd, name), "utf8") : "");
@@ -92,11 +92,32 @@ describe.runIf(process.platform === "linux").concurrent("the lock", () => {
     expect(await eventually("the work has ended", () => !one.isWorking())).toBe(true);
   });
 
+  it("does not leave its work running when its holder is killed before it knows the command's pid", async () => {
+    // The preloaded module kills the holder within the call that starts the command.
+    const preload = join(cluster.directory, "killed-in-spawn.cjs");
+    writeFileSync(
+      preload,
+      `const cp = require("node:child_process"), { spawn } = cp;
+      cp.spawn = (file, args, options) => {
+        const child = spawn(file, args, options);
+        if (args[0] !== "main.sh") return child;
+        cp.spawnSync("sh", ["-c", "until [ -s pid ]; do sleep 0.05; done"]);
+        process.kill(process.pid, "SIGKILL");
+      };
+      require("node:module").syncBuiltinESMExports();`,
+    );
+    const one = run("lock", "env -i sh job.sh; true", {
+      env: { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` },
+    });
+    await Promise.all([one.written("pid"), one.ended]);
+    expect(await eventually("the work has ended", () => !one.isWorking())).toBe(true);
+  });
+
   it.runIf(hasScript)("leaves the terminal and Ctrl-C to the command, and outlasts its orphans there", async () => {
     const script = `env -i sh job.sh &
       trap 'echo interrupted; exit 3' INT
       read word < /dev/tty; echo "got $word"; while :; do sleep 0.05; done`;
-    const one = run("lock", script, true);
+    const one = run("lock", script, { isOnTerminal: true });
     await one.written("pid");
     one.child.stdin.write("hello\n");
     await one.printed("got hello");
@@ -114,7 +135,7 @@ it.runIf(process.platform === "linux")(
     const [first = "", ...others] = cluster.nodes;
     await admin.enable(first, { timeoutMs: 60_000 });
     for (const node of others) await admin.join(node, first, { timeoutMs: 60_000 });
-    const one = run("lock", "sh job.sh slow; true", false, "--ttl", "3000", "--user", "dave");
+    const one = run("lock", "sh job.sh slow; true", { flags: ["--ttl", "3000", "--user", "dave"] });
     await one.written("pid");
     const wasWorking = store.acquire(one.name).then(() => one.isWorking());
     await admin.setAccess("any", { write: ["*"] }, { timeoutMs: 60_000 });
