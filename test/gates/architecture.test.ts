@@ -1,4 +1,4 @@
-/** The way of one `put` on docs/ARCHITECTURE.md names functions that exist, and not too many files. */
+/** The way of one `put` on docs/ARCHITECTURE.md names functions that exist, all of them in the consensus core. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
@@ -14,5 +14,5 @@ it("every function on the way of a put exists", () => {
     return !new RegExp(`^(?:export function |  (?:async )?)${name}(?:<[^>]*>)?\\(`, "m").test(source);
   });
   expect(missing.map(([row]) => row)).toEqual([]);
-  expect(new Set(steps.map(([, file]) => file)).size).toBeLessThanOrEqual(25);
+  expect(steps.filter(([, file = ""]) => !file.startsWith("services/consensus/"))).toEqual([]);
 });
