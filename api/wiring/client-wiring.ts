@@ -35,7 +35,7 @@ export async function assembleClient(options: ClientOptions, makeBus: MakeBus): 
   const log = logOf(options.log);
   const [bus, observe] = await Promise.all([makeBus(id, boot, log), findOpenTelemetry(options.cluster)]);
   try {
-    const { timeoutMs } = options;
+    const { timeoutMs, maxValueBytes } = options;
     return createClient({
       cluster: options.cluster,
       id,
@@ -44,6 +44,7 @@ export async function assembleClient(options: ClientOptions, makeBus: MakeBus): 
       clock: systemClock,
       random: systemRandom,
       timeoutMs,
+      maxValueBytes,
       log,
       warnings: options.log === undefined ? processWarnings : log,
       ...(observe === undefined ? {} : { observe }),

@@ -23,7 +23,7 @@ const nodeKeys = [
   "log",
   "thread",
 ];
-const clientKeys = ["cluster", "servers", "user", "timeoutMs", "nats", "config", "log"];
+const clientKeys = ["cluster", "servers", "user", "timeoutMs", "maxValueBytes", "nats", "config", "log"];
 const backends = ["level", "memory"];
 const logLevels = ["debug", "info", "warn", "error", "silent"];
 const nameRule = "1 to 64 letters, digits, - or _, beginning with a letter or digit";
@@ -51,9 +51,11 @@ export function checkClientOptions(options: ClientOptions): void {
   checkShape("connect", options, clientKeys);
   checkName("cluster", options.cluster);
   checkLogger(options.log);
-  const { timeoutMs } = options;
+  const { timeoutMs, maxValueBytes } = options;
   if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0 && Number.isFinite(timeoutMs)))
     refuse(`timeoutMs takes milliseconds above 0, not ${formatOption(timeoutMs)}`);
+  if (maxValueBytes !== undefined && !(Number.isInteger(maxValueBytes) && maxValueBytes >= 1))
+    refuse(`maxValueBytes takes a whole number of bytes above 0, not ${formatOption(maxValueBytes)}`);
 }
 
 function refuse(message: string): never {

@@ -188,6 +188,11 @@ export interface ClientOptions extends ConnectionOptions {
   readonly cluster: string;
   /** Milliseconds that a call may take unless it says otherwise; default: the nodes' setting `requestTimeoutMs`. */
   readonly timeoutMs?: number;
+  /**
+   * The client rejects a larger encoded value with INVALID_ARGUMENT before sending it. The nodes' setting `maxValueBytes` applies as well, so this
+   * option is not needed to store large values. Default and maximum: 8,323,072.
+   */
+  readonly maxValueBytes?: number;
 }
 
 export interface CallOptions {

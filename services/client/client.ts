@@ -43,7 +43,7 @@ export interface ClientPorts {
   /** How long a call may take unless it says otherwise, in milliseconds. Default: the nodes' `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
   /** Values above this are refused before they are sent. By default that is the ceiling of the nodes' setting, which the nodes enforce. */
-  readonly maxValueBytes?: number;
+  readonly maxValueBytes?: number | undefined;
   readonly log?: Log;
   /** Takes the warnings about a program's mistakes. Default: `log`. */
   readonly warnings?: Log;
@@ -75,7 +75,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const watch = new LeaderWatch({ clock, deadlines, discovery, log });
   const locks = new LockAccess(timeout.addTo({ requests, clock, random, locator }));
   const watches = new OpenWatches(clock);
-  const maxValueBytes = options.maxValueBytes ?? largestValueBytes;
+  const maxValueBytes = Math.min(options.maxValueBytes ?? Infinity, largestValueBytes);
   const warn = warnOnce(options.warnings ?? log);
   const ports: EnsemblePorts = timeout.addTo({ log, warn, locks, watches, requests, clock, random, maxValueBytes });
   const rings = makeRings(timeout.addTo({ ...ports, bus, deadlines, nextId, refusal, writer: options.id }));

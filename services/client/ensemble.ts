@@ -1,5 +1,4 @@
 /** The K/V operations of one ensemble, as users call them. */
-import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { type EnsembleName, isName } from "#machines/protocol/identifiers";
 import { operations, writeOptions } from "#machines/protocol/operations";
@@ -143,9 +142,7 @@ function toOptionalEntry<T>(response: ClientResponse, command: Command): Entry<T
   throwFailure(response, command);
   if (response.value === null)
     throw new QuorateError("CORRUPT", `${formatCommand(command)}: the answer holds no value`);
-  if (command.ensemble === rootEnsemble)
-    throw invalid(`the ensemble ${rootEnsemble} holds the cluster's own state, not your data`);
-  return entryOf(userKeyOf(command.key), response.value, response.version, true);
+  return entryOf(command.ensemble, userKeyOf(command.key), response.value, response.version, true);
 }
 
 function toEntry<T>(response: ClientResponse, command: Command): Entry<T> {

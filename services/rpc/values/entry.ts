@@ -1,10 +1,24 @@
 /** Turns a stored value into the entry that a user receives. */
+import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { expiryIn, valueIn } from "#machines/protocol/expiry";
+import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Entry } from "#machines/protocol/public-types";
+import { invalid } from "../arguments.ts";
 import { decodeValue } from "./values.ts";
 
-/** @throws QuorateError CORRUPT when the bytes are no value that a client writes. */
-export function entryOf<T>(key: string, bytes: Uint8Array, version: string, mayShare = false): Entry<T> {
+/**
+ * @param mayShare the caller owns `bytes`, so a large Buffer value may share their memory.
+ * @throws QuorateError INVALID_ARGUMENT for a value of the root ensemble; CORRUPT if `bytes` is not an encoded value.
+ */
+export function entryOf<T>(
+  ensemble: EnsembleName,
+  key: string,
+  bytes: Uint8Array,
+  version: string,
+  mayShare = false,
+): Entry<T> {
+  if (ensemble === rootEnsemble)
+    throw invalid(`the ensemble ${rootEnsemble} holds the cluster's own state, not your data`);
   const expiry = expiryIn(bytes);
   const value = decodeValue(expiry === null ? bytes : valueIn(bytes), key, mayShare) as T;
   return expiry === null || expiry.ttlMs === 0

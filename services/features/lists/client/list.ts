@@ -120,14 +120,14 @@ export function listingOf<T>(
         for (const { key: stored, version, value } of decodePage(page).entries) {
           after = stored;
           const key = userKeyOf(stored);
-          yield value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
+          yield value === null ? { key, value: undefined as T, version } : entryOf<T>(ensemble, key, value, version);
         }
     },
     toArray: async (...surplus: unknown[]) => {
       warnOfSurplus(warn, "toArray()", surplus, "pass options to list()");
       const all: Entry<T>[] = [];
       for await (const page of pages(true)) {
-        addEntries(page, all);
+        addEntries(ensemble, page, all);
         const last = all.at(-1);
         if (last !== undefined) after = storedKey(last.key);
       }
@@ -137,13 +137,13 @@ export function listingOf<T>(
 }
 
 /** Values that are Buffers share the memory of their page. */
-function addEntries<T>({ bytes, forEach }: PageReader, entries: Entry<T>[]): void {
+function addEntries<T>(ensemble: EnsembleName, { bytes, forEach }: PageReader, entries: Entry<T>[]): void {
   const { buffer, byteOffset } = bytes;
   forEach((stored, version, start, length) => {
     const key = userKeyOf(stored);
     const head = bufferHeadBytes(bytes, start, length);
     if (length < 0) entries.push({ key, value: undefined as T, version });
-    else if (head === 0) entries.push(entryOf(key, Buffer.from(buffer, byteOffset + start, length), version));
+    else if (head === 0) entries.push(entryOf(ensemble, key, Buffer.from(buffer, byteOffset + start, length), version));
     else entries.push({ key, value: Buffer.from(buffer, byteOffset + start + head, length - head) as T, version });
   });
 }

@@ -72,7 +72,7 @@ export async function snapshotOf<T>(
       entries: entries
         .slice(counters.length)
         .filter(({ value }) => (expiryIn(value)?.session ?? "") === "")
-        .map(({ key, version, value }) => entryOf<T>(userKeyOf(key), value ?? emptyBytes, version)),
+        .map(({ key, version, value }) => entryOf<T>(ensemble, userKeyOf(key), value ?? emptyBytes, version)),
     };
   }
   throw failure;

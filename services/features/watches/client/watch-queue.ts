@@ -1,4 +1,5 @@
 /** The events that wait for the reader of a watch. A value is decoded only if it is read. */
+import type { EnsembleName } from "#machines/protocol/identifiers";
 import { userKeyOf } from "#machines/protocol/stored-key";
 import type { KeyChange } from "#machines/protocol/watch";
 import { entryOf } from "../../../rpc/values/entry.ts";
@@ -106,11 +107,11 @@ export class WatchQueue {
 }
 
 /** @throws QuorateError CORRUPT if the value cannot be decoded. */
-export function eventOf<T>({ what }: QueuedEvent, cursor: string): WatchEvent<T> {
+export function eventOf<T>(ensemble: EnsembleName, { what }: QueuedEvent, cursor: string): WatchEvent<T> {
   if (typeof what === "string") return { type: what, cursor };
   const { version, value, isDeleted } = what;
   const key = userKeyOf(what.key);
   if (isDeleted) return { type: "delete", key, reason: value === null ? "deleted" : "expired", cursor };
-  const entry = value === null ? { key, value: undefined as T, version } : entryOf<T>(key, value, version);
+  const entry = value === null ? { key, value: undefined as T, version } : entryOf<T>(ensemble, key, value, version);
   return { type: "put", entry, cursor };
 }

@@ -205,7 +205,7 @@ export class OpenWatch<T> implements Watch<T> {
   /** A value that cannot be decoded ends the watch. */
   #decode(queued: QueuedEvent, cursor: string): WatchEvent<T> {
     try {
-      return eventOf(queued, cursor);
+      return eventOf(this.#ensemble, queued, cursor);
     } catch (error) {
       this.#queue.clear();
       this.fail(error as Error);
