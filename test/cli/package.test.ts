@@ -1,9 +1,18 @@
 /** The built package as its consumers load it: by `require`, by a loader without ES modules such as Jest's, by TypeScript, and in a bundle. */
 import { execFile } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join, sep } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
@@ -97,6 +106,30 @@ it("an installation from git builds the package, and the README's commands do no
   const { prepare, start, pretest } = manifest.scripts;
   expect([start, pretest].map((script: string) => script.split(" && ")[0])).toEqual([prepare, prepare]);
   expect(prepare).toMatch(/build\.mjs --if-changed$/);
+});
+
+it("leaves out the development tools, and no published module imports one", () => {
+  const excluded: string[] = manifest.files.flatMap((entry: string) => /^!(dist\/.*)/.exec(entry)?.[1] ?? []);
+  const isPublished = (path: string) => !excluded.some((folder) => path.startsWith(join(root, folder) + sep));
+  const modules = readdirSync(join(root, "dist"), { recursive: true, encoding: "utf8" })
+    .filter((name) => /\.(js|d\.ts)$/.test(name))
+    .map((name) => join(root, "dist", name));
+  const tools = ["bench/main.js", "simulation/explore/main.js", "simulation/ring/run.js"].map((name) =>
+    join(root, "dist", name),
+  );
+  expect(modules.filter((path) => !isPublished(path))).toEqual(expect.arrayContaining(tools));
+
+  const imported = modules
+    .filter(isPublished)
+    .flatMap((path) =>
+      Array.from(
+        readFileSync(path, "utf8").matchAll(/(?:from |import ?\(?|new URL\()"([#.][^"]+)"/g),
+        ([, specifier = ""]) =>
+          specifier.startsWith("#") ? join(root, "dist", specifier.slice(1)) : join(dirname(path), specifier),
+      ),
+    );
+  expect(imported).toContain(join(root, "dist/simulation/run"));
+  expect(imported.filter((path) => !isPublished(path))).toEqual([]);
 });
 
 it("no script needs a POSIX shell, except that of CI", () => {
