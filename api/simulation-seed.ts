@@ -4,7 +4,7 @@ import type { Batch } from "#machines/protocol/ports";
 import type { Violation } from "#simulation/checkers/verdict";
 import type { FaultKind } from "#simulation/nemesis";
 import { simulate, type SimulateOptions, type SimulationResult, type SimulationStats } from "#simulation/run";
-import { themes } from "#simulation/profiles";
+import { profiles } from "#simulation/profiles";
 import { decodeFrame, encodeFrame, splitMessages } from "#transport/codec";
 
 export type Seed = string | number;
@@ -69,7 +69,7 @@ function pickBySeed(seed: Seed, list: readonly number[]): number | undefined {
 /** What a seed stands for, together with the flags: the same every time. */
 export function optionsOf(seed: Seed, flags: SeedFlags): SimulateOptions {
   const { members, sharers, fixed, nemesis } = flags;
-  const theme = themes.find(({ name }) => name === flags.theme);
+  const profile = profiles.find(({ name }) => name === flags.theme);
   const nodes = nodesOf(seed, flags);
   const isRecoded = Number.isInteger(Number(seed)) && Number(seed) % recodeEvery === 0;
   const isSlow = (flags.theme ?? nemesis ?? sharers) === undefined && Number(seed) % slowDisksEvery === 0;
@@ -82,7 +82,7 @@ export function optionsOf(seed: Seed, flags: SeedFlags): SimulateOptions {
     ...(members === undefined ? {} : { members: Math.min(members, nodes) }),
     ...(fixed === undefined ? {} : { fixed }),
     ...(nemesis === undefined ? {} : { nemesis }),
-    ...(theme === undefined ? {} : { theme }),
+    ...(profile === undefined ? {} : { theme: profile }),
     ...(fsyncMs === undefined ? {} : { fsyncMs }),
     ...(isRecoded ? { recode } : {}),
   };

@@ -1,77 +1,83 @@
 /**
- * Clients that share work: they take a lock in turns, write under it, list all keys and watch them. Now and then one stands still, or loses its
- * network. What they are told of locks and watches has judges of its own; a page of a list is judged like reads of all its keys.
+ * A workload of clients that coordinate: they take turns with a lock, write under it, list and watch all keys, and
+ * write expiring entries. A client is sometimes paused or disconnected. Locks and watches have their own checkers. A
+ * page of a list is checked for linearizability, as one read of each of its keys.
  */
 import { defaultSettings } from "#machines/protocol/settings";
 import type { Entry, Lock, Session } from "#machines/protocol/public-types";
 import type { Cluster, SimulatedClient } from "./cluster.ts";
-import { LockJudge } from "./checkers/locks.ts";
+import { LockChecker } from "./checkers/locks.ts";
 import type { Violation } from "./checkers/verdict.ts";
-import { WatchJudge } from "./checkers/watches.ts";
+import { WatchChecker } from "./checkers/watches.ts";
 import { streamOf, type SeededRandom } from "./random.ts";
 import type { Workload } from "./workload.ts";
 
 const ttlMs = 3000;
-/** Of the keys of the workload that are in `demo`. */
+/** The prefix of the main workload's keys in the ensemble `demo`. */
 const prefix = "k";
-/** Written by whoever has the lock. */
+/** The key that each lock holder writes. */
 const turnsKey = "turns";
-/** Of keys that expire. */
+/** The prefix of the keys that expire. */
 const expiringPrefix = "x";
 const entryTtlsMs = [400, 1500, 3000];
-/** By the clocks of all machines, an entry is there for this share of its time. */
-const surely = 0.97;
-/** Longer than a session lives: what a client has asked for is sent when others have its lock. */
+/** An entry must exist for at least this share of its TTL. The margin allows for clock drift. */
+const minTtlShare = 0.97;
+/**
+ * A disconnection longer than a session's TTL, so that the client's queued write arrives when another client holds the
+ * lock.
+ */
 const longCutMs = ttlMs + 1500;
-/** How long a holder waits for its write. */
+/** The timeout of a holder's guarded write. */
 const writeMs = 4 * ttlMs;
 
-export interface SharersOptions {
+export interface CoordinationOptions {
   readonly seed: string | number;
   readonly count: number;
-  /** All keys of the workload. */
+  /** All keys of the main workload. */
   readonly keys: readonly string[];
-  /** After healing, the lock goes round and watches are complete within this. */
+  /** After healing, the lock must be granted and all watches must catch up within this time. */
   readonly withinMs: number;
 }
 
-/** A watch is left after so many events at least. It must get beyond `synced`. */
-const eventsOfWatch = 150;
+/**
+ * The minimum number of events after which a watch is closed and resumed. It must be large enough to get past `synced`.
+ */
+const minEventsPerWatch = 150;
 const manyKeys = 500;
-/** Of each client. Such a run takes several times as long. */
+/** The probability that a client opens many watches. It is low, because such a run takes several times as long. */
 const crowdChance = 0.01;
 
-export class Sharers {
+export class CoordinationWorkload {
   readonly #cluster: Cluster;
   readonly #workload: Workload;
-  readonly #options: SharersOptions;
+  readonly #options: CoordinationOptions;
   readonly #keys: readonly string[];
   readonly #clients: readonly SimulatedClient[];
-  readonly #locks: LockJudge;
-  readonly #watches: WatchJudge[] = [];
-  /** Of them, those that ask for each change. */
-  readonly #complete = new Set<WatchJudge>();
+  readonly #locks: LockChecker;
+  readonly #watches: WatchChecker[] = [];
+  /** The checkers of the watches that request every change. */
+  readonly #complete = new Set<WatchChecker>();
   #pages = 0;
-  /** Whose entry has gone since the cluster was healed. */
+  /** The clients that have seen an entry expire since the cluster was healed. */
   readonly #expired = new Set<SimulatedClient>();
-  /** Who has had the lock since then. */
+  /** The clients that have held the lock since the cluster was healed. */
   readonly #served = new Set<SimulatedClient>();
   #expirations = 0;
   #isHealed = false;
 
-  constructor(cluster: Cluster, workload: Workload, options: SharersOptions) {
+  constructor(cluster: Cluster, workload: Workload, options: CoordinationOptions) {
     this.#cluster = cluster;
     this.#workload = workload;
     this.#options = options;
     this.#keys = options.keys.filter((key) => key.startsWith(prefix)).toSorted();
     this.#clients = Array.from({ length: options.count }, (_, index) => cluster.client(`s${index + 1}`));
-    // At the edge of what is allowed. A slow clock is the dangerous one.
+    // Set each clock's drift to the allowed limit. Most run slow, which is the dangerous direction.
     for (const [index, { clock }] of this.#clients.entries())
       clock.drift(1 + (index === 1 ? 0.999 : -0.999) * defaultSettings.clockDrift);
-    this.#locks = new LockJudge((what) => this.#found("locks", what));
+    this.#locks = new LockChecker((what) => this.#found("locks", what));
   }
 
-  /** How often what happened. */
+  /** The numbers of lock grants, list pages, watch events and expirations so far. */
   get counts(): Readonly<Record<string, number>> {
     const changes = this.#watches.reduce((sum, { events }) => sum + events, 0);
     return { turns: this.#locks.turns, pages: this.#pages, changes, expired: this.#expirations };
@@ -88,13 +94,16 @@ export class Sharers {
     }
   }
 
-  /** So many watches that the client paces them. */
+  /** Opens enough watches to trigger the client's pacing. */
   #watchInCrowd(client: SimulatedClient): void {
     for (let n = 0; n < 72; n += 1) this.#run(client, () => this.#watch(client, n % 3 === 0));
   }
 
-  /** Once nobody writes any more: everybody is well, and hears of everything. */
-  async judge(): Promise<void> {
+  /**
+   * The final check, after the faults are healed and the main workload has stopped: every client must get the lock,
+   * entries must expire, and watches must catch up.
+   */
+  async check(): Promise<void> {
     this.#isHealed = true;
     const { withinMs } = this.#options;
     const reader = this.#cluster.client("reader");
@@ -119,12 +128,13 @@ export class Sharers {
       return "";
     };
     await this.#cluster.runUntil(this.#cluster.nowMs + withinMs, () => missing() === "");
-    // A client may have stood still until now, lose its next write, and only then write an entry.
+    // Allow more time for expiry: a client may have been paused until now, lose its next write, and only then write an
+    // entry.
     await this.#cluster.runUntil(this.#cluster.nowMs + withinMs, () => !missing().includes("expire"));
     const what = missing();
     const judge = what.includes("lock") ? "locks" : what.includes("expire") ? "expiry" : "watches";
     if (what !== "") this.#found(judge, `${withinMs} ms after healing: ${what}`);
-    // A client whose write was lost waits for it before it asks again.
+    // A client whose guarded write was lost waits for that write's timeout before it requests the lock again.
     const allServed = (): boolean => this.#served.size === this.#clients.length;
     if (what === "") await this.#cluster.runUntil(this.#cluster.nowMs + writeMs + withinMs, allServed);
     if (what === "" && !allServed()) this.#found("locks", "after healing, a client never gets the lock");
@@ -136,16 +146,16 @@ export class Sharers {
     }
   }
 
-  // ------------------------------------------------------------------------------------------------------ what they do
+  // --------------------------------------------------------------------------------------------------- client loops
 
   async #takeTurns(client: SimulatedClient, random: SeededRandom): Promise<void> {
     let session: Session | undefined;
     for (;;) {
       if (session?.signal.aborted !== false) session = await client.ensemble.session({ ttlMs }).catch(() => undefined);
-      // Some give up while their question or their grant is on its way.
-      const patience = !this.#isHealed && random.chance(0.25) ? { timeoutMs: random.pick([2, 50, 500]) } : {};
-      const lock = session && (await client.ensemble.acquire("turn", { session, ...patience }).catch(() => undefined));
-      // It can be lost before its client hears of it.
+      // Some calls time out while their request or their grant is in flight.
+      const timeout = !this.#isHealed && random.chance(0.25) ? { timeoutMs: random.pick([2, 50, 500]) } : {};
+      const lock = session && (await client.ensemble.acquire("turn", { session, ...timeout }).catch(() => undefined));
+      // The lock can be lost before `acquire` resolves.
       if (lock?.isHeld === true) await this.#work(client, lock, random);
       await pause(client, 20 + random.below(300));
     }
@@ -155,10 +165,10 @@ export class Sharers {
     this.#locks.granted(lock);
     if (this.#isHealed) this.#served.add(client);
     const { fencingToken: token } = lock;
-    const happens = this.#isHealed
+    const fault = this.#isHealed
       ? "nothing"
       : random.pick(["nothing", "nothing", "nothing", "nothing", "cut", "pause"]);
-    if (happens === "cut") {
+    if (fault === "cut") {
       client.bus.setConnected(false);
       this.#cluster.time.after(random.pick([300, longCutMs, longCutMs]) * 1000, () => client.bus.setConnected(true));
     }
@@ -166,7 +176,7 @@ export class Sharers {
       ({ version }) => this.#locks.wrote(token, version),
       ({ code }: { readonly code?: string }) => code === "LOCK_LOST" && this.#locks.refused(lock),
     );
-    if (happens === "pause") {
+    if (fault === "pause") {
       client.clock.pause(random.pick(["pause", "suspend"]));
       this.#cluster.time.after(random.pick([300, longCutMs]) * 1000, () => client.clock.resume());
     }
@@ -178,7 +188,7 @@ export class Sharers {
   async #list(client: SimulatedClient, random: SeededRandom): Promise<void> {
     for (;;) {
       await pause(client, 100 + random.below(600));
-      // With many keys, each call is to read several pages, so that some begin with a whole range.
+      // With many keys, use limits that span several pages, so that some pages start with a complete range.
       const limit = random.pick(this.#keys.length > manyKeys ? [100, 5000, 5000] : [2, 5, 1000]);
       const reverse = random.chance(0.3);
       const options = { limit, reverse, timeoutMs: random.pick([500, 3000]) };
@@ -195,50 +205,50 @@ export class Sharers {
           (after === "" || isBefore(after, key)) && (isLast || !isBefore(last, key));
         if (entries.some(({ key }, at) => at > 0 && !isBefore(entries[at - 1]?.key ?? "", key)))
           this.#found("lists", `a page is out of order: ${entries.map(({ key }) => key).join(", ")}`);
-        this.#judgePage(client, invokedAt, entries, isInPage);
+        this.#checkPage(client, invokedAt, entries, isInPage);
         if (isLast) break;
         [after, cursor] = [last, listing.cursor];
       }
     }
   }
 
-  #judgePage(
+  #checkPage(
     client: SimulatedClient,
     invokedAt: number,
     entries: readonly Entry<string>[],
     isInPage: (key: string) => boolean,
   ): void {
     this.#pages += 1;
-    const strange = entries.find(({ key }) => !isInPage(key) || !this.#keys.includes(key));
-    if (strange !== undefined) this.#found("lists", `a page holds ${strange.key}, which does not belong there`);
+    const unexpected = entries.find(({ key }) => !isInPage(key) || !this.#keys.includes(key));
+    if (unexpected !== undefined) this.#found("lists", `a page holds ${unexpected.key}, which does not belong there`);
     const found = new Map(entries.map((entry) => [entry.key, entry]));
     for (const key of this.#keys) if (isInPage(key)) this.#workload.read(client.name, key, invokedAt, found.get(key));
   }
 
-  /** An entry stays for its time, however leaders change, and then goes for ever. */
+  /** Checks expiry: an entry must exist for its whole TTL, across changes of leader, and then disappear. */
   async #expire(client: SimulatedClient, random: SeededRandom): Promise<void> {
     const { ensemble } = client;
     for (let turn = 0; ; turn += 1) {
-      // Another one each time: a write whose outcome is not known may come later.
+      // Use a new key each time, because a write with an unknown outcome may take effect later.
       const key = `${expiringPrefix}${client.name}/${turn}`;
       const entryTtlMs = random.pick(entryTtlsMs);
       let sinceMs = this.#cluster.nowMs;
-      // Refused during an upgrade.
+      // The put may fail, for example during an upgrade, while expiry is not enabled.
       const written = await ensemble.put(key, "here", { ttlMs: entryTtlMs }).catch(() => undefined);
       for (let isThere = written !== undefined; isThere;) {
         await pause(client, 20 + random.below(entryTtlMs));
         if (!this.#isHealed && random.chance(0.3)) {
-          const askedMs = this.#cluster.nowMs;
+          const requestedMs = this.#cluster.nowMs;
           const isTouched = await ensemble.touch(key, entryTtlMs).then(
             () => true,
             () => false,
           );
-          if (isTouched) sinceMs = askedMs;
+          if (isTouched) sinceMs = requestedMs;
         }
         const found = await ensemble.get(key).catch(() => null);
         const ageMs = this.#cluster.nowMs - sinceMs;
         if (found !== undefined) continue;
-        if (ageMs < surely * entryTtlMs)
+        if (ageMs < minTtlShare * entryTtlMs)
           this.#found("expiry", `${key} was gone ${ageMs} ms after it got ${entryTtlMs} ms`);
         isThere = false;
         this.#expirations += 1;
@@ -249,27 +259,27 @@ export class Sharers {
   }
 
   async #watch(client: SimulatedClient, isEvery: boolean): Promise<void> {
-    const judge = new WatchJudge((what) => this.#found("watches", `${client.name}: ${what}`));
-    this.#watches.push(judge);
-    if (isEvery) this.#complete.add(judge);
+    const checker = new WatchChecker((what) => this.#found("watches", `${client.name}: ${what}`));
+    this.#watches.push(checker);
+    if (isEvery) this.#complete.add(checker);
     const changes = isEvery ? "every" : "latest";
-    // Now and then the reader is away, and goes on at its cursor.
+    // Periodically close the watch, and resume it at its cursor.
     for (let from: "all" | { cursor: string } = "all"; ; await pause(client, 300)) {
-      let left = Math.max(eventsOfWatch, 2 * this.#keys.length);
+      let left = Math.max(minEventsPerWatch, 2 * this.#keys.length);
       for await (const event of client.ensemble.watch({ prefix }, { changes, from })) {
-        judge.take(event);
+        checker.take(event);
         from = { cursor: event.cursor };
         left -= 1;
         if (left === 0) break;
       }
       if (left !== 0) return;
-      judge.resume();
+      checker.resume();
     }
   }
 
-  // ------------------------------------------------------------------------------------------------------------ inside
+  // -------------------------------------------------------------------------------------------------------- private
 
-  /** What ends one of them is a fault. */
+  /** Starts a client loop. The loops are endless, so one that returns or throws is a violation. */
   #run(client: SimulatedClient, run: () => Promise<void>): void {
     const ended = (error: unknown): void =>
       this.#found(

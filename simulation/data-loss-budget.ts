@@ -1,6 +1,7 @@
 /**
- * Which disks have lost what they had, and whether another one may. What a quorum has lost no protocol can bring back; so of each view,
- * joint ones and those to come included, a quorum of members is always without loss. It is counted by ensemble and peer.
+ * Tracks which disks have lost data, and decides whether another may. No protocol can recover what a quorum has lost.
+ * So in every view, including joint and pending ones, a quorum of the members must always be intact. Losses are tracked
+ * by ensemble and peer.
  */
 import { compareBallots } from "#machines/protocol/ballot";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
@@ -15,19 +16,19 @@ type CountedView = readonly [EnsembleName, View];
 interface Loss {
   readonly node: NodeName;
   readonly ensemble: EnsembleName;
-  /** What it knew when it lost something: it has to know that again. */
+  /** The peer's record at the time of the loss. The peer has recovered only when its record is at least as new. */
   readonly record: PeerRecord | undefined;
 }
 
-export class Losses {
+export class DataLossBudget {
   readonly #cluster: Cluster;
-  /** By peer label (`demo/n1`). */
+  /** The peers that have lost data and not yet recovered, by label (`demo/n1`). */
   readonly #lost = new Map<string, Loss>();
-  /** Nodes that are down until the others have shown that they do without. */
+  /** Nodes that stay down until the others have shown that they can serve without them. */
   readonly gone = new Set<NodeName>();
-  /** Nodes whose disk still loses what is written. */
+  /** For each node, the number of active faults that lose its data. */
   readonly #losing = new Map<NodeName, number>();
-  /** Views that an operator has asked for, which no disk may know yet. */
+  /** Views that an operator has requested, and that may not be on any disk yet. */
   readonly #expected = new Set<CountedView>();
 
   constructor(cluster: Cluster) {
@@ -35,8 +36,9 @@ export class Losses {
   }
 
   /**
-   * An operator is about to ask for these views, and waits for them until what is returned is called. @returns null when one of them would
-   * have no quorum without loss: it must not be asked for.
+   * Reserves views that an operator is about to request.
+   * @returns a function that ends the reservation, or null if one of the views would have no intact quorum and must not
+   * be requested.
    */
   expect(views: readonly CountedView[]): (() => void) | null {
     if (!views.every((view) => this.#hasQuorum(view))) return null;
@@ -47,8 +49,8 @@ export class Losses {
   }
 
   /**
-   * What may become of all views when the node goes: nobody takes its place, or any other node does. An operator does not know which one the
-   * cluster chooses. Where the node held the only member, all data move to a disk that must not be about to lose them.
+   * All views that can result from removing `node`: without a replacement, or with any other node, because the cluster
+   * chooses it. If the node held the only member, all data moves to a disk that must not be about to lose it.
    */
   without(node: NodeName): readonly CountedView[] {
     return this.#views()
@@ -64,7 +66,10 @@ export class Losses {
       });
   }
 
-  /** From now until `end` the node's disk counts for nothing. @returns false, and nothing may be lost, when it is needed. */
+  /**
+   * Starts a data loss on a node, whose disk does not count as intact until `end`.
+   * @returns false if a quorum needs that disk, in which case the fault must not be applied.
+   */
   begin(node: NodeName): boolean {
     if (!this.#views().every((view) => this.#hasQuorum(view, node))) return false;
     this.#losing.set(node, (this.#losing.get(node) ?? 0) + 1);
@@ -72,7 +77,7 @@ export class Losses {
     return true;
   }
 
-  /** The node's disk is about to lose something. */
+  /** Marks all peers of a node as lost. Call this just before its disk loses data. */
   note(node: NodeName): void {
     const { disk } = this.#cluster.host(node);
     for (const label of disk.labels) {
@@ -87,12 +92,12 @@ export class Losses {
     this.#losing.set(node, (this.#losing.get(node) ?? 1) - 1);
   }
 
-  /** Whether each view that counts now has a quorum of such nodes, whose disks hold all that they should. */
-  hasQuorumOf(ensemble: EnsembleName, isWell: (node: NodeName) => boolean): boolean {
+  /** Whether each view in force has a quorum of healthy nodes whose disks are intact. */
+  hasQuorumOf(ensemble: EnsembleName, isHealthy: (node: NodeName) => boolean): boolean {
     const views = this.#cluster.ledger.viewsInForce(ensemble);
-    const isSound = (peer: string): boolean =>
-      isWell(nodeOf(peer)) && !this.#isLost(ensemble, peer) && !this.#wasOutside(ensemble, peer);
-    return views.length > 0 && views.every((view) => view.filter(isSound).length * 2 > view.length);
+    const isIntact = (peer: string): boolean =>
+      isHealthy(nodeOf(peer)) && !this.#isLost(ensemble, peer) && !this.#wasOutside(ensemble, peer);
+    return views.length > 0 && views.every((view) => view.filter(isIntact).length * 2 > view.length);
   }
 
   #views(): readonly CountedView[] {
@@ -104,17 +109,17 @@ export class Losses {
   }
 
   /**
-   * Whether more than half of its members have lost nothing; `node` counts as one that has. While any of them has, those that were outside and
-   * have not copied a leader since count as little: docs/decisions/0015.
+   * Whether a majority of the view is intact, counting `node` as lost. While any member is lost, members that were
+   * removed and have not copied a leader since do not count either (docs/decisions/0015).
    */
   #hasQuorum([ensemble, view]: CountedView, node: NodeName = ""): boolean {
-    const whole = view.filter((peer) => nodeOf(peer) !== node && !this.#isLost(ensemble, peer));
+    const intact = view.filter((peer) => nodeOf(peer) !== node && !this.#isLost(ensemble, peer));
     const outside = ensemble === rootEnsemble ? this.#losingOutside(view, node) : 0;
-    if (whole.length === view.length && outside === 0) return true;
-    return whole.filter((peer) => !this.#wasOutside(ensemble, peer)).length * 2 > view.length + outside;
+    if (intact.length === view.length && outside === 0) return true;
+    return intact.filter((peer) => !this.#wasOutside(ensemble, peer)).length * 2 > view.length + outside;
   }
 
-  /** It was a member before, and its data are of that time. */
+  /** Whether the peer's data stems from an earlier membership, because it was removed and possibly added again. */
   #wasOutside(ensemble: EnsembleName, peer: PeerId): boolean {
     const record = this.#cluster.host(nodeOf(peer)).disk.record(`${ensemble}/${peer}`);
     const newest = this.#cluster.ledger.newestFact(ensemble);
@@ -122,7 +127,10 @@ export class Losses {
     return !includesPeer(newest, peer) || !isTrustedBy({ self: peer, ...record }, newest);
   }
 
-  /** The cluster takes nodes into the root ensemble by itself: a disk that loses something may be in its next view. */
+  /**
+   * Counts the nodes outside the view that are losing data. The cluster adds nodes to the root ensemble automatically,
+   * so they may be in its next view.
+   */
   #losingOutside(view: View, node: NodeName): number {
     const members = new Set(view.map(nodeOf));
     return this.#cluster.nodeNames.filter((name) => !members.has(name) && (name === node || this.#isLosing(name)))
@@ -134,18 +142,21 @@ export class Losses {
   }
 
   #isLost(ensemble: EnsembleName, peer: string): boolean {
-    // It may have become a member since its disk began to lose something.
+    // Check the node too, because the peer may have become a member after the disk started to lose data.
     if (this.#isLosing(nodeOf(peer))) return true;
     const label = `${ensemble}/${peer}`;
     const loss = this.#lost.get(label);
     if (loss === undefined) return !this.#cluster.hasDirectoryOf(peer);
-    if (!this.#isBack(label, loss)) return true;
+    if (!this.#hasRecovered(label, loss)) return true;
     this.#lost.delete(label);
     return false;
   }
 
-  /** It counts again, by its own word, and its disk has all that it ever acknowledged, or something newer. */
-  #isBack(label: string, { node, ensemble, record }: Loss): boolean {
+  /**
+   * Whether a peer has recovered: it reports itself as trusted, and its disk has everything that it ever acknowledged,
+   * or newer versions.
+   */
+  #hasRecovered(label: string, { node, ensemble, record }: Loss): boolean {
     const status = this.#cluster
       .node(node)
       ?.status()

@@ -101,8 +101,8 @@ export interface NemesisOptions {
   /** Clocks may be off by this share (the setting `clockDrift`): more than that breaks leases by design. */
   readonly clockDrift: number;
   /** Faults that belong together, and which share of all beginnings they are. */
-  readonly scenes?: readonly SceneMaker[];
-  readonly sceneShare?: number;
+  readonly scenarios?: readonly ScenarioMaker[];
+  readonly scenarioShare?: number;
   readonly settings?: Settings;
   /** Virtual machines: these alone may stand still with both their clocks, as they trust no lease. */
   readonly machines?: readonly NodeName[];
@@ -111,10 +111,13 @@ export interface NemesisOptions {
 }
 
 /** @returns the faults of a scene that begins at `at.atMs`, without ids, and how long it lasts. */
-export type SceneMaker = (at: SceneDraw) => { readonly faults: readonly Omit<Fault, "id">[]; readonly forMs: number };
+export type ScenarioMaker = (at: ScenarioDraw) => {
+  readonly faults: readonly Omit<Fault, "id">[];
+  readonly forMs: number;
+};
 
 /** What a scene is drawn from. */
-export interface SceneDraw {
+export interface ScenarioDraw {
   readonly random: SeededRandom;
   readonly scene: Scene;
   readonly settings: Settings;
@@ -135,16 +138,21 @@ export function planFaults(options: NemesisOptions): Fault[] {
     !(operatorKinds as readonly FaultKind[]).includes(kind) && (kind !== "standstill" || machines.length > 0);
   const kinds = options.kinds.filter(isDrawn);
   const favourites = random.shuffle(kinds).slice(0, random.chance(0.2) ? kinds.length : random.between(1, 5));
-  const { scenes = [], sceneShare = 0, settings, untilMs } = options;
-  const favouriteScenes = random.shuffle(scenes).slice(0, random.between(1, 3));
+  const { scenarios = [], scenarioShare = 0, settings, untilMs } = options;
+  const favouriteScenarios = random.shuffle(scenarios).slice(0, random.between(1, 3));
   const plan: Fault[] = [];
   if (favourites.length === 0) return plan;
   for (let atMs = options.fromMs; ;) {
     atMs += random.exponential(options.meanPauseMs);
     if (atMs >= untilMs) return plan;
-    if (settings !== undefined && favouriteScenes.length > 0 && random.chance(sceneShare)) {
+    if (settings !== undefined && favouriteScenarios.length > 0 && random.chance(scenarioShare)) {
       const scene: Scene = { id: plan.length + 1, atMs: Math.floor(atMs) };
-      const { faults, forMs } = random.pick(favouriteScenes)({ random, scene, settings, nodes: options.nodes.length });
+      const { faults, forMs } = random.pick(favouriteScenarios)({
+        random,
+        scene,
+        settings,
+        nodes: options.nodes.length,
+      });
       for (const fault of faults)
         if (fault.atMs < untilMs)
           plan.push({ ...fault, id: plan.length + 1, forMs: Math.min(fault.forMs, untilMs - fault.atMs) });

@@ -15,7 +15,7 @@ import {
   type FaultTarget,
 } from "./faults.ts";
 import type { FramePick } from "./frame-rules.ts";
-import { Losses } from "./data-loss-budget.ts";
+import { DataLossBudget } from "./data-loss-budget.ts";
 import { calmNetwork, type LinkConditions } from "./network.ts";
 import { isKnownAsOld } from "./old-copies.ts";
 import { SimulatedOperator } from "./operator.ts";
@@ -38,7 +38,7 @@ const downKinds: ReadonlySet<FaultKind> = new Set(["loseObjects", "loseNewest", 
 export class Nemesis {
   /** How often each kind has happened to somebody. */
   readonly counts = Object.fromEntries(faultKinds.map((kind) => [kind, 0])) as Record<FaultKind, number>;
-  readonly losses: Losses;
+  readonly losses: DataLossBudget;
   readonly operator: SimulatedOperator;
   readonly #cluster: Cluster;
   readonly #baseline: LinkConditions;
@@ -62,7 +62,7 @@ export class Nemesis {
   /** @param network and `disk`: the conditions while nothing else is wrong. */
   constructor(cluster: Cluster, network: LinkConditions, disk: DiskConditions, seed: string | number) {
     this.#cluster = cluster;
-    this.losses = new Losses(cluster);
+    this.losses = new DataLossBudget(cluster);
     this.operator = new SimulatedOperator(cluster, this.losses);
     this.#baseline = network;
     this.#disk = disk;

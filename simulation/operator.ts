@@ -6,7 +6,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { AdminClient } from "#machines/protocol/public-types";
 import type { Cluster, SimulatedClient } from "./cluster.ts";
-import type { Losses } from "./data-loss-budget.ts";
+import type { DataLossBudget } from "./data-loss-budget.ts";
 
 const lookEveryMs = 250;
 /** In an upgrade, from one node to the next. */
@@ -24,11 +24,11 @@ export class SimulatedOperator {
   /** Told of an ensemble that was deleted and made again, and when that began. */
   onRecreated: (ensemble: EnsembleName, sinceMs: number) => void = () => undefined;
   readonly #cluster: Cluster;
-  readonly #losses: Losses;
+  readonly #losses: DataLossBudget;
   /** Made when it is needed: each client changes what others draw. */
   #client: SimulatedClient | null = null;
 
-  constructor(cluster: Cluster, losses: Losses) {
+  constructor(cluster: Cluster, losses: DataLossBudget) {
     this.#cluster = cluster;
     this.#losses = losses;
   }

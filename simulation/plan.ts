@@ -16,7 +16,7 @@ import {
 import { calmNetwork, type LinkConditions } from "./network.ts";
 import { planOperator } from "./operator-plan.ts";
 import { streamOf, type SeededRandom } from "./random.ts";
-import { themeOf, type Theme } from "./profiles.ts";
+import { drawProfile, type Profile } from "./profiles.ts";
 import { keyName, planWorkload, sizesOf, type PlannedOperation } from "./workload.ts";
 
 /** The cluster and its clients, before anything happens. */
@@ -70,8 +70,8 @@ export interface RunPlanOptions {
   /** Clients that take locks, list keys and watch them; some in every fourth seed unless given. */
   readonly sharers?: number;
   /** What the seed is after; drawn from it unless given. */
-  readonly theme?: Theme;
-  /** Which faults may happen; those of the theme unless given. */
+  readonly theme?: Profile;
+  /** Which faults may happen; those of the profile unless given. */
   readonly nemesis?: readonly FaultKind[];
   /** Mean pause between two faults, milliseconds. */
   readonly faultEveryMs?: number;
@@ -98,26 +98,26 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
   const random = streamOf(seed, "plan");
   const nodes = options.nodes ?? 5;
   const names = Array.from({ length: nodes }, (_, index) => `n${index + 1}`);
-  const drawnTheme = themeOf(random, nodes);
-  const theme = options.theme ?? drawnTheme;
+  const drawnProfile = drawProfile(random, nodes);
+  const profile = options.theme ?? drawnProfile;
   const endMs = warmUpMs + (options.minutes ?? 0.5) * 60_000;
-  const load = loadOf(options, theme, random, endMs);
-  const meanPauseMs = options.faultEveryMs ?? random.pick(theme.pausesMs);
-  const isCalm = random.chance(theme.calm);
+  const load = loadOf(options, profile, random, endMs);
+  const meanPauseMs = options.faultEveryMs ?? random.pick(profile.pausesMs);
+  const isCalm = random.chance(profile.calm);
   const network = options.network ?? (isCalm ? calmNetwork : weather(random, 0.2));
-  const disk: DiskConditions = { ...calmDisk, meanSyncUs: random.pick(theme.syncsUs) };
-  const settings = settingsFor(options, theme, random);
+  const disk: DiskConditions = { ...calmDisk, meanSyncUs: random.pick(profile.syncsUs) };
+  const settings = settingsFor(options, profile, random);
   const machines = options.fixed === true ? [] : virtualMachines(names, settings, random);
   const nodeSettings = Object.fromEntries(machines.map((name) => [name, virtualMachine]));
   const times = { seed, nodes: names, fromMs: warmUpMs, untilMs: endMs };
   const faults = planFaults({
     ...times,
-    kinds: options.nemesis ?? (options.fixed === true ? theme.kinds.filter(isForFixedMembers) : theme.kinds),
+    kinds: options.nemesis ?? (options.fixed === true ? profile.kinds.filter(isForFixedMembers) : profile.kinds),
     // Somebody who names the faults wants these and no others.
-    scenes: options.nemesis === undefined && nodes > 1 ? theme.scenes : [],
-    sceneShare: theme.sceneShare,
+    scenarios: options.nemesis === undefined && nodes > 1 ? profile.scenarios : [],
+    scenarioShare: profile.scenarioShare,
     settings: makeSettings(settings),
-    timings: theme.timings,
+    timings: profile.timings,
     machines,
     clockDrift: makeSettings(settings).clockDrift,
     meanPauseMs,
@@ -126,7 +126,7 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
     options.nemesis === undefined && options.fixed !== true && random.chance(0.5)
       ? planLosses({ ...times, clockDrift: 0, meanPauseMs: random.pick([1000, 2500, 5000]) })
       : [];
-  const operations = planWorkload({ ...load, scenes: spansOf(faults) });
+  const operations = planWorkload({ ...load, scenarios: spansOf(faults) });
   const acts = planOperator({
     ...times,
     kinds: options.fixed === true ? [] : (options.nemesis ?? operatorKinds),
@@ -208,11 +208,11 @@ function planLosses(options: Omit<NemesisOptions, "kinds">): Fault[] {
   return plan.map((fault) => ({ ...fault, id: 200_000 + fault.id }));
 }
 
-type Load = Omit<Parameters<typeof planWorkload>[0], "scenes">;
+type Load = Omit<Parameters<typeof planWorkload>[0], "scenarios">;
 
-function loadOf(options: RunPlanOptions, theme: Theme, random: SeededRandom, untilMs: number): Load {
+function loadOf(options: RunPlanOptions, profile: Profile, random: SeededRandom, untilMs: number): Load {
   const { seed, fixed = false } = options;
-  const drawnStyle = random.pick(theme.styles);
+  const drawnStyle = random.pick(profile.styles);
   const style = isSized(options) ? "crowd" : drawnStyle;
   const sizes = sizesOf(style, random, untilMs);
   const { clients = sizes.clients, keys = sizes.keys } = options;
@@ -224,7 +224,7 @@ function loadOf(options: RunPlanOptions, theme: Theme, random: SeededRandom, unt
     keys,
     spareKeys: fixed ? 0 : keys >> 2,
     operationsPerSecond: options.operationsPerSecond ?? random.pick([80, 110, 160]),
-    readShare: random.pick(theme.readShares),
+    readShare: random.pick(profile.readShares),
     deleteShare: random.pick([0, 0, 0.3, 0.8]),
     style,
     timeoutsMs: random.pick([
@@ -235,8 +235,8 @@ function loadOf(options: RunPlanOptions, theme: Theme, random: SeededRandom, unt
   };
 }
 
-function settingsFor({ settings }: RunPlanOptions, theme: Theme, random: SeededRandom): Partial<Settings> {
-  const timing = random.pick(theme.timings)(random);
+function settingsFor({ settings }: RunPlanOptions, profile: Profile, random: SeededRandom): Partial<Settings> {
+  const timing = random.pick(profile.timings)(random);
   const withoutTrust = random.chance(0.1);
   const checksAll = random.chance(0.15);
   const remembersFew = random.chance(0.15);
@@ -245,7 +245,7 @@ function settingsFor({ settings }: RunPlanOptions, theme: Theme, random: SeededR
     ...(checksAll ? { treeValidation: "always" } : {}),
     // More clients come than a node can remember at a time.
     ...(remembersFew ? { maxClients: 24, clientMemoryMs: 3000 } : {}),
-    // Settings that are given go with the defaults, not with what a theme draws: relations hold between them.
+    // Settings that are given go with the defaults, not with what a profile draws: relations hold between them.
     ...(settings === undefined ? timing : {}),
     ...(withoutTrust ? { trustLease: false } : {}),
     ...settings,

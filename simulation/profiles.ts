@@ -1,46 +1,49 @@
-/** What a seed is after: faults, settings and clients that belong together find more than a mixture of all. */
+/**
+ * The focus of a seed, which `--theme` selects. Faults, settings and clients that fit together find more bugs than a
+ * uniform mixture.
+ */
 import type { Settings } from "#machines/protocol/settings";
 import { restartWaitMs, makeSettings } from "#machines/protocol/settings";
-import { faultKinds, type FaultKind, type SceneMaker } from "./faults.ts";
+import { faultKinds, type FaultKind, type ScenarioMaker } from "./faults.ts";
 import type { SeededRandom } from "./random.ts";
-import * as scenes from "./fault-scenarios.ts";
+import * as scenarios from "./fault-scenarios.ts";
 import type { ClientStyle } from "./workload.ts";
 
-export interface Theme {
+export interface Profile {
   readonly name: string;
-  /** Of so many seeds that many are about it. */
+  /** The relative probability that a seed uses this profile. */
   readonly weight: number;
-  /** Only for clusters of at least so many nodes. */
-  readonly fromNodes?: number;
+  /** The minimum cluster size for this profile. */
+  readonly minNodes?: number;
   readonly kinds: readonly FaultKind[];
-  readonly scenes: readonly SceneMaker[];
-  /** Share of beginnings that are scenes. */
-  readonly sceneShare: number;
+  readonly scenarios: readonly ScenarioMaker[];
+  /** The share of planned faults that start a scenario instead of a single fault. */
+  readonly scenarioShare: number;
   readonly timings: readonly ((random: SeededRandom) => Partial<Settings>)[];
   readonly styles: readonly ClientStyle[];
   readonly readShares: readonly number[];
   readonly pausesMs: readonly number[];
-  /** Mean time of a commit to disk, microseconds. */
+  /** The choices for the mean duration of a disk write, in microseconds. */
   readonly syncsUs: readonly number[];
-  /** Share of seeds with a network that does nothing by itself. */
+  /** The share of seeds whose network has no background loss or delay. */
   readonly calm: number;
 }
 
-const asTheyAre = (): Partial<Settings> => ({});
+const defaultTimings = (): Partial<Settings> => ({});
 const noLease = (random: SeededRandom): Partial<Settings> => ({
   leaseMs: 0,
   electionJitterMs: random.pick([5, 50, 200]),
   quorumTimeoutMs: random.pick([300, 1500]),
   prefollowTimeoutMs: random.pick([200, 200, 2000]),
 });
-/** Long leases and patient rounds make the time long in which a deposed leader does not know that it is. */
+/** Long leases and quorum timeouts extend the time in which a deposed leader does not know that it is deposed. */
 const longLease = (random: SeededRandom): Partial<Settings> => ({
   leaseMs: 1500,
   followerTimeoutMs: 1700,
   quorumTimeoutMs: 3000,
   electionJitterMs: random.pick([10, 100]),
 });
-/** The lease is nearly as long as the settings allow: whoever grants a moment too much is caught. */
+/** The lease is nearly as long as the settings allow, which exposes any grant that is slightly too long. */
 const tightLease = (random: SeededRandom): Partial<Settings> => {
   const tickMs = random.pick([100, 200, 200, 250]);
   const followerTimeoutMs = tickMs * random.pick([3, 3, 4]);
@@ -69,21 +72,21 @@ const quick = (): Partial<Settings> => ({
   electionJitterMs: 60,
   probeDelayMs: 40,
 });
-const checks = (random: SeededRandom): Partial<Settings> => ({
+const noTrustedLease = (random: SeededRandom): Partial<Settings> => ({
   trustLease: false,
   leaseMs: random.pick([0, 300]),
   quorumTimeoutMs: random.pick([2000, 2500]),
   electionJitterMs: random.pick([20, 100]),
 });
 
-export const themes: readonly Theme[] = [
+export const profiles: readonly Profile[] = [
   {
     name: "mixture",
     weight: 2,
     kinds: faultKinds,
-    scenes: Object.values(scenes).filter((scene) => scene !== scenes.twoCamps),
-    sceneShare: 0.2,
-    timings: [asTheyAre, asTheyAre, longLease, longTimeouts, noLease, quick, checks, shortTimeouts],
+    scenarios: Object.values(scenarios).filter((scenario) => scenario !== scenarios.twoCamps),
+    scenarioShare: 0.2,
+    timings: [defaultTimings, defaultTimings, longLease, longTimeouts, noLease, quick, noTrustedLease, shortTimeouts],
     styles: ["crowd", "crowd", "readers", "freshClients"],
     readShares: [0, 0.3, 0.7],
     pausesMs: [300, 800, 2000],
@@ -91,20 +94,29 @@ export const themes: readonly Theme[] = [
     calm: 0.4,
   },
   {
-    // Two leaders at a time, one of which does not know.
+    // Provokes two leaders at a time, of which one does not know that it is deposed.
     name: "leases",
     weight: 3,
     kinds: ["isolate", "depose", "pause", "suspend", "standstill", "oneWay", "clockRate", "weather"],
-    scenes: [
-      scenes.losesFollowers,
-      scenes.lateAnswers,
-      scenes.lateAnswers,
-      scenes.lateOrders,
-      scenes.dozes,
-      scenes.flaps,
+    scenarios: [
+      scenarios.losesFollowers,
+      scenarios.lateAnswers,
+      scenarios.lateAnswers,
+      scenarios.lateOrders,
+      scenarios.dozes,
+      scenarios.flaps,
     ],
-    sceneShare: 0.9,
-    timings: [tightLease, tightLease, tightLease, longLease, longTimeouts, checks, checks, asTheyAre],
+    scenarioShare: 0.9,
+    timings: [
+      tightLease,
+      tightLease,
+      tightLease,
+      longLease,
+      longTimeouts,
+      noTrustedLease,
+      noTrustedLease,
+      defaultTimings,
+    ],
     styles: ["crowd", "readers", "readers", "freshClients", "freshClients"],
     readShares: [0.5, 0.8],
     pausesMs: [300, 800],
@@ -112,12 +124,12 @@ export const themes: readonly Theme[] = [
     calm: 0.8,
   },
   {
-    // The last commit that a follower has heard, to the millisecond, and readers that stay with their leader.
+    // Tests the exact timing of a follower's last heartbeat, with readers that stay with their old leader.
     name: "heartbeats",
     weight: 2,
     kinds: ["isolate", "oneWay", "pause", "clockRate"],
-    scenes: [scenes.lateOrders, scenes.losesFollowers],
-    sceneShare: 0.95,
+    scenarios: [scenarios.lateOrders, scenarios.losesFollowers],
+    scenarioShare: 0.95,
     timings: [tightLease],
     styles: ["readers", "freshClients", "freshClients"],
     readShares: [0.5],
@@ -126,13 +138,20 @@ export const themes: readonly Theme[] = [
     calm: 0.9,
   },
   {
-    // What was promised, to whom, and what is left of it after a restart.
+    // Tests that promises are exclusive and survive restarts.
     name: "elections",
     weight: 3,
     kinds: ["crash", "restart", "isolate", "disconnect", "crashWriting"],
-    scenes: [scenes.relay, scenes.lostNewEpoch, scenes.crashesAt, scenes.askedAgain, scenes.selective, scenes.oneKind],
-    sceneShare: 0.9,
-    timings: [noLease, noLease, asTheyAre, quick, tightLease],
+    scenarios: [
+      scenarios.relay,
+      scenarios.lostNewEpoch,
+      scenarios.crashesAt,
+      scenarios.askedAgain,
+      scenarios.selective,
+      scenarios.oneKind,
+    ],
+    scenarioShare: 0.9,
+    timings: [noLease, noLease, defaultTimings, quick, tightLease],
     styles: ["crowd", "freshClients"],
     readShares: [0, 0.3],
     pausesMs: [200, 500],
@@ -140,14 +159,14 @@ export const themes: readonly Theme[] = [
     calm: 0.8,
   },
   {
-    // A minority of a larger ensemble that hears two leaders, or none.
+    // Tests a minority of a larger ensemble that receives messages from two leaders, or from none.
     name: "camps",
     weight: 3,
-    fromNodes: 5,
+    minNodes: 5,
     kinds: ["split", "isolate", "oneWay", "cut", "restart"],
-    scenes: [scenes.twoCamps, scenes.selective, scenes.lateOrders],
-    sceneShare: 0.9,
-    timings: [noLease, noLease, longTimeouts, asTheyAre],
+    scenarios: [scenarios.twoCamps, scenarios.selective, scenarios.lateOrders],
+    scenarioShare: 0.9,
+    timings: [noLease, noLease, longTimeouts, defaultTimings],
     styles: ["readers", "freshClients"],
     readShares: [0.3, 0.8],
     pausesMs: [200, 500],
@@ -155,7 +174,7 @@ export const themes: readonly Theme[] = [
     calm: 0.8,
   },
   {
-    // What was stored, and what was left of it.
+    // Tests what survives on disks that crash, fail or corrupt data.
     name: "disks",
     weight: 2,
     kinds: [
@@ -170,9 +189,9 @@ export const themes: readonly Theme[] = [
       "droppedWrites",
       "split",
     ],
-    scenes: [scenes.behindComesBack, scenes.overtaken, scenes.crashesAt],
-    sceneShare: 0.5,
-    timings: [asTheyAre, quick, noLease],
+    scenarios: [scenarios.behindComesBack, scenarios.overtaken, scenarios.crashesAt],
+    scenarioShare: 0.5,
+    timings: [defaultTimings, quick, noLease],
     styles: ["crowd", "crowd", "readers"],
     readShares: [0, 0.5],
     pausesMs: [150, 400, 1000],
@@ -180,13 +199,19 @@ export const themes: readonly Theme[] = [
     calm: 0.6,
   },
   {
-    // Disks that return to older states, and clients that delete: has anybody forgotten what it knew?
+    // Disks return to older states while clients delete keys. Tests that no acknowledged change is forgotten.
     name: "losses",
     weight: 4,
     kinds: ["loseNewest", "oldCopy", "emptyDisk", "twin", "gone", "loseObjects", "crash", "powerCut", "isolate"],
-    scenes: [scenes.behindComesBack, scenes.overtaken, scenes.crashesAt, scenes.selective, scenes.oneKind],
-    sceneShare: 0.2,
-    timings: [asTheyAre, asTheyAre, quick, noLease],
+    scenarios: [
+      scenarios.behindComesBack,
+      scenarios.overtaken,
+      scenarios.crashesAt,
+      scenarios.selective,
+      scenarios.oneKind,
+    ],
+    scenarioShare: 0.2,
+    timings: [defaultTimings, defaultTimings, quick, noLease],
     styles: ["crowd", "crowd", "freshClients"],
     readShares: [0, 0.3],
     pausesMs: [200, 400, 800],
@@ -194,13 +219,13 @@ export const themes: readonly Theme[] = [
     calm: 0.7,
   },
   {
-    // Nodes whose configurations differ, or were changed.
+    // Tests nodes whose settings differ or change.
     name: "configurations",
     weight: 2,
     kinds: ["settings", "settings", "standstill", "isolate", "crash", "pause", "oneWay"],
-    scenes: [scenes.losesFollowers, scenes.lateAnswers, scenes.lateOrders],
-    sceneShare: 0.5,
-    timings: [tightLease, longLease, longTimeouts, noLease, checks, asTheyAre, quick],
+    scenarios: [scenarios.losesFollowers, scenarios.lateAnswers, scenarios.lateOrders],
+    scenarioShare: 0.5,
+    timings: [tightLease, longLease, longTimeouts, noLease, noTrustedLease, defaultTimings, quick],
     styles: ["readers", "freshClients"],
     readShares: [0.5, 0.8],
     pausesMs: [200, 500],
@@ -208,13 +233,20 @@ export const themes: readonly Theme[] = [
     calm: 0.8,
   },
   {
-    // Late and repeated frames, leader after leader.
+    // Tests delayed and duplicated frames across changes of leader.
     name: "frames",
     weight: 2,
     kinds: ["weather", "oneWay", "split", "disconnect", "restart", "crash", "lose", "hold", "again"],
-    scenes: [scenes.overtaken, scenes.lateAnswers, scenes.selective, scenes.flaps, scenes.oneKind, scenes.oneKind],
-    sceneShare: 0.5,
-    timings: [asTheyAre, longTimeouts, noLease, quick, shortTimeouts],
+    scenarios: [
+      scenarios.overtaken,
+      scenarios.lateAnswers,
+      scenarios.selective,
+      scenarios.flaps,
+      scenarios.oneKind,
+      scenarios.oneKind,
+    ],
+    scenarioShare: 0.5,
+    timings: [defaultTimings, longTimeouts, noLease, quick, shortTimeouts],
     styles: ["crowd", "readers", "freshClients"],
     readShares: [0, 0.3],
     pausesMs: [300, 1000],
@@ -223,7 +255,7 @@ export const themes: readonly Theme[] = [
   },
 ];
 
-export function themeOf(random: SeededRandom, nodes: number): Theme {
-  const fitting = themes.filter(({ fromNodes = 1 }) => nodes >= fromNodes);
-  return random.pick(fitting.flatMap((theme) => Array.from({ length: theme.weight }, () => theme)));
+export function drawProfile(random: SeededRandom, nodes: number): Profile {
+  const eligible = profiles.filter(({ minNodes = 1 }) => nodes >= minNodes);
+  return random.pick(eligible.flatMap((profile) => Array.from({ length: profile.weight }, () => profile)));
 }

@@ -1,19 +1,19 @@
-/** One run of a simulated cluster: plan, play, heal, judge. Everything follows from the seed and the options. */
+/** One run of a simulated cluster: plan the faults, apply them, heal, and check. The seed and the options determine the whole run. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Batch } from "#machines/protocol/ports";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { Cluster, ensembleName, spareEnsemble, type LogLine } from "./cluster.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
-import { explainFault, judgeHistory, type LinearizabilityFault } from "./checkers/linearizability.ts";
+import { explainFault, checkHistory, type LinearizabilityFault } from "./checkers/linearizability.ts";
 import type { Violation } from "./checkers/verdict.ts";
 import type { FaultKind } from "./faults.ts";
 import type { FrameKind } from "./frame-rules.ts";
-import { ServiceJudge, type ServiceWitness } from "./checkers/service.ts";
+import { ServiceChecker, type ServiceWitness } from "./checkers/service.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { NetworkCounts } from "./network.ts";
 import { planOf, warmUpMs, type RunPlanOptions, type Schedule } from "./plan.ts";
-import { Sharers } from "./coordination-workload.ts";
+import { CoordinationWorkload } from "./coordination-workload.ts";
 import { ensembleOf, modifiers, Workload, type WorkloadCounts } from "./workload.ts";
 
 export type { Schedule } from "./plan.ts";
@@ -47,7 +47,7 @@ export interface SimulationStats {
   readonly changes: Readonly<Record<string, number>>;
   /** How often clients got the lock, read pages of lists, and heard of changes. */
   readonly sharing: Readonly<Record<string, number>>;
-  /** Keys whose history the judge gave up on: neither possible nor impossible, as far as it looked. */
+  /** The number of keys whose history was too complex for the linearizability checker to decide. */
   readonly undecidedKeys: number;
   /** The longest time that an ensemble with a quorum had no leader that served. */
   readonly longestOutageMs: number;
@@ -65,8 +65,8 @@ export interface SimulationResult {
   readonly recording: readonly TraceRecord[];
 }
 
-/** How often the judge of availability looks. */
-const lookEveryMs = 250;
+/** The interval at which the availability checker samples the cluster. */
+const pollEveryMs = 250;
 /** After healing, a get and a put on each key must succeed within this time. An ensemble with a quorum must serve within it too. */
 const progressWithinMs = 10_000;
 /** With slow disks, the bound grows by so many fsyncs of the slowest one. An election with its copy takes about 20, and several may fail. */
@@ -103,7 +103,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   // Loading takes time that is not virtual.
   if (count > 0) await loadLocks();
   const sharing = { seed: options.seed, count, keys, withinMs };
-  const sharers = count > 0 ? new Sharers(cluster, workload, sharing) : null;
+  const coordination = count > 0 ? new CoordinationWorkload(cluster, workload, sharing) : null;
   if (options.fixed === true) for (const name of cluster.nodeNames) cluster.start(name);
   else {
     await nemesis.operator.form({ [ensembleName]: setup.members, [spareEnsemble]: setup.members });
@@ -115,7 +115,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   nemesis.schedule(schedule.faults);
   nemesis.begin();
   for (const [name, ms] of Object.entries(fsyncMs)) cluster.host(name).disk.fsyncUs = ms * 1000;
-  sharers?.begin();
+  coordination?.begin();
   const service = watchService(cluster, nemesis, withinMs);
   const isOver = (): boolean => options.stopAtFirst === true && cluster.violations.length > 0;
   await cluster.runUntil(setup.endMs, isOver);
@@ -130,11 +130,11 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
     // What is there in the end is what clients were told.
     if (!isOver()) await judgeProgress(cluster, nemesis, workload, setup.keys, 2, withinMs);
     if (!isOver()) await nemesis.operator.endUpgrade();
-    if (!isOver()) await sharers?.judge();
+    if (!isOver()) await coordination?.check();
   }
   const history = workload.history();
   let undecidedKeys = 0;
-  for (const fault of judgeHistory(history, () => (undecidedKeys += 1)))
+  for (const fault of checkHistory(history, () => (undecidedKeys += 1)))
     cluster.violate({ judge: "linearizability", what: explainFault(fault), atMs: lastAnswerMs(fault, cluster.nowMs) });
   return {
     seed: options.seed,
@@ -142,7 +142,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
     traceHash: cluster.hash.digest,
     stats: {
       ...statsOf(cluster, nemesis, workload),
-      sharing: sharers?.counts ?? { turns: 0, pages: 0, changes: 0, expired: 0 },
+      sharing: coordination?.counts ?? { turns: 0, pages: 0, changes: 0, expired: 0 },
       undecidedKeys,
       recoveredAfterMs,
       longestOutageMs: service.longestMs,
@@ -158,7 +158,7 @@ function ensemblesOf({ ledger }: Cluster, { operator }: Nemesis): readonly Ensem
   return ledger.ensembles.filter((ensemble) => !operator.deleted.has(ensemble));
 }
 
-function watchService(cluster: Cluster, nemesis: Nemesis, withinMs: number): ServiceJudge {
+function watchService(cluster: Cluster, nemesis: Nemesis, withinMs: number): ServiceChecker {
   const witness: ServiceWitness = {
     ensembles: () => ensemblesOf(cluster, nemesis),
     nowMs: () => cluster.nowMs,
@@ -170,14 +170,14 @@ function watchService(cluster: Cluster, nemesis: Nemesis, withinMs: number): Ser
     describe: (ensemble) => describePeers(cluster, ensemble),
     found: (violation) => cluster.violate(violation),
   };
-  const judge = new ServiceJudge(witness, withinMs);
-  const look = (): void => {
-    judge.look();
-    cluster.time.after(lookEveryMs * 1000, look);
+  const checker = new ServiceChecker(witness, withinMs);
+  const poll = (): void => {
+    checker.poll();
+    cluster.time.after(pollEveryMs * 1000, poll);
   };
-  look();
-  cluster.onCrash = () => judge.crashed();
-  return judge;
+  poll();
+  cluster.onCrash = () => checker.crashed();
+  return checker;
 }
 
 /** When the last of the operations that contradict each other was answered. */

@@ -7,7 +7,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { faultKinds, type FaultKind } from "#simulation/nemesis";
 import { simulate, type Schedule, type SimulateOptions, type SimulationResult } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";
-import { themes } from "#simulation/profiles";
+import { profiles } from "#simulation/profiles";
 import { type Terminal, toJson, UsageError } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { buildName, Results } from "../simulate/results.ts";
@@ -55,7 +55,7 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
     .option("--members <n>", "how many nodes hold a member of the ensemble at first", wholeNumber(1, 9))
     .option("--sharers <n>", "how many clients use locks, lists, watches and expiry", wholeNumber(0, 9))
     .option("--fixed", "nobody changes the cluster: such seeds take half the time")
-    .addOption(new Option("--theme <name>", "what all seeds are about").choices(themes.map(({ name }) => name)))
+    .addOption(new Option("--theme <name>", "what all seeds are about").choices(profiles.map(({ name }) => name)))
     .addOption(
       new Option("--nemesis <list>", `faults to choose from, with commas: ${faultKinds.join(",")}`).argParser(kindsOf),
     )

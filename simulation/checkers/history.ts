@@ -1,34 +1,37 @@
-/** What clients asked and were told, as the judge of linearizability reads it. */
+/** The history of client operations and their results, which the linearizability checker reads. */
 
 export type OpKind = "get" | "put" | "create" | "update" | "delete" | "safeDelete" | "modify";
 
 /**
- * - `ok`: done; a read found `value` at `version`, a write gave the key `version`.
+ * - `ok`: success. A read found `found` at `version`, or a write gave the key `version`.
  * - `absent`: a read found nothing.
- * - `failed`: PRECONDITION_FAILED. Never took effect, and says that the key was not as expected at some time in between.
- * - `never`: UNAVAILABLE and the like. Never took effect, says nothing.
- * - `unknown`: UNKNOWN_OUTCOME, CANCELLED, or never answered. May have taken effect at any time since it was invoked, also
- *   after it returned, or never. A read that ends so says nothing.
+ * - `failed`: PRECONDITION_FAILED. The write had no effect, and shows that the key did not match at some point during
+ *   the call.
+ * - `never`: UNAVAILABLE and similar errors. The operation had no effect, and gives no information.
+ * - `unknown`: UNKNOWN_OUTCOME, CANCELLED, or no response. A write may take effect at any time after its invocation,
+ *   even after it returned, or never. Such a read gives no information.
  */
 export type OperationOutcome = "ok" | "absent" | "failed" | "never" | "unknown";
 
-/** One operation on one key. Values are unique over the run, so that a value names its write. */
+/** One operation on one key. Written values are unique within a run, so a value identifies its write. */
 export interface RecordedOperation {
   readonly id: number;
   readonly client: string;
   readonly key: string;
   readonly kind: OpKind;
-  /** What a put, create, update or modification writes; empty otherwise. */
+  /** The value that a put, create, update or modify writes. Otherwise empty. */
   readonly value: string;
-  /** What an update or safeDelete compares with; empty otherwise. */
+  /** The version that an update or safeDelete expects. Otherwise empty. */
   readonly expected: string;
-  /** Virtual time or any counter: only the order counts. Invocations and returns at the same time overlap. */
+  /**
+   * Virtual time, or any counter, because only the order matters. An invocation and a return at the same time overlap.
+   */
   readonly invokedAt: number;
   readonly returnedAt: number;
   readonly outcome: OperationOutcome;
-  /** Of an `ok`: what was read, or what a modification replaced; empty when there was nothing. */
+  /** If `ok`: the value that was read, or that a modify replaced. Empty if there was none. */
   readonly found: string;
-  /** Of an `ok`: the version read or given; empty when the answer held none (deletes). */
+  /** If `ok`: the version that was read or assigned. Empty if the response had none, as for a delete. */
   readonly version: string;
 }
 
@@ -39,4 +42,13 @@ export function describe(operation: RecordedOperation): string {
     outcome === "ok" ? `ok ${[found, version].filter((part) => part !== "").join(" at ")}`.trimEnd() : outcome;
   const until = outcome === "unknown" ? "" : returnedAt.toFixed(3);
   return `[${invokedAt.toFixed(3)} .. ${until}] ${client} ${kind}(${asked}) -> ${result}`;
+}
+
+/**
+ * Converts a version to a number that is higher for a later write of the key. It does not use the product's parser, so
+ * that a bug there cannot mislead the checkers.
+ */
+export function rankOf(version: string): number {
+  const [epoch = "", seq = ""] = version.split(".");
+  return Number.parseInt(epoch, 36) * 2 ** 32 + Number.parseInt(seq, 36);
 }

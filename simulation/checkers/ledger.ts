@@ -1,7 +1,10 @@
 /**
- * Judges of what goes on inside, told of every frame that is sent and of everything that becomes durable:
- * one leader an epoch, one proposal a ballot, facts and promises that only rise, one candidate an epoch a peer, views that only
- * go forward, and, when a write is acknowledged, that a majority really has it on disk.
+ * The ledger checks the protocol's internal invariants. It observes every frame that is sent and every write that
+ * becomes durable, and checks that:
+ * - each epoch has one leader, and each ballot has one object;
+ * - a peer's facts and promises never go back, and it promises each epoch to one candidate;
+ * - committed views only move forward;
+ * - an acknowledged write is on the disks of a majority.
  */
 import { compareBallots, type Ballot } from "#machines/protocol/ballot";
 import { compareFacts, newestFact, type Fact, type PeerRecord, type View, type Views } from "#machines/protocol/fact";
@@ -12,70 +15,75 @@ import { stageOf } from "#machines/protocol/views";
 import type { Violation } from "./verdict.ts";
 
 export interface LedgerOptions {
-  /** Members of each ensemble at first. */
+  /** The initial members of each ensemble. */
   readonly members: ReadonlyMap<EnsembleName, readonly NodeName[]>;
   nowMs(): number;
   found(violation: Violation): void;
 }
 
-/** What is known of one key: the newest object ever durable at each node, and at its present disk; which object each ballot names. */
+/**
+ * The record of one key: the newest object that was ever durable on each node, the object on each node's current disk,
+ * and the object of each ballot.
+ */
 interface KeyLedger {
   readonly newest: Map<NodeName, StoredObject>;
   readonly newestOnDisk: Map<NodeName, StoredObject>;
   readonly byBallot: Map<number, StoredObject>;
-  /** By version: its first ballot, and when that was met. */
+  /** For each version: its first ballot, and when the ledger first saw it. */
   readonly firstBallot: Map<string, { readonly ballot: Ballot; readonly atMs: number }>;
 }
 
-/** Views that a quorum of each of them had on disk, until the next ones had. */
+/** Views that a quorum had on disk. They were in force until `untilMs`, when a quorum had the next ones. */
 interface InForce {
   readonly views: Views;
   untilMs: number;
 }
 
-/** What an ensemble's peers hold on disk of its facts. */
+/** The facts that an ensemble's peers have on disk. */
 interface ViewLedger {
   readonly facts: Map<PeerId, Fact>;
-  /** The newest fact that a quorum of its own views has held at one time. */
+  /** The newest fact that a quorum of its own views has held at the same time. */
   committed: Fact | null;
   readonly inForce: InForce[];
 }
 
 export class Ledger {
   readonly #options: LedgerOptions;
-  /** By `ensemble/epoch`: who acts as its leader. */
+  /** The peer that acts as leader, by `ensemble/epoch`. */
   readonly #leaders = new Map<string, PeerId>();
   readonly #records = new Map<string, PeerRecord>();
-  /** Peers that have forgotten what they promised: others have to notice. */
-  readonly #doubtful = new Set<PeerId>();
-  /** By `label/epoch`: whom that peer promised it to. */
+  /** Peers whose directory was replaced. They may have forgotten promises, so their records are not checked. */
+  readonly #replaced = new Set<PeerId>();
+  /** The candidate to which a peer promised an epoch, by `label/epoch`. */
   readonly #promises = new Map<string, PeerId>();
   readonly #keys = new Map<string, KeyLedger>();
   readonly #views = new Map<EnsembleName, ViewLedger>();
-  /** How often a new view stood alone. */
+  /** The number of times that a new view was committed as the only one. */
   viewsSettled = 0;
 
   constructor(options: LedgerOptions) {
     this.#options = options;
   }
 
-  /** How many epochs were led, over all ensembles. */
+  /** The number of epochs that had a leader, over all ensembles. */
   get epochsLed(): number {
     return this.#leaders.size;
   }
 
-  /** No change of members is under way, as far as a quorum's disks say. */
+  /** Whether the committed fact shows no membership change in progress. */
   isStable(ensemble: EnsembleName): boolean {
     const { committed } = this.#viewsOf(ensemble);
     return committed === null || stageOf(committed) === "stable";
   }
 
-  /** The views that a quorum's disks say are in force. */
+  /** The views that are currently in force, according to the disks of a quorum. */
   viewsOf(ensemble: EnsembleName): Views {
     return this.#viewsOf(ensemble).inForce.at(-1)?.views ?? [];
   }
 
-  /** The views of which each new leader needs a quorum: those that a quorum holds, and those that some peer has accepted since. */
+  /**
+   * The views in which a new leader needs a quorum: the committed ones, and any newer ones that some peer has accepted.
+   */
   viewsInForce(ensemble: EnsembleName): Views {
     const { committed, facts } = this.#viewsOf(ensemble);
     const newer = [...facts.values()].filter((fact) => committed === null || compareFacts(fact, committed) > 0);
@@ -93,7 +101,7 @@ export class Ledger {
     return [...this.#views.keys()];
   }
 
-  /** Every view that counts, or may come to count, by what is on any disk. */
+  /** Every view that counts now or may count later, according to the facts on all disks. */
   viewsAhead(ensemble: EnsembleName): readonly View[] {
     const { committed, facts } = this.#viewsOf(ensemble);
     const ahead = [...facts.values()].filter((fact) => committed === null || compareFacts(fact, committed) >= 0);
@@ -104,7 +112,10 @@ export class Ledger {
     ];
   }
 
-  /** Of each key that the node's disk has held, the ballot of the newest object. Without deleted ones: they go when all members hold the tombstone. */
+  /**
+   * The ballot of the last object that the node's disk stored for each key. Tombstones are omitted, because they may
+   * have been reaped.
+   */
   heldBy(node: NodeName, ensemble: EnsembleName): (readonly [string, Ballot])[] {
     return [...this.#keys].flatMap(([name, { newestOnDisk }]) => {
       const object = newestOnDisk.get(node);
@@ -114,28 +125,31 @@ export class Ledger {
     });
   }
 
-  /** The node has an older or an empty directory: what its peers said and hold is no measure for what they say from now on. */
+  /**
+   * Records that the node now has an older or an empty directory. Its peers' earlier promises and facts are no longer
+   * compared with later ones.
+   */
   replaced(node: NodeName, isEmpty: boolean): void {
-    for (const label of this.#records.keys()) if (nodeOf(peerOf(label)) === node) this.#doubtful.add(peerOf(label));
+    for (const label of this.#records.keys()) if (nodeOf(peerOf(label)) === node) this.#replaced.add(peerOf(label));
     for (const { facts } of this.#views.values())
       for (const peer of facts.keys()) if (nodeOf(peer) === node) facts.delete(peer);
     if (isEmpty) for (const { newestOnDisk } of this.#keys.values()) newestOnDisk.delete(node);
   }
 
-  /** A frame leaves a node. */
+  /** Called when a node sends a frame. */
   sent(messages: readonly Message[]): void {
     for (const message of messages) {
       switch (message.type) {
         case "commit":
-          this.#leads(message.ensemble, message.fact.epoch, message.from);
+          this.#checkLeader(message.ensemble, message.fact.epoch, message.from);
           break;
         case "newEpoch":
         case "checkEpoch":
-          this.#leads(message.ensemble, message.epoch, message.from);
+          this.#checkLeader(message.ensemble, message.epoch, message.from);
           break;
         case "put":
-          this.#leads(message.ensemble, message.epoch, message.from);
-          this.#names(message.ensemble, message.object);
+          this.#checkLeader(message.ensemble, message.epoch, message.from);
+          this.#checkBallot(message.ensemble, message.object);
           break;
         default:
           break;
@@ -143,37 +157,40 @@ export class Ledger {
     }
   }
 
-  /** A peer's record became durable. */
+  /** Called when a peer's record has become durable. */
   recorded(label: string, record: PeerRecord): void {
     const before = this.#records.get(label);
     this.#records.set(label, record);
     const { promised, fact } = record;
-    if (fact.leader !== "") this.#leads(ensembleOf(label), fact.epoch, fact.leader);
-    this.#noteFact(ensembleOf(label), peerOf(label), fact);
-    if (before === undefined || this.#doubtful.has(peerOf(label))) return;
+    if (fact.leader !== "") this.#checkLeader(ensembleOf(label), fact.epoch, fact.leader);
+    this.#recordFact(ensembleOf(label), peerOf(label), fact);
+    if (before === undefined || this.#replaced.has(peerOf(label))) return;
     if (promised.epoch < before.promised.epoch)
-      this.#found("promisesRise", `${label} promised epoch ${before.promised.epoch}, then ${promised.epoch}`);
+      this.#report("promisesRise", `${label} promised epoch ${before.promised.epoch}, then ${promised.epoch}`);
     if (compareFacts(fact, before.fact) < 0)
-      this.#found("factsRise", `${label} went from fact ${textOf(before.fact)} back to ${textOf(fact)}`);
+      this.#report("factsRise", `${label} went from fact ${formatBallot(before.fact)} back to ${formatBallot(fact)}`);
     else if (compareFacts(fact, before.fact) === 0 && fact.leader !== before.fact.leader)
-      this.#found(
+      this.#report(
         "factsRise",
-        `${label} holds two facts ${textOf(fact)}: of ${before.fact.leader} and of ${fact.leader}`,
+        `${label} holds two facts ${formatBallot(fact)}: of ${before.fact.leader} and of ${fact.leader}`,
       );
-    this.#notePromise(label, promised.epoch, promised.candidate);
+    this.#checkPromise(label, promised.epoch, promised.candidate);
   }
 
-  /** An object became durable at a node. */
+  /** Called when an object has become durable on a node. */
   stored(node: NodeName, ensemble: EnsembleName, object: StoredObject): void {
-    this.#names(ensemble, object);
+    this.#checkBallot(ensemble, object);
     const key = this.#key(ensemble, object.key);
     const known = key.newest.get(node);
     if (known === undefined || compareBallots(object.ballot, known.ballot) > 0) key.newest.set(node, object);
-    // It may be older than the one before: PROTOCOL R18.
+    // The stored object may be older than the previous one on this disk (PROTOCOL R18).
     key.newestOnDisk.set(node, object);
   }
 
-  /** A client was told that its write has this version (PROTOCOL R7, R15). */
+  /**
+   * Called when a client's write is acknowledged with `version`. Checks that a quorum has it on disk (PROTOCOL R7,
+   * R15).
+   */
   acknowledged(ensemble: EnsembleName, keyName: string, version: string): void {
     const key = this.#key(ensemble, keyName);
     const first = key.firstBallot.get(version);
@@ -185,11 +202,11 @@ export class Ledger {
         holders,
         views.map((view) => view.map(nodeOf)),
       );
-    // Which views its leader counted is not known here: some that were in force while the write was under way.
+    // The ledger does not know which views the leader used, so accept any that were in force during the write.
     const { inForce } = this.#viewsOf(ensemble);
     const since = first?.atMs ?? 0;
     if (inForce.some(({ views, untilMs }) => untilMs >= since && hasQuorum(views))) return;
-    this.#found(
+    this.#report(
       "durability",
       `the write of ${JSON.stringify(keyName)} with version ${version} was acknowledged, but durable only at [${holders.join(", ")}]`,
     );
@@ -206,54 +223,57 @@ export class Ledger {
     return ledger;
   }
 
-  /** PROTOCOL R4: once a quorum holds a fact with other views, no quorum of earlier views holds an earlier one. */
-  #noteFact(ensemble: EnsembleName, peer: PeerId, fact: Fact): void {
+  /**
+   * Records a durable fact, and checks PROTOCOL R4: once a quorum holds a fact with new views, no quorum of older views
+   * may hold an older fact.
+   */
+  #recordFact(ensemble: EnsembleName, peer: PeerId, fact: Fact): void {
     const ledger = this.#viewsOf(ensemble);
     ledger.facts.set(peer, fact);
     const holders = [...ledger.facts].flatMap(([other, held]) => (compareFacts(held, fact) === 0 ? [other] : []));
     if (!isQuorum(holders, fact.views)) return;
     const before = ledger.committed;
     if (before !== null && compareFacts(fact, before) < 0) {
-      const isSound = holders.every((holder) => !this.#doubtful.has(holder));
-      if (isSound && textOfViews(before.views) !== textOfViews(fact.views))
-        this.#found(
+      const isReliable = holders.every((holder) => !this.#replaced.has(holder));
+      if (isReliable && formatViews(before.views) !== formatViews(fact.views))
+        this.#report(
           "views",
-          `a quorum of ${textOfViews(fact.views)} holds fact ${textOf(fact)}, after one of ${textOfViews(before.views)} held ${textOf(before)}`,
+          `a quorum of ${formatViews(fact.views)} holds fact ${formatBallot(fact)}, after one of ${formatViews(before.views)} held ${formatBallot(before)}`,
         );
       return;
     }
     ledger.committed = fact;
     const last = ledger.inForce.at(-1);
-    if (last !== undefined && textOfViews(last.views) === textOfViews(fact.views)) return;
+    if (last !== undefined && formatViews(last.views) === formatViews(fact.views)) return;
     if (last !== undefined) last.untilMs = this.#options.nowMs();
     if (fact.views.length === 1) this.viewsSettled += 1;
     ledger.inForce.push({ views: fact.views, untilMs: Number.POSITIVE_INFINITY });
   }
 
-  #leads(ensemble: EnsembleName, epoch: number, peer: PeerId): void {
+  #checkLeader(ensemble: EnsembleName, epoch: number, peer: PeerId): void {
     const name = `${ensemble}/${epoch}`;
     const known = this.#leaders.get(name);
     if (known === undefined) this.#leaders.set(name, peer);
     else if (known !== peer) {
       this.#leaders.set(name, peer);
-      this.#found("oneLeader", `epoch ${epoch} of ${ensemble} is led by ${known} and by ${peer}`);
+      this.#report("oneLeader", `epoch ${epoch} of ${ensemble} is led by ${known} and by ${peer}`);
     }
   }
 
-  #notePromise(label: string, epoch: number, candidate: PeerId): void {
+  #checkPromise(label: string, epoch: number, candidate: PeerId): void {
     if (candidate === "") return;
     const name = `${label}/${epoch}`;
     const known = this.#promises.get(name);
     if (known === undefined) this.#promises.set(name, candidate);
     else if (known !== candidate)
-      this.#found("promisesRise", `${label} promised epoch ${epoch} to ${known} and to ${candidate}`);
+      this.#report("promisesRise", `${label} promised epoch ${epoch} to ${known} and to ${candidate}`);
   }
 
-  /** A ballot names one object for ever; a version belongs to one value. */
-  #names(ensemble: EnsembleName, object: StoredObject): void {
+  /** Checks that a ballot always identifies the same version and value. */
+  #checkBallot(ensemble: EnsembleName, object: StoredObject): void {
     const key = this.#key(ensemble, object.key);
     const { ballot } = object;
-    // Seqs stay far below 2^32 in a run.
+    // The two numbers fit into one key, because seqs stay far below 2^32 in a run.
     const name = ballot.epoch * 4_294_967_296 + ballot.seq;
     const known = key.byBallot.get(name);
     if (known === undefined) {
@@ -263,9 +283,9 @@ export class Ledger {
       return;
     }
     if (known === object || (known.version === object.version && sameBytes(known.value, object.value))) return;
-    this.#found(
+    this.#report(
       "ballots",
-      `ballot ${textOf(ballot)} of key ${JSON.stringify(object.key)} names two objects: versions ${known.version} and ${object.version}`,
+      `ballot ${formatBallot(ballot)} of key ${JSON.stringify(object.key)} names two objects: versions ${known.version} and ${object.version}`,
     );
   }
 
@@ -279,7 +299,7 @@ export class Ledger {
     return ledger;
   }
 
-  #found(judge: Violation["judge"], what: string): void {
+  #report(judge: Violation["judge"], what: string): void {
     this.#options.found({ judge, what, atMs: this.#options.nowMs() });
   }
 }
@@ -292,11 +312,11 @@ function peerOf(label: string): PeerId {
   return label.slice(label.indexOf("/") + 1);
 }
 
-function textOf({ epoch, seq }: Ballot): string {
+function formatBallot({ epoch, seq }: Ballot): string {
   return `(${epoch}, ${seq})`;
 }
 
-function textOfViews(views: Views): string {
+function formatViews(views: Views): string {
   return views.map((view) => `{${view.join(" ")}}`).join("+");
 }
 

@@ -1,17 +1,15 @@
 /**
- * Is what clients were told of one key possible for a single register with compare-and-swap? The search of Wing and Gong,
- * with Lowe's memory of configurations met before: take any operation that no other had returned before, try its effect,
- * go on, come back when stuck.
+ * Checks whether the history of one key is linearizable for a register with compare-and-swap. It uses the search of
+ * Wing and Gong, with Lowe's cache of visited configurations: pick an operation that was invoked before the first
+ * pending return, apply it, continue, and backtrack at a dead end.
  *
- * Values are unique, so a state of the key is the write that made it. Writes whose outcome is unknown would make the search
- * explode; two observations keep it small:
- * - One whose value (or version) was seen by somebody did take effect, before the first who saw it returned: it becomes an
- *   ordinary operation that ends then.
- * - One that nobody saw matters only where it makes another operation possible: a precondition that failed, a key that was
- *   absent. So it is tried just before such an operation and nowhere else; and since nobody tells unseen values apart, all
- *   present values that nobody saw are one state.
- *
- * One long file: the search and the rules that make it short are argued together.
+ * Values are unique, so the key's state is identified by the write that produced it. Writes with an unknown outcome
+ * would make the search explode. Two observations keep it small:
+ * - If any operation observed such a write's value or version, the write took effect before that operation returned. It
+ *   becomes an ordinary operation that ends at that time.
+ * - An unobserved write matters only where it makes another result possible, such as a failed precondition or an absent
+ *   key. So it is tried only directly before such an operation. Unobserved values are indistinguishable, so they all
+ *   share one state.
  */
 import { describe, type RecordedOperation } from "./history.ts";
 
@@ -22,59 +20,68 @@ export interface LinearizabilityFault {
   readonly operations: readonly RecordedOperation[];
 }
 
-/** A state of the key: index of the write that made it, or one of these. */
+/**
+ * A state of the key is the index of the write that produced it, or one of two constants. This one means that the key
+ * is absent.
+ */
 const absent = -1;
-/** Present, with a value and a version that nobody ever saw. */
+/** The state in which the key is present, with a value and version that no operation observed. */
 const unseen = -2;
 
-/** One operation that must take effect, with what it demands. */
+/** An operation that must be linearized, with its precondition on the key's state. */
 interface RequiredStep {
   readonly operation: RecordedOperation;
-  /** The state it leaves; null when it leaves what it finds. */
-  readonly leaves: number | null;
-  readonly demands: "nothing" | "absent" | "present" | "state" | "notState";
-  /** For `state` and `notState`. */
+  /** The resulting state, or null if the operation does not change the state. */
+  readonly nextState: number | null;
+  readonly precondition: "nothing" | "absent" | "present" | "state" | "notState";
+  /** The state that the preconditions `state` and `notState` refer to. */
   readonly state: number;
   readonly endsAt: number;
   readonly mark: number;
 }
 
-/** Unknown writes that nobody saw, of one sort; they are all alike but for the time of their invocation. */
+/** A group of unobserved writes with an unknown outcome. They differ only in their invocation time. */
 interface UnobservedWrites {
-  /** The state that it needs: any, absent or a certain one. */
+  /** The state that these writes require: any, absent, or the one in `state`. */
   readonly needs: "any" | "absent" | "state";
   readonly state: number;
-  readonly leaves: number;
-  /** When each may take effect first, rising. */
+  readonly nextState: number;
+  /** The invocation time of each write, in ascending order. */
   readonly from: number[];
 }
 
-/** A state is current once and for one stretch of time, so spares that need a certain state are spent with it. */
-const isCounted = (spare: UnobservedWrites): boolean => spare.needs !== "state";
+/**
+ * Whether the search must count the used writes of a group. A specific state occurs only once, so writes that require
+ * one are used up with it.
+ */
+const isCounted = (unobserved: UnobservedWrites): boolean => unobserved.needs !== "state";
 
 interface Prepared {
   readonly steps: readonly RequiredStep[];
-  readonly spares: readonly UnobservedWrites[];
+  readonly groups: readonly UnobservedWrites[];
 }
 
-/** @returns what is wrong, with a small part of the history that shows it, or null. */
-export function judgeKey(
+/** Checks the history of one key. @returns the violation with a small part of the history that shows it, or null. */
+export function checkKey(
   operations: readonly RecordedOperation[],
   undecided?: (key: string) => void,
 ): LinearizabilityFault | null {
   const informative = operations.filter(isInformative);
   const key = informative[0]?.key ?? "";
-  const naming = judgeNames(operations, informative);
+  const naming = checkValuesAndVersions(operations, informative);
   if (naming !== null) return { key, ...naming };
   const verdict = search(informative);
   if (verdict === "undecided") undecided?.(key);
   if (verdict !== "impossible") return null;
-  return { key, what: "no order of these operations explains their answers", operations: explain(informative) };
+  return { key, what: "no order of these operations explains their answers", operations: minimize(informative) };
 }
 
-/** @returns faults of all keys. */
-/** @param undecided is told of keys whose search was given up: too many writes of unknown outcome side by side. */
-export function judgeHistory(
+/**
+ * Checks the history of each key, and returns all violations.
+ * @param undecided called with each key whose search was abandoned, because too many concurrent writes have an unknown
+ * outcome.
+ */
+export function checkHistory(
   operations: readonly RecordedOperation[],
   undecided?: (key: string) => void,
 ): LinearizabilityFault[] {
@@ -84,17 +91,17 @@ export function judgeHistory(
     if (list === undefined) byKey.set(operation.key, [operation]);
     else list.push(operation);
   }
-  return [...byKey.values()].map((list) => judgeKey(list, undecided)).filter((fault) => fault !== null);
+  return [...byKey.values()].map((list) => checkKey(list, undecided)).filter((fault) => fault !== null);
 }
 
 function isInformative({ kind, outcome }: RecordedOperation): boolean {
   return outcome !== "never" && !(kind === "get" && (outcome === "unknown" || outcome === "failed"));
 }
 
-// ------------------------------------------------------------------------------------------------------------- names
+// ------------------------------------------------------------------------------------------------ values and versions
 
-/** Values and versions belong together one to one, and a value that is read was written by somebody. */
-function judgeNames(
+/** Checks that values and versions map one to one, and that every value that was read was also written. */
+function checkValuesAndVersions(
   all: readonly RecordedOperation[],
   informative: readonly RecordedOperation[],
 ): { readonly what: string; readonly operations: readonly RecordedOperation[] } | null {
@@ -140,7 +147,7 @@ function prepare(operations: readonly RecordedOperation[]): Prepared {
     const state = states.get(kind === "get" ? found : value);
     if (state !== undefined) byVersion.set(version, state);
   }
-  // A version that nobody was told cannot be the version of anything seen: no state has it.
+  // A version that no response contained matches no state.
   const stateOf = (version: string): number => byVersion.get(version) ?? Number.NEGATIVE_INFINITY;
   const seenBy = new Map<number, number>();
   for (const { outcome, found, expected, returnedAt } of operations) {
@@ -149,16 +156,16 @@ function prepare(operations: readonly RecordedOperation[]): Prepared {
     if (state !== undefined) seenBy.set(state, Math.min(seenBy.get(state) ?? Number.POSITIVE_INFINITY, returnedAt));
   }
   const steps: RequiredStep[] = [];
-  const spares: UnobservedWrites[] = [];
+  const groups: UnobservedWrites[] = [];
   for (const [index, operation] of operations.entries()) {
     const seenAt = seenBy.get(index);
-    if (operation.outcome === "unknown" && seenAt === undefined) addSpare(spares, operation, stateOf);
+    if (operation.outcome === "unknown" && seenAt === undefined) addUnobserved(groups, operation, stateOf);
     else steps.push(toStep(operation, index, steps.length, stateOf, states, seenAt));
   }
-  for (const spare of spares) spare.from.sort((a, b) => a - b);
-  // Those that cost nothing later are tried first.
-  spares.sort((a, b) => Number(isCounted(a)) - Number(isCounted(b)));
-  return { steps, spares };
+  for (const unobserved of groups) unobserved.from.sort((a, b) => a - b);
+  // Try the uncounted groups first, because using them does not restrict later steps.
+  groups.sort((a, b) => Number(isCounted(a)) - Number(isCounted(b)));
+  return { steps, groups };
 }
 
 function toStep(
@@ -171,10 +178,14 @@ function toStep(
 ): RequiredStep {
   const { kind, outcome, expected, found, returnedAt } = operation;
   const endsAt = outcome === "unknown" ? (seenAt ?? returnedAt) : returnedAt;
-  const step = (demands: RequiredStep["demands"], leaves: number | null, state: number = absent): RequiredStep => ({
+  const step = (
+    precondition: RequiredStep["precondition"],
+    nextState: number | null,
+    state: number = absent,
+  ): RequiredStep => ({
     operation,
-    demands,
-    leaves,
+    precondition,
+    nextState,
     state,
     endsAt,
     mark: position,
@@ -201,23 +212,28 @@ function toStep(
   }
 }
 
-function addSpare(
-  spares: UnobservedWrites[],
+function addUnobserved(
+  groups: UnobservedWrites[],
   operation: RecordedOperation,
   stateOf: (version: string) => number,
 ): void {
   const { kind, expected, invokedAt } = operation;
   const needs = kind === "create" ? "absent" : kind === "update" || kind === "safeDelete" ? "state" : "any";
   const state = needs === "state" ? stateOf(expected) : absent;
-  const leaves = kind === "delete" || kind === "safeDelete" ? absent : unseen;
-  const alike = spares.find((spare) => spare.needs === needs && spare.state === state && spare.leaves === leaves);
-  if (alike === undefined) spares.push({ needs, state, leaves, from: [invokedAt] });
+  const nextState = kind === "delete" || kind === "safeDelete" ? absent : unseen;
+  const alike = groups.find(
+    (unobserved) => unobserved.needs === needs && unobserved.state === state && unobserved.nextState === nextState,
+  );
+  if (alike === undefined) groups.push({ needs, state, nextState, from: [invokedAt] });
   else alike.from.push(invokedAt);
 }
 
 // ------------------------------------------------------------------------------------------------------------ searching
 
-/** Invocations and returns in order of time, as a doubly linked list: taking an operation takes both out. */
+/**
+ * An invocation or a return, in a doubly linked list ordered by time. Linearizing an operation unlinks both of its
+ * events.
+ */
 interface HistoryEvent {
   readonly step: RequiredStep;
   readonly isReturn: boolean;
@@ -230,45 +246,48 @@ interface HistoryEvent {
 interface Choice {
   readonly entry: HistoryEvent;
   readonly state: number;
-  /** The spare used just before, or -1. */
-  readonly spare: number;
-  /** Which alternative of this entry it was; null when there is none to try. */
+  /** The group of unobserved writes that was applied directly before this step, or -1. */
+  readonly unobserved: number;
+  /** The option of `#take` that was chosen. Null for a read, which has no alternative. */
   readonly option: number | null;
 }
 
 type SearchVerdict = "possible" | "impossible" | "undecided";
 
-/** Configurations after which a search is given up: some hundred megabytes of memory. */
+/** The search is abandoned after this many configurations, which take a few hundred megabytes. */
 const maxConfigurations = 400_000;
 
 function search(operations: readonly RecordedOperation[]): SearchVerdict {
-  const { steps, spares } = prepare(operations);
-  return new LinearizationSearch(steps, spares).run();
+  const { steps, groups } = prepare(operations);
+  return new LinearizationSearch(steps, groups).run();
 }
 
-/** For explanations: what is undecided is not shown to be impossible. */
+/** Used to minimize a counterexample. An undecided history counts as possible. */
 function isPossible(operations: readonly RecordedOperation[]): boolean {
   return search(operations) !== "impossible";
 }
 
 class LinearizationSearch {
-  readonly #spares: readonly UnobservedWrites[];
+  readonly #groups: readonly UnobservedWrites[];
   readonly #used: number[];
   readonly #firstCounted: number;
   readonly #head: HistoryEvent;
-  /** By configuration: how many spares of each counted sort had been used. Fewer is better. */
+  /**
+   * The visited configurations, each with the numbers of unobserved writes that had been used. A visit with fewer
+   * dominates.
+   */
   readonly #seen = new Map<number, number[][]>();
   readonly #stack: Choice[] = [];
   #left: number;
   #state = absent;
-  /** Which steps were taken, as a hash that taking and giving back changes in one operation. */
+  /** Two halves of an XOR hash over the linearized steps. Adding or removing a step updates it in constant time. */
   #high = 0;
   #low = 0;
 
-  constructor(steps: readonly RequiredStep[], spares: readonly UnobservedWrites[]) {
-    this.#spares = spares;
-    this.#used = spares.map(() => 0);
-    this.#firstCounted = spares.filter((spare) => !isCounted(spare)).length;
+  constructor(steps: readonly RequiredStep[], groups: readonly UnobservedWrites[]) {
+    this.#groups = groups;
+    this.#used = groups.map(() => 0);
+    this.#firstCounted = groups.filter((unobserved) => !isCounted(unobserved)).length;
     this.#left = steps.length;
     this.#head = link(steps);
   }
@@ -286,80 +305,83 @@ class LinearizationSearch {
         option = 0;
         continue;
       }
-      // An operation returns that could not be placed: the last choice was wrong.
-      const choice = this.#giveBack();
+      // The next event is the return of an operation that could not be linearized, so backtrack.
+      const choice = this.#backtrack();
       if (choice === undefined) return "impossible";
       entry = choice.entry;
       option = (choice.option ?? 0) + 1;
     }
   }
 
-  /** Option 0: as things are. Option n: after spare n - 1. */
+  /**
+   * Tries to linearize an operation. Option 0 uses the current state, and option n first applies a write of unobserved
+   * group n - 1.
+   */
   #take(entry: HistoryEvent, firstOption: number): boolean {
     const { step } = entry;
-    for (let option = firstOption; option <= this.#spares.length; option += 1) {
-      const spare = option - 1;
+    for (let option = firstOption; option <= this.#groups.length; option += 1) {
+      const unobserved = option - 1;
       let state = this.#state;
-      if (spare >= 0) {
-        // Without need a spare only takes possibilities away.
+      if (unobserved >= 0) {
+        // If the step is possible without an unobserved write, using one could only remove later options.
         if (accepts(step, state)) return false;
-        const used = this.#spares[spare] as UnobservedWrites;
-        if (!this.#isAvailable(used, spare)) continue;
-        state = used.leaves;
+        const used = this.#groups[unobserved] as UnobservedWrites;
+        if (!this.#isAvailable(used, unobserved)) continue;
+        state = used.nextState;
       }
       if (!accepts(step, state)) continue;
-      this.#place({ entry, state: this.#state, spare, option }, step.leaves ?? state);
+      this.#place({ entry, state: this.#state, unobserved, option }, step.nextState ?? state);
       this.#takeReads();
       if (this.#isNew()) return true;
-      this.#giveBack();
+      this.#backtrack();
     }
     return false;
   }
 
-  /** What may read the present state does so at once: that takes no possibility from anybody. */
+  /** Linearizes all pending reads that match the current state. Doing this greedily never removes an option. */
   #takeReads(): void {
     for (let entry = this.#head.after; entry !== null && !entry.isReturn; entry = this.#takeRead(entry));
   }
 
-  /** @returns where to go on. */
+  /** @returns the event at which the caller's scan continues. */
   #takeRead(entry: HistoryEvent): HistoryEvent | null {
     const { step, after } = entry;
-    if (step.leaves !== null || !accepts(step, this.#state)) return after;
-    this.#place({ entry, state: this.#state, spare: -1, option: null }, this.#state);
-    // Its return may have been the next one, and the first.
+    if (step.nextState !== null || !accepts(step, this.#state)) return after;
+    this.#place({ entry, state: this.#state, unobserved: -1, option: null }, this.#state);
+    // Restart from the head, because the removed return may have been the one that limited the scan.
     return this.#head.after;
   }
 
   #place(choice: Choice, state: number): void {
-    const { entry, spare } = choice;
+    const { entry, unobserved } = choice;
     this.#stack.push(choice);
-    if (spare >= 0) this.#used[spare] = (this.#used[spare] ?? 0) + 1;
+    if (unobserved >= 0) this.#used[unobserved] = (this.#used[unobserved] ?? 0) + 1;
     this.#state = state;
     this.#mark(entry.step);
     this.#left -= 1;
-    lift(entry);
+    unlink(entry);
   }
 
-  /** Undoes the last choice that had an alternative, and what followed from it. @returns that choice. */
-  #giveBack(): Choice | undefined {
+  /** Backtracks to the last choice that has an alternative, undoing it and all later steps. @returns that choice. */
+  #backtrack(): Choice | undefined {
     for (;;) {
       const choice = this.#stack.pop();
       if (choice === undefined) return undefined;
-      const { entry, state, spare, option } = choice;
-      if (spare >= 0) this.#used[spare] = (this.#used[spare] ?? 0) - 1;
+      const { entry, state, unobserved, option } = choice;
+      if (unobserved >= 0) this.#used[unobserved] = (this.#used[unobserved] ?? 0) - 1;
       this.#state = state;
       this.#mark(entry.step);
       this.#left += 1;
-      putBack(entry);
+      relink(entry);
       if (option !== null) return choice;
     }
   }
 
-  #isAvailable(spare: UnobservedWrites, index: number): boolean {
-    if (spare.needs === "absent" && this.#state !== absent) return false;
-    if (spare.needs === "state" && this.#state !== spare.state) return false;
-    if (spare.leaves === this.#state) return false;
-    const from = spare.from[this.#used[index] ?? 0];
+  #isAvailable(unobserved: UnobservedWrites, index: number): boolean {
+    if (unobserved.needs === "absent" && this.#state !== absent) return false;
+    if (unobserved.needs === "state" && this.#state !== unobserved.state) return false;
+    if (unobserved.nextState === this.#state) return false;
+    const from = unobserved.from[this.#used[index] ?? 0];
     return from !== undefined && from <= this.#firstReturn();
   }
 
@@ -369,9 +391,12 @@ class LinearizationSearch {
     return entry?.at ?? Number.POSITIVE_INFINITY;
   }
 
-  /** A configuration met before, with no more spares used, led nowhere: so will this one. */
+  /**
+   * Records the current configuration. Returns false if it was visited before with no more unobserved writes used: that
+   * visit failed, so this one would too.
+   */
   #isNew(): boolean {
-    // 53 bits of a hash.
+    // Combine the steps and the state into a 53-bit hash.
     const low = this.#low ^ scramble(this.#state, 0x2545f491);
     const name = (this.#high >>> 0) * 2_097_152 + (low >>> 11);
     const used = this.#used.slice(this.#firstCounted);
@@ -389,7 +414,7 @@ class LinearizationSearch {
 }
 
 function accepts(step: RequiredStep, state: number): boolean {
-  switch (step.demands) {
+  switch (step.precondition) {
     case "nothing":
       return true;
     case "absent":
@@ -410,7 +435,7 @@ function scramble(mark: number, salt: number): number {
   return hash ^ (hash >>> 16);
 }
 
-/** An invocation and a return at the same time overlap: invocations first. */
+/** Builds the event list. At equal times invocations sort first, so that those operations overlap. */
 function link(steps: readonly RequiredStep[]): HistoryEvent {
   const entries: HistoryEvent[] = [];
   for (const step of steps) {
@@ -444,14 +469,14 @@ function link(steps: readonly RequiredStep[]): HistoryEvent {
   return head;
 }
 
-function lift(entry: HistoryEvent): void {
+function unlink(entry: HistoryEvent): void {
   for (const one of [entry, entry.partner as HistoryEvent]) {
     if (one.before !== null) one.before.after = one.after;
     if (one.after !== null) one.after.before = one.before;
   }
 }
 
-function putBack(entry: HistoryEvent): void {
+function relink(entry: HistoryEvent): void {
   for (const one of [entry.partner as HistoryEvent, entry]) {
     if (one.before !== null) one.before.after = one;
     if (one.after !== null) one.after.before = one;
@@ -461,11 +486,11 @@ function putBack(entry: HistoryEvent): void {
 // ------------------------------------------------------------------------------------------------------------ explaining
 
 /**
- * A small part that is still impossible: what was told until the first contradiction, less every answer that does not
- * matter. Leaving out a read only takes a demand away, and so does saying of a write that its outcome is unknown; a write
- * of unknown outcome that nobody saw is not shown then, because it does not help either.
+ * Minimizes an impossible history. Takes the shortest impossible prefix, then drops every result that is not needed: a
+ * read is removed, and a write's outcome becomes unknown. Both only relax the constraints. Unobserved writes with an
+ * unknown outcome are omitted from the result.
  */
-function explain(operations: readonly RecordedOperation[]): RecordedOperation[] {
+function minimize(operations: readonly RecordedOperation[]): RecordedOperation[] {
   const ordered = [...operations].sort((a, b) => a.invokedAt - b.invokedAt);
   const ends = [...new Set(ordered.map((operation) => operation.returnedAt))].sort((a, b) => a - b);
   let [low, high] = [0, ends.length - 1];
@@ -489,7 +514,10 @@ function explain(operations: readonly RecordedOperation[]): RecordedOperation[] 
   return ordered.filter((operation) => shown.has(operation.id));
 }
 
-/** Weakens as many as can be without the part becoming possible: in ever smaller runs of neighbours. */
+/**
+ * Relaxes as many candidates as possible while the history stays impossible, trying ever smaller chunks (delta
+ * debugging).
+ */
 function weaken(
   operations: readonly RecordedOperation[],
   isCandidate: (operation: RecordedOperation) => boolean,
@@ -532,7 +560,7 @@ function until(operations: readonly RecordedOperation[], end: number): RecordedO
     .filter(isInformative);
 }
 
-/** The operations of a fault, one a line. */
+/** Formats a violation, with one operation per line. */
 export function explainFault(fault: LinearizabilityFault): string {
   return [`key ${fault.key}: ${fault.what}`, ...fault.operations.map((operation) => `  ${describe(operation)}`)].join(
     "\n",

@@ -1,21 +1,24 @@
-/** The judge of locks: one holder at a time, no early expiry, tokens that grow, and no write under an older lock after one under a newer (docs/LOCKS.md). */
+/**
+ * Checks the guarantees of locks (docs/LOCKS.md): one holder at a time, no early expiry, increasing fencing tokens, and
+ * no write under an older grant after a write under a newer one.
+ */
 import type { Lock } from "#machines/protocol/public-types";
-import { placeOf } from "./versions.ts";
+import { rankOf } from "./history.ts";
 
-export class LockJudge {
-  /** Those that may still be held, by their clients' word. */
+export class LockChecker {
+  /** The grants that their clients may still believe they hold. */
   #held: Lock[] = [];
   #newest = 0n;
   readonly #writes: { readonly token: bigint; readonly version: string }[] = [];
   readonly #found: (what: string) => void;
-  /** How often the lock was granted. */
+  /** The number of grants so far. */
   turns = 0;
 
   constructor(found: (what: string) => void) {
     this.#found = found;
   }
 
-  /** A client has the lock, and believes so. */
+  /** Called when a client has acquired the lock. */
   granted(lock: Lock): void {
     this.turns += 1;
     const { fencingToken } = lock;
@@ -29,19 +32,22 @@ export class LockJudge {
     this.#held.push(lock);
   }
 
-  /** A leader has refused a write since this lock was lost. */
+  /**
+   * Called when a leader has rejected a guarded write with LOCK_LOST. The holder must already know that it lost the
+   * lock.
+   */
   refused(lock: Lock): void {
     if (lock.isHeld) this.#found(`the grant ${lock.fencingToken} has ended at the leader while its holder has it`);
   }
 
-  /** A write of one key that was guarded by the lock was acknowledged. */
+  /** Called when a guarded write is acknowledged. All these writes go to one key. */
   wrote(token: bigint, version: string): void {
     this.#writes.push({ token, version });
   }
 
-  /** In the order in which they took effect, the tokens of guarded writes never fall. */
+  /** The final check: ordered by version, the tokens of the guarded writes must never decrease. */
   end(): void {
-    const writes = this.#writes.toSorted((a, b) => placeOf(a.version) - placeOf(b.version));
+    const writes = this.#writes.toSorted((a, b) => rankOf(a.version) - rankOf(b.version));
     for (const [index, { token, version }] of writes.entries()) {
       const before = writes[index - 1];
       if (before !== undefined && before.token > token)

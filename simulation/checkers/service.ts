@@ -1,44 +1,47 @@
 /**
- * The judge of availability: an ensemble has a leader that serves soon after a quorum of its members is back whose disks have lost
- * nothing. Who led before does not matter, nor which change of members is under way.
+ * Checks availability: an ensemble must have a serving leader soon after a quorum of members with intact disks is up.
+ * This holds regardless of the previous leader and of any membership change in progress.
  */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Violation } from "./verdict.ts";
 
 export interface ServiceWitness {
-  /** Those that should be there. */
+  /** The ensembles that should exist. */
   ensembles(): readonly EnsembleName[];
   nowMs(): number;
-  /** More than half of the members of each view are well, and have lost nothing. */
+  /** Whether more than half of the members of each view are healthy and have lost no data. */
   hasQuorum(ensemble: EnsembleName): boolean;
-  /** A member leads, and serves. */
+  /** Whether a member leads the ensemble and serves requests. */
   isServed(ensemble: EnsembleName): boolean;
   describe(ensemble: EnsembleName): string;
   found(violation: Violation): void;
 }
 
-export class ServiceJudge {
+export class ServiceChecker {
   readonly #witness: ServiceWitness;
   readonly #withinMs: number;
-  /** Since when each ensemble has a quorum, and is not served. */
+  /** For each ensemble that has a quorum but is not served, the time at which that began. */
   readonly #waitingSince = new Map<EnsembleName, number>();
-  /** The longest time without service that any ensemble with a quorum has seen. */
+  /** The longest time for which any ensemble had a quorum but was not served. */
   longestMs = 0;
 
-  /** @param withinMs no ensemble with a quorum is without service for longer than this. */
+  /** @param withinMs the maximum time for which an ensemble with a quorum may be unserved. */
   constructor(witness: ServiceWitness, withinMs = 10_000) {
     this.#withinMs = withinMs;
     this.#witness = witness;
   }
 
-  /** A node may be back before the next look. If the quorum needed it, the time begins anew. */
+  /**
+   * Called when a node crashes, because it may be back before the next poll. Resets the timer of each ensemble that has
+   * lost its quorum.
+   */
   crashed(): void {
     for (const ensemble of this.#waitingSince.keys())
       if (!this.#witness.hasQuorum(ensemble)) this.#waitingSince.delete(ensemble);
   }
 
-  /** Has to be called often: what happens between two calls is not seen. */
-  look(): void {
+  /** Samples all ensembles. Call this often, because changes between two calls go unnoticed. */
+  poll(): void {
     const witness = this.#witness;
     const atMs = witness.nowMs();
     const waiting = witness.ensembles().filter((one) => !witness.isServed(one) && witness.hasQuorum(one));

@@ -1,6 +1,6 @@
-/** What a judge finds. One finding is enough to end a run. */
+/** A violation that a checker has found. One violation ends the run. */
 export interface Violation {
-  /** Which judge. */
+  /** The check that failed. */
   readonly judge:
     | "linearizability"
     | "oneLeader"

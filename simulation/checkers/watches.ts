@@ -1,18 +1,18 @@
 /**
- * The judge of one watch: of each key it tells newer and newer versions, each once, and in the end it has told of all that is there. One that asks for each
- * change gets each, or a `reset`.
+ * Checks one watch. For each key it must deliver increasing versions, each only once, and in the end it must reflect
+ * all entries. A watch for every change must deliver each one, or a `reset`.
  */
 import type { WatchEvent } from "#machines/protocol/public-types";
-import { placeOf } from "./versions.ts";
+import { rankOf } from "./history.ts";
 
-export class WatchJudge {
-  /** Versions by key, as the reader of the watch knows them. */
+export class WatchChecker {
+  /** The version of each key, as the watch's consumer knows it. */
   readonly copy = new Map<string, string>();
-  /** The newest version of each key that was ever told. */
+  /** The newest version of each key that the watch has ever delivered. */
   readonly #newest = new Map<string, string>();
   /** The keys that the watch has delivered since its start or its last reset. */
   readonly #delivered = new Set<string>();
-  /** By key, the versions that were told one after the other; another map after each `reset`. */
+  /** The sequence of delivered versions of each key. A new map starts with the `synced` event after each `reset`. */
   readonly #runs: Map<string, number[]>[] = [];
   #isSynced = false;
   readonly #found: (what: string) => void;
@@ -22,7 +22,10 @@ export class WatchJudge {
     this.#found = found;
   }
 
-  /** The watch goes on at a cursor. It cannot know which versions were told, so a repaired entry may come again. */
+  /**
+   * Called when the watch resumes at a cursor. The new watch does not know which versions were delivered, so it may
+   * repeat a repaired entry.
+   */
   resume(): void {
     this.#delivered.clear();
   }
@@ -36,13 +39,13 @@ export class WatchJudge {
     }
     if (event.type === "synced" && !this.#isSynced) {
       this.#isSynced = true;
-      this.#runs.push(new Map([...this.copy].map(([key, version]) => [key, [placeOf(version)]])));
+      this.#runs.push(new Map([...this.copy].map(([key, version]) => [key, [rankOf(version)]])));
     }
     if (event.type === "delete") this.copy.delete(event.key);
     if (event.type !== "put") return;
     const { key, version } = event.entry;
     const newest = this.#newest.get(key);
-    const order = newest === undefined ? 1 : placeOf(version) - placeOf(newest);
+    const order = newest === undefined ? 1 : rankOf(version) - rankOf(newest);
     if (order < 0 || (order === 0 && this.#delivered.has(key)))
       this.#found(`a watch tells of ${key} at ${version} after it has told of ${newest}`);
     else this.#newest.set(key, version);
@@ -50,21 +53,21 @@ export class WatchJudge {
     this.copy.set(key, version);
     if (!this.#isSynced) return;
     const run = this.#runs.at(-1);
-    const places = run?.get(key);
-    if (places === undefined) run?.set(key, [placeOf(version)]);
-    else places.push(placeOf(version));
+    const ranks = run?.get(key);
+    if (ranks === undefined) run?.set(key, [rankOf(version)]);
+    else ranks.push(rankOf(version));
   }
 
-  /** @returns whether this write was left out between two others that were told. */
+  /** @returns whether the watch skipped this write, although it delivered an earlier and a later one. */
   isMissing(key: string, version: string): boolean {
-    const place = placeOf(version);
+    const rank = rankOf(version);
     return this.#runs.some((run) => {
-      const places = run.get(key) ?? [];
-      return place > (places[0] ?? place) && place < (places.at(-1) ?? place) && !places.includes(place);
+      const ranks = run.get(key) ?? [];
+      return rank > (ranks[0] ?? rank) && rank < (ranks.at(-1) ?? rank) && !ranks.includes(rank);
     });
   }
 
-  /** @returns how the copy differs from what is there; empty when it does not. */
+  /** @returns a description of how the consumer's copy differs from `entries`, or "" if they are equal. */
   differenceTo(entries: ReadonlyMap<string, string>): string {
     for (const [key, version] of entries)
       if (this.copy.get(key) !== version)

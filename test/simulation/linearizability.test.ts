@@ -5,7 +5,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type RecordedOperation, type OpKind, type OperationOutcome } from "#simulation/checkers/history";
-import { explainFault, judgeHistory, judgeKey } from "#simulation/checkers/linearizability";
+import { explainFault, checkHistory, checkKey } from "#simulation/checkers/linearizability";
 
 let ids = 0;
 
@@ -170,14 +170,14 @@ const bad: readonly (readonly [string, readonly RecordedOperation[]])[] = [
 
 describe("histories that are possible", () => {
   test.each(good)("%s", (_, history) => {
-    const fault = judgeKey(history);
+    const fault = checkKey(history);
     expect(fault === null ? "possible" : explainFault(fault)).toBe("possible");
   });
 });
 
 describe("histories that are not", () => {
   test.each(bad)("%s", (_, history) => {
-    const fault = judgeKey(history);
+    const fault = checkKey(history);
     expect(fault).not.toBeNull();
     expect(fault?.operations.length).toBeGreaterThan(0);
   });
@@ -185,8 +185,8 @@ describe("histories that are not", () => {
 
 test("keys are judged apart", () => {
   const elsewhere = (operation: RecordedOperation): RecordedOperation => ({ ...operation, key: "other" });
-  expect(judgeHistory([put("a", 0, 1), elsewhere(miss(2, 3))])).toEqual([]);
-  expect(judgeHistory([put("a", 0, 1), elsewhere(get("x", 2, 3))]).map((fault) => fault.key)).toEqual(["other"]);
+  expect(checkHistory([put("a", 0, 1), elsewhere(miss(2, 3))])).toEqual([]);
+  expect(checkHistory([put("a", 0, 1), elsewhere(get("x", 2, 3))]).map((fault) => fault.key)).toEqual(["other"]);
 });
 
 test("a fault among thousands of operations is explained by few", () => {
@@ -196,7 +196,7 @@ test("a fault among thousands of operations is explained by few", () => {
     history.push(get(`p${index}`, index * 10 + 5, index * 10 + 6));
   }
   history.push(get("p2998", 30_000, 30_001));
-  const fault = judgeKey(history);
+  const fault = checkKey(history);
   expect(fault?.operations.map((operation) => operation.value || operation.found)).toEqual(["p2998", "p2999", "p2998"]);
 });
 
@@ -242,7 +242,7 @@ function makeHistory(seeds: readonly number[], unknownEvery: number): RecordedOp
 test("what a real register answers is always possible", () => {
   fc.assert(
     fc.property(fc.array(fc.nat(2 ** 30), { maxLength: 120 }), fc.integer({ min: 2, max: 9 }), (seeds, every) => {
-      const fault = judgeKey(makeHistory(seeds, every));
+      const fault = checkKey(makeHistory(seeds, every));
       if (fault !== null) throw new Error(explainFault(fault));
     }),
     { numRuns: 400 },
@@ -257,7 +257,7 @@ test("one answer that a real register would not give is found: an acknowledged v
       const written = history.findLast((operation) => operation.kind === "put" && operation.outcome === "ok");
       if (written === undefined) return;
       const later = [...history, put("last", 2000, 2001), get(written.value, 2002, 2003)];
-      expect(judgeKey(later)).not.toBeNull();
+      expect(checkKey(later)).not.toBeNull();
       found += 1;
     }),
     { numRuns: 100 },

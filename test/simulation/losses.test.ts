@@ -1,7 +1,7 @@
 /** Disks that return to older states, and how much may be lost at a time. */
 import { describe, expect, it } from "vitest";
 import { ensembleName } from "#simulation/cluster";
-import { Losses } from "#simulation/data-loss-budget";
+import { DataLossBudget } from "#simulation/data-loss-budget";
 import { Story } from "../scenarios/story.ts";
 
 async function withValues(): Promise<{ readonly s: Story; readonly follower: string }> {
@@ -78,7 +78,7 @@ describe("a disk", () => {
 
 it("another disk may lose something only when the first has got back what it had", async () => {
   const { s, follower } = await withValues();
-  const losses = new Losses(s.cluster);
+  const losses = new DataLossBudget(s.cluster);
   const other = s.cluster.nodeNames.find((name) => name !== follower) ?? "";
   expect(losses.begin(follower)).toBe(true);
   s.cluster.crash(follower);

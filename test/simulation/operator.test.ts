@@ -1,7 +1,7 @@
 /** Clusters that an operator has formed: what their managers owe to the ensembles. */
 import { expect, it } from "vitest";
 import { Cluster, ensembleName } from "#simulation/cluster";
-import { Losses } from "#simulation/data-loss-budget";
+import { DataLossBudget } from "#simulation/data-loss-budget";
 import { SimulatedOperator } from "#simulation/operator";
 
 /**
@@ -10,7 +10,7 @@ import { SimulatedOperator } from "#simulation/operator";
  */
 it("a new member votes although the leader was lost before it told anybody of the change", async () => {
   const cluster = new Cluster({ seed: "untold", nodes: 4, ensembles: {}, members: ["n1", "n2", "n3", "n4"] });
-  const operator = new SimulatedOperator(cluster, new Losses(cluster));
+  const operator = new SimulatedOperator(cluster, new DataLossBudget(cluster));
   const soon = async (isTrue: () => boolean): Promise<boolean> => {
     await cluster.runUntil(cluster.nowMs + 10_000, isTrue);
     return isTrue();
@@ -47,7 +47,7 @@ it("an empty directory does not take the place of the only one that an ensemble 
     // Until then leaders tell other managers, but nobody tells the root ensemble.
     settings: { gossipMs: 10_000 },
   });
-  const operator = new SimulatedOperator(cluster, new Losses(cluster));
+  const operator = new SimulatedOperator(cluster, new DataLossBudget(cluster));
   const soon = async (isTrue: () => boolean): Promise<boolean> => {
     await cluster.runUntil(cluster.nowMs + 8000, isTrue);
     return isTrue();
@@ -83,7 +83,7 @@ it("an empty directory does not take the place of the only one that an ensemble 
 it("a node is not removed while its data could move to a disk that loses them", async () => {
   const members = ["n1", "n2", "n3", "n4", "n5"];
   const cluster = new Cluster({ seed: "nowhere to go", nodes: 5, ensembles: {}, members });
-  const losses = new Losses(cluster);
+  const losses = new DataLossBudget(cluster);
   const operator = new SimulatedOperator(cluster, losses);
   expect(await operator.form({ [ensembleName]: ["n2"] })).toBe(true);
   expect(losses.begin("n3")).toBe(true);

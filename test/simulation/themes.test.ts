@@ -5,25 +5,25 @@ import { faultKinds, otherDirectories, planFaults, spansOf } from "#simulation/f
 import { planOf } from "#simulation/plan";
 import { SeededRandom } from "#simulation/random";
 import { simulate } from "#simulation/run";
-import * as scenes from "#simulation/fault-scenarios";
-import { themeOf, themes } from "#simulation/profiles";
+import * as scenarios from "#simulation/fault-scenarios";
+import { drawProfile, profiles } from "#simulation/profiles";
 import { planWorkload, sizesOf, type ClientStyle } from "#simulation/workload";
 
 const nodes = ["n1", "n2", "n3", "n4", "n5"];
 
-describe.each(themes.map((theme) => [theme.name, theme] as const))("theme %s", (_, theme) => {
+describe.each(profiles.map((theme) => [theme.name, theme] as const))("theme %s", (_, theme) => {
   it("draws settings that hold together, and faults that end in time", () => {
     for (let seed = 1; seed <= 40; seed += 1) {
       const random = new SeededRandom(`${theme.name}/${seed}`);
       const settings = makeSettings(random.pick(theme.timings)(random));
       const times = { fromMs: 1500, untilMs: 20_000, meanPauseMs: random.pick(theme.pausesMs) };
-      const { kinds, sceneShare } = theme;
+      const { kinds, scenarioShare } = theme;
       const plan = planFaults({
         seed,
         nodes,
         kinds,
-        scenes: theme.scenes,
-        sceneShare,
+        scenarios: theme.scenarios,
+        scenarioShare,
         settings,
         clockDrift: 0.01,
         ...times,
@@ -38,16 +38,16 @@ describe.each(themes.map((theme) => [theme.name, theme] as const))("theme %s", (
   });
 });
 
-const byName = themes.map((theme) => [theme.name, theme] as const);
+const byName = profiles.map((theme) => [theme.name, theme] as const);
 
 it.each(byName)("%s runs clean", { timeout: 600_000 }, async (_, theme) => {
-  const { violations } = await simulate({ seed: 1, theme, minutes: 0.15, nodes: theme.fromNodes ?? 3 });
+  const { violations } = await simulate({ seed: 1, theme, minutes: 0.15, nodes: theme.minNodes ?? 3 });
   expect(violations).toEqual([]);
 });
 
 /** Found by seeds 8110128 and 8110359: a node that was started with an empty directory went on as a new member, and had forgotten its promises. */
 it("fixed members never get another directory", () => {
-  const theme = themes.find(({ name }) => name === "losses");
+  const theme = profiles.find(({ name }) => name === "losses");
   const plans = Array.from({ length: 20 }, (_, seed) =>
     planOf({ seed, nodes: 3, fixed: true, ...(theme && { theme }) }),
   );
@@ -58,12 +58,12 @@ it("fixed members never get another directory", () => {
 
 it("each theme comes up, each scene belongs to one", () => {
   const random = new SeededRandom("themes");
-  const drawn = new Set(Array.from({ length: 200 }, () => themeOf(random, 5).name));
-  expect([...drawn].sort()).toEqual(themes.map(({ name }) => name).sort());
-  expect(themes.filter(({ fromNodes = 1 }) => fromNodes > 3).map(({ name }) => name)).toEqual(["camps"]);
-  const used = new Set(themes.flatMap((theme) => theme.scenes));
-  expect(Object.entries(scenes).filter(([, scene]) => !used.has(scene))).toEqual([]);
-  const kinds = new Set(themes.flatMap((theme) => theme.kinds));
+  const drawn = new Set(Array.from({ length: 200 }, () => drawProfile(random, 5).name));
+  expect([...drawn].sort()).toEqual(profiles.map(({ name }) => name).sort());
+  expect(profiles.filter(({ minNodes = 1 }) => minNodes > 3).map(({ name }) => name)).toEqual(["camps"]);
+  const used = new Set(profiles.flatMap((theme) => theme.scenarios));
+  expect(Object.entries(scenarios).filter(([, scene]) => !used.has(scene))).toEqual([]);
+  const kinds = new Set(profiles.flatMap((theme) => theme.kinds));
   expect(faultKinds.filter((kind) => !kinds.has(kind))).toEqual([]);
 });
 
@@ -84,7 +84,7 @@ it.each<ClientStyle>(["crowd", "readers", "freshClients"])("%s ask in order, eac
       operationsPerSecond: 80,
       readShare: 0.5,
       timeoutsMs: [300],
-      scenes: spans,
+      scenarios: spans,
     };
     const plan = planWorkload({ seed, style, ...sizes, ...rest });
     asked += plan.length;

@@ -1,12 +1,12 @@
 /** Hands a recorded history to the simulator's judge of linearizability. */
 import { expect } from "vitest";
 import type { RecordedOperation, OperationOutcome } from "#simulation/checkers/history";
-import { explainFault, judgeHistory } from "#simulation/checkers/linearizability";
+import { explainFault, checkHistory } from "#simulation/checkers/linearizability";
 import type { History, HistoryRecord } from "./histories.ts";
 
 /** @throws an assertion with the operations that contradict each other. */
 export function expectLinearizable(history: History): void {
-  expect(judgeHistory(history.records.map(toOperation)).map(explainFault).join("\n")).toBe("");
+  expect(checkHistory(history.records.map(toOperation)).map(explainFault).join("\n")).toBe("");
 }
 
 function toOperation(record: HistoryRecord, id: number): RecordedOperation {
