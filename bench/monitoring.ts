@@ -19,7 +19,7 @@ const read = (path: string): Promise<string> => readFile(join(import.meta.dirnam
 async function cost({ client, pids }: BenchCluster): Promise<void> {
   const store = client.ensemble(ensemble);
   const metrics = new Metrics(systemClock, { write: () => undefined });
-  metrics.show({ peers: [], problems: [] } as unknown as NodeStatus, { sent: 0, received: 0 });
+  metrics.format({ peers: [], problems: [] } as unknown as NodeStatus, { sent: 0, received: 0 });
   await Promise.all(pids.map((_, node) => ask(node, "/metrics")));
   const calls = { put: (n: number) => store.put(`k${n % 1000}`, value), get: (n: number) => store.get(`k${n % 1000}`) };
   for (const [op, count] of [
@@ -32,7 +32,7 @@ async function cost({ client, pids }: BenchCluster): Promise<void> {
     const wallUs = ((performance.now() - fromMs) * 1000) / count;
     const cpuUs = (((await preciseCpuSecondsOf(pids)) - before) * 1e6) / count;
     const sinceMs = performance.now();
-    for (let n = 0; n < 5e6; n += 1) metrics.answered(op, "ok", metrics.begin(op));
+    for (let n = 0; n < 5e6; n += 1) metrics.recordResponse(op, "ok", metrics.begin(op));
     const us = (performance.now() - sinceMs) / 5000;
     const of = (whole: number): string => `${((100 * us) / whole).toFixed(2)} % of ${whole.toFixed(1)} µs`;
     console.log(`${op}: metrics take ${us.toFixed(3)} µs: ${of(wallUs)} at full load, ${of(cpuUs)} CPU of the nodes`);

@@ -13,7 +13,7 @@ import {
   type ClusterState,
 } from "#machines/protocol/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
-import { shownList } from "#machines/protocol/root-operations";
+import { formatList } from "#machines/protocol/root-operations";
 import type { ClusterAnswer, ManagerContext } from "./types.ts";
 
 export function withAnswer(context: ManagerContext, answer: ClusterAnswer): ManagerContext {
@@ -102,18 +102,18 @@ function isTorn({ record, self, instance }: ManagerContext, answer: ClusterAnswe
 /** Why there is no cluster yet, for people. */
 export function describeBlocker(context: ManagerContext): string {
   const { answers, members, record } = context;
-  const all = shownList(members);
+  const all = formatList(members);
   const made = madeClusters(context).map(({ name, state }) => `${name} is in ${state?.id}`);
   if (made.length > 0)
     return `there are two clusters of this name: ${[...made, ...(record === null ? [] : [`this node helps to make ${record.state.id}`])].join(", ")}`;
   const isNamed = ({ name }: ClusterAnswer): boolean => members.includes(name);
   const other = answers.find((one) => (isNamed(one) || one.members.length > 0) && !isSameStart(context, one));
   if (other !== undefined)
-    return `${other.name} was started with the members ${shownList(other.members) || "(none)"}, this node with ${all}: name the same ones everywhere`;
+    return `${other.name} was started with the members ${formatList(other.members) || "(none)"}, this node with ${all}: name the same ones everywhere`;
   if (answers.some((one) => isNamed(one) && isTorn(context, one)))
     return `a data directory was lost during the first start. Nothing was stored by then: empty the directories of ${all}, and start them again`;
   const silent = othersOf(context).filter((name) => !answers.some((answer) => answer.name === name));
   return silent.length === 0
     ? `waiting for ${members[0]} to make the cluster`
-    : `${shownList(silent)} did not answer. The first start needs all of ${all}`;
+    : `${formatList(silent)} did not answer. The first start needs all of ${all}`;
 }

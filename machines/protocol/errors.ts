@@ -68,7 +68,7 @@ export function recogniseAcrossCopies(type: abstract new (...args: never[]) => E
  * Creates an error without a stack trace, for a failed request. Such an error is created where a response arrives or a
  * timer fires, so its stack would not show the caller, and capturing it costs as much as the rest of the request.
  */
-export function answerError(code: ErrorCode, message: string, options?: { cause?: unknown }): QuorateError {
+export function requestError(code: ErrorCode, message: string, options?: { cause?: unknown }): QuorateError {
   const limit = Error.stackTraceLimit;
   Error.stackTraceLimit = 0;
   try {

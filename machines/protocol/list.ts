@@ -49,7 +49,7 @@ export const maxListed = 1000;
  * The maximum number of keys that a leader reads individually in one turn. Each read takes up to 0.1 ms, and blocks
  * other requests.
  */
-export const keysAtOnce = 200;
+export const maxKeysPerTurn = 200;
 
 /** Whether `text` is a valid bound of a selection: a key, or the successor of a key of maximum length. */
 export function isBound(text: unknown): boolean {

@@ -3,7 +3,6 @@
  * these is an object of the ensemble, under an internal key that clients cannot write directly. See docs/LOCKS.md for
  * their use, and docs/decisions/0019 for the design.
  */
-import type { Token } from "./fencing-token.ts";
 import { isName, type EnsembleName } from "./identifiers.ts";
 import { isInternalKey } from "./stored-key.ts";
 
@@ -57,11 +56,24 @@ export const maxSessionMs = 24 * 3600 * 1000;
  */
 export const revokedGraceMs = 10_000;
 /** The maximum encoded length of the value that a candidate publishes. */
-export const maxPublished = 8192;
+export const maxPublishedLength = 8192;
 
 /** The error message for a caller whose number of permits differs from the semaphore's. */
-export function otherPermits(stored: number, requested: number): string {
+export function permitsMismatch(stored: number, requested: number): string {
   return `the semaphore has ${stored} permits, not ${requested}: use that number, or change it with resize()`;
+}
+
+/**
+ * A fencing token in its stored and wire form: the ballot of the write that granted a lock. So a later grant has a
+ * higher token.
+ */
+export type Token = readonly [epoch: number, seq: number];
+
+/**
+ * Converts a token to the number that users see: 31 bits of epoch and 32 bits of seq. It fits a signed 64-bit column.
+ */
+export function fencingTokenOf([epoch, seq]: Token): bigint {
+  return (BigInt(epoch) << 32n) | BigInt(seq);
 }
 
 /** A session's request for a lock. The client generates a new `id` for each acquisition. */
@@ -113,7 +125,7 @@ export interface LockGranted {
   readonly seq: number;
 }
 
-export interface ShownHolder {
+export interface HolderInfo {
   readonly token: Token;
   readonly weight: number;
   readonly value: string;
@@ -122,12 +134,12 @@ export interface ShownHolder {
 /** The current holders of a lock, and the number of waiting claims. */
 export interface LockHolders {
   readonly permits: number;
-  readonly holders: readonly ShownHolder[];
+  readonly holders: readonly HolderInfo[];
   readonly waiting: number;
   /** An election's observer sends this cursor as the `version` of its next request. Older nodes send none. */
   readonly cursor?: string;
   /** The leaders since the request's cursor, oldest first. Null is a period without a leader. */
-  readonly missed?: readonly (ShownHolder | null)[];
+  readonly missed?: readonly (HolderInfo | null)[];
 }
 
 /** The payload of a session renewal. A `ttlMs` of 0 ends the session. */
@@ -174,7 +186,7 @@ function isCount(value: unknown, min: number, max: number): value is number {
 export function readLockCommand(bytes: Uint8Array | null): LockCommand | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
   const { session, id, ttlMs, permits, weight, waits, ticket, value, by, once } = found;
-  const isPublished = typeof value === "string" && value.length <= maxPublished;
+  const isPublished = typeof value === "string" && value.length <= maxPublishedLength;
   if (found["do"] === "add")
     return Number.isSafeInteger(by) && typeof once === "string" && once.length <= 256
       ? { do: "add", by: by as number, once }

@@ -147,13 +147,13 @@ function join(state: ClusterState, node: NodeName, instance: string, vsn: Ballot
   if (needed.length > 0 && present !== undefined && neededBy({ ...state, removed: [] }, peerOf(present)).length === 0)
     return refused(
       "CHANGE_IN_PROGRESS",
-      `${shownList(needed)} must first replace another lost data directory, and would have no quorum without the earlier one of ${node}. Ask ` +
+      `${formatList(needed)} must first replace another lost data directory, and would have no quorum without the earlier one of ${node}. Ask ` +
         "again. If it stays so, put that directory back",
     );
   if (needed.length > 0)
     return refused(
       "ALREADY_MEMBER",
-      `node ${node} is a member with another data directory, and ${shownList(needed)} would have no quorum without it. Put that ` +
+      `node ${node} is a member with another data directory, and ${formatList(needed)} would have no quorum without it. Put that ` +
         `directory back, or delete ${needed.length > 1 ? "these ensembles" : "this ensemble"} first`,
     );
   const before = find(state.members.nodes, node);
@@ -208,7 +208,7 @@ function remove(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
   if (holding.length > 0)
     return refused(
       "CHANGE_IN_PROGRESS",
-      `node ${node} still holds peers of ${shownList(holding)}: move them with updateMembers first`,
+      `node ${node} still holds peers of ${formatList(holding)}: move them with updateMembers first`,
     );
   const outcome = withMembers(
     state,
@@ -237,7 +237,7 @@ function create(state: ClusterState, command: Extract<RootCommand, { type: "crea
   const nodes = members.map((node) => memberNamed(state, node));
   const foreign = members.filter((_, at) => nodes[at] === undefined || nodes[at].leaving);
   if (foreign.length > 0)
-    return refused("NOT_IN_CLUSTER", `${shownList(foreign)}: no such node in the cluster, or it is being removed`);
+    return refused("NOT_IN_CLUSTER", `${formatList(foreign)}: no such node in the cluster, or it is being removed`);
   const view = nodes.flatMap((member) => (member === undefined ? [] : [peerOf(member)]));
   const info: EnsembleInfo = {
     name,
@@ -261,7 +261,7 @@ function destroy(state: ClusterState, name: EnsembleName): RootOutcome {
 }
 
 /** Formats the first few names of a list, and the number of the others. */
-export function shownList(names: readonly string[]): string {
+export function formatList(names: readonly string[]): string {
   const maxNames = 5;
   const shown = names.slice(0, maxNames).join(", ");
   return names.length > maxNames ? `${shown} and ${names.length - maxNames} more` : shown;

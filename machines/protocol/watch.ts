@@ -35,7 +35,7 @@ export interface Progress {
 }
 
 /** The response to a `WatchRequest`. A leader of an older version has no history, and sends only the count. */
-export interface WatchAnswer {
+export interface WatchResponse {
   /** The `count` of the last change that was sent to this watch. */
   readonly count: number;
   /** The id of this leader's history. It consists of letters, digits and `-`. */

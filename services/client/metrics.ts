@@ -4,7 +4,7 @@ import type { Clock } from "#machines/protocol/ports";
 import type { Command } from "../rpc/command.ts";
 import type { ConnectionWatch } from "./connection-watch.ts";
 import type { Observers, RequestObserver } from "../rpc/sending/observers.ts";
-import { counter, gauge, head, Histogram } from "../runtime/prometheus.ts";
+import { counter, gauge, header, Histogram } from "../runtime/prometheus.ts";
 import { operations } from "#machines/protocol/operations";
 
 /** Answers that are no failure of the cluster. */
@@ -46,10 +46,10 @@ export class ClientMetrics {
     return [
       gauge("quorate_client_connected", "1 if the client is connected to NATS, else 0.", Number(isConnected)),
       counter("quorate_client_connection_losses_total", "Losses of the connection to NATS.", losses),
-      head("quorate_client_errors_total", "counter", "Requests that have failed, by error code."),
+      header("quorate_client_errors_total", "counter", "Requests that have failed, by error code."),
       ...[...this.#errors].map(([code, count]) => `quorate_client_errors_total{code="${code}"} ${count}\n`),
-      this.#reads.show("quorate_client_read_seconds", "Time of reads."),
-      this.#writes.show("quorate_client_write_seconds", "Time of writes."),
+      this.#reads.format("quorate_client_read_seconds", "Time of reads."),
+      this.#writes.format("quorate_client_write_seconds", "Time of writes."),
     ].join("");
   }
 }

@@ -252,7 +252,7 @@ class Node implements RunningNode {
   async metrics(): Promise<string> {
     const status = this.status();
     const traffic = this.#deps.bus.traffic?.() ?? { sent: 0, received: 0 };
-    return this.#metrics.show(status, traffic, countCopying(this.#facts(status.membership)));
+    return this.#metrics.format(status, traffic, countCopying(this.#facts(status.membership)));
   }
 
   #facts(membership: NodeStatus["membership"]): NodeFacts {

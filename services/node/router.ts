@@ -298,7 +298,7 @@ export class Router {
     if (request.op === "settle") memory.settle(address, request);
     if (!isWriteOp(request.op)) {
       return this.#run(caller, request, peer, (result) => {
-        metrics.answered(request.op, result.code, sinceMs);
+        metrics.recordResponse(request.op, result.code, sinceMs);
         this.#respond(caller, responseTo(request, this.#deliverable(user, result), peer, this.#nodeTime()));
       });
     }
@@ -314,7 +314,7 @@ export class Router {
     if (admission.kind === "refused")
       return this.#respond(caller, responseTo(request, unavailable(quotaMessage(user)), peer, this.#nodeTime()));
     return this.#run(caller, request, peer, (result) => {
-      metrics.answered(request.op, result.code, sinceMs);
+      metrics.recordResponse(request.op, result.code, sinceMs);
       const response = responseTo(request, result, peer, this.#nodeTime());
       memory.record(address, response);
       this.#respond(caller, response);

@@ -1,5 +1,5 @@
 /** How calls end when no answer settles them: the errors, in words that say what to do. */
-import { answerError, QuorateError } from "#machines/protocol/errors";
+import { requestError, QuorateError } from "#machines/protocol/errors";
 import { type Command, formatCommand } from "./command.ts";
 import type { ClientOperation } from "./sending/operation.ts";
 
@@ -19,12 +19,12 @@ export function cancelled(command: Command, sent: "sent" | "not-sent"): QuorateE
     sent === "sent"
       ? "after it was sent: a write may have been applied, or may be later"
       : "before it was sent: it was not applied";
-  return answerError("CANCELLED", `${formatCommand(command)} was cancelled ${how}`);
+  return requestError("CANCELLED", `${formatCommand(command)} was cancelled ${how}`);
 }
 
 export function unknown(command: Command, why: string, cause?: unknown): QuorateError {
   const message = `${formatCommand(command)}: ${why}. It may have been applied, or may be later: settle the key before you write again: settle() returns what it holds`;
-  return answerError("UNKNOWN_OUTCOME", message, { cause });
+  return requestError("UNKNOWN_OUTCOME", message, { cause });
 }
 
 export function tooLarge(command: Command, maxMessageBytes: number): string {
@@ -41,11 +41,11 @@ export function expired(operation: ClientOperation, why: string): QuorateError {
     const [attempt] = operation.open;
     const silent = `${attempt?.leader.node ?? "the leader"} did not answer in time`;
     if (operation.isWrite) return unknown(command, silent);
-    return answerError(
+    return requestError(
       "TIMEOUT",
       `${formatCommand(command)}: ${silent}. Nothing was changed: ask again, or allow more timeoutMs`,
     );
   }
   const reason = operation.lastRefusal === "" ? why : `${operation.lastRefusal}; ${why}`;
-  return answerError("UNAVAILABLE", `${formatCommand(command)} was not executed: ${reason}`);
+  return requestError("UNAVAILABLE", `${formatCommand(command)} was not executed: ${reason}`);
 }

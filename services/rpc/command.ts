@@ -1,5 +1,5 @@
 /** What a client asks a node, and what it makes of an answer that is no success. */
-import { answerError } from "#machines/protocol/errors";
+import { requestError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { isLockKey } from "#machines/protocol/lock";
 import type { ClientResponse } from "#machines/protocol/messages";
@@ -36,5 +36,5 @@ export function throwFailure({ code, message }: ClientResponse, command?: Comman
   if (code === "ok") return;
   const why = message || (code === "absent" ? "the key does not exist: create it" : `the node answered ${code}`);
   const known = code === "absent" ? "PRECONDITION_FAILED" : code === "redirect" ? "UNAVAILABLE" : code;
-  throw answerError(known, command === undefined ? why : `${formatCommand(command)}: ${why}`);
+  throw requestError(known, command === undefined ? why : `${formatCommand(command)}: ${why}`);
 }

@@ -7,7 +7,7 @@
 import type { ResponseCode } from "#machines/protocol/messages";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { NodeStatus } from "#machines/protocol/public-types";
-import { counter, gauge, head, Histogram } from "./prometheus.ts";
+import { counter, gauge, header, Histogram } from "./prometheus.ts";
 import { type ClientOp, operations } from "#machines/protocol/operations";
 
 /** Response codes that do not count as errors of the cluster. */
@@ -63,7 +63,7 @@ export class Metrics {
     return nowMs;
   }
 
-  answered(op: ClientOp, code: ResponseCode, sinceMs: number): void {
+  recordResponse(op: ClientOp, code: ResponseCode, sinceMs: number): void {
     if (code !== "ok" && !nonErrorCodes.has(code))
       return void this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1);
     if (sinceMs === 0 || code === "redirect") return;
@@ -88,7 +88,7 @@ export class Metrics {
    * @param bytes the traffic of the NATS connection.
    * @param copying the number of ensembles whose data this node does not have in full.
    */
-  show(status: NodeStatus, bytes: { readonly sent: number; readonly received: number }, copying = 0): string {
+  format(status: NodeStatus, bytes: { readonly sent: number; readonly received: number }, copying = 0): string {
     this.#isMeasuring = true;
     const { peers, problems, connected, refused } = status;
     const leading = peers.filter(({ serving }) => serving).length;
@@ -116,15 +116,15 @@ export class Metrics {
       counter("quorate_foreign_frames_total", "Refused messages of other clusters with the same name.", refused),
       counter("quorate_sent_bytes_total", "Bytes sent to NATS.", bytes.sent),
       counter("quorate_received_bytes_total", "Bytes received from NATS.", bytes.received),
-      head(
+      header(
         "quorate_errors_total",
         "counter",
         "Requests that this node has refused or could not finish, by error code.",
       ),
       ...[...this.#errors].map(([code, count]) => `quorate_errors_total{code="${code}"} ${count}\n`),
-      this.#reads.show("quorate_read_seconds", "Time in which this node has answered reads of single keys."),
-      this.#writes.show("quorate_write_seconds", "Time in which this node has answered writes, with their quorum."),
-      this.#disk.show("quorate_disk_write_seconds", "Time of a write to disk, with its fsync."),
+      this.#reads.format("quorate_read_seconds", "Time in which this node has answered reads of single keys."),
+      this.#writes.format("quorate_write_seconds", "Time in which this node has answered writes, with their quorum."),
+      this.#disk.format("quorate_disk_write_seconds", "Time of a write to disk, with its fsync."),
     ].join("");
   }
 }

@@ -15,24 +15,24 @@ export class Histogram {
     this.#sum += seconds;
   }
 
-  show(name: string, help: string): string {
+  format(name: string, help: string): string {
     let count = 0;
     const buckets = this.#counts.map((one, at) => {
       count += one;
       return `${name}_bucket{le="${bounds[at] ?? "+Inf"}"} ${count}\n`;
     });
-    return `${head(name, "histogram", help)}${buckets.join("")}${name}_sum ${this.#sum}\n${name}_count ${count}\n`;
+    return `${header(name, "histogram", help)}${buckets.join("")}${name}_sum ${this.#sum}\n${name}_count ${count}\n`;
   }
 }
 
-export function head(name: string, type: string, help: string): string {
+export function header(name: string, type: string, help: string): string {
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
 }
 
 export function gauge(name: string, help: string, value: number): string {
-  return `${head(name, "gauge", help)}${name} ${value}\n`;
+  return `${header(name, "gauge", help)}${name} ${value}\n`;
 }
 
 export function counter(name: string, help: string, value: number): string {
-  return `${head(name, "counter", help)}${name} ${value}\n`;
+  return `${header(name, "counter", help)}${name} ${value}\n`;
 }

@@ -13,7 +13,7 @@ import {
 import { QuorateError, type ErrorCode } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
-import { shownList, type RootCommand } from "#machines/protocol/root-operations";
+import { formatList, type RootCommand } from "#machines/protocol/root-operations";
 import type { CallOptions } from "#machines/protocol/public-types";
 import { planMoves, type PeerChange } from "./membership.ts";
 
@@ -92,7 +92,7 @@ async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOpti
 }
 
 function stillHoldsError(state: ClusterState, node: NodeName): QuorateError {
-  const message = `node ${node} still holds peers of ${shownList(heldBy(state, node))}: ask again, or move them with updateMembers`;
+  const message = `node ${node} still holds peers of ${formatList(heldBy(state, node))}: ask again, or move them with updateMembers`;
   return new QuorateError("CHANGE_IN_PROGRESS", message);
 }
 

@@ -2,7 +2,7 @@
  * Tracks the key ranges that have gained keys since their last scan. A member scans them in the background, so that they are split and have blocks
  * before the first list. While writes continue, it scans only ranges whose keys are mostly new.
  */
-import { keysAtOnce, maxListed } from "#machines/protocol/list";
+import { maxKeysPerTurn, maxListed } from "#machines/protocol/list";
 import type { KeyRange, KeyRanges } from "./key-ranges.ts";
 
 /** A range can gain this many keys without a new scan. */
@@ -26,7 +26,7 @@ export class DirtyRanges {
   /** Records a new key in a range. Small ensembles are never marked, because they need no background scans. */
   add(ranges: KeyRanges, range: KeyRange, key: string): void {
     range.added += 1;
-    if (range.added > fewKeys && (ranges.length > 4 || range.count >= keysAtOnce)) this.#ranges.set(range, key);
+    if (range.added > fewKeys && (ranges.length > 4 || range.count >= maxKeysPerTurn)) this.#ranges.set(range, key);
   }
 
   /** Removes the next ranges that are due. @returns the bounds of the keys to scan, or null if none is due. */
@@ -48,7 +48,7 @@ export class DirtyRanges {
         continue;
       }
       let last = first;
-      for (let keys = range.count; keys < 2 * keysAtOnce && last + 1 < ranges.length; last += 1) {
+      for (let keys = range.count; keys < 2 * maxKeysPerTurn && last + 1 < ranges.length; last += 1) {
         const next = ranges.at(last + 1);
         if (!isDue(next) || !this.#ranges.delete(next)) break;
         keys += next.count;

@@ -6,7 +6,7 @@
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { afterAllKeys, compareKeys, keyAfter } from "#machines/protocol/key-order";
-import { keysAtOnce, type SpanSum } from "#machines/protocol/list";
+import { maxKeysPerTurn, type SpanSum } from "#machines/protocol/list";
 import type { LeafEntry } from "#machines/protocol/object";
 import type { Clock, LeafResult, ScannedKey } from "#machines/protocol/ports";
 import { Pacer } from "../../runtime/pacer.ts";
@@ -219,7 +219,7 @@ export class KeyIndex {
       if (ranges !== null) this.#complete(ranges);
       this.#schedule();
     };
-    const limit = this.#waiting.length > 0 ? keysAtOnce : keysInBackground;
+    const limit = this.#waiting.length > 0 ? maxKeysPerTurn : keysInBackground;
     readLeaves(this.#ports, { after: builder.after, limit }, take, (error) => {
       this.release(slice);
       if (this.#builder === builder) this.#abandon(error);

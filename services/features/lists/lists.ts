@@ -7,7 +7,7 @@ import { afterAllKeys, compareKeys, isBetween, keyAfter } from "#machines/protoc
 import {
   encodePage,
   joinPages,
-  keysAtOnce,
+  maxKeysPerTurn,
   readListRequest,
   type ListPage,
   type ListRequest,
@@ -236,9 +236,9 @@ export class Lists {
       readBytes += value?.length ?? 0;
       if (found.object === undefined) slowKeys += 1;
       const isFull = page.keys.length > 0 && (bytesLeft < 0 || readBytes > maxReadBytes);
-      if (slowKeys > keysAtOnce || isFull || (isListed && withValue === wanted.limit)) break;
+      if (slowKeys > maxKeysPerTurn || isFull || (isListed && withValue === wanted.limit)) break;
       // A page that needs holds is kept small, because each held key is read a second time.
-      if (page.keys.length >= keysAtOnce && !(page.isWhole && isSettled)) break;
+      if (page.keys.length >= maxKeysPerTurn && !(page.isWhole && isSettled)) break;
       taken += 1;
       if (isListed) page.keys.push(key);
       if (value !== null || object === undefined) withValue += 1;

@@ -1,6 +1,6 @@
 /** Reads whole key ranges from the store, and verifies them against their checksums. It also splits the ranges, and builds their blocks. */
 import { compareKeys, isBetween } from "#machines/protocol/key-order";
-import { keysAtOnce, maxListed } from "#machines/protocol/list";
+import { maxKeysPerTurn, maxListed } from "#machines/protocol/list";
 import { firstUserKey } from "#machines/protocol/stored-key";
 import type { KeyScan, ScannedKey } from "#machines/protocol/ports";
 import { Block } from "./blocks.ts";
@@ -70,14 +70,14 @@ export function scanRanges(
     const all: ScannedKey[] = [];
     const take = (keys: readonly ScannedKey[], after: string | null): void => {
       all.push(...keys.filter(isInside));
-      if (after !== null) return readLeaves(source, { after, limit: keysAtOnce }, take, onDamage);
+      if (after !== null) return readLeaves(source, { after, limit: maxKeysPerTurn }, take, onDamage);
       const scannedKeys = new Set(found.map(({ key }) => key));
-      const missing = all.flatMap(({ key }) => (scannedKeys.has(key) ? [] : key)).slice(0, keysAtOnce);
+      const missing = all.flatMap(({ key }) => (scannedKeys.has(key) ? [] : key)).slice(0, maxKeysPerTurn);
       slice.lost = missing.filter((key) => source.read(key).kind === "damaged");
       accept(all.sort(byKey), true);
       return done();
     };
-    return readLeaves(source, { after: null, limit: keysAtOnce }, take, onDamage);
+    return readLeaves(source, { after: null, limit: maxKeysPerTurn }, take, onDamage);
   };
   // A failed scan needs no handling of its own, because the checksums then show that keys are missing.
   const scanned = (): void => source.clock.defer(check);
@@ -123,10 +123,10 @@ function chooseRanges(ranges: KeyRanges, request: SliceRequest): { near: number;
   let [to, live, all, useless] = [from, ranges.at(from).live.count, ranges.at(from).count, 0];
   while (to !== far && all < maxScanned) {
     const next = ranges.at(to + step);
-    if (live - uncertain >= Math.min(limit, keysAtOnce) && live + next.live.count > limit) break;
+    if (live - uncertain >= Math.min(limit, maxKeysPerTurn) && live + next.live.count > limit) break;
     // The page ends at a long run of tombstones, which the next page skips without reading it.
     useless = isUseless(to + step) ? useless + next.count : 0;
-    if (useless > keysAtOnce) break;
+    if (useless > maxKeysPerTurn) break;
     [to, live, all] = [to + step, live + next.live.count, all + next.count];
   }
   return { near, from, to };

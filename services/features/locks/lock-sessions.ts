@@ -6,8 +6,7 @@
  */
 import { allKeys, type Prefixes } from "#machines/protocol/access";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import type { Token } from "#machines/protocol/fencing-token";
-import { maxSessionMs, type LockGranted, type SessionRenewal, type Renewed } from "#machines/protocol/lock";
+import { maxSessionMs, type LockGranted, type SessionRenewal, type Renewed, type Token } from "#machines/protocol/lock";
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { PerUserLimit } from "../../runtime/per-user-limit.ts";
 

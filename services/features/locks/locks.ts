@@ -7,13 +7,12 @@
 import { allKeys, coversKey, type Prefixes } from "#machines/protocol/access";
 import type { Ballot } from "#machines/protocol/ballot";
 import { QuorateError } from "#machines/protocol/errors";
-import type { Token } from "#machines/protocol/fencing-token";
 import {
   fromJsonBytes,
   kindOfLock,
   lockPermits,
   nameOfLock,
-  otherPermits,
+  permitsMismatch,
   toJsonBytes,
   type Claim,
   type LockCommand,
@@ -21,7 +20,8 @@ import {
   type LockOutcome,
   type SessionRenewal,
   type Renewed,
-  type ShownHolder,
+  type HolderInfo,
+  type Token,
 } from "#machines/protocol/lock";
 import type { LocksReport } from "#machines/protocol/trace";
 import { LockSessions, type LockSession, type SessionTime, type Waiter } from "./lock-sessions.ts";
@@ -69,7 +69,7 @@ const holderBytes = 300;
 /** The most locks that are swept for expired holders in one timer step. */
 const maxSweeps = 128;
 
-function publicHolder({ token, weight, value }: Holder): ShownHolder {
+function publicHolder({ token, weight, value }: Holder): HolderInfo {
   return { token, weight, value };
 }
 
@@ -284,7 +284,7 @@ export class Locks {
       "INVALID_ARGUMENT",
       wasQueued
         ? `the semaphore was resized to ${permits} permits, fewer than the weight ${command.weight}`
-        : otherPermits(permits, command.permits),
+        : permitsMismatch(permits, command.permits),
     );
   }
 

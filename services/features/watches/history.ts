@@ -1,5 +1,5 @@
 /** A leader's recent changes, from which a watcher can fetch the ones that it has missed. */
-import type { KeyChange, MissedChange, WatchAnswer } from "#machines/protocol/watch";
+import type { KeyChange, MissedChange, WatchResponse } from "#machines/protocol/watch";
 
 export const maxChanges = 10_000;
 const maxBytes = 4 * 1024 * 1024;
@@ -41,7 +41,7 @@ export class History {
     since: number,
     show: (change: KeyChange) => KeyChange | null,
     maxReplyBytes = 0,
-  ): Pick<WatchAnswer, "missed" | "position"> | null {
+  ): Pick<WatchResponse, "missed" | "position"> | null {
     if (since < this.#last - this.#changes.size || since > this.#last) return null;
     const first = firstOf(this.#filtered(since, show), maxReplyBytes);
     return first && { missed: first.missed, position: (first.next ?? this.#last + 1) - 1 };

@@ -10,7 +10,7 @@ import {
   maxLingerMs,
   type Progress,
   readWatchRequest,
-  type WatchAnswer,
+  type WatchResponse,
   type WatchRequest,
 } from "#machines/protocol/watch";
 import { isData, toJsonBytes } from "#machines/protocol/lock";
@@ -120,11 +120,11 @@ export class Watches {
 
   #respond(operation: Operation, { id, since, inherit }: WatchRequest, filter: WatchFilter): void {
     const show = (change: KeyChange) => applyFilter(filter, change);
-    const respond = (missed?: Pick<WatchAnswer, "missed" | "position"> | null): void => {
+    const respond = (missed?: Pick<WatchResponse, "missed" | "position"> | null): void => {
       const watcher = this.#watchers.get(id);
       // The count must include all changes up to the position, and more may have arrived while the inherited changes were settled.
       if (watcher !== undefined) this.#fanOut.send(watcher);
-      const body: WatchAnswer = {
+      const body: WatchResponse = {
         count: watcher?.count ?? 0,
         history: this.#historyName,
         position: this.#position,

@@ -20,7 +20,7 @@ const openUnshared = 0x1000_0000;
 /**
  * Tries to lock a file. Never creates or changes it: a missing or read-only file gives `unsupported`.
  * @param path an absolute path.
- * @param spare a fallback parent for the temporary directory, used if the system's locations are not writable.
+ * @param fallbackDir a parent for the temporary directory, used if the system's locations are not writable.
  */
 export async function lockFile(path: string, fallbackDir?: string): Promise<Attempt> {
   try {

@@ -235,7 +235,7 @@ export class Tree {
 
   /**
    * Loads all inner pages that verify. Calling this early saves time in `verifyUpper`.
-   * @param isOver polled during the load. Returning true cancels it.
+   * @param isCancelled polled during the load. Returning true cancels it.
    */
   loadUpper(isCancelled: () => boolean = () => false): Promise<void> {
     // Load only once, because pages stay in memory. A rebuilt tree has all its pages already.

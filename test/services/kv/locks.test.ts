@@ -1,8 +1,7 @@
 /** The leader's decisions about one lock, with writes that end as the test says. Rules of docs/LOCKS.md. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Token } from "#machines/protocol/fencing-token";
-import { lockKey, lockPermits, type LockOutcome } from "#machines/protocol/lock";
+import { lockKey, lockPermits, type LockOutcome, type Token } from "#machines/protocol/lock";
 import { Locks } from "#services/features/locks/locks";
 import { VirtualClock } from "#test/support/virtual-clock";
 

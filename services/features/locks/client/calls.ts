@@ -1,6 +1,6 @@
 /** The calls of an ensemble about locks. What they need is loaded with the first of them: most clients use none. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { type LockGranted, lockPermits, otherPermits } from "#machines/protocol/lock";
+import { type LockGranted, lockPermits, permitsMismatch } from "#machines/protocol/lock";
 import { checkKey, checkOptions, formatNumber, inEitherOrder, invalid, maxTimeoutMs } from "../../../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../../../rpc/shared-options.ts";
 import { isRetryable } from "../../../rpc/call-errors.ts";
@@ -191,7 +191,7 @@ function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, lock
       const expected = permits;
       const { holders, permits: set } = await (await locks.get()).holders(ensemble, "semaphore", name, options);
       // This object may have resized the semaphore meanwhile.
-      if (![0, expected, permits].includes(set)) throw invalid(otherPermits(set, permits));
+      if (![0, expected, permits].includes(set)) throw invalid(permitsMismatch(set, permits));
       return Math.max(0, (set || permits) - holders.reduce((sum, { weight }) => sum + weight, 0));
     },
     resize: async (next, options) => {

@@ -1,9 +1,15 @@
 /** One claim for a lock: runs its chart, and asks the leader what the chart wants. */
 import type { Actor } from "xstate";
 import { lockMachine, type LockEvent } from "#machines/lock/machine";
-import { answerError, QuorateError } from "#machines/protocol/errors";
-import type { Token } from "#machines/protocol/fencing-token";
-import { fromJsonBytes, nameOfLock, toJsonBytes, type LockCommand, type LockOutcome } from "#machines/protocol/lock";
+import { requestError, QuorateError } from "#machines/protocol/errors";
+import {
+  fromJsonBytes,
+  nameOfLock,
+  toJsonBytes,
+  type LockCommand,
+  type LockOutcome,
+  type Token,
+} from "#machines/protocol/lock";
 import { drawId } from "../../../runtime/draw-id.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
@@ -108,7 +114,9 @@ export class ClientClaim {
 
   /** Tells its holder to stop working. The lock stays held. */
   interrupt(): void {
-    this.#controller.abort(answerError("CANCELLED", `${nameOfLock(this.lockRequest.key)} is given back by its holder`));
+    this.#controller.abort(
+      requestError("CANCELLED", `${nameOfLock(this.lockRequest.key)} is given back by its holder`),
+    );
   }
 
   /** Resolves when its state is none of these. */

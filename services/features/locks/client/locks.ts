@@ -1,19 +1,19 @@
 /** Sessions, locks, elections, semaphores and counters of an ensemble, as users call them. Loaded by the first call of any of them. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { fencingTokenOf } from "#machines/protocol/fencing-token";
 import {
   fromJsonBytes,
   lockKey,
   lockPermits,
-  maxPublished,
+  maxPublishedLength,
   maxSessionMs,
   minSessionMs,
   toJsonBytes,
   type LockHolders,
   type LockKind,
   type LockOutcome,
-  type ShownHolder,
+  type HolderInfo,
+  fencingTokenOf,
 } from "#machines/protocol/lock";
 import type { ClientResponse } from "#machines/protocol/messages";
 import { maxKeyBytes } from "#machines/protocol/object";
@@ -257,7 +257,7 @@ export async function whileHeld<R>(
   }
 }
 
-export function leaderOf(holder: ShownHolder | null): Leader | undefined {
+export function leaderOf(holder: HolderInfo | null): Leader | undefined {
   if (holder === null) return undefined;
   return { value: decodeValue(fromBase64(holder.value), "the leader"), fencingToken: fencingTokenOf(holder.token) };
 }
@@ -293,7 +293,7 @@ function callOptionsOf({ timeoutMs, signal }: CallOptions): CallOptions {
 
 /** Bytes as text, for JSON. */
 function encodePublished(value: unknown): string {
-  return Buffer.from(encodeValue(value ?? null, maxPublished / 2)).toString("base64");
+  return Buffer.from(encodeValue(value ?? null, maxPublishedLength / 2)).toString("base64");
 }
 
 function fromBase64(text: string): Uint8Array {

@@ -8,7 +8,6 @@ import { sessionMachine } from "#machines/session/machine";
 import { coversKey } from "#machines/protocol/access";
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { Token } from "#machines/protocol/fencing-token";
 import {
   fromJsonBytes,
   lockKey,
@@ -17,6 +16,7 @@ import {
   writeRenewal,
   type LockGranted,
   type Renewed,
+  type Token,
 } from "#machines/protocol/lock";
 import type { Random, TimerHandle } from "#machines/protocol/ports";
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";

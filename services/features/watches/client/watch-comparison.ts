@@ -3,7 +3,7 @@
  * those of small spans, then digests of pages. Only pages with a difference travel.
  */
 import { compareKeys, keyAfter } from "#machines/protocol/key-order";
-import { keysAtOnce, type ListedEntry, type ListPage, maxListed, type SpanSum } from "#machines/protocol/list";
+import { maxKeysPerTurn, type ListedEntry, type ListPage, maxListed, type SpanSum } from "#machines/protocol/list";
 import { ballotOf } from "#machines/protocol/watch";
 import { isBoundary, KeySum, keysPerRange } from "../../lists/key-sum.ts";
 import { pageDigest } from "../../lists/page-digest.ts";
@@ -25,7 +25,7 @@ interface Span {
   readonly keys: readonly string[];
 }
 
-const forward = { after: "", reverse: false, limit: keysAtOnce };
+const forward = { after: "", reverse: false, limit: maxKeysPerTurn };
 /** Keys in a span, on average, at each step of the descent. */
 const spanSizes = [16 * keysPerRange, keysPerRange];
 /** Of the bounds in one request. As JSON they can take six times as many bytes. */
@@ -39,7 +39,7 @@ export async function* differencesTo(
 ): AsyncGenerator<Differences> {
   let spans: readonly Span[] = [{ after: "", last: "", keys: [...known.keys()].sort(compareKeys) }];
   // Few keys fit into one page.
-  for (const size of known.size > keysAtOnce ? spanSizes : []) {
+  for (const size of known.size > maxKeysPerTurn ? spanSizes : []) {
     const parts = spans.flatMap((span) => splitSpan(span, size));
     const differing: Span[] = [];
     for (const batch of batchesOf(parts)) {
@@ -82,7 +82,7 @@ function* batchesOf(spans: readonly Span[]): Generator<Span[]> {
   for (const span of spans) {
     batch.push(span);
     characters += span.after.length + span.last.length;
-    if (characters < maxCharacters && batch.length < keysAtOnce) continue;
+    if (characters < maxCharacters && batch.length < maxKeysPerTurn) continue;
     yield batch;
     [batch, characters] = [[], 0];
   }
@@ -117,11 +117,11 @@ async function* comparePages(
   let at = 0;
   let after = first;
   do {
-    const expected = firstPageOf(keys.slice(at, at + keysAtOnce)).map((key) => ({
+    const expected = firstPageOf(keys.slice(at, at + maxKeysPerTurn)).map((key) => ({
       key,
       version: known.get(key) ?? "",
     }));
-    const limit = at + expected.length < keys.length ? expected.length : keysAtOnce;
+    const limit = at + expected.length < keys.length ? expected.length : maxKeysPerTurn;
     const isAllNew = expected.length === 0;
     const options = isAllNew ? { values, limit: maxListed } : { values: false, limit, unless: pageDigest(expected) };
     const page = await readPage(bounds, { ...forward, after, ...options });
@@ -143,7 +143,7 @@ async function* comparePages(
 /** A leader reads whole ranges. So a full page ends with its last boundary key, unless that leaves few keys. */
 function firstPageOf(keys: readonly string[]): readonly string[] {
   const count = keys.findLastIndex((key) => isBoundary(key)) + 1;
-  return keys.length < keysAtOnce || count < keysPerRange ? keys : keys.slice(0, count);
+  return keys.length < maxKeysPerTurn || count < keysPerRange ? keys : keys.slice(0, count);
 }
 
 /** Without those that were deleted meanwhile. */

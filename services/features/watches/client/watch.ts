@@ -16,7 +16,7 @@ import {
   type KeyChange,
   type MissedChange,
   type Progress,
-  type WatchAnswer,
+  type WatchResponse,
   type WatchRequest,
 } from "#machines/protocol/watch";
 import { drawId } from "../../../runtime/draw-id.ts";
@@ -509,7 +509,7 @@ export class OpenWatch<T> implements Watch<T> {
       const command = commandOf(this.#ensemble, "watch", prefix, { value });
       return requests.call(command, { timeoutMs: more.isOver === true ? closeTimeoutMs : timeoutMs }, (response) => {
         throwFailure(response, command);
-        return { epoch: response.epoch, ...(fromJsonBytes(response.value) as WatchAnswer) };
+        return { epoch: response.epoch, ...(fromJsonBytes(response.value) as WatchResponse) };
       });
     });
     this.#renewedAtMs = clock.now();
