@@ -1,6 +1,6 @@
 /**
- * The package's entry `quorate/client`: connects a client to a cluster. It loads neither the store nor the statecharts of a node.
- * docs/API.md describes it all.
+ * The entry `quorate/client`: connects a client to a cluster, without loading a node's storage or statecharts. The main entry re-exports every name
+ * of this file.
  */
 import "./wiring/bundled-require.ts";
 import type { ClientOptions, QuorateClient, WithServers } from "#machines/protocol/public-types";
@@ -55,8 +55,12 @@ export type {
 export { RingError } from "#services/features/ring/client/ring-error";
 
 /**
- * Connects a client. It reconnects by itself for as long as it is open.
- * @throws QuorateError CONFIG (an option), UNAVAILABLE (no NATS server answers).
+ * Connects a client to NATS. It does not wait for the cluster's nodes. The client reconnects automatically until it is closed.
+ * @throws QuorateError CONFIG (a bad option), UNAVAILABLE (no NATS server responds).
+ * @example
+ * const client = await connect({ cluster: "shop", servers: "nats://127.0.0.1:4222" });
+ * await client.ensemble("orders").put("order/1", { item: "book" });
+ * await client.close();
  */
 export async function connect(options: WithServers<ClientOptions>): Promise<QuorateClient> {
   checkClientOptions(options);

@@ -1,28 +1,30 @@
-/**
- * The package's entry `quorate/express-session`: sessions of a web application that all its instances share. docs/API.md describes it.
- *
- *     app.use(session({ store: new SessionStore(client.ensemble("sessions")), ... }))
- */
+/** The entry `quorate/express-session`: a session store that all instances of a web application share. */
 import { type SessionData, Store } from "express-session";
 import { maxTtlMs } from "#machines/protocol/expiry";
 import type { EnsembleClient } from "#machines/protocol/public-types";
 
 type StoreCallback<T = void> = (error: unknown, result?: T) => void;
 
-/** Of sessions whose cookie ends with the browser. */
+/** The time to live of a session whose cookie has no expiry date. */
 const defaultTtlMs = 24 * 3600 * 1000;
 
+/**
+ * Stores Express sessions in an ensemble. Each method passes the `QuorateError` of its ensemble call to its callback.
+ * @example
+ * app.use(session({ store: new SessionStore(client.ensemble("sessions")), secret, resave: false, saveUninitialized: false }));
+ */
 export class SessionStore extends Store {
   readonly #ensemble: EnsembleClient;
   readonly #prefix: string;
 
-  /** @param options `prefix` begins the keys of the sessions; default `session/`. */
+  /** @param options `prefix` is prepended to each session id to form its key. Default: `session/`. */
   constructor(ensemble: EnsembleClient, { prefix = "session/" }: { readonly prefix?: string } = {}) {
     super();
     this.#ensemble = ensemble;
     this.#prefix = prefix;
   }
 
+  /** Reads a session. The result is null if it does not exist or has expired. */
   override get(id: string, done: StoreCallback<SessionData | null>): void {
     withCallback(
       async () => ((await this.#ensemble.get(this.#prefix + id))?.value ?? null) as SessionData | null,
@@ -30,6 +32,7 @@ export class SessionStore extends Store {
     );
   }
 
+  /** Stores a session. It expires with its cookie, or after 24 hours if the cookie has no expiry date. */
   override set(id: string, session: SessionData, done?: StoreCallback): void {
     withCallback(async () => {
       // express-session expects the JSON form of its cookie back.
@@ -38,29 +41,33 @@ export class SessionStore extends Store {
     }, done);
   }
 
-  /** The session was used: it lives on for its whole time. */
+  /** Extends the expiry of a session without rewriting it. A session that has ended stays ended. */
   override touch(id: string, session: SessionData, done?: StoreCallback): void {
     withCallback(async () => {
       await this.#ensemble.touch(this.#prefix + id, ttlOf(session)).catch((error: { code?: string }) => {
-        // It has ended meanwhile.
+        // PRECONDITION_FAILED means that the session has expired or was destroyed.
         if (error.code !== "PRECONDITION_FAILED") throw error;
       });
     }, done);
   }
 
+  /** Deletes a session. */
   override destroy(id: string, done?: StoreCallback): void {
     withCallback(() => this.#ensemble.delete(this.#prefix + id), done);
   }
 
+  /** Deletes all sessions under the prefix. */
   override clear(done?: StoreCallback): void {
     withCallback(async () => void (await this.#ensemble.clear({ prefix: this.#prefix })), done);
   }
 
+  /** Counts the sessions by listing their keys. */
   override length(done: StoreCallback<number>): void {
     const list = this.#ensemble.list({ prefix: this.#prefix }, { values: false });
     withCallback(async () => (await list.toArray()).length, done);
   }
 
+  /** Reads all sessions. */
   override all(done: StoreCallback<SessionData[]>): void {
     const list = this.#ensemble.list({ prefix: this.#prefix });
     withCallback(async () => (await list.toArray()).map(({ value }) => value as SessionData), done);
@@ -73,7 +80,7 @@ function ttlOf({ cookie }: SessionData): number {
   return Math.min(maxTtlMs, Math.max(1, Math.ceil(leftMs)));
 }
 
-/** What the callback throws is its own, and no answer to the call. */
+/** Calls `done` outside the promise chain, so that an exception from the callback is not mistaken for a failure of the call. */
 function withCallback<T>(call: () => Promise<T>, done: StoreCallback<T> = () => undefined): void {
   call().then(
     (result) => setImmediate(done, null, result),

@@ -1,23 +1,28 @@
-/**
- * The package's entry `quorate/node-cron`: of several instances of a service, one runs each tick of a job. docs/LOCKS.md describes it.
- *
- *     cron.schedule("0 * * * *", job, { name: "report", distributed: true, runCoordinator: runCoordinator(client.ensemble("jobs")) })
- */
+/** The entry `quorate/node-cron`: lets only one instance of a service run each tick of a scheduled job. See docs/LOCKS.md. */
 import { randomUUID } from "node:crypto";
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleClient } from "#machines/protocol/public-types";
 
-/** What node-cron asks before each tick. */
+/** The interface that node-cron calls before each tick. */
 export interface RunCoordinator {
-  /** @param key the job's name and the time of the tick. */
+  /**
+   * Returns whether this instance should run the tick.
+   * @param key the job's name and the time of the tick.
+   * @param ttlMs the minimum time for which the claim on the tick is kept, in milliseconds.
+   * @throws QuorateError like `EnsembleClient.create`, except for PRECONDITION_FAILED.
+   */
   shouldRun(key: string, ttlMs: number): Promise<boolean>;
 }
 
-/** An instance whose clock is late by less than this finds out that the tick has been run. */
+/** How long a claim is kept. An instance whose clock lags by less than this still finds the claim, and skips the tick. */
 const claimTtlMs = 24 * 3600 * 1000;
 const maxAttempts = 3;
 
-/** The first instance that claims a tick runs it. If that instance is killed meanwhile, nobody runs this tick again. */
+/**
+ * Returns a coordinator that gives each tick to the first instance that claims it. If that instance dies, the tick is not repeated.
+ * @example
+ * cron.schedule("0 * * * *", job, { name: "report", distributed: true, runCoordinator: runCoordinator(client.ensemble("jobs")) });
+ */
 export function runCoordinator(ensemble: EnsembleClient): RunCoordinator {
   return {
     shouldRun: async (key, ttlMs) => {
@@ -33,7 +38,7 @@ export function runCoordinator(ensemble: EnsembleClient): RunCoordinator {
           if (error.code !== "UNKNOWN_OUTCOME") throw error;
           const entry = await ensemble.settle(name);
           if (entry !== undefined) return entry.value === claim;
-          // The claims of all instances may have been lost with a leader.
+          // No claim was stored, perhaps because the leader failed. Try again, or else no instance would run the tick.
           if (attempt === maxAttempts) throw error;
         }
       }

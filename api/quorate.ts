@@ -1,64 +1,22 @@
-/** The package's entry: runs a node in this process, or connects a client to a cluster. docs/API.md describes it all. */
+/** The main entry `quorate`: everything of `quorate/client`, and `startNode`. docs/API.md is the manual. */
 import "./wiring/bundled-require.ts";
 import type { NodeOptions, QuorateNode, WithServers } from "#machines/protocol/public-types";
 import { natsBus } from "./wiring/client-wiring.ts";
 import { checkNodeOptions } from "./wiring/validate.ts";
 
-export { atom, connect, type ErrorCode, QuorateError, RingError } from "./client.ts";
+export { atom, connect, QuorateError, RingError } from "./client.ts";
+// oxlint-disable-next-line layers/imports -- client.ts lists these types by name, and TypeScript has no other way to share that list.
+export type * from "./client.ts";
+export type { Modifier, NodeOptions, NodeStatus, QuorateNode } from "#machines/protocol/public-types";
 export type { Settings } from "#machines/protocol/settings";
-export type {
-  AccessRules,
-  AdminClient,
-  CallOptions,
-  ClientOptions,
-  ClusterStatus,
-  ConnectionEvent,
-  ConnectionOptions,
-  Counter,
-  Election,
-  EnsembleClient,
-  EnsembleConfig,
-  EnsembleStatus,
-  Entry,
-  Leader,
-  LeaderEvent,
-  ListOptions,
-  Listing,
-  Lock,
-  LockOptions,
-  Logger,
-  MemberChange,
-  MembershipStatus,
-  Mirror,
-  Modifier,
-  NatsOptions,
-  NewEnsemble,
-  NodeOptions,
-  NodeStatus,
-  QuorateClient,
-  QuorateNode,
-  RingCallOptions,
-  RingClient,
-  RingOptions,
-  Selector,
-  Semaphore,
-  Session,
-  SessionOptions,
-  Snapshot,
-  Term,
-  UserRights,
-  VnodeAnswer,
-  Watch,
-  WatchEvent,
-  WatchOptions,
-  WriteOptions,
-} from "#machines/protocol/public-types";
 
 /**
- * Starts one node in this process. Resolves when its store is open and verified and its peers run; `ready` tells when an
- * ensemble has a leader.
- * @throws QuorateError CONFIG (an option or setting), UNAVAILABLE (no NATS server answers), LOCKED (another process uses
- * `dataDir`), CORRUPT (what the store holds does not verify and cannot be repaired).
+ * Starts a node in this process. Resolves when its store is open and its replicas run. Use `node.ready(ensemble)` to wait for an ensemble.
+ * @throws QuorateError CONFIG (a bad option or setting), UNAVAILABLE (no NATS server responds), LOCKED (another process uses `dataDir`), CORRUPT (the
+ * data directory is damaged beyond repair), NOT_A_MEMBER, DUPLICATE_NODE, STALE_DATA, SPLIT_CLUSTER.
+ * @example
+ * const node = await startNode({ name: "n1", cluster: "shop", dataDir: "data/n1", members: ["n1", "n2", "n3"] });
+ * await node.ensureEnsemble("orders", { members: ["n1", "n2", "n3"] });
  */
 export async function startNode(options: WithServers<NodeOptions>): Promise<QuorateNode> {
   checkNodeOptions(options);

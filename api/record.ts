@@ -1,7 +1,9 @@
 /**
- * The entry `quorate/record`: with `QUORATE_COVERAGE=DIR` in the environment, counts what every machine of this process goes
- * through into a file of its own in DIR; without it does nothing at all. For `node --import quorate/record`, for
- * `NODE_OPTIONS`, and for the set-up file of a test runner. `quorate coverage --merge DIR` adds the files up.
+ * The entry `quorate/record`: records statechart coverage for the whole process. Load it with `node --import quorate/record`, with `NODE_OPTIONS`, or
+ * in a test runner's setup file.
+ *
+ * With `QUORATE_COVERAGE=DIR` in the environment, each process writes its counts to its own file in DIR, and `quorate coverage --merge DIR` adds them
+ * up. Without that variable, this module does nothing.
  */
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -11,10 +13,10 @@ import { CoverageRecorder } from "#coverage/record/recorder";
 import { watchActors } from "#coverage/record/watch-actors";
 import { makeId, systemRandom } from "./wiring/system-ports.ts";
 
-/** A process that is killed loses no more than what it did in this time. */
+/** The interval between writes. A killed process loses at most the counts of one interval. */
 const writeEveryMs = 250;
 
-/** On XState itself: a process that loads this twice, by two names, counts once. */
+/** Marks XState's `Actor` as instrumented, so that a process that loads this module twice does not count twice. */
 const mark = Symbol.for("quorate/record");
 
 function recordProcess(directory: string): () => void {
@@ -29,7 +31,7 @@ function recordProcess(directory: string): () => void {
     if (counts === written) return;
     mkdirSync(directory, { recursive: true });
     writeFileSync(`${path}.part`, counts);
-    // Whoever reads the directory meanwhile finds whole files only.
+    // The rename is atomic, so a concurrent reader never sees a partial file.
     renameSync(`${path}.part`, `${path}.json`);
     written = counts;
   };
@@ -39,6 +41,9 @@ function recordProcess(directory: string): () => void {
 }
 
 const directory = process.env["QUORATE_COVERAGE"];
-/** Writes what was counted until now: for the end of a test file whose runner ends its processes from outside. */
+/**
+ * Writes the counts now. Call it at the end of a test file if the test runner kills its worker processes.
+ * @throws the file system's error if the directory cannot be written.
+ */
 export const writeCounts: () => void =
   directory === undefined || directory === "" ? () => undefined : recordProcess(directory);

@@ -1,6 +1,6 @@
 /**
- * The package's entry `quorate/simulation`: whole clusters in virtual time, under faults, judged. The same seed gives the
- * same run as `quorate simulate --seed`. docs/API.md has an example.
+ * The entry `quorate/simulation`: runs a whole cluster on virtual time, injects faults and checks the results. A seed gives the same run as `quorate
+ * simulate --seed`.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
@@ -16,37 +16,40 @@ export { faultKinds, type FaultKind } from "#simulation/nemesis";
 export type { Schedule, SimulationResult } from "#simulation/run";
 
 export interface SimulationOptions {
-  /** Decides everything that happens. */
+  /** The seed of all random choices. The same options give the same run. */
   readonly seed: Seed;
-  /** 1 to 99; 5 unless given. */
+  /** The number of nodes, 1 to 99. Default: 5. */
   readonly nodes?: number;
-  /** How many nodes hold a member of the ensemble at first, at most `nodes`; drawn from the seed unless given. */
+  /** The initial number of members of the ensemble, at most `nodes`. Default: derived from the seed. */
   readonly members?: number;
-  /** Simulated minutes with faults, above 0 and at most 1,440; 0.5 unless given. */
+  /** The simulated time with faults, in minutes, above 0 and at most 1,440. Default: 0.5. */
   readonly minutes?: number;
-  /** Which faults may happen; all unless given. */
+  /** The kinds of faults to inject. Default: all. */
   readonly nemesis?: readonly FaultKind[];
   /** Settings of the nodes, as for `startNode`. */
   readonly settings?: Partial<Settings>;
-  /** Only these faults and operations, as a result has them. */
+  /** Replays exactly these faults and operations. Pass the `schedule` of an earlier result. */
   readonly schedule?: Schedule;
-  /** Whether to keep every trace record in `recording`: slow. */
+  /** If true, the result's `recording` holds every trace record. This slows the run down. */
   readonly record?: boolean;
 }
 
 const optionNames = ["seed", "nodes", "members", "minutes", "nemesis", "settings", "schedule", "record"];
 
 /**
- * Runs one seed to its end. Violations are in the result; they are not thrown.
- * @throws QuorateError CONFIG that names the option and what it takes.
+ * Runs one simulation. Violations are returned in the result, and not thrown.
+ * @throws QuorateError CONFIG for a bad option.
+ * @example
+ * const { violations } = await simulate({ seed: 17, nodes: 5, minutes: 0.5 });
  */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   return run(toRunOptions(options));
 }
 
 /**
- * The smallest schedule found that breaks the same promise, by at most `runs` further runs (400 unless given).
- * @throws QuorateError CONFIG as `simulate`; INVALID_ARGUMENT when `failing` has no violation.
+ * Searches for a smaller schedule with the same kind of violation as `failing`, and returns the result of the smallest one found.
+ * @param runs the maximum number of further simulations, 1 to 1,000,000.
+ * @throws QuorateError CONFIG for a bad option; INVALID_ARGUMENT if `failing` has no violation.
  */
 export async function shrink(
   options: SimulationOptions,

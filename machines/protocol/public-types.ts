@@ -1,7 +1,7 @@
 /**
- * The public surface of `quorate`, as types. Names are fixed by docs/API.md.
+ * The public types of `quorate`, in one file so that users can read the whole API in one place. docs/API.md is the manual.
  *
- * One long file: all that users can call is read in one place.
+ * Every call fails with a `QuorateError`. Each doc comment lists the codes that are specific to the call, and `CallOptions` lists the common ones.
  */
 import type { QuorateError } from "./errors.ts";
 import type { EnsembleName, NodeName } from "./identifiers.ts";
@@ -11,24 +11,26 @@ import type { Settings } from "./settings.ts";
 import type { RingTerm } from "./ring-key.ts";
 import type { Versions } from "./features.ts";
 
+/** The fixed membership of an ensemble that exists without a cluster. */
 export interface EnsembleConfig {
-  /** Nodes that hold a peer each, in order. Every one of them must be started with the same list. */
+  /** The nodes that each hold one replica. All of them must be started with the same list, in the same order. */
   readonly members: readonly NodeName[];
 }
 
-/** A change of an ensemble's members, by node. */
+/** Adds the replica on one node to an ensemble, or removes it. */
 export type MemberChange = { readonly add: NodeName } | { readonly remove: NodeName };
 
 /**
- * What a node applies to a key's value when a client names it: from the value (or what the client begins from) and the
- * client's argument to the new value. Deterministic and quick, without side effects; what it throws is INVALID_ARGUMENT.
+ * A function that the leader applies to a key's value for `modifyWith`. It receives the current value, or `initial` if the key is absent, and the
+ * client's argument, and returns the new value. It must be fast, deterministic and free of side effects. If it throws, the call fails with
+ * INVALID_ARGUMENT.
  */
 export type Modifier = (value: unknown, argument: unknown) => unknown;
 
 export interface NewEnsemble {
-  /** Nodes that hold a peer each. */
+  /** The nodes that each hold one replica. */
   readonly members: readonly NodeName[];
-  /** Versions and fencing tokens of the new ensemble are above all of this epoch. A restore sets it. Default: 0. */
+  /** All versions and fencing tokens of the new ensemble are greater than those of this epoch. A restore sets it. Default: 0. */
   readonly firstEpoch?: number;
   /** The kind of ensemble. The only one is `kv`, the default. */
   readonly backend?: string;
@@ -36,7 +38,7 @@ export interface NewEnsemble {
   readonly options?: Readonly<Record<string, unknown>>;
 }
 
-/** Credentials of a NATS server: a user with a password, a token, or a file. And TLS. */
+/** Credentials and TLS options for the NATS server. Use a user with a password, a token, `creds` or `nkey`. */
 export interface NatsOptions {
   readonly user?: string;
   readonly pass?: string;
@@ -45,148 +47,160 @@ export interface NatsOptions {
   readonly creds?: string;
   /** The seed of an nkey, or the path of a file with it. A file is read again at each connection. */
   readonly nkey?: string;
-  /** `{ caFile, certFile, keyFile }`, each a path or PEM text, and other options of TLS. With it, even if it is empty, a server without TLS is refused. */
+  /** `{ caFile, certFile, keyFile }`, each a path or PEM text, and other TLS options. If this is set, even to `{}`, a server without TLS is refused. */
   readonly tls?: object;
 }
 
-/** Of your application, for example `(level, message, fields) => pino[level](fields, message)`. */
+/** Your application's logger, for example `(level, message, fields) => pino[level](fields, message)`. */
 export type Logger = (
   level: "debug" | "info" | "warn" | "error",
   message: string,
   fields: Readonly<Record<string, unknown>>,
 ) => void;
 
-/** Where NATS is. What is not given here comes from the environment, or else from the configuration file. See docs/ACCESS.md. */
+/** How to connect to NATS. An option that is omitted comes from the environment, or else from the configuration file. See docs/ACCESS.md. */
 export interface ConnectionOptions {
-  /** One or more NATS URLs, which may hold credentials. Else NATS_URL, or `nats://127.0.0.1:4222`. */
+  /** One or more NATS URLs, which may contain credentials. Default: NATS_URL, or `nats://127.0.0.1:4222`. */
   readonly servers?: string | readonly string[];
-  /** Who this client is, as the permissions of the NATS server know it. Else QUORATE_USER, the NATS user, or `any`. */
+  /** The user name that access rules and NATS permissions refer to. Default: QUORATE_USER, the NATS user, or `any`. */
   readonly user?: string;
   readonly nats?: NatsOptions;
-  /** Path of a JSON file with `servers`, `user` and `nats`. Else QUORATE_CONFIG. */
+  /** The path of a JSON file with `servers`, `user` and `nats`. Default: QUORATE_CONFIG. */
   readonly config?: string;
-  /** Takes the log in place of stderr. What it throws is ignored. */
+  /** Receives the log entries. Without it, a node logs to stderr. Exceptions from the logger are ignored. */
   readonly log?: Logger;
 }
 
-/** The options as `connect` and `startNode` take them: with the type of `servers` checked. */
+/** The options of `connect` or `startNode`, with a checked type for `servers`. */
 export type WithServers<Options> = Omit<Options, "servers"> & Pick<ConnectionOptions, "servers">;
 
 export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
-  /** As in `ConnectionOptions`. It has no type here, so that a program can both leave it out and read it without a check for `undefined`. */
+  /** See `ConnectionOptions.servers`. Its type is `any` here, so that a program can omit it and still read it without a check for `undefined`. */
   // oxlint-disable-next-line typescript/no-explicit-any
   readonly servers?: any;
+  /** The name of this node, unique in the cluster: 1 to 64 letters, digits, `-` or `_`. */
   readonly name: NodeName;
   readonly cluster: string;
-  /** Made when it does not exist; one process at a time may use it. */
+  /** The data directory. It is created if it does not exist. Only one process can use it at a time. */
   readonly dataDir: string;
   /**
-   * The nodes that make the cluster together, this one among them or not: the same list on all nodes, at every start. Without it the node
-   * waits for `enable` or `join`.
+   * The nodes that found the cluster. Pass the same list to all nodes, at every start. A node that is not in the list joins the cluster. Without
+   * `members` and `join`, the node waits for a call of `enable` or `join`.
    */
   readonly members?: readonly NodeName[];
-  /** Nodes of a cluster that this one joins, unless it is in it already: one of them has to answer, and it waits for that. */
+  /** Nodes of an existing cluster, which this node joins unless it is a member already. The node waits until one of them responds. */
   readonly join?: readonly NodeName[];
-  /** Ensembles with a fixed membership, beside those of the cluster: every node must be given the same. */
+  /** Ensembles with a fixed membership, in addition to those of the cluster. Pass the same value to all nodes. */
   readonly ensembles?: Readonly<Record<EnsembleName, EnsembleConfig>>;
-  /** What clients may have applied by name. */
+  /** The functions that clients can apply by name with `modifyWith`. Pass the same functions to all nodes. */
   readonly modifiers?: Readonly<Record<string, Modifier>>;
   readonly settings?: Partial<Settings>;
-  /** `level` (default) keeps objects in LevelDB below `dataDir`; `memory` forgets them with the process. */
+  /** `level` (default) stores objects in LevelDB under `dataDir`. `memory` loses them when the process ends. */
   readonly backend?: "level" | "memory";
   readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent";
-  /** Runs the node in a thread of its own, which your code cannot block. Not together with `modifiers`. */
+  /** Runs the node in a worker thread, which your code cannot block. It cannot be combined with `modifiers` or `log`. */
   readonly thread?: boolean;
 }
 
 export interface NodeStatus {
   readonly node: NodeName;
   readonly cluster: string;
+  /** A random id that changes with each start of the node. */
   readonly boot: string;
   readonly connected: boolean;
-  /** Frames of other clusters under this name that were refused since the start. */
+  /** The number of frames that were rejected since the start, because they came from another cluster with the same name. */
   readonly refused: number;
-  /** Which versions of messages the other nodes read, as far as they have said so. */
+  /** The protocol versions that the other nodes have announced. */
   readonly versions: Readonly<Record<NodeName, Versions>>;
   readonly peers: readonly PeerStatus[];
   readonly membership: MembershipStatus;
-  /** Why the node does not serve all its data now, a sentence each; empty when it does. */
+  /** The reasons why the node does not serve all its data now, one sentence each. Empty if it does. */
   readonly problems: readonly string[];
 }
 
 export interface MembershipStatus {
   /** `loading`, `disabled`, `forming`, `enabling`, `joining`, `enabled`, `leaving`, `removed` or `stopped`. */
   readonly state: string;
-  /** Why the node is in no cluster yet, in words; empty when it is in one or waits for a call. */
+  /** Why the node is not in a cluster yet. Empty if it is in one, or if it waits for `enable` or `join`. */
   readonly waitsFor: string;
-  /** Tells clusters of one name apart; null while in none. */
+  /** A random id that distinguishes clusters with the same name. Null while the node is not in a cluster. */
   readonly id: string | null;
-  /** Which data directory of this name it is, counted by the cluster; 0 while in none. */
+  /** The number that the cluster has given to this node's data directory. A new directory gets a higher one. 0 while the node is not in a cluster. */
   readonly incarnation: number;
   readonly nodes: readonly NodeName[];
   readonly ensembles: readonly EnsembleName[];
-  /** Those of them that have a peer on this node. */
+  /** The ensembles that have a replica on this node. */
   readonly holds: readonly EnsembleName[];
 }
 
+/** A node that runs in this process. `startNode` returns it. */
 export interface QuorateNode {
   readonly name: NodeName;
+  /** Returns the node's current state, without contacting other nodes. */
   status(): NodeStatus;
-  /** Counts and times in the text format of Prometheus. Times are measured from the first call on. */
+  /** Returns the node's metrics in the Prometheus text format. Request latencies are measured only after the first call. */
   metrics(): Promise<string>;
   /**
-   * Makes the cluster, with this node as its first. Exactly once in a cluster.
-   * @throws QuorateError ALREADY_ENABLED, NOT_A_MEMBER (its directory was removed from a cluster), CHANGE_IN_PROGRESS.
+   * Creates the cluster, with this node as its only member. Call it on one node only, and let the others join.
+   * @throws QuorateError ALREADY_ENABLED, NOT_A_MEMBER (the data directory was removed from a cluster), CHANGE_IN_PROGRESS.
    */
   enable(options?: CallOptions): Promise<void>;
   /**
    * Joins the cluster that `node` is in.
-   * @throws QuorateError INVALID_ARGUMENT (the same node), NOT_ENABLED (the other one), ALREADY_ENABLED (this one, elsewhere),
-   * ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS, UNAVAILABLE, UNKNOWN_OUTCOME.
+   * @throws QuorateError INVALID_ARGUMENT (`node` is this node), NOT_ENABLED (`node` is not in a cluster), ALREADY_ENABLED (this node is in another
+   * cluster), ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS, UNAVAILABLE, UNKNOWN_OUTCOME.
    */
   join(node: NodeName, options?: CallOptions): Promise<void>;
   /**
-   * Resolves when this node is in its cluster.
-   * @throws QuorateError UNAVAILABLE (not in time; the message says what it waits for), CANCELLED, CLOSED, NOT_A_MEMBER, DUPLICATE_NODE,
-   * STALE_DATA.
+   * Resolves when this node is a member of its cluster.
+   * @throws QuorateError UNAVAILABLE (timed out; the message says what the node waits for), NOT_A_MEMBER, DUPLICATE_NODE, STALE_DATA.
    */
   whenJoined(options?: CallOptions): Promise<void>;
   /**
-   * Takes another node out: its peers are moved first.
-   * @throws QuorateError NOT_ENABLED, NOT_IN_CLUSTER, INVALID_ARGUMENT, CHANGE_IN_PROGRESS, UNAVAILABLE, UNKNOWN_OUTCOME.
+   * Moves the replicas of another node elsewhere, and then removes that node from the cluster. The default timeout is 60,000 ms.
+   * @throws QuorateError NOT_ENABLED, NOT_IN_CLUSTER, CHANGE_IN_PROGRESS, UNAVAILABLE, UNKNOWN_OUTCOME.
    */
   remove(node: NodeName, options?: CallOptions): Promise<void>;
-  /** @throws QuorateError NOT_ENABLED, ENSEMBLE_EXISTS, NOT_IN_CLUSTER, INVALID_ARGUMENT, UNAVAILABLE, UNKNOWN_OUTCOME. */
+  /**
+   * Creates an ensemble with one replica on each node of `config.members`.
+   * @throws QuorateError NOT_ENABLED, ENSEMBLE_EXISTS, NOT_IN_CLUSTER, UNAVAILABLE, UNKNOWN_OUTCOME.
+   */
   createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
-  /** Creates the ensemble unless it exists, and resolves when it serves: see `AdminClient.ensureEnsemble`. */
+  /** Creates the ensemble unless it exists, and resolves when it serves requests. See `AdminClient.ensureEnsemble` for details and errors. */
   ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
-  /** Its name is not used again. @throws QuorateError NOT_ENABLED, NO_SUCH_ENSEMBLE, INVALID_ARGUMENT, UNAVAILABLE, UNKNOWN_OUTCOME. */
+  /**
+   * Deletes an ensemble and its data. Its name cannot be used again.
+   * @throws QuorateError NOT_ENABLED, NO_SUCH_ENSEMBLE, UNAVAILABLE, UNKNOWN_OUTCOME.
+   */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   /**
-   * Resolves when the new members alone decide.
-   * @throws QuorateError NOT_ENABLED, NO_SUCH_ENSEMBLE, NOT_IN_CLUSTER, ALREADY_MEMBER, NOT_A_MEMBER, INVALID_ARGUMENT,
-   * CHANGE_IN_PROGRESS, UNAVAILABLE, UNKNOWN_OUTCOME.
+   * Adds and removes replicas of an ensemble. Resolves when quorums consist of the new members only. The default timeout is 60,000 ms.
+   * @throws QuorateError NOT_ENABLED, NO_SUCH_ENSEMBLE, NOT_IN_CLUSTER, ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS, UNAVAILABLE,
+   * UNKNOWN_OUTCOME.
    */
   updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void>;
   /**
-   * Resolves when this node serves nothing any more, with the reason: NOT_A_MEMBER (the cluster has removed it), DUPLICATE_NODE (another
-   * process has its name), STALE_DATA (its data directory is an old copy), SPLIT_CLUSTER (it has made a second cluster).
-   * The result can also be used as a `Promise<void>`.
+   * Resolves when this node may not serve requests any more. The result is the reason: NOT_A_MEMBER (the cluster has removed the node),
+   * DUPLICATE_NODE (another process has its name), STALE_DATA (its data directory is an old copy) or SPLIT_CLUSTER (it has created a second cluster).
+   * The promise never rejects, and can also be used as a `Promise<void>`.
    */
   whenRemoved<Reason extends QuorateError | void = QuorateError>(): Promise<Reason>;
   whenRemoved(): Promise<QuorateError>;
-  /** Resolves when the named ensemble's peer on this node leads or follows. */
+  /**
+   * Resolves when this node's replica of the ensemble is ready, as docs/OPERATIONS.md defines it.
+   * @throws QuorateError UNAVAILABLE (timed out), NO_SUCH_ENSEMBLE (the node has no replica of it), NOT_A_MEMBER.
+   */
   ready(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
-  /** Hands leadership over, flushes and closes. Safe to call twice. */
+  /** Hands over the node's leaderships, flushes its data and closes its connection. It is safe to call it twice. */
   stop(): Promise<void>;
 }
 
 export interface ClientOptions extends ConnectionOptions {
-  /** As in `ConnectionOptions`. It has no type here, so that a program can both leave it out and read it without a check for `undefined`. */
+  /** See `ConnectionOptions.servers`. Its type is `any` here, so that a program can omit it and still read it without a check for `undefined`. */
   // oxlint-disable-next-line typescript/no-explicit-any
   readonly servers?: any;
   readonly cluster: string;
-  /** Milliseconds that a call may take unless it says otherwise; default: the nodes' setting `requestTimeoutMs`. */
+  /** The timeout of calls that have none of their own, in milliseconds. Default: the nodes' setting `requestTimeoutMs`. */
   readonly timeoutMs?: number;
   /**
    * The client rejects a larger encoded value with INVALID_ARGUMENT before sending it. The nodes' setting `maxValueBytes` applies as well, so this
@@ -195,156 +209,217 @@ export interface ClientOptions extends ConnectionOptions {
   readonly maxValueBytes?: number;
 }
 
+/**
+ * The options of every call.
+ *
+ * A call that takes them can reject with INVALID_ARGUMENT (a bad argument or option), CANCELLED (`signal` aborted) and CLOSED (the client or node was
+ * closed). A client's call can also reject with FORBIDDEN (a right is missing) and SPLIT_CLUSTER (two clusters have the same name).
+ */
 export interface CallOptions {
+  /**
+   * The maximum duration of the call, in milliseconds, above 0 and at most 2,147,483,647. Default: the client's timeout, unless the call states
+   * another.
+   */
   readonly timeoutMs?: number;
+  /** Cancels the call. A write that was already sent may still be applied. */
   readonly signal?: AbortSignal;
 }
 
+/** A key with its value, as a read or a write returns it. */
 export interface Entry<T> {
   readonly key: string;
   readonly value: T;
-  /** Opaque; equal when nothing was written in between; stable across leader changes. */
+  /** An opaque token for `update` and `safeDelete`. Each write of the key changes it, and a change of leader does not. */
   readonly version: string;
-  /** How long it has left, about, in milliseconds. Absent if time does not end it. */
+  /** The approximate remaining time to live, in milliseconds. Absent if the entry has no time to live. */
   readonly expiresInMs?: number;
 }
 
 // ------------------------------------------------------------------------------------------------------ lists and watches
 
-/** One key, all keys with a prefix, or a range that ends before `end`. Keys are in the order of their UTF-8 bytes. */
+/** Selects one key, all keys with a prefix, or the range from `start` (inclusive) to `end` (exclusive). Keys are ordered by their UTF-8 bytes. */
 export type Selector =
   { readonly key: string } | { readonly prefix: string } | { readonly start?: string; readonly end?: string };
 
 export interface ListOptions extends CallOptions {
-  /** Most entries. */
+  /** The maximum number of entries. Default: no limit. */
   readonly limit?: number;
+  /** Lists the keys in descending order. */
   readonly reverse?: boolean;
-  /** Goes on behind this place. Another process can use it, with the same selector. */
+  /** Continues after this `Listing.cursor`. It may come from another process, but needs the same selector and direction. */
   readonly cursor?: string;
-  /** `false` gives keys and versions; `value` is undefined. */
+  /** If false, entries have only a key and a version, and `value` is undefined. */
   readonly values?: boolean;
 }
 
-/** Reads pages as they are needed. Each page shows one moment; two pages can show two. */
+/** The result of `list`. It reads pages on demand. Each page is consistent in itself, but two pages can show different points in time. */
 export interface Listing<T> extends AsyncIterable<Entry<T>> {
+  /** The position after the last entry that was read. Pass it as `ListOptions.cursor` to continue there. */
   readonly cursor: string;
+  /** Reads all entries into an array. It rejects with the errors of `EnsembleClient.list`. */
   toArray(): Promise<Entry<T>[]>;
 }
 
-/** What an ensemble holds at one moment, without entries that belong to a session. */
+/** The contents of an ensemble at one point in time, without the entries that belong to a session. */
 export interface Snapshot<T> {
   readonly entries: readonly Entry<T>[];
   readonly counters: Readonly<Record<string, number>>;
-  /** Of its leader then. Later leaders have higher ones; versions and fencing tokens begin with them. */
+  /** The leader's epoch at that time. Later leaders have higher epochs. Versions and fencing tokens are ordered by epoch first. */
   readonly epoch: number;
 }
 
 export type WatchEvent<T> =
   | { readonly type: "put"; readonly entry: Entry<T>; readonly cursor: string }
   | { readonly type: "delete"; readonly key: string; readonly reason: "deleted" | "expired"; readonly cursor: string }
-  /** The first entries are complete; changes follow. */
+  /** All initial entries have been delivered. Changes follow. */
   | { readonly type: "synced"; readonly cursor: string }
-  /** Changes were missed. Forget your copy: all entries follow. */
+  /** The watch has missed changes. Discard your copy: all entries follow again. */
   | { readonly type: "reset"; readonly cursor: string };
 
 export interface WatchOptions extends CallOptions {
-  /** `all` (default): the entries that are there, then changes. `now`: changes only. A cursor: what came after it, or `reset`. */
+  /**
+   * Where the watch starts. `all` (default): the existing entries, then changes. `now`: changes only. `{ cursor }`: the changes after that cursor, or
+   * `reset` and all entries if the leader does not have them.
+   */
   readonly from?: "all" | "now" | { readonly cursor: string };
+  /** If false, events have only a key and a version, and `value` is undefined. */
   readonly values?: boolean;
-  /** `latest` (default): a slow reader gets only the newest value of a key. `every`: each change that the leader tells, or `reset`. */
+  /** `latest` (default): a slow reader receives only the newest value of a key. `every`: the reader receives each change, or else `reset`. */
   readonly changes?: "latest" | "every";
 }
 
-/** Goes on by itself after a change of leader, until it is closed. */
+/** A stream of changes. It continues across changes of leader until it is closed. */
 export interface Watch<T> extends AsyncIterable<WatchEvent<T>>, AsyncDisposable {
-  /** The place of the last event that was read. */
+  /** The position of the last event that was read. Pass it as `from: { cursor }` to resume there. */
   readonly cursor: string;
+  /** Ends the watch and its iteration. It never rejects. */
   close(): Promise<void>;
 }
 
-/** A copy in memory that a watch keeps up to date: for configuration, feature flags and addresses of services. */
+/** An in-memory copy of entries that a watch keeps up to date, for example of configuration, feature flags or service addresses. */
 export interface Mirror<T> extends AsyncDisposable {
+  /** Returns the local copy of the entry, without sending a request. */
   get(key: string): Entry<T> | undefined;
+  /** Iterates over the local copies of all entries. */
   entries(): IterableIterator<Entry<T>>;
   readonly size: number;
-  /** Since a leader was last heard, milliseconds. */
+  /** The time since the copy was last updated or confirmed by a leader, in milliseconds. */
   readonly staleMs: number;
   /** Aborts when the copy is not updated any more. Its reason is a QuorateError: FORBIDDEN, NO_SUCH_ENSEMBLE, CORRUPT or CLOSED. */
   readonly signal: AbortSignal;
-  /** @returns a function that ends it. */
+  /**
+   * Calls `listener` after each change. `entry` is undefined if the key was deleted.
+   * @returns a function that removes the listener.
+   * @throws QuorateError INVALID_ARGUMENT if `listener` is not a function.
+   */
   onChange(listener: (entry: Entry<T> | undefined, key: string) => void): () => void;
 }
 
 // --------------------------------------------------------------------------------------------------- sessions and locks
 
 export interface SessionOptions extends CallOptions {
-  /** How long the session lives without a renewal, milliseconds; default 10,000, at least 3,000, so that it survives a change of leader. */
+  /** How long the session lives without a renewal, in milliseconds. Default: 10,000. The minimum is 3,000, so that it survives a change of leader. */
   readonly ttlMs?: number;
 }
 
-/** The client renews it by itself. Locks that name no session share one of the client's own. */
+/** A lease that owns locks and entries. The client renews it automatically. Locks without the option `session` share one session of the client. */
 export interface Session extends AsyncDisposable {
   readonly id: string;
-  /** Aborts when the session has ended, or may have: always before another client can get its locks. */
+  /** Aborts when the session has ended or may have ended. That always happens before another client can acquire its locks. */
   readonly signal: AbortSignal;
-  /** Ends it now: others can get its locks. */
+  /** Ends the session, which releases its locks and deletes its entries. It resolves even if no leader responds, and the session then expires. */
   end(options?: CallOptions): Promise<void>;
 }
 
 export interface LockOptions extends CallOptions {
-  /** Shared holders keep out only exclusive ones; default `exclusive`. */
+  /** An `exclusive` lock (default) has one holder. A `shared` lock can have many holders, but no exclusive one. */
   readonly mode?: "exclusive" | "shared";
-  /** Does not wait: the result is `undefined` when the lock is taken. */
+  /** If true, the call does not wait, and its result is `undefined` if the lock is taken. */
   readonly ifAvailable?: boolean;
+  /** The session that owns the lock. Default: the client's shared session for the ensemble. */
   readonly session?: Session;
 }
 
 /**
- * A lock cannot stop a process that stood still. End your work at `signal`, and let `guard` or `fencingToken` refuse writes that come too
- * late.
+ * A lock that was granted to this client.
+ *
+ * A lock cannot stop a process that was paused and then continues. Stop your work when `signal` aborts, and use the write option `guard` or the
+ * `fencingToken` to have late writes rejected.
  */
 export interface Lock extends AsyncDisposable {
   readonly name: string;
-  /** Grows with every grant of this lock, for ever. Fits a signed column of 64 bits. */
+  /** A number that increases with every grant of this lock. It fits a signed 64-bit integer. */
   readonly fencingToken: bigint;
   /** Aborts when the lock is lost or released, before another client can get it. */
   readonly signal: AbortSignal;
-  /** Read from the clocks at each use. */
+  /** Whether the lock is held now. Each access checks the clocks, so the value is correct even right after a pause of the process. */
   readonly isHeld: boolean;
   /**
-   * You can call it twice. If no leader answers within the client's timeout, it resolves, and the client goes on trying.
-   * @throws QuorateError TIMEOUT, CANCELLED: only at the `timeoutMs` or `signal` of this call.
+   * Releases the lock. It is safe to call it twice. If no leader responds within the client's timeout, it resolves, and the client keeps trying.
+   * @throws QuorateError TIMEOUT or CANCELLED, only if this call has a `timeoutMs` or a `signal`.
    */
   release(options?: CallOptions): Promise<void>;
 }
 
+/** The leadership of an election, which is a lock with a published value. */
 export interface Term extends Lock {
-  /** What this candidate says about itself. */
+  /** The value that this candidate publishes to observers. */
   readonly value: unknown;
-  /** @throws QuorateError LOCK_LOST */
+  /**
+   * Replaces the published value.
+   * @throws QuorateError LOCK_LOST (the term has ended), UNAVAILABLE, UNKNOWN_OUTCOME.
+   */
   announce(value: unknown, options?: CallOptions): Promise<void>;
 }
 
+/** The winner of an election, as observers see it. */
 export interface Leader {
   readonly value: unknown;
   readonly fencingToken: bigint;
 }
 
+/** Elects one leader among many processes. docs/LOCKS.md describes it. */
 export interface Election {
-  /** Does not wait: the result is `undefined` while another candidate leads. */
+  /** Tries to get elected without waiting. The result is `undefined` if another candidate leads. */
   campaign(options: LockOptions & { readonly ifAvailable: true; readonly value?: unknown }): Promise<Term | undefined>;
-  /** Resolves when this candidate is elected. */
+  /**
+   * Resolves when this candidate is elected. Observers see `options.value`.
+   * @throws QuorateError like `EnsembleClient.acquire`.
+   */
   campaign(options?: LockOptions & { readonly value?: unknown }): Promise<Term>;
-  /** Campaigns, runs `work` while elected, and campaigns again, until `signal` aborts. That also aborts `term.signal`. */
+  /**
+   * Campaigns, runs `work` while elected, and campaigns again, until `signal` aborts. That also aborts `term.signal`. Without `timeoutMs`, it keeps
+   * campaigning while the cluster is unavailable.
+   * @throws the error of `work`, unless the term was lost or stopped; otherwise the errors of `campaign`.
+   * @example
+   * await store.election("scheduler").run((term) => schedule(term.signal), { value: "host-7", signal });
+   */
   run(work: (term: Term) => Promise<void>, options?: LockOptions & { readonly value?: unknown }): Promise<void>;
+  /** Like `run(work, options)`, with the options first. */
   run(options: LockOptions & { readonly value?: unknown }, work: (term: Term) => Promise<void>): Promise<void>;
+  /**
+   * Returns the current leader, or `undefined` if there is none.
+   * @throws QuorateError UNAVAILABLE, TIMEOUT, NO_SUCH_ENSEMBLE.
+   */
   leader(options?: CallOptions): Promise<Leader | undefined>;
-  /** The present leader, then each change. Never an older term after a newer one. */
+  /**
+   * Yields the current leader and then each change, until `signal` aborts. An older term never follows a newer one.
+   * @throws QuorateError from the iteration: NO_SUCH_ENSEMBLE; UNAVAILABLE or TIMEOUT only if the first read exceeds `timeoutMs`.
+   */
   observe(options?: CallOptions): AsyncIterable<Leader | undefined>;
 }
 
+/** Limits how many processes do something at the same time. */
 export interface Semaphore {
+  /**
+   * Waits for `weight` permits (default: 1). The result is `undefined` only with `ifAvailable`.
+   * @throws QuorateError like `EnsembleClient.acquire`; INVALID_ARGUMENT if the semaphore has another number of permits.
+   */
   acquire(options?: LockOptions & { readonly weight?: number }): Promise<Lock | undefined>;
+  /**
+   * Returns the number of free permits.
+   * @throws QuorateError UNAVAILABLE, TIMEOUT; INVALID_ARGUMENT if the semaphore has another number of permits.
+   */
   available(options?: CallOptions): Promise<number>;
   /**
    * Changes the number of permits, which is kept also while the semaphore is idle. Holders above a smaller number keep their permits until
@@ -354,14 +429,23 @@ export interface Semaphore {
   resize(permits: number, options?: CallOptions): Promise<void>;
 }
 
+/** An integer that many processes can add to. It starts at 0. */
 export interface Counter {
-  /** @returns the new count. A repeated call with the same `once` within 24 hours adds nothing, and returns the first result. */
+  /**
+   * Adds the integer `by` (default: 1), and returns the new count. A call that repeats a `once` of the last 24 hours adds nothing, and returns the
+   * result of the first call.
+   * @throws QuorateError UNAVAILABLE, UNKNOWN_OUTCOME (repeat the call with the same `once`).
+   */
   add(by?: number, options?: CallOptions & { readonly once?: string }): Promise<number>;
+  /**
+   * Returns the current count.
+   * @throws QuorateError UNAVAILABLE, TIMEOUT.
+   */
   get(options?: CallOptions): Promise<number>;
 }
 
 export interface WriteOptions extends CallOptions {
-  /** The entry expires after this time, and never earlier. A write without `ttlMs` takes an earlier expiry away. */
+  /** The entry's time to live, in milliseconds. It never expires early. A write without `ttlMs` removes a previous expiry. */
   readonly ttlMs?: number;
   /** The entry is deleted when this session ends. */
   readonly session?: Session;
@@ -369,24 +453,67 @@ export interface WriteOptions extends CallOptions {
   readonly guard?: Lock;
 }
 
+/**
+ * The calls for the data of one ensemble. Reads and writes are linearizable for each key.
+ *
+ * A key has 1 to 1,024 bytes of UTF-8. An encoded value has at most 512 KiB by default. In addition to the errors listed at `CallOptions`, every
+ * request can fail with NO_SUCH_ENSEMBLE and CORRUPT.
+ */
 export interface EnsembleClient<T = unknown> {
   readonly name: EnsembleName;
+  /**
+   * Reads a key. With `readRepair`, the leader also compares the replicas and repairs those that differ.
+   * @returns the entry, or `undefined` if the key does not exist.
+   * @throws QuorateError UNAVAILABLE (no leader or no quorum), TIMEOUT (the leader did not respond).
+   * @example
+   * const entry = await store.get("alice");
+   * console.log(entry?.value, entry?.version);
+   */
   get(key: string, options?: CallOptions & { readonly readRepair?: boolean }): Promise<Entry<T> | undefined>;
   /**
-   * Like `get`, for use after UNKNOWN_OUTCOME. Afterwards no write of this key can appear that any member had received, nor one of this
-   * client whose call had ended.
+   * Reads a key like `get`, and resolves an UNKNOWN_OUTCOME. Afterwards no earlier write of the key can take effect if any replica had received it,
+   * or if this client had sent it in a call that has ended.
+   * @throws QuorateError UNAVAILABLE, TIMEOUT.
    */
   settle(key: string, options?: CallOptions): Promise<Entry<T> | undefined>;
+  /**
+   * Writes a value, whether or not the key exists. Resolves when a quorum has it on disk.
+   * @returns the new entry.
+   * @throws QuorateError UNAVAILABLE (not applied), UNKNOWN_OUTCOME (perhaps applied: call `settle`), LOCK_LOST (`guard` or `session` has ended).
+   * @example
+   * await store.put("alice", { balance: 10 });
+   * await store.put("codes/alice", "4711", { ttlMs: 60_000 });
+   */
   put(key: string, value: T, options?: WriteOptions): Promise<Entry<T>>;
+  /**
+   * Writes a value only if the key does not exist.
+   * @throws QuorateError PRECONDITION_FAILED if the key exists, and the errors of `put`.
+   * @example
+   * await store.create("users/alice", { email });
+   */
   create(key: string, value: T, options?: WriteOptions): Promise<Entry<T>>;
+  /**
+   * Writes a value only if the entry still has `version` (compare-and-swap).
+   * @throws QuorateError PRECONDITION_FAILED if the entry has another version or does not exist, and the errors of `put`.
+   * @example
+   * const entry = await store.get("stock");
+   * if (entry !== undefined) await store.update("stock", entry.version, entry.value - 1);
+   */
   update(key: string, version: string, value: T, options?: WriteOptions): Promise<Entry<T>>;
-  /** A get and an update (or create), repeated while others write in between. */
+  /**
+   * Reads the value, passes it to `change`, and writes the result with compare-and-swap. It retries after a concurrent write, so `change` can run
+   * several times.
+   * @throws QuorateError PRECONDITION_FAILED if other writers won until the timeout; the errors of `get`, `put` and `change`.
+   * @example
+   * await store.modify("visits", (count = 0) => count + 1);
+   */
   modify(key: string, change: (value: T | undefined) => T, options?: WriteOptions): Promise<Entry<T>>;
+  /** Like `modify(key, change, options)`, with the options first. */
   modify(key: string, options: WriteOptions, change: (value: T | undefined) => T): Promise<Entry<T>>;
   /**
-   * Applies a modifier that the nodes know by name (`startNode({ modifiers })`), at the leader: in one round trip, whoever else
-   * writes. `initial` is what it gets where the key holds nothing; both are null unless given.
-   * @throws QuorateError INVALID_ARGUMENT when there is no such modifier, or it threw.
+   * Applies a modifier that the nodes have registered with `startNode({ modifiers })`. It runs on the leader, so it takes one round trip even under
+   * contention. If the key is absent, the modifier receives `initial` as the value. `argument` and `initial` default to null.
+   * @throws QuorateError INVALID_ARGUMENT if the modifier is unknown or has thrown; UNAVAILABLE, UNKNOWN_OUTCOME.
    */
   modifyWith(
     key: string,
@@ -395,49 +522,118 @@ export interface EnsembleClient<T = unknown> {
     options?: CallOptions,
   ): Promise<Entry<T>>;
   /**
-   * Sets a new expiry, and leaves value and version as they are.
-   * @throws QuorateError PRECONDITION_FAILED when the key does not exist.
+   * Makes the entry expire `ttlMs` milliseconds from now. Its value and version stay the same.
+   * @throws QuorateError PRECONDITION_FAILED if the key does not exist; UNAVAILABLE, UNKNOWN_OUTCOME.
    */
   touch(key: string, ttlMs: number, options?: CallOptions): Promise<void>;
+  /**
+   * Deletes a key. It also succeeds if the key does not exist.
+   * @throws QuorateError like `put`.
+   * @example
+   * await store.delete("alice");
+   */
   delete(key: string, options?: CallOptions & { readonly guard?: Lock }): Promise<void>;
+  /**
+   * Deletes a key only if its entry still has `version`.
+   * @throws QuorateError PRECONDITION_FAILED if the entry has another version or does not exist; UNAVAILABLE, UNKNOWN_OUTCOME.
+   */
   safeDelete(key: string, version: string, options?: CallOptions): Promise<void>;
 
-  /** Results in the order of `keys`; `undefined` for a key that does not exist. */
+  /**
+   * Reads several keys, each with its own `get`, so the result is not a snapshot.
+   * @returns the entries in the order of `keys`, with `undefined` for a key that does not exist.
+   * @throws QuorateError like `get`.
+   */
   getMany(keys: readonly string[], options?: CallOptions): Promise<(Entry<T> | undefined)[]>;
-  /** @throws QuorateError INVALID_ARGUMENT; what reading fails with comes from the iteration. */
+  /**
+   * Lists the selected entries (default: all) in key order. `timeoutMs` applies to each page.
+   * @throws QuorateError INVALID_ARGUMENT at once; the errors of `get` from the iteration.
+   * @example
+   * for await (const { key, value } of store.list({ prefix: "jobs/" })) console.log(key, value);
+   */
   list(selector?: Selector, options?: ListOptions): Listing<T>;
-  /** Everything at one moment, while others write. It is kept in memory. */
+  /**
+   * Reads all entries and counters as of one point in time into memory, without blocking writers. The default timeout is 60,000 ms.
+   * @throws QuorateError UNAVAILABLE, TIMEOUT.
+   */
   snapshot(options?: CallOptions): Promise<Snapshot<T>>;
-  /** Deletes page by page. @returns how many entries were deleted. */
+  /**
+   * Deletes the selected entries one by one, so some may be deleted when it fails. `timeoutMs` applies to each request.
+   * @returns the number of deleted entries.
+   * @throws QuorateError like `list` and `delete`.
+   */
   clear(selector: Selector, options?: CallOptions): Promise<number>;
+  /**
+   * Streams the selected entries (default: all) and their changes. The watch waits while the cluster is unavailable. Aborting `signal` closes it.
+   * @throws QuorateError INVALID_ARGUMENT at once; FORBIDDEN, NO_SUCH_ENSEMBLE, CORRUPT or CLOSED from the iteration.
+   * @example
+   * for await (const event of store.watch({ prefix: "jobs/" })) {
+   *   if (event.type === "put") console.log(event.entry.key, event.entry.value);
+   * }
+   */
   watch(selector?: Selector, options?: WatchOptions): Watch<T>;
-  /** Resolves when the copy is complete. */
+  /**
+   * Copies the selected entries (default: all) into memory, and keeps them up to date. Resolves when the copy is complete. The default timeout is
+   * 60,000 ms.
+   * @throws QuorateError TIMEOUT, and the errors of `watch`.
+   * @example
+   * await using flags = await store.mirror({ prefix: "flags/" });
+   * console.log(flags.get("flags/dark-mode")?.value);
+   */
   mirror(selector?: Selector, options?: CallOptions): Promise<Mirror<T>>;
-  /** @throws QuorateError INVALID_ARGUMENT, UNAVAILABLE, TIMEOUT */
+  /**
+   * Opens a session, which locks and entries can belong to.
+   * @throws QuorateError UNAVAILABLE, TIMEOUT.
+   */
   session(options?: SessionOptions): Promise<Session>;
   /**
-   * Runs `work` while the lock is held, and releases it then. Waits for the lock as long as it takes, unless `timeoutMs` says otherwise.
-   * @throws QuorateError LOCK_LOST (it was lost meanwhile), TIMEOUT (it was not free in time), UNAVAILABLE (no leader answered), FORBIDDEN,
-   * CANCELLED, CLOSED, what `work` throws.
+   * Acquires a lock, runs `work`, and releases the lock. Without `timeoutMs`, it waits for as long as the lock is taken.
+   * @returns the result of `work`.
+   * @throws QuorateError LOCK_LOST if the lock was lost while `work` ran; the errors of `acquire` and of `work`.
+   * @example
+   * await store.lock("report", (lock) => store.put("report", "done", { guard: lock }));
    */
   lock<R>(
     name: string,
     work: (lock: Lock) => Promise<R>,
     options?: LockOptions & { readonly ifAvailable?: false },
   ): Promise<R>;
+  /** With `ifAvailable`, `work` runs without waiting, and receives `undefined` if the lock is taken. */
   lock<R>(name: string, work: (lock: Lock | undefined) => Promise<R>, options: LockOptions): Promise<R>;
+  /** Like `lock(name, work, options)`, with the options first. `work` receives `undefined` if the lock is taken. */
   lock<R>(
     name: string,
     options: LockOptions & { readonly ifAvailable: true },
     work: (lock: Lock | undefined) => Promise<R>,
   ): Promise<R>;
+  /** Like `lock(name, work, options)`, with the options first. */
   lock<R>(name: string, options: LockOptions, work: (lock: Lock) => Promise<R>): Promise<R>;
-  /** For `await using`, or for `release` by hand. */
+  /**
+   * Acquires a lock, which you release with `await using` or `release()`. Without `timeoutMs`, it waits for as long as the lock is taken.
+   * @throws QuorateError TIMEOUT (the lock was not free in time), UNAVAILABLE (no leader responded), LOCK_LOST (`session` has ended).
+   * @example
+   * await using lock = await store.acquire("report", { timeoutMs: 5000 });
+   */
   acquire(name: string, options?: LockOptions & { readonly ifAvailable?: false }): Promise<Lock>;
+  /** With `ifAvailable`, the call does not wait, and the result is `undefined` if the lock is taken. */
   acquire(name: string, options: LockOptions): Promise<Lock | undefined>;
+  /**
+   * Returns a handle for the election of this name, without sending a request.
+   * @throws QuorateError INVALID_ARGUMENT
+   */
   election(name: string): Election;
-  /** The first caller sets `permits`, and `resize` changes it. Another number is refused with INVALID_ARGUMENT. */
+  /**
+   * Returns a handle for the semaphore of this name, without sending a request. The first caller sets `permits`, and only `resize` changes it. A
+   * handle with another number fails when it is used.
+   * @throws QuorateError INVALID_ARGUMENT
+   */
   semaphore(name: string, permits: number): Semaphore;
+  /**
+   * Returns a handle for the counter of this name, without sending a request.
+   * @throws QuorateError INVALID_ARGUMENT
+   * @example
+   * const visits = await store.counter("visits").add();
+   */
   counter(name: string): Counter;
 }
 
@@ -469,22 +665,23 @@ export interface ClusterStatus {
   readonly enabled: boolean;
   readonly nodes: readonly NodeName[];
   readonly ensembles: Readonly<Record<EnsembleName, EnsembleStatus>>;
-  /** What the nodes that answered know; null for versions that do not say so. */
+  /** The protocol versions of the nodes that responded. Null for a node that is too old to report them. */
   readonly versions: Readonly<Record<NodeName, Versions | null>>;
-  /** What some node knows, and the cluster does not use before `admin.finalize`. */
+  /** The features that some node supports, but the cluster does not use until `admin.finalize` is called. */
   readonly heldBack: readonly string[];
 }
 
+/** The quorum sizes of ring requests. A vnode is the replica of one partition of the ring. */
 export interface RingOptions {
-  /** How many vnodes hold a key; default 3. */
+  /** The number of vnodes that store a key. Default: 3. */
   readonly n?: number;
-  /** How many must answer a read; default a majority of `n`. */
+  /** The number of vnodes that must reply to a read. Default: a majority of `n`. */
   readonly r?: number;
-  /** How many must answer a write; default a majority of `n`. */
+  /** The number of vnodes that must reply to a write. Default: a majority of `n`. */
   readonly w?: number;
-  /** How many of `r` must be primaries; default all of them, but never all of `n`. */
+  /** How many of the `r` replies must come from primaries, as opposed to fallbacks. Default: the smaller of `r` and `n - 1`. */
   readonly pr?: number;
-  /** How many of `w` must be primaries; default all of them, but never all of `n`. */
+  /** How many of the `w` replies must come from primaries, as opposed to fallbacks. Default: the smaller of `w` and `n - 1`. */
   readonly pw?: number;
 }
 
@@ -493,106 +690,198 @@ export type RingCallOptions = CallOptions & RingOptions;
 interface VnodePlace {
   /** The partition's id, in decimal. */
   readonly partition: string;
-  /** Who answered for it. */
+  /** The node that replied for the partition. */
   readonly node: NodeName;
-  /** Whether that node stands in for the partition's owner, which is down. */
+  /** Whether that node is a fallback for the partition's owner, which is down. */
   readonly fallback: boolean;
 }
 
-/** What one vnode answered. Source: riak_core "Quorum Requests": `{ok, P}`, `{not_found, P, Key}`, `{found, P, {Key, Value}}`. */
+/** The reply of one vnode. Source: riak_core "Quorum Requests": `{ok, P}`, `{not_found, P, Key}`, `{found, P, {Key, Value}}`. */
 export type VnodeAnswer<T = unknown> =
   | (VnodePlace & { readonly status: "ok" })
   | (VnodePlace & { readonly status: "notFound"; readonly key: RingTerm })
   | (VnodePlace & { readonly status: "found"; readonly key: RingTerm; readonly value: T })
   | (VnodePlace & { readonly status: "error"; readonly reason: string });
 
+/**
+ * The calls for one bucket of the eventually consistent ring (docs/RING.md). Each call returns the replies of the vnodes in order of arrival. A
+ * request that misses its quorum rejects with a `RingError`, and impossible quorum sizes give N_VAL_VIOLATION.
+ */
 export interface RingClient<T = unknown> {
   readonly bucket: RingTerm;
-  /** The answers of the vnodes, in order of arrival; or what `resolve` makes of them. */
+  /**
+   * Reads a key from `r` vnodes. Their values can differ.
+   * @throws RingError UNAVAILABLE, TIMEOUT.
+   */
   get(key: RingTerm, options?: RingCallOptions): Promise<VnodeAnswer<T>[]>;
+  /** Reads a key, and returns what `resolve` makes of the replies. */
   get<V>(
     key: RingTerm,
     options: RingCallOptions & { readonly resolve: (answers: VnodeAnswer<T>[]) => V },
   ): Promise<Awaited<V>>;
+  /**
+   * Writes a value, and resolves when `w` vnodes have stored it.
+   * @throws RingError UNAVAILABLE (not applied), UNKNOWN_OUTCOME (some vnodes may have applied it).
+   */
   put(key: RingTerm, value: T, options?: RingCallOptions): Promise<VnodeAnswer<T>[]>;
-  /** Deleting what is not there is no error. */
+  /**
+   * Deletes a key. It also succeeds if the key does not exist.
+   * @throws RingError like `put`.
+   */
   delete(key: RingTerm, options?: RingCallOptions): Promise<VnodeAnswer<T>[]>;
-  /** Whether the vnodes of a key answer. */
+  /**
+   * Checks that `r` of the key's vnodes reply.
+   * @throws RingError UNAVAILABLE, TIMEOUT.
+   */
   ping(key: RingTerm, options?: RingCallOptions): Promise<VnodeAnswer<T>[]>;
 }
 
-/** Changes of the cluster: each is sent once, to one node. Errors as those of the calls of the same name on a node. */
-/** Patterns of ENSEMBLE/KEY: `accounts/*`, `accounts/orders/` (keys that begin with `orders/`), `ring:*`, `ring:users/*` (a bucket), or `*` for everything. */
+/**
+ * The keys that a user may access, as patterns of ENSEMBLE/KEY: `accounts/*`, `accounts/orders/` (keys that begin with `orders/`), `ring:*`,
+ * `ring:users/*` (a bucket), or `*` for everything.
+ */
 export interface UserRights {
   readonly read?: readonly string[];
-  /** What a user may write it may read, too. */
+  /** The right to write includes the right to read. */
   readonly write?: readonly string[];
 }
 
-/** By user. */
+/** The rights of each user, by user name. */
 export type AccessRules = Readonly<Record<string, UserRights>>;
 
+/**
+ * Changes the cluster. Each command is sent once, to one node. Every call can reject with UNAVAILABLE (nothing was done), UNKNOWN_OUTCOME (check
+ * `status()`, or repeat the call) and NOT_ENABLED (there is no cluster yet).
+ */
 export interface AdminClient {
-  /** Tells `node` to make the cluster. */
+  /** Makes `node` create the cluster. `QuorateNode.enable` lists the errors. */
   enable(node: NodeName, options?: CallOptions): Promise<void>;
-  /** Tells `node` to join the cluster that `other` is in. */
+  /** Makes `node` join the cluster that `other` is in. `QuorateNode.join` lists the errors. */
   join(node: NodeName, other: NodeName, options?: CallOptions): Promise<void>;
+  /**
+   * Moves the replicas of `node` elsewhere, and then removes it from the cluster. The default timeout is 60,000 ms.
+   * @throws QuorateError NOT_IN_CLUSTER, CHANGE_IN_PROGRESS.
+   */
   remove(node: NodeName, options?: CallOptions): Promise<void>;
+  /**
+   * Creates an ensemble with one replica on each node of `config.members`.
+   * @throws QuorateError ENSEMBLE_EXISTS, NOT_IN_CLUSTER.
+   */
   createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
   /**
-   * Creates the ensemble unless it exists, and resolves when it serves. An existing ensemble keeps its members. Many may call it at once, and at
-   * every start: it waits for the cluster to form, by default for 60,000 ms. Only the creation needs the rights of an operator.
-   * @throws QuorateError TIMEOUT (the message says what was missing), ENSEMBLE_EXISTS (the name is that of a deleted ensemble), NOT_IN_CLUSTER,
-   * INVALID_ARGUMENT, CANCELLED, CLOSED.
+   * Creates the ensemble unless it exists, and resolves when it serves requests. An existing ensemble keeps its members. Many processes may call it
+   * at once, and at every start. It waits for the cluster to form, by default for 60,000 ms. Only the creation needs an operator's rights.
+   * @throws QuorateError TIMEOUT (the message says what was missing), ENSEMBLE_EXISTS (a deleted ensemble had this name), NOT_IN_CLUSTER.
+   * @example
+   * await client.admin.ensureEnsemble("orders", { members: ["n1", "n2", "n3"] });
    */
   ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
+  /**
+   * Deletes an ensemble and its data. Its name cannot be used again.
+   * @throws QuorateError NO_SUCH_ENSEMBLE
+   */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
+  /**
+   * Adds and removes replicas of an ensemble. The default timeout is 60,000 ms.
+   * @throws QuorateError NO_SUCH_ENSEMBLE, NOT_IN_CLUSTER, ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS.
+   * @example
+   * await client.admin.updateMembers("orders", [{ add: "n4" }, { remove: "n1" }]);
+   */
   updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void>;
-  /** Who may read and write what; empty while everybody may do everything. */
+  /** Returns the access rules. While there are none, every user may do everything. */
   access(options?: CallOptions): Promise<AccessRules>;
   /**
-   * Sets what a user may do, in place of what was set before; null removes the rule. As soon as there is one rule, users without a rule may
-   * do nothing. Leaders know of a change within a second or so. It protects nothing while the NATS server lets everybody take any user name.
+   * Replaces the rights of a user. Null removes the user's rule. As soon as one rule exists, users without a rule have no rights. A change reaches
+   * the leaders in about a second. The rules protect nothing if the NATS server lets a client choose any user name (docs/ACCESS.md).
    * @returns all rules.
    */
   setAccess(user: string, rights: UserRights | null, options?: CallOptions): Promise<AccessRules>;
   /**
-   * After an upgrade: the cluster uses all that the new version adds. Nodes of the version before cannot come back after that.
-   * @returns the names of what it uses.
-   * @throws QuorateError CONFIG when a node runs an older version; UNAVAILABLE when one has not said which.
+   * Ends an upgrade by enabling the features of the new version. Nodes of the previous version cannot rejoin afterwards.
+   * @returns the names of the enabled features.
+   * @throws QuorateError CONFIG if a node runs an older version; UNAVAILABLE if a node has not reported its version.
    */
   finalize(options?: CallOptions): Promise<readonly string[]>;
-  /** Tells the leader to hand over to somebody else. @throws QuorateError UNAVAILABLE, NO_SUCH_ENSEMBLE */
+  /**
+   * Makes the ensemble's leader step down, so that a new one is elected.
+   * @throws QuorateError UNAVAILABLE (there is no leader), NO_SUCH_ENSEMBLE.
+   */
   stepDown(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   /**
-   * When a quorum of an ensemble's members is gone for good: the member on `node` becomes the only one, with the data that it has.
-   * Writes that only others held are lost, and deleted keys can return. Add members again with `updateMembers`.
-   * @throws QuorateError INVALID_ARGUMENT when somebody leads the ensemble; NO_SUCH_ENSEMBLE when the node holds nothing of it.
+   * Recovers an ensemble that has permanently lost its quorum, by making the replica on `node` its only member. Writes that only other replicas had
+   * are lost, and deleted keys can reappear. Add members again with `updateMembers`. The default timeout is 60,000 ms.
+   * @throws QuorateError INVALID_ARGUMENT if the ensemble has a leader; NO_SUCH_ENSEMBLE if the node has no replica of it.
    */
   recover(ensemble: EnsembleName, node: NodeName, options?: CallOptions): Promise<void>;
 }
 
+/** A connection to a cluster. `connect` returns it. */
 export interface QuorateClient {
+  /**
+   * Returns the calls for one ensemble, without sending a request. `T` is the type of its values, which is not checked at run time.
+   * @throws QuorateError INVALID_ARGUMENT
+   * @example
+   * const orders = client.ensemble<Order>("orders");
+   */
   ensemble<T = unknown>(name: EnsembleName): EnsembleClient<T>;
-  /** Quorum requests over the hash ring: eventually consistent, see docs/RING.md. */
+  /**
+   * Returns the calls for one bucket of the eventually consistent ring (docs/RING.md). `options` are the defaults of these calls.
+   * @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION.
+   */
   ring<T = unknown>(bucket: RingTerm, options?: RingOptions): RingClient<T>;
-  /** Names of the ensembles that any answering node holds a peer of, without the cluster's own root ensemble. */
+  /**
+   * Returns the sorted names of the ensembles that the responding nodes know, without the cluster's own root ensemble.
+   * @throws QuorateError UNAVAILABLE if no node responds.
+   */
   ensembles(options?: CallOptions): Promise<EnsembleName[]>;
+  /**
+   * Returns the node that leads the ensemble, or null if none does.
+   * @throws QuorateError NO_SUCH_ENSEMBLE; UNAVAILABLE if no node responds.
+   */
   leader(ensemble: EnsembleName, options?: CallOptions): Promise<NodeName | null>;
-  /** One round trip from the leader to a quorum. @throws QuorateError UNAVAILABLE */
+  /**
+   * Makes the leader do one round trip to a quorum, and returns the leader and its epoch.
+   * @throws QuorateError UNAVAILABLE, TIMEOUT, NO_SUCH_ENSEMBLE.
+   */
   pingQuorum(ensemble: EnsembleName, options?: CallOptions): Promise<{ leader: NodeName; epoch: number }>;
-  /** Whether the leader still has a quorum in its epoch. */
+  /**
+   * Returns whether the leader still reaches a quorum in its epoch.
+   * @throws QuorateError UNAVAILABLE if no leader is found in time; TIMEOUT, NO_SUCH_ENSEMBLE.
+   */
   checkQuorum(ensemble: EnsembleName, options?: CallOptions): Promise<boolean>;
-  /** How many members answer the leader in time, itself counted; 0 without a leader. */
+  /**
+   * Returns how many members respond to the leader in time, including the leader.
+   * @throws QuorateError like `checkQuorum`.
+   */
   countQuorum(ensemble: EnsembleName, options?: CallOptions): Promise<number>;
-  /** Whether the ensemble has one view, and no change of it is under way. */
+  /**
+   * Returns true if the ensemble has a leader and no membership change is in progress.
+   * @throws QuorateError UNAVAILABLE if no node responds.
+   */
   stableViews(ensemble: EnsembleName, options?: CallOptions): Promise<boolean>;
   readonly admin: AdminClient;
+  /**
+   * Returns the cluster's nodes and ensembles, as the responding nodes report them.
+   * @throws QuorateError UNAVAILABLE if no node responds.
+   */
   status(options?: CallOptions): Promise<ClusterStatus>;
+  /**
+   * Calls `listener` with the ensemble's current leader, and again after each change. It polls, so it can miss a short-lived leader.
+   * @returns a function that removes the listener.
+   * @throws QuorateError INVALID_ARGUMENT, CLOSED.
+   */
   watchLeader(ensemble: EnsembleName, listener: (event: LeaderEvent) => void): () => void;
-  /** Tells whether this client is connected to NATS, now and after each change. @returns a function that ends it. */
+  /**
+   * Calls `listener` with the state of the NATS connection, and again after each change.
+   * @returns a function that removes the listener.
+   * @throws QuorateError INVALID_ARGUMENT, CLOSED.
+   */
   watchConnection(listener: (event: ConnectionEvent) => void): () => void;
-  /** Counts and times of requests in the text format of Prometheus. Times are measured from the first call on. */
+  /** Returns the client's metrics in the Prometheus text format. Requests are measured only after the first call. */
   metrics(): Promise<string>;
+  /**
+   * Ends the client's sessions and watches, and closes its connection. Pending calls reject with CLOSED, or with UNKNOWN_OUTCOME if an ensemble write
+   * or an admin command was already sent. It is safe to call it twice.
+   */
   close(): Promise<void>;
 }
