@@ -1,4 +1,4 @@
-/** What one seed stands for on the command line, and what is kept of its run. Both the main thread and its workers use it. */
+/** Derives the options of a simulation from a seed and the command-line flags, and summarizes its run. The main thread and its workers both use it. */
 import { InvariantError } from "#machines/protocol/errors";
 import type { Batch } from "#machines/protocol/ports";
 import type { Violation } from "#simulation/checkers/verdict";
@@ -9,24 +9,24 @@ import { decodeFrame, encodeFrame, splitMessages } from "#transport/codec";
 
 export type Seed = string | number;
 
-/** The flags that, with a seed, decide everything that happens in its run. */
+/** The flags that, together with a seed, determine a run. */
 export interface SeedFlags {
-  /** Seeds take turns in both lists: with 3,3,5 every third seed has five nodes. */
+  /** Consecutive seeds cycle through `minutes` and `nodes`. With nodes 3,3,5, every third seed has five nodes. */
   readonly minutes: readonly number[];
   readonly nodes: readonly number[];
-  /** How many nodes hold a member at first. */
+  /** The initial number of members of the ensemble. */
   readonly members?: number;
   readonly sharers?: number;
-  /** Nobody changes the cluster. */
+  /** If set, the cluster's membership does not change during the run. */
   readonly fixed?: true;
-  /** What all seeds are about; each draws its own unless given. */
+  /** The name of the workload profile for all seeds. By default, each seed picks its own. */
   readonly theme?: string;
   readonly nemesis?: readonly FaultKind[];
-  /** All seeds have slow disks, with this time of an fsync. */
+  /** The range of fsync durations. If set, all seeds run with slow disks. */
   readonly fsyncMs?: readonly [min: number, max: number];
 }
 
-/** What is kept of a seed's run: plain data, small enough to pass between threads and to keep for thousands of seeds. */
+/** The summary of a run. It is plain data, small enough to pass between threads and to keep for thousands of seeds. */
 export interface SeedRun {
   readonly seed: Seed;
   readonly nodes: number;
@@ -36,13 +36,13 @@ export interface SeedRun {
 }
 
 const maxFrameBytes = 1_048_064;
-/** Every so many seeds each frame is encoded and decoded as on NATS. */
+/** One in this many seeds encodes and decodes each frame, as the NATS transport does. */
 const recodeEvery = 4;
-/** Every so many seeds have slow disks, unless the flags say what the seeds are about. */
+/** One in this many seeds has slow disks, unless the flags select a profile, faults or sharers. */
 const slowDisksEvery = 25;
 const slowFsyncMs = [100, 1000] as const;
 
-/** A frame as it comes out at the other end of the wire. */
+/** Encodes and decodes a batch, and returns what a receiver on NATS would get. */
 export function recode(batch: Batch): Batch {
   const frames = splitMessages(batch.messages, maxFrameBytes);
   const messages = frames.flatMap((frame) => {
@@ -66,7 +66,7 @@ function pickBySeed(seed: Seed, list: readonly number[]): number | undefined {
   return list[Number.isSafeInteger(number) ? number % list.length : 0] ?? list[0];
 }
 
-/** What a seed stands for, together with the flags: the same every time. */
+/** Returns the options for a seed. The same seed and flags always give the same options. */
 export function optionsOf(seed: Seed, flags: SeedFlags): SimulateOptions {
   const { members, sharers, fixed, nemesis } = flags;
   const profile = profiles.find(({ name }) => name === flags.theme);

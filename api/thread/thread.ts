@@ -1,11 +1,11 @@
-/** A node in a thread of its own: `startNode({ thread: true })`. The program's own code cannot keep it from its work then. */
+/** Runs a node in a worker thread, for `startNode({ thread: true })`, so that the application's code cannot block it. This is the parent's side. */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
 import { checkOptions } from "#services/rpc/arguments";
 import { onAbort } from "#services/rpc/abort";
 import type { CallOptions, NodeOptions, NodeStatus, QuorateNode } from "#machines/protocol/public-types";
 
-/** Calls that are carried out there. */
+/** The methods that are forwarded to the worker as messages. */
 export type ThreadCall = Exclude<keyof QuorateNode, "name" | "status">;
 
 export type ToThread =
@@ -17,19 +17,19 @@ export interface ThreadError {
   readonly message: string;
 }
 
-/** What call 0 answers is how the start has ended. */
+/** The worker's reply to a call. The reply with id 0 reports whether the node started. */
 export interface FromThread {
   readonly id: number;
   readonly error: ThreadError | null;
-  /** What `whenRemoved` gives. */
+  /** The result of `whenRemoved`. */
   readonly reason?: ThreadError;
-  /** What `metrics` gives. */
+  /** The result of `metrics`. */
   readonly text?: string;
 }
 
 export interface ThreadData {
   readonly options: NodeOptions;
-  /** Answers questions for the status, which the caller waits for. */
+  /** The port for `status()`. That call is synchronous, so the parent blocks on `statusReady` until the worker has replied. */
   readonly statusPort: MessagePort;
   readonly statusReady: Int32Array;
 }
@@ -72,14 +72,14 @@ class ThreadNode implements QuorateNode {
     const workerData: ThreadData = { options, statusPort, statusReady: this.#statusReady };
     this.#worker = new Worker(new URL("./worker.js", import.meta.url), {
       ...{ workerData, transferList: [statusPort] },
-      // Those of the program may be of no use there, as with `node -e`.
+      // Do not pass the parent's Node.js flags to the worker. Flags such as `-e` do not apply to it.
       execArgv: [],
     });
     this.#worker.on("message", ({ id, ...reply }: FromThread) => {
       this.#pending.get(id)?.(reply);
       this.#pending.delete(id);
     });
-    // It would end this process if nobody heard it.
+    // Without a listener, an error in the worker would crash this process.
     this.#worker.on("error", (error) => this.#rejectAll(`the thread of ${this.name} failed: ${error.message}`));
     this.#worker.on("exit", () => this.#rejectAll(`${this.name} is stopped`));
     this.started = new Promise((resolve, reject) => {
@@ -160,7 +160,7 @@ class ThreadNode implements QuorateNode {
     return id;
   }
 
-  /** Nobody answers any more. */
+  /** Fails all pending and future calls with CLOSED, because the worker has ended. */
   #rejectAll(message: string): void {
     this.#ended ??= { code: "CLOSED", message };
     for (const onReply of this.#pending.values()) onReply({ error: this.#ended });

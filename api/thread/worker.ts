@@ -1,4 +1,4 @@
-/** The thread of a node that was started with `thread: true`. */
+/** The worker thread of a node that was started with `thread: true`. It executes the calls that thread.ts forwards. */
 import { parentPort, workerData } from "node:worker_threads";
 import type { QuorateNode } from "#machines/protocol/public-types";
 import type { FromThread, ThreadData, ThreadError, ToThread } from "./thread.ts";

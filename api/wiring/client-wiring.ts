@@ -1,4 +1,4 @@
-/** Connects clients and nodes to NATS, and puts a client together. Loads neither storage nor statecharts. */
+/** Connects clients and nodes to NATS, and assembles a client. It loads neither storage nor statecharts. */
 import process from "node:process";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Bus, Log } from "#machines/protocol/ports";
@@ -9,7 +9,7 @@ import { type Environment, natsTarget } from "./nats-target.ts";
 import { makeId, systemClock, systemRandom } from "./system-ports.ts";
 import { findOpenTelemetry } from "./open-telemetry.ts";
 
-/** Makes the bus that a sender of this name and boot speaks on. A node's user is `nodes`; that of others is the one of the options unless given. */
+/** Opens a bus for the sender with this name and boot id. `user` defaults to the user of the connection options. A node passes `nodes`. */
 export type MakeBus = (name: string, boot: string, log: Log, user?: string) => Promise<Bus>;
 
 /** @throws QuorateError CONFIG */
@@ -55,7 +55,7 @@ export async function assembleClient(options: ClientOptions, makeBus: MakeBus): 
   }
 }
 
-/** A program without a logger must still hear of its mistakes. */
+/** Reports warnings about API misuse as process warnings, for programs that have no logger. */
 const processWarnings: Log = { write: (_level, message) => process.emitWarning(message, "QuorateWarning") };
 
 function asConfig(error: unknown): unknown {
@@ -64,14 +64,14 @@ function asConfig(error: unknown): unknown {
     : error;
 }
 
-/** The application's own logger. Without one, a client says what it has to say through its calls. */
+/** Adapts the application's logger. Without a logger, entries are discarded. */
 export function logOf(logger: Logger | undefined): Log {
   return {
     write: (level, message, fields = {}) => {
       try {
         logger?.(level, message, fields);
       } catch {
-        // It is the application's: nothing here may fail for it.
+        // An exception from the application's logger must not fail the operation that logs.
       }
     },
   };

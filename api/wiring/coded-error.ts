@@ -11,7 +11,7 @@ export interface CodedError {
 export function toCodedError(error: unknown): CodedError {
   if (error instanceof QuorateError) return { code: error.code, message: error.message };
   const message = redact(error instanceof Error ? error.message : String(error));
-  // The user has to correct what the operating system refuses, such as a directory or a port.
+  // A failed system call, such as for a directory or a port, is a problem of the configuration.
   const isSystem = error instanceof Error && "syscall" in error;
   return { code: isSystem ? "CONFIG" : "UNKNOWN_OUTCOME", message };
 }

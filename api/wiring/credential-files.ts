@@ -1,10 +1,10 @@
-/** Credentials and certificates that are given as the path of a file, or as its contents. No error shows a value that may be a secret. */
+/** Loads credentials and certificates, which are given as a file's path or as its contents. No error message quotes a value that may be a secret. */
 import { createSecureContext } from "node:tls";
 import { QuorateError } from "#machines/protocol/errors";
 import { seedIn } from "#machines/protocol/secrets";
 import { isStream, readInput, textOf } from "./input-files.ts";
 
-/** The limit of a configuration, of credentials and of a bundle of certificates. */
+/** The maximum size of a configuration, credentials or certificate file. */
 const maxFileBytes = 4 * 2 ** 20;
 
 /** The options of the NATS client that name a file, each with the option that takes its contents. */
@@ -19,7 +19,7 @@ export function isContents(value: string): boolean {
   return value.includes("---BEGIN ") || seedIn(value) === value.trim();
 }
 
-/** What names no file may be a secret in a form that `isContents` does not know, such as base64. Only a plain file name is quoted. */
+/** Errors quote a path only if it matches this pattern. Anything else may be a secret in a form that `isContents` does not recognize, such as base64. */
 const plainPath = /^[^\n{"@]{1,1024}\.(?:json|conf|creds|nk|nkey|seed|pem|crt|cer|key|txt)$/i;
 
 /** @throws QuorateError CONFIG */
@@ -39,7 +39,10 @@ export function readNamedFile(option: string, path: unknown): Uint8Array {
   }
 }
 
-/** Undoes what variables do to a file: `\n` in place of line ends, and no last line end, without which the NATS client rejects a .creds file. */
+/**
+ * Repairs file contents that were passed in an environment variable. It turns escaped line breaks into real ones, and adds the final line break,
+ * without which the NATS client rejects a .creds file.
+ */
 function normalized(contents: string): string {
   const lines = contents.split(/(?:\\r)?\\n|\r?\n/).map((line) => line.trim());
   return `${lines.join("\n").trim()}\n`;

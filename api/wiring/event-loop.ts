@@ -1,4 +1,4 @@
-/** Tells when a process could not run its node for a while, and why: others elect new leaders meanwhile. */
+/** Logs a warning with the likely cause when the event loop has stalled, because other nodes may elect new leaders during a stall. */
 import { performance } from "node:perf_hooks";
 import type { Log } from "#machines/protocol/ports";
 
@@ -6,7 +6,11 @@ const checkEveryMs = 50;
 /** Limits the warnings, because one long pause often follows another. */
 const warnEveryMs = 10_000;
 
-/** @param longestMs a pause that does no harm yet. @returns ends it. */
+/**
+ * Starts monitoring the event loop.
+ * @param maxPauseMs the length of a stall at which a warning is logged.
+ * @returns a function that stops the monitoring.
+ */
 export function watchEventLoop(log: Log, maxPauseMs: number): () => void {
   let lastMs = performance.now();
   let lastCpu = process.cpuUsage();

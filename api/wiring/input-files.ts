@@ -10,7 +10,7 @@ const standardStreams = new Map([
 ]);
 
 /**
- * Returns the descriptor that `path` stands for, if any. Such a path cannot be opened like others: Linux refuses it for a socket, which is what a
+ * Returns the file descriptor that `path` refers to, if any. Such a path cannot always be opened: Linux refuses it for a socket, which is what a
  * Node.js parent gives its child, and Windows has no such files.
  * @param dash the descriptor that `-` means: 0 for input, 1 for output.
  */
@@ -31,7 +31,7 @@ export function openInput(path: string): Readable {
   return createReadStream(path, fd === undefined ? {} : { fd, autoClose: false });
 }
 
-/** What streams have delivered. A configuration is read by several parts, and credentials at each connection. */
+/** Caches the contents of streams, which can be read only once. Several modules read the configuration, and credentials are read at each connection. */
 const drained = new Map<string, Buffer>();
 
 /** Whether `readInput` has used up standard input. */
@@ -40,8 +40,8 @@ export function isStdinDrained(): boolean {
 }
 
 /**
- * Reads a whole file. A regular file is read anew at each call; a stream gives what it gave at the first.
- * @throws an error of the file system; its code is EFBIG if there are more than `maxBytes`.
+ * Reads a whole file. A regular file is read again at each call, and a stream's contents come from the cache.
+ * @throws the file system's error, or an error with the code EFBIG if the file exceeds `maxBytes`.
  */
 export function readInput(path: string, maxBytes: number): Buffer {
   const known = drained.get(path);
@@ -91,7 +91,7 @@ export function textOf(bytes: Uint8Array): string {
   return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8").decode(bytes);
 }
 
-/** The longest JSON document or recording that is read at once. V8 holds no string that is twice as long. */
+/** The maximum size of a JSON document or recording that is read at once. V8's limit for a string is about twice as large. */
 export const maxDocumentBytes = 2 ** 28;
 
 /**

@@ -1,12 +1,12 @@
-/** What a node writes to its log. */
+/** The default log of a node. */
 import { pino } from "pino";
 import type { Log } from "#machines/protocol/ports";
 import type { NodeOptions } from "#machines/protocol/public-types";
 
-/** Bytes of lines that wait for a full disk or a slow reader. Above it, new lines are dropped. */
+/** The maximum size of the log lines that are buffered while stderr cannot be written. Further lines are dropped. */
 const maxBacklogBytes = 1_000_000;
 
-/** JSON lines on stderr. Those that cannot be written now are tried again with the next one: logging never ends or holds a process. */
+/** Logs JSON lines to stderr. A line that cannot be written is retried with the next one, so logging never crashes or blocks the process. */
 export function makeLog(level: NonNullable<NodeOptions["logLevel"]>, bindings: Readonly<Record<string, string>>): Log {
   const stderr = pino.destination({
     ...{ fd: 2, sync: true, maxLength: maxBacklogBytes },

@@ -1,7 +1,7 @@
 /**
- * Which NATS servers, with which credentials and as which user: from options, the environment and a configuration file, in this order.
+ * Determines the NATS servers, the credentials and the user. Options take precedence over the environment, and that over the configuration file.
  *
- * Secrets stay out of what others can see: URLs are passed on without them, so that no error, log or file shows them.
+ * Credentials are removed from URLs before the URLs are passed on, so that no error, log or file shows them.
  */
 import { dirname, resolve } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
@@ -16,17 +16,17 @@ import { descriptorOf, parseJson, textOf } from "./input-files.ts";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface NatsTarget {
-  /** Without credentials. */
+  /** The server URLs, without credentials. */
   readonly servers: readonly string[];
-  /** Whom the subjects of a client name. */
+  /** The user name that appears in the client's NATS subjects. */
   readonly user: string;
   readonly credentials: NatsCredentials;
 }
 
-/** What a configuration file may hold. */
+/** The contents of a configuration file. */
 export interface NatsConfiguration extends Pick<ConnectionOptions, "servers" | "user" | "nats"> {
   readonly cluster?: string;
-  /** Options of `quorate node`, by their names. */
+  /** The options of `quorate node`, by name. */
   readonly node?: Readonly<Record<string, unknown>>;
 }
 
@@ -45,13 +45,13 @@ const ignoredNatsKeys: readonly string[] = [
   ...["reconnectJitter", "reconnectJitterTLS"],
 ];
 
-/** @throws QuorateError CONFIG that names what is wrong, but no secret. */
+/** @throws QuorateError CONFIG. Its message never contains a secret. */
 export function natsTarget(options: ConnectionOptions, env: Environment = process.env): NatsTarget {
   const file = readConfiguration(options.config, env);
   const { urls, login } = parseServers(options.servers ?? readVariable(env, "NATS_URL") ?? file.servers ?? localServer);
   const sources = [withoutOwnServers(options), login, environmentOptions(env), file.nats].map((one) => one ?? {});
   for (const source of sources) checkNatsOptions(source);
-  // The first source that names credentials gives all of them: half of one and half of another would be nobody's.
+  // All credentials come from the first source that has any. A user from one source would not match a password from another.
   const named = sources.find(hasCredentials) ?? {};
   const { user, pass, token, creds, nkey } = named;
   const tls = sources.find((source) => source.tls !== undefined)?.tls;
@@ -68,7 +68,7 @@ export function natsTarget(options: ConnectionOptions, env: Environment = proces
   };
 }
 
-/** The object of a program's own connection also names the servers. That is accepted if `servers` names the same ones. */
+/** A program may pass the options of its own NATS connection, which include `servers`. That field is accepted if it equals the option `servers`. */
 function withoutOwnServers({ nats, servers }: ConnectionOptions): NatsOptions | undefined {
   const { servers: repeated, ...rest } = (nats ?? {}) as NatsOptions & Pick<ConnectionOptions, "servers">;
   return repeated !== undefined && String(repeated) === String(servers) ? rest : nats;
@@ -78,7 +78,7 @@ function hasCredentials(source: NatsOptions): boolean {
   return credentialKeys.some((key) => source[key] !== undefined);
 }
 
-/** The one who is named, else the NATS user, else `any`. */
+/** Returns the configured user, or else the NATS user, or else `any`. */
 function userOf(named: string | undefined, natsUser: string | undefined): string {
   // The user's name appears in subjects, and those appear in logs.
   if (seedIn(`${named} ${natsUser}`) !== undefined)
@@ -111,7 +111,7 @@ export function parseServers(servers: unknown): {
   return { urls: list.map(({ url }) => url), login: logins[0] };
 }
 
-/** A malformed URL is never quoted: nothing tells which part of it is the password. */
+/** Parses a comma-separated list. A malformed URL is never quoted, because any part of it could be the password. */
 function parseList(servers: unknown): Server[] {
   const usage = "servers takes NATS URLs like nats://127.0.0.1:4222";
   if (typeof servers !== "string") return refuse(`${usage}, not a value of type ${typeof servers}`);
@@ -144,7 +144,7 @@ function loginIn(userinfo: string | undefined): NatsOptions | undefined {
   }
 }
 
-/** URLs without what stands before their last @, which may hold a password that was not encoded. */
+/** Masks everything between the scheme and the last `@`, which may contain an unencoded password. Masks all of the text if it does not parse. */
 function withoutSecrets(urls: string): string {
   try {
     parseServers(urls);
@@ -154,7 +154,7 @@ function withoutSecrets(urls: string): string {
   return urls.replace(/^(\w+:\/\/)?.*@/s, "$1***@");
 }
 
-/** The command line as others may see it. */
+/** Returns the command line with its secrets masked. */
 export function shownArguments(words: readonly string[]): string {
   const flag = "--nats=";
   const shown = words.map((word, at) => {
@@ -171,12 +171,16 @@ export function isInlineConfiguration(config: unknown): boolean {
   return typeof config === "string" && /^\s*\{\s*["}]/.test(config);
 }
 
-/** The directory that the paths in a configuration are relative to. One from a pipe or from a variable has none of its own. */
+/** Returns the directory that the paths in a configuration are relative to. For a pipe or inline JSON, that is the working directory. */
 export function directoryOf(config: string): string {
   return isInlineConfiguration(config) || descriptorOf(config, 0) !== undefined ? "." : dirname(config);
 }
 
-/** @param path a path or JSON text; else QUORATE_CONFIG, else there is none. @throws QuorateError CONFIG */
+/**
+ * Reads the configuration. The result is empty if there is none.
+ * @param path a file's path, or JSON text. Default: QUORATE_CONFIG.
+ * @throws QuorateError CONFIG
+ */
 export function readConfiguration(path: string | undefined, env: Environment): NatsConfiguration {
   const file = path ?? readVariable(env, "QUORATE_CONFIG");
   if (file === undefined) return {};
@@ -191,7 +195,7 @@ export function readConfiguration(path: string | undefined, env: Environment): N
   return { ...rest, nats: relativeTo(directoryOf(file), nats) };
 }
 
-/** Paths in a configuration file are relative to it. */
+/** Resolves the paths of credential and TLS files against the configuration's directory. */
 function relativeTo(directory: string, { creds, nkey, tls, ...login }: NatsOptions): NatsOptions {
   const at = <T>(file: T): T | string =>
     typeof file === "string" && !isContents(file) ? resolve(directory, file) : file;
@@ -241,7 +245,7 @@ function checkKeys(what: string, value: unknown, known: readonly string[], ignor
     refuse(`${what} takes an object with ${known.join(", ")}`);
   const unknown = givenNames(value as object).find((key) => !known.includes(key) && !ignored.includes(key));
   if (unknown === undefined) return;
-  // A field that is no plain word may be a secret whose name was left out.
+  // A field name that is not a plain word may be a misplaced secret, so it is not quoted.
   const shown = /^[A-Za-z_]{1,24}$/.test(unknown) ? JSON.stringify(unknown) : "such field";
   refuse(`${what} has no ${shown}; it takes ${known.join(", ")}`);
 }

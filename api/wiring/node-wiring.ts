@@ -1,4 +1,4 @@
-/** Puts a node together from its ports, over whatever bus is handed in. */
+/** Assembles a node from the production storage, clock and log, on the bus that the caller provides. */
 import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
 import type { Bus, Log } from "#machines/protocol/ports";
 import { makeSettings, restartWaitMs } from "#machines/protocol/settings";
@@ -12,7 +12,7 @@ import { watchEventLoop } from "./event-loop.ts";
 import { makeLog } from "./log.ts";
 import { makeId, systemClock, systemRandom } from "./system-ports.ts";
 
-/** @throws QuorateError CONFIG, LOCKED, CORRUPT, UNAVAILABLE; nothing is left open then. */
+/** @throws QuorateError like `startNode`. The bus and the directory lock are released in that case. */
 export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Promise<QuorateNode> {
   const settings = makeSettings(options.settings);
   const { name, cluster, dataDir } = options;
@@ -23,7 +23,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
   const lock = new DirectoryLock(dataDir);
   let releaseDirectory: (() => Promise<void>) | undefined;
   try {
-    // The node owns its directory before it answers anybody, and also while it reopens a store after a disk error.
+    // The node locks its directory before it serves any request. It keeps the lock while it reopens its store after a disk error.
     if (options.backend !== "memory") releaseDirectory = await lock.hold();
     const storage = openStorage({
       dir: dataDir,
@@ -71,7 +71,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
   }
 }
 
-/** Waits as long as it takes. What no waiting changes is logged. */
+/** Joins the cluster, without a timeout. A permanent failure is logged. */
 async function join(node: QuorateNode, nodes: readonly NodeName[], signal: AbortSignal, log: Log): Promise<void> {
   try {
     await enterCluster(node, { kind: "join", nodes }, signal, systemClock);
@@ -80,7 +80,7 @@ async function join(node: QuorateNode, nodes: readonly NodeName[], signal: Abort
   }
 }
 
-/** The node as its user sees it: stopping it closes the connection as well. */
+/** Returns the node's public interface. Its `stop` also closes the bus. */
 function toPublicNode(node: QuorateNode, bus: Bus, unwatch: () => void): QuorateNode {
   let stopping: Promise<void> | undefined;
   const stopBoth = async (): Promise<void> => {

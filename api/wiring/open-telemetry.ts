@@ -1,11 +1,11 @@
-/** Traces and metrics of a client's requests, if the application has OpenTelemetry. Without it nothing is watched. */
+/** Reports a client's requests as OpenTelemetry spans and metrics, if the application has `@opentelemetry/api` installed. */
 import type { Histogram, MeterProvider } from "@opentelemetry/api";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Observe } from "#services/rpc/sending/observers";
 
 type Api = typeof import("@opentelemetry/api");
 
-/** In a variable: bundlers would insist that it is there. */
+/** The name is in a variable, because a bundler would fail on a literal import of a package that is not installed. */
 const packageName = "@opentelemetry/api";
 
 export async function findOpenTelemetry(cluster: string): Promise<Observe | undefined> {
@@ -31,7 +31,7 @@ function attributesOf(namespace: string, op: string): Record<string, string> {
   return { "db.system.name": "quorate", "db.namespace": namespace, "db.operation.name": op };
 }
 
-/** The histogram that OpenTelemetry's conventions name for clients of databases. It has no series for single ensembles. */
+/** Records durations in the histogram that OpenTelemetry's conventions define for database clients. It has no attribute for the ensemble. */
 function timing({ metrics, createNoopMeter }: Api, cluster: string): Observe {
   const options = { unit: "s", advice: { explicitBucketBoundaries: [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] } };
   let provider: MeterProvider | undefined;
@@ -57,10 +57,7 @@ function timing({ metrics, createNoopMeter }: Api, cluster: string): Observe {
   };
 }
 
-/**
- * A span for each request, below the one that is active. Inside is one for the round from the client through the leader and its quorum; a request that
- * was refused has several.
- */
+/** Creates a span for each call, as a child of the active span. Each request to a leader gets a child span, so a call that was retried has several. */
 function tracing({ trace, context, ProxyTracerProvider, SpanKind, SpanStatusCode }: Api, cluster: string): Observe {
   const tracer = trace.getTracer("quorate");
   // Many packages install the API. Until the application registers a provider, there is only a proxy without a tracer.

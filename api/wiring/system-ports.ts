@@ -1,6 +1,4 @@
-/**
- * The clock and the random numbers of production. machines/protocol/ports.ts says what each port promises.
- */
+/** The production clock and random numbers. machines/protocol/ports.ts specifies both ports. */
 import { randomBytes, randomInt } from "node:crypto";
 import { performance } from "node:perf_hooks";
 import type { Clock, Random } from "#machines/protocol/ports";
@@ -20,7 +18,7 @@ function arm(timer: SystemTimer, delayMs: number): void {
 
 function fire(timer: SystemTimer): void {
   const leftMs = timer.dueMs - performance.now();
-  // Node.js counts whole milliseconds, and may be one early.
+  // A Node.js timer can fire up to a millisecond early, and a very long delay takes several timers.
   if (leftMs >= 1) return arm(timer, leftMs);
   timer.timeout = null;
   return timer.callback();
@@ -39,19 +37,19 @@ export const systemClock: Clock = {
     if (timer.timeout !== null) clearTimeout(timer.timeout);
     timer.timeout = null;
   },
-  // After the poll phase, so everything that the sockets had ready (and the microtasks of it) belongs to one turn and one
-  // disk write; a microtask would end the turn after the first frame.
+  // setImmediate runs after the poll phase, so all frames that the sockets had ready share one turn and one disk write. A microtask would end the
+  // turn after the first frame.
   defer: (callback) => void setImmediate(callback),
 };
 
 export const systemRandom: Random = {
-  // randomInt stops one short of the port's largest bound.
+  // The largest bound of randomInt is 2 ** 48 - 1, and the port allows 2 ** 48.
   below: (bound) => (bound === 2 ** 48 ? randomBytes(6).readUIntBE(0, 6) : randomInt(bound)),
 };
 
 const alphabet = "0123456789abcdefghijklmnopqrstuvwxyz";
 
-/** `prefix` and 16 random letters and digits (82 bits): the name of a boot or of a client. */
+/** Returns a boot id or a client id: `prefix` and 16 random letters and digits (82 bits). */
 export function makeId(prefix: string, random: Random): string {
   let id = prefix;
   for (let n = 0; n < 16; n += 1) id += alphabet[random.below(alphabet.length)] ?? "";

@@ -1,4 +1,4 @@
-/** Checks of what users hand to `startNode` and `connect`, before anything is opened. */
+/** Validates the options of `startNode` and `connect` before anything is opened. */
 import { rootEnsemble, rootModifierName } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
@@ -62,7 +62,7 @@ function refuse(message: string): never {
   throw new QuorateError("CONFIG", message);
 }
 
-/** Credentials are passed in the same object, and may be in the wrong field. So only a short word is quoted. */
+/** Formats an option's value for an error message. Only a short word is quoted, because the value may be a misplaced credential. */
 function formatOption(value: unknown): string {
   if (typeof value === "string") return /^[a-z\d. -]{0,12}$/.test(value) ? JSON.stringify(value) : "this text";
   return typeof value === "object" && value !== null

@@ -1,6 +1,6 @@
 /**
- * Changes of a cluster, asked of one of its nodes. Each is sent once: when no answer comes, nobody knows how it went, and the
- * caller is told so (PROTOCOL R9).
+ * `client.admin`: sends commands that change the cluster to one of its nodes. Each command is sent once. If no response arrives, the call fails with
+ * UNKNOWN_OUTCOME (PROTOCOL R9).
  */
 import { type AccessRule, patternOf } from "#machines/protocol/access";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
@@ -18,7 +18,7 @@ import * as callErrors from "../rpc/call-errors.ts";
 import { PendingCalls } from "../rpc/pending-calls.ts";
 import { commonFeatures, membershipIn, type Discovery } from "../rpc/discovery/discovery.ts";
 
-/** The answer of a node that has itself waited until the timeout is still worth waiting for. */
+/** The client waits this much longer than the timeout, so that it receives the more specific error of a node that has timed out itself. */
 const graceMs = 500;
 
 export interface AdminPorts {
@@ -43,7 +43,7 @@ export class Admin {
     this.#ports = ports;
   }
 
-  /** The calls, as users see them. */
+  /** The object that users get as `client.admin`. */
   readonly calls: AdminClient = {
     enable: async (node, options) => {
       checkName("the node", node);
@@ -144,7 +144,7 @@ export class Admin {
     return checkOptions(options, this.#ports.timeoutMs);
   }
 
-  /** Any member can pass it on to the root ensemble; not the one that is to go. */
+  /** Sends a command to any member of the cluster, which applies it to the root ensemble. `except` excludes the node that is being removed. */
   async #requestViaMember(
     parts: AdminParts,
     options: CallOptions | undefined,
@@ -152,9 +152,9 @@ export class Admin {
   ): Promise<string> {
     const { clock, discovery } = this.#ports;
     const beganMs = clock.now();
-    // Asked for all ensembles, nodes name each of their peers. That is needed only to hear nodes outside of the root ensemble.
+    // A survey of all ensembles lists every peer, which is expensive. Only a removal needs it, to wait for nodes outside the root ensemble.
     const replies = await discovery.survey(parts.command, except === "" ? rootEnsemble : null, options);
-    // The answers may have changed the default timeout.
+    // Read the timeout only now, because the replies may have changed its default.
     const deadline = beganMs + this.#timeout(options);
     const membership = membershipIn(replies);
     if (membership === null)

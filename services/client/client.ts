@@ -1,6 +1,6 @@
 /**
- * The client: K/V calls, and what a client can tell of the cluster. It is wired from ports alone; api/quorate.ts hands in
- * NATS, the simulator its own.
+ * Assembles the object that `connect` returns, and dispatches incoming replies to its parts. It depends only on ports: api/wiring passes in NATS and
+ * the system clock, and the simulator passes in its own.
  */
 import type { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -32,22 +32,22 @@ import { warnOfSurplus, warnOnce } from "../rpc/warnings.ts";
 
 export interface ClientPorts {
   readonly cluster: string;
-  /** The bus's sender name. Random, so that no two clients share it: the ring marks their writes with it. */
+  /** The bus's sender name. It must be unique among clients, because the ring's write timestamps contain it. */
   readonly id: string;
-  /** The bus's boot. */
+  /** The bus's boot id. */
   readonly boot: string;
-  /** This client's own: `close` closes it. */
+  /** The client owns the bus, and `close` closes it. */
   readonly bus: Bus;
   readonly clock: Clock;
   readonly random: Random;
-  /** How long a call may take unless it says otherwise, in milliseconds. Default: the nodes' `requestTimeoutMs`. */
+  /** The timeout of calls that have none of their own. Default: the nodes' `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
-  /** Values above this are refused before they are sent. By default that is the ceiling of the nodes' setting, which the nodes enforce. */
+  /** Larger values are refused before they are sent. The default is the highest limit that nodes can have. Nodes enforce their own setting. */
   readonly maxValueBytes?: number | undefined;
   readonly log?: Log;
-  /** Takes the warnings about a program's mistakes. Default: `log`. */
+  /** Receives the warnings about API misuse. Default: `log`. */
   readonly warnings?: Log;
-  /** Sees each request. */
+  /** Observes each call to a leader, for traces and metrics. */
   readonly observe?: Observe;
 }
 
@@ -156,7 +156,7 @@ function dispatch(
         requests.receive(batch, message);
         break;
       case "located":
-        // A node speaks for itself only.
+        // Ignore a reply that claims to describe another node than its sender.
         if (message.node !== batch.sender) break;
         moveDeadlines(timeout.learn(message), requests, ringRequests);
         locator.receive(batch, message);
@@ -179,13 +179,13 @@ function dispatch(
         admin.receive(batch, message);
         break;
       default:
-        // Nothing else is meant for a client.
+        // Clients ignore all other types of messages.
         break;
     }
   }
 }
 
-/** A client's first calls begin before any node has told it the default timeout. */
+/** Adjusts pending calls to a new default timeout. A client's first calls start before any node has announced it. */
 function moveDeadlines(byMs: number, requests: Requests, ringRequests: RingRequests): void {
   if (byMs === 0) return;
   requests.moveDefaultDeadlines(byMs);

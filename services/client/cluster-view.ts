@@ -1,4 +1,4 @@
-/** What a client can tell of the whole cluster: from the answers of its nodes, each about its own peers only. */
+/** Derives the cluster's status and its leaders from a survey, in which each node reports only its own peers. */
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { membersOf } from "#machines/protocol/fact";
@@ -13,10 +13,10 @@ import {
   type Discovery,
 } from "../rpc/discovery/discovery.ts";
 
-/** The state shown of a member whose node did not answer. */
+/** The state that is reported for a member whose node did not reply. */
 const unansweredState = "offline";
 
-/** How often nodes are asked before an ensemble that none of them names is said not to exist. */
+/** The number of surveys after which an ensemble that no node mentions is reported as nonexistent. */
 const unknownAfterSurveys = 2;
 
 export async function clusterStatus(
@@ -27,12 +27,12 @@ export async function clusterStatus(
   return summary(cluster, await discovery.survey("cluster status", null, options));
 }
 
-/** The root ensemble is the cluster's own. */
+/** Lists the users' ensembles. The root ensemble is left out, because it holds the cluster's own state. */
 export async function ensembleNames(discovery: Discovery, options: CallOptions | undefined): Promise<EnsembleName[]> {
   return ensembleNamesIn(await discovery.survey("ensembles", null, options)).filter((name) => name !== rootEnsemble);
 }
 
-/** Whether the members of an ensemble are not being changed, as its leader says. @throws QuorateError as `currentLeader` */
+/** Whether the ensemble has a leader that reports no membership change in progress. @throws QuorateError UNAVAILABLE */
 export async function hasStableViews(
   discovery: Discovery,
   ensemble: EnsembleName,
@@ -42,7 +42,7 @@ export async function hasStableViews(
   return servingPeer(replies, ensemble)?.views.length === 1;
 }
 
-/** @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE */
+/** Returns the node that leads the ensemble, or null if none does. @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE */
 export async function currentLeader(
   discovery: Discovery,
   ensemble: EnsembleName,
@@ -65,14 +65,14 @@ export async function currentLeader(
 function ensembleNamesIn(replies: SurveyReplies): EnsembleName[] {
   const names = new Set<EnsembleName>();
   for (const status of statusesOf(replies)) names.add(status.ensemble);
-  // None of its members may have answered.
+  // The cluster state also lists ensembles of which no member has replied.
   for (const { membership } of replies.values()) for (const name of membership?.ensembles ?? []) names.add(name);
   return [...names].sort();
 }
 
 export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
   const membership = membershipIn(all);
-  // A node that was removed, or is in another cluster of this name, may not know; those outside of any hold fixed ensembles.
+  // Ignore nodes that still report a cluster but are not its members, such as removed ones. Keep nodes without a cluster: they hold fixed ensembles.
   const replies: SurveyReplies = new Map(
     [...all].filter(([node, own]) => membership === null || own.membership === null || membership.nodes.includes(node)),
   );

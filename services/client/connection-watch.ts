@@ -1,4 +1,4 @@
-/** Tells listeners whether the client is connected to NATS: the present state first, then each change. */
+/** `client.watchConnection`: notifies listeners of the current state of the NATS connection, and then of each change. */
 import type { Clock, Log } from "#machines/protocol/ports";
 import { checkListener } from "../rpc/arguments.ts";
 import { closed } from "../rpc/call-errors.ts";
@@ -19,13 +19,13 @@ export class ConnectionWatch {
     this.#log = log;
   }
 
-  /** @returns a function that ends it. @throws QuorateError INVALID_ARGUMENT, CLOSED */
+  /** Adds a listener, and returns a function that removes it. @throws QuorateError INVALID_ARGUMENT, CLOSED */
   add(notify: ConnectionListener): () => void {
     checkListener("watchConnection", notify);
     if (this.#isClosed) throw closed();
     const listener = { notify, lastNotified: undefined };
     this.#listeners.add(listener);
-    // Not within the caller's turn: it has no way to stop the watch yet.
+    // Defer the first notification, so that the listener can already use the returned function.
     this.#clock.defer(() => this.#notify());
     return () => void this.#listeners.delete(listener);
   }

@@ -1,4 +1,4 @@
-/** The K/V operations of one ensemble, as users call them. */
+/** Builds the object that `client.ensemble(name)` returns. The single-key calls are implemented here. */
 import { QuorateError } from "#machines/protocol/errors";
 import { type EnsembleName, isName } from "#machines/protocol/identifiers";
 import { operations, writeOptions } from "#machines/protocol/operations";
@@ -29,7 +29,7 @@ import { encodeValue } from "../rpc/values/values.ts";
 import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
 import { multiKeyCalls } from "./multi-key-calls.ts";
 
-/** First pause of `modify` after somebody else's write came between; doubles up to the second. */
+/** The backoff of `modify` after a conflicting write. It doubles from the minimum up to the maximum. */
 const minContentionPauseMs = 2;
 const maxContentionPauseMs = 200;
 
@@ -124,7 +124,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
   return ensemble;
 }
 
-/** With a lock it is another request, so that others carry nothing for it. */
+/** Wraps a write in the operation `guarded` if it has the option `guard`. Unguarded writes therefore carry no field for a lock. */
 function withGuard(command: Command, options: WriteOptions | undefined, warn: Warn): Command {
   if (options?.guard === undefined) {
     if (typeof options === "object" && options !== null && "guard" in options) warn(notGuardedWarning);
@@ -187,7 +187,7 @@ async function modify<T>(
       if (entry === undefined) return await ensemble.create(key, value, writing);
       return await ensemble.update(key, entry.version, value, writing);
     } catch (error) {
-      // Only a definite "somebody else was first" may be tried again (PROTOCOL R9).
+      // Retry only after a conflict, because only then was the write definitely not applied (PROTOCOL R9).
       if (!(error instanceof QuorateError) || error.code !== "PRECONDITION_FAILED") throw error;
       const waitMs = 1 + random.below(pauseMs);
       if (clock.now() + waitMs >= deadlineMs()) {
@@ -205,7 +205,7 @@ async function modify<T>(
   }
 }
 
-/** On a timer of its own: it must end when the client is closed meanwhile. */
+/** Uses the clock directly, because the client's `Deadlines` would never fire after the client was closed. */
 function pause(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => void clock.setTimer(resolve, delayMs));
 }

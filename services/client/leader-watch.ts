@@ -1,7 +1,8 @@
 /**
- * Tells listeners who leads an ensemble: the present state first, then one event a change. Source: riak_ensemble
- * "watch_leader_status". Nodes are asked now and then, more often right after a change; all listeners of an ensemble
- * share the questions, and the last one to go ends them.
+ * `client.watchLeader`: notifies listeners of an ensemble's current leader, and then of each change. Source: riak_ensemble "watch_leader_status".
+ *
+ * The client polls the nodes with surveys, more often right after a change. All listeners of an ensemble share the polling, which stops when the last
+ * listener is removed.
  */
 import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
 import type { Clock, Log } from "#machines/protocol/ports";
@@ -11,10 +12,10 @@ import { closed } from "../rpc/call-errors.ts";
 import type { Deadline, Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { type SurveyReplies, servingPeer, statusesOf, surveyMs, type Discovery } from "../rpc/discovery/discovery.ts";
 
-/** Pause between questions: the first after a change, growing by half each time up to the second. */
+/** The pause between surveys. It starts at the minimum after a change, and grows by half each time up to the maximum. */
 const minWatchPauseMs = 200;
 const maxWatchPauseMs = 1000;
-/** The bus may lose an answer, so nobody's silence counts before it is repeated. */
+/** A leader counts as lost after it has missed this many surveys. One is not enough, because the bus may lose a reply. */
 const maxSilentSurveys = 2;
 
 interface LeaderListener {
@@ -47,7 +48,7 @@ export class LeaderWatch {
     this.#ports = ports;
   }
 
-  /** @returns a function that ends this listener's watch; further calls of it do nothing. @throws QuorateError INVALID_ARGUMENT, CLOSED */
+  /** Adds a listener, and returns an idempotent function that removes it. @throws QuorateError INVALID_ARGUMENT, CLOSED */
   add(ensemble: EnsembleName, notify: (event: LeaderEvent) => void): () => void {
     checkListener("watchLeader", notify);
     if (this.#isClosed) throw closed();
@@ -68,7 +69,7 @@ export class LeaderWatch {
     const listener: LeaderListener = { notify, lastNotified: undefined };
     entry.listeners.add(listener);
     if (isNew) void this.#poll(entry);
-    // Not within the caller's turn: it has no way to stop the watch yet.
+    // Defer the first notification, so that the listener can already use the returned function.
     else this.#ports.clock.defer(() => this.#notify(entry));
     return () => {
       entry.listeners.delete(listener);
@@ -103,13 +104,13 @@ export class LeaderWatch {
     const serving = servingPeer(replies, ensemble);
     if (serving !== undefined) {
       watched.silentSurveys = 0;
-      // A deposed leader may not know yet; epochs never go back while the ensemble lives.
+      // A deposed leader may still claim to serve. Epochs only grow, so a lower epoch is outdated.
       if (known !== null && serving.epoch < (state?.epoch ?? 0)) return;
       this.#update(watched, { ensemble, leader: nodeOf(serving.peer), epoch: serving.epoch });
       return;
     }
     watched.silentSurveys += 1;
-    // Without a leader a new one is near.
+    // Poll quickly while there is no leader, because an election is likely to end soon.
     watched.pauseMs = minWatchPauseMs;
     if (known !== null) {
       const isLost = replies.has(known) || watched.silentSurveys >= maxSilentSurveys;
@@ -139,7 +140,7 @@ export class LeaderWatch {
       try {
         listener.notify(state);
       } catch (error) {
-        // What a listener throws is its own: it ends neither the other listeners nor the watch.
+        // An exception from one listener must not stop the other listeners or the polling.
         this.#ports.log?.write("error", "a leader watcher threw", { ensemble: watched.ensemble, error: String(error) });
       }
     }

@@ -1,4 +1,4 @@
-/** What a client counts. docs/API.md lists it. */
+/** The client's Prometheus metrics. docs/API.md lists them. */
 import type { ErrorCode } from "#machines/protocol/errors";
 import type { Clock } from "#machines/protocol/ports";
 import type { Command } from "../rpc/command.ts";
@@ -7,7 +7,7 @@ import type { Observers, RequestObserver } from "../rpc/sending/observers.ts";
 import { counter, gauge, header, Histogram } from "../runtime/prometheus.ts";
 import { operations } from "#machines/protocol/operations";
 
-/** Answers that are no failure of the cluster. */
+/** Error codes that are normal outcomes, and are not counted as errors. */
 const expectedCodes: ReadonlySet<ErrorCode> = new Set(["PRECONDITION_FAILED", "LOCK_LOST"]);
 
 export class ClientMetrics {
@@ -38,7 +38,7 @@ export class ClientMetrics {
     };
   }
 
-  /** Requests are measured from the first call on. */
+  /** Returns the metrics as text. Measuring starts with the first call, so a client that never reads its metrics pays nothing. */
   format(): string {
     if (!this.#isMeasuring) this.#observers.add((command) => this.#observe(command));
     this.#isMeasuring = true;

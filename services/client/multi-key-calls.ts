@@ -11,10 +11,10 @@ import { checkOptions, invalid } from "../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../rpc/shared-options.ts";
 import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
 
-/** For a copy of everything, unless the call says otherwise. */
+/** The default timeout of `snapshot` and `mirror`. */
 const copyTimeoutMs = 60_000;
 
-/** So many deletes of `clear` share their messages and their write to disk. */
+/** `clear` sends this many deletes concurrently, so that they share frames and disk writes. */
 const deleteBatchSize = 200;
 
 type MultiKeyPorts = ClientWatchPorts & { readonly log?: Log | undefined; readonly warn: Warn };

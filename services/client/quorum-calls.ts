@@ -1,4 +1,4 @@
-/** What an ensemble's leader can say of its quorum. Source: riak_ensemble `ping_quorum`, `check_quorum`, `count_quorum`, `stable_views`. */
+/** The calls that report on an ensemble's quorum. Source: riak_ensemble `ping_quorum`, `check_quorum`, `count_quorum`, `stable_views`. */
 import { nodeOf } from "#machines/protocol/identifiers";
 import type { QuorateClient } from "#machines/protocol/public-types";
 import { checkName } from "../rpc/arguments.ts";

@@ -1,7 +1,10 @@
-/** One listener for each signal, however many calls use it: Node.js warns of more than ten. */
+/** Calls that share a signal also share one listener, because Node.js warns about more than ten listeners. */
 const callbacksBySignal = new WeakMap<AbortSignal, Set<() => void>>();
 
-/** Runs `run` once when the signal fires. @returns a function that forgets it. */
+/**
+ * Calls `callback` once when the signal aborts, or in a microtask if it has aborted already.
+ * @returns a function that unregisters the callback.
+ */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
   if (signal === undefined) return () => undefined;
   if (signal.aborted) {

@@ -1,4 +1,4 @@
-/** Checks of what callers hand in. Every refusal is INVALID_ARGUMENT and says which argument, what was wrong and the limit. */
+/** Validates the arguments of public calls. Each check throws INVALID_ARGUMENT with the argument's name, the problem and the limit. */
 import { QuorateError } from "#machines/protocol/errors";
 import { isName, maxNameLength } from "#machines/protocol/identifiers";
 import { maxKeyBytes } from "#machines/protocol/object";
@@ -7,9 +7,9 @@ import { redact } from "#machines/protocol/secrets";
 import type { CallOptions } from "#machines/protocol/public-types";
 import { givenNames, ignoredByAll } from "./shared-options.ts";
 
-/** The longest version token a caller may hand in, in characters. */
+/** The maximum length of a version token, in characters. */
 export const maxVersionLength = 64;
-/** The longest time a call may take: timers beyond this many milliseconds do not exist in JavaScript. */
+/** The maximum timeout of a call. JavaScript timers do not support longer delays. */
 export const maxTimeoutMs = 2_147_483_647;
 
 const loneSurrogate = /\p{Surrogate}/u;
@@ -19,15 +19,15 @@ export function invalid(message: string): QuorateError {
   return new QuorateError("INVALID_ARGUMENT", message);
 }
 
-/** A string as an error message may show it: quoted and cut. */
+/** Formats an argument for an error message. A string is redacted, truncated and quoted. Other values are shown by their type. */
 export function formatArgument(value: unknown): string {
   if (typeof value !== "string") return value === null ? "null" : typeof value;
-  // A URL that is cut before its "@" no longer shows which part is the password.
+  // Redact before truncating to 60 characters: in a URL that is cut before its "@", the password cannot be recognized.
   const text = redact(value.slice(0, 4096));
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
 }
 
-/** As `shown`, for an argument that should be a number. */
+/** Like `formatArgument`, for an argument that should be a number. */
 export function formatNumber(value: unknown): string {
   return typeof value === "number"
     ? String(value)
@@ -61,7 +61,7 @@ export function checkKey(key: unknown): asserts key is string {
     throw invalid(`the key ${formatArgument(key)} holds half a surrogate pair, which UTF-8 cannot carry`);
 }
 
-/** The key as nodes know it. @throws QuorateError INVALID_ARGUMENT */
+/** Validates a user's key, and returns its stored form. @throws QuorateError INVALID_ARGUMENT */
 export function checkedStoredKey(key: unknown): string {
   checkKey(key);
   return storedKey(key);
@@ -75,9 +75,10 @@ export function checkVersion(version: unknown): asserts version is string {
 }
 
 /**
- * @param others options that this call takes beside `timeoutMs` and `signal`.
- * @param ignored options of other calls that it accepts: a list of shared-options.ts.
- * @returns how long the call may take, in milliseconds.
+ * Validates the options of a call.
+ * @param others the options that this call accepts in addition to `timeoutMs` and `signal`.
+ * @param ignored the options of other calls that this call tolerates: one of the lists in shared-options.ts.
+ * @returns the call's timeout in milliseconds.
  */
 export function checkOptions(
   options: CallOptions | undefined,
@@ -110,7 +111,11 @@ export function checkListener(call: string, listener: unknown): void {
   if (typeof listener !== "function") throw invalid(`${call} takes a function that is called with each event`);
 }
 
-/** @param usage the message if there is no function. @throws QuorateError INVALID_ARGUMENT */
+/**
+ * Splits the arguments of a call that accepts a function and options in either order.
+ * @param usage the error message if neither argument is a function.
+ * @throws QuorateError INVALID_ARGUMENT
+ */
 export function inEitherOrder<Work, Options>(
   [first, second]: readonly unknown[],
   usage: string,

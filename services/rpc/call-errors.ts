@@ -1,11 +1,11 @@
-/** How calls end when no answer settles them: the errors, in words that say what to do. */
+/** The errors of calls that end without a usable response. Each message says what the caller can do. */
 import { requestError, QuorateError } from "#machines/protocol/errors";
 import { type Command, formatCommand } from "./command.ts";
 import type { ClientOperation } from "./sending/operation.ts";
 
 const retryableCodes: ReadonlySet<string> = new Set(["LOCK_LOST", "UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
 
-/** Whether a candidate, or somebody who only looks, may simply try again. */
+/** Whether the error is transient, so that a read or an attempt to acquire a lock can be repeated. */
 export function isRetryable(error: unknown): boolean {
   return error instanceof QuorateError && retryableCodes.has(error.code);
 }
@@ -34,7 +34,7 @@ export function tooLarge(command: Command, maxMessageBytes: number): string {
 export const backlog =
   "it waited behind this client's earlier requests: make fewer calls at a time, or allow more timeoutMs";
 
-/** The end at the deadline. `why` says what is known of the leader. */
+/** The error of an operation that has reached its deadline. `why` explains why no leader is known, or that the operation was still queued. */
 export function expired(operation: ClientOperation, why: string): QuorateError {
   const { command } = operation;
   if (operation.open.length > 0) {

@@ -1,4 +1,4 @@
-/** What a client asks a node, and what it makes of an answer that is no success. */
+/** The command that a client sends to a leader, and the conversion of a failure response into an error. */
 import { requestError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { isLockKey } from "#machines/protocol/lock";
@@ -7,11 +7,11 @@ import type { ClientOp } from "#machines/protocol/operations";
 import { userKeyOf } from "#machines/protocol/stored-key";
 import { formatArgument } from "./arguments.ts";
 
-/** What the node is asked. */
+/** The part of a request that stays the same across retries. */
 export interface Command {
   readonly ensemble: EnsembleName;
   readonly op: ClientOp;
-  /** In its stored form. */
+  /** The key in its stored form (machines/protocol/stored-key.ts). */
   readonly key: string;
   readonly value: Uint8Array | null;
   readonly version: string;
@@ -23,7 +23,7 @@ export function commandOf(ensemble: EnsembleName, op: ClientOp, key: string, res
   return { ensemble, op, key, value, version, readRepair };
 }
 
-/** The call as its caller knows it: `create "alice" in ensemble demo`. */
+/** Describes the command for an error message: `create "alice" in ensemble demo`. */
 export function formatCommand({ key, op, ensemble }: Command): string {
   if (key === "") return `${op} in ensemble ${ensemble}`;
   return isLockKey(key)
@@ -31,7 +31,7 @@ export function formatCommand({ key, op, ensemble }: Command): string {
     : `${op} ${formatArgument(userKeyOf(key))} in ensemble ${ensemble}`;
 }
 
-/** @throws QuorateError what the node answered, when it is not `ok`, with the name of the command if that is given. */
+/** Throws the response's failure as a QuorateError, unless its code is `ok`. If `command` is given, the message begins with its description. */
 export function throwFailure({ code, message }: ClientResponse, command?: Command): void {
   if (code === "ok") return;
   const why = message || (code === "absent" ? "the key does not exist: create it" : `the node answered ${code}`);

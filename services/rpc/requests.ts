@@ -1,15 +1,16 @@
 /**
- * The way of an operation: find the leader, send, wait for the answer, and decide what a refusal, silence, a deadline
- * or an abort means.
+ * Sends a client's operations to their leaders, and decides what a response, silence, a deadline or an abort means.
  *
- *   submit -> (no leader) seek -> send -> answer
- *      ^                            |
- *      +---- refused: definitely not executed, may be sent again under a new id (any operation)
- *                                   |
- *                                   +-- silence: a read is asked again; a write only waits (PROTOCOL R9, HAZARDS P20)
+ *   call -> find the leader -> send -> response -> result
+ *               ^               |
+ *               +-- refused ----+   not executed, so any operation is sent again under a new id
+ *               +-- silence ----+   a read is sent again; a write only waits (PROTOCOL R9, HAZARDS P20)
  *
- * A write that was delivered, or may have been, is never sent again. Once a leader of a newer epoch serves, no answer to
- * it can be expected any more, and it ends UNKNOWN_OUTCOME without waiting for its deadline.
+ * A write that may have been delivered is never sent again. Once a leader of a newer epoch serves, no response to that write can be expected, and it
+ * fails with UNKNOWN_OUTCOME before its deadline.
+ *
+ * Start here to read this folder. discovery/ finds the leaders, sending/ has the state and limits of requests in flight, timeouts/ has the deadlines,
+ * and values/ encodes users' values. Calls that do not go to a leader use pending-calls.ts.
  */
 import { invariant, QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
@@ -35,19 +36,19 @@ import { isWriteOp, operations } from "#machines/protocol/operations";
 import { ignoredByKeyReads, ignoredByKeyWrites } from "./shared-options.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 
-/** Requests that may be without an answer at a time; further ones wait in order. A leader reads them in one turn, and sends no heartbeat meanwhile. */
+/** The maximum number of requests in flight. Further ones wait in order. A leader reads a burst in one turn, and sends no heartbeat meanwhile. */
 export const maxInFlight = 1024;
-/** How long a leader's time may be used. Nodes refuse writes that name one older than `clientMemoryMs` (30,000 ms). */
+/** The maximum age of the leader's timestamp that a request carries. Nodes ignore a write whose timestamp is older than `clientMemoryMs` (30,000 ms). */
 const maxNodeTimeAgeMs = 10_000;
-/** The shortest silence after which a request looks for a newer leader. */
+/** The minimum time without a response after which the client searches for a newer leader. */
 const minSilenceMs = 300;
-/** How long an answer of a superseded leader may still be under way. */
+/** How long a write still waits for the old leader's response after a newer leader was found. */
 const supersededGraceMs = 100;
 /** A node's clock may run this much faster than a client's, at the largest `clockDrift` that the settings allow. */
 const maxClockRatio = 1.5;
-/** What a request takes in a frame beside its own strings and bytes, at most. */
+/** The maximum size of a request in a frame, without its strings and its value. */
 const requestOverheadBytes = 128;
-/** Frames are filled to this part, since sizes are estimated. */
+/** Frames are filled only to this fraction of their limit, because request sizes are estimates. */
 const frameFill = 0.9;
 /** Sockets are read 64 KiB at a time. The NATS client copies a frame several times if it needs many reads. */
 const maxBatchBytes = 48_000;
@@ -59,13 +60,13 @@ export interface RequestPorts {
   readonly deadlines: Deadlines;
   readonly locator: Locator;
   readonly timeoutMs: number;
-  /** Which of a node's channels takes the requests; `client` unless given. */
+  /** The channel of the node to which requests are sent. Default: `client`. */
   readonly inbox?: "client" | "admin";
   /** The nodes' setting of this name, if the caller knows it. */
   clientMemoryMs?(): number;
-  /** Why nothing may be asked now. */
+  /** Returns the error with which new calls must fail at once, or null if they may be sent. */
   refusal?(): QuorateError | null;
-  /** Nobody watches unless given. */
+  /** Receives the events of each call, for metrics and traces. */
   readonly observers?: Observers;
 }
 
@@ -81,20 +82,20 @@ interface RequestBatch {
 
 export class Requests {
   readonly #ports: RequestPorts;
-  /** By request id. */
+  /** The requests in flight, by request id. */
   readonly #open = new InFlight<number, RequestAttempt>();
-  /** By frame number. */
+  /** The published batches that still have requests in flight, by frame number. */
   readonly #frames = new InFlight<number, PublishedRequests>();
-  /** Operations to send, in order, from `#readyFrom`. */
+  /** The queue of operations to send. Its head is at the index `#readyFrom`. */
   #ready: ClientOperation[] = [];
   #readyFrom = 0;
   readonly #operations = new InFlight<ClientOperation, true>();
   readonly #window = new ByteWindow();
   #flushScheduled = false;
-  /** The last request left alone, with none before it without an answer: there is one caller, which waits for each answer. */
+  /** The last flush sent one request while no other was in flight. That indicates a single caller that awaits each response. */
   #isSequential = false;
   #nextId = 1;
-  /** Every id below has its answer. */
+  /** All requests with a lower id have ended, so nodes may drop their deduplication records. */
   #floor = 1;
   readonly #inbox: "client" | "admin";
   readonly #listener: OperationListener = {
@@ -109,12 +110,16 @@ export class Requests {
     this.#inbox = ports.inbox ?? "client";
   }
 
-  /** Requests without an answer: for tests and status. */
+  /** The number of requests in flight, for tests and status. */
   get inFlight(): number {
     return this.#open.size;
   }
 
-  /** @throws (rejects) QuorateError, see docs/ERRORS.md. */
+  /**
+   * Executes a command at the leader of its ensemble.
+   * @param result converts the leader's response. If it throws, the call rejects.
+   * @throws (rejects) QuorateError, see docs/ERRORS.md.
+   */
   call<T>(
     command: Command,
     options: CallOptions | undefined,
@@ -194,7 +199,7 @@ export class Requests {
     this.#schedule();
   }
 
-  /** Requests of one turn leave together. A single caller's waits for no other: it leaves as soon as the caller's code has run. */
+  /** Schedules a flush at the end of the turn, so that its requests share frames. A sequential caller is flushed in a microtask, for lower latency. */
   #schedule(): void {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
@@ -234,7 +239,10 @@ export class Requests {
     for (const [node, batch] of batches) this.#publish(node, batch);
   }
 
-  /** @param isAdmitted the operation has waited in the byte window already. */
+  /**
+   * Adds the operation to its leader's batch, or makes it wait for a leader or for the byte window.
+   * @param isAdmitted the byte window has already admitted the operation.
+   */
   #send(batches: Map<NodeName, RequestBatch>, operation: ClientOperation, now: Instant, isAdmitted: boolean): void {
     operation.queued = false;
     if (operation.done) return;
@@ -245,7 +253,7 @@ export class Requests {
     else this.#addToBatch(batches, operation, leader, now);
   }
 
-  /** Also undefined if the client got the leader's time long ago. Then it asks again. */
+  /** Returns the known leader. If its timestamp is too old for a request, the leader is invalidated, so that a new search refreshes the timestamp. */
   #leaderOf(ensemble: EnsembleName, now: Instant): KnownLeader | undefined {
     const leader = this.#ports.locator.leaderOf(ensemble);
     const maxAgeMs = Math.min(maxNodeTimeAgeMs, (this.#ports.clientMemoryMs?.() ?? Infinity) / 3);
@@ -262,7 +270,7 @@ export class Requests {
   ): void {
     const bytes = sizeOf(operation.command) + leader.boot.length;
     let batch = batches.get(leader.node);
-    // One frame a publish: then an undelivered frame names exactly the requests that were in it.
+    // Each batch fits into one frame, so an undelivered frame identifies exactly the requests that were lost.
     if (
       batch !== undefined &&
       batch.bytes + bytes > Math.min(maxBatchBytes, this.#ports.bus.maxFrameBytes * frameFill)
@@ -277,7 +285,7 @@ export class Requests {
     invariant(!operation.isWrite || operation.open.length === 0, "a write is sent once");
     const id = this.#nextId;
     this.#nextId += 1;
-    // Reserved at once, so that the floor and the limit count it; the attempt itself follows with its frame.
+    // Reserve the id now, so that the floor and `maxInFlight` count it. `#publish` replaces the placeholder.
     this.#open.set(id, unsent);
     const { ensemble, op, key, value, version, readRepair } = operation.command;
     batch.bytes += bytes;
@@ -341,7 +349,7 @@ export class Requests {
     }
   }
 
-  /** A bus that throws has published nothing of a single request; of several it may have. */
+  /** Fails the operations of a batch whose publish has thrown. A single request was definitely not sent, but part of a larger batch may have been. */
   #notPublished(node: NodeName, batch: RequestBatch, error: unknown): void {
     for (const [index, request] of batch.requests.entries()) {
       const operation = batch.operations[index] as ClientOperation;
@@ -362,14 +370,14 @@ export class Requests {
 
   // ---------------------------------------------------------------------------------------------------------- silence
 
-  /** Wakes the operation when its request stays without an answer for too long. */
+  /** Starts the timer that searches for a newer leader if the operation gets no response. */
   #armSilenceTimer(operation: ClientOperation, nowMs = this.#ports.clock.now()): void {
     const { deadlines } = this.#ports;
     const leftMs = operation.deadlineMs - nowMs;
     const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3);
     deadlines.cancel(operation.retryTimer);
     operation.retryTimer = undefined;
-    // Near the deadline nothing is gained any more.
+    // A search at or after the deadline would be useless.
     if (silenceMs < leftMs) operation.retryTimer = deadlines.set(nowMs + silenceMs, () => this.#onSilence(operation));
   }
 
@@ -400,7 +408,7 @@ export class Requests {
   }
 
   #onNoSuchEnsemble(operation: ClientOperation, error: QuorateError): void {
-    // A write that is under way may still be answered.
+    // A request that is in flight may still get a response.
     if (operation.open.length === 0) this.#fail(operation, error);
     else this.#armSilenceTimer(operation);
   }
@@ -412,9 +420,9 @@ export class Requests {
     this.#fail(operation, callErrors.expired(operation, reason));
   }
 
-  // ---------------------------------------------------------------------------------------------------------- answers
+  // -------------------------------------------------------------------------------------------------------- responses
 
-  /** An answer of a node. Answers to nothing, and of nodes that were not asked, are dropped. */
+  /** Handles a node's response. It is dropped if its request has ended, or was sent to another node. */
   receive(batch: Batch, response: ClientResponse): void {
     const attempt = this.#open.get(response.id);
     if (attempt === undefined || attempt === unsent || attempt.leader.node !== batch.sender) return;
@@ -450,8 +458,8 @@ export class Requests {
   }
 
   /**
-   * Only the boot that a request names can have executed it (HAZARDS P20). If the request was sent after a later boot had taken the node over,
-   * the earlier one never received it.
+   * Classifies a response from a node that has restarted. Only the boot that a request names can have executed it (HAZARDS P20). If the request was
+   * sent after the new boot took over, the old boot never received it, and it is safe to send it again.
    */
   #codeOfOtherBoot({ frames }: RequestAttempt, { code, value }: ClientResponse): "redirect" | "UNKNOWN_OUTCOME" {
     const uptimeMs = code === "UNKNOWN_OUTCOME" && value !== null ? Number(new TextDecoder().decode(value)) : 0;
@@ -459,7 +467,7 @@ export class Requests {
     return ageMs * maxClockRatio < uptimeMs ? "redirect" : "UNKNOWN_OUTCOME";
   }
 
-  /** That frame had no subscriber. Its requests were not executed, and never will be. */
+  /** Handles a frame that had no subscriber. Its requests were not executed and never will be, so they are sent again. */
   undelivered(channel: Channel, frame: number): void {
     if (channel.kind !== this.#inbox) return;
     const sent = this.#frames.get(frame);
@@ -473,7 +481,7 @@ export class Requests {
     }
   }
 
-  /** The operation was definitely not executed by that request. */
+  /** Sends the operation again after a refusal, or after a failed read. The first retry is immediate, and later ones back off exponentially. */
   #retry(operation: ClientOperation, leader: KnownLeader, reason: string): void {
     const { clock, deadlines, locator, random } = this.#ports;
     locator.invalidateLeader(operation.command.ensemble, leader);
@@ -495,7 +503,7 @@ export class Requests {
     });
   }
 
-  // ------------------------------------------------------------------------------------------------------------- ends
+  // ------------------------------------------------------------------------------------------------------- completion
 
   #finish(operation: ClientOperation, response: ClientResponse, leader: KnownLeader): void {
     if (operation.done) return;
@@ -539,13 +547,13 @@ export class Requests {
     this.#connected = connected;
   }
 
-  /** Ends calls that cannot have been executed. A write that was sent before the permission was lost may still be answered. */
+  /** Fails the calls after the NATS server has denied a permission. A write in flight is spared, because it may have been sent before the denial. */
   refused(error: QuorateError): void {
     for (const operation of [...this.#operations.keys()])
       if (!operation.isWrite || operation.open.length === 0) this.#fail(operation, error);
   }
 
-  /** Ends every call: writes under way UNKNOWN_OUTCOME, the others CLOSED. */
+  /** Fails all calls: writes in flight with UNKNOWN_OUTCOME, and the others with CLOSED. */
   close(): void {
     this.#closed = true;
     for (const operation of [...this.#operations.keys()]) {
@@ -560,7 +568,7 @@ export class Requests {
   }
 }
 
-/** Stands for a request between its id and its frame. */
+/** The placeholder for a request that has an id but is not published yet. */
 const unsent = {} as RequestAttempt;
 
 function sizeOf(command: Command): number {

@@ -13,7 +13,7 @@ export function warnOnce(log: Log | undefined): Warn {
   };
 }
 
-/** Warns of options or a function in a place where the call takes none. The index and the array that `map` passes are neither. */
+/** Warns if a call received options or a function where it takes no argument. The index and the array that `map` passes cause no warning. */
 export function warnOfSurplus(warn: Warn, call: string, surplus: readonly unknown[], advice: string): void {
   const isIntentional = (argument: unknown): boolean =>
     typeof argument === "function" || Object.prototype.toString.call(argument) === "[object Object]";

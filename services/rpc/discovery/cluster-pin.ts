@@ -1,14 +1,14 @@
 /**
- * A client belongs to one cluster: the first that answers it, for as long as it is open. Two clusters of one name use the same subjects, and
- * their answers must never be mixed. While nodes of another one answer too, calls are refused: nobody but an operator can tell which
- * cluster has the data. See docs/decisions/0016-identity.md.
+ * Pins a client to the first cluster that replies to it. Two clusters with the same name use the same subjects, and their replies must never be
+ * mixed. While a second cluster also replies, calls fail with SPLIT_CLUSTER, because only an operator can decide which one has the data. See
+ * docs/decisions/0016-identity.md.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { Batch, Bus, Clock } from "#machines/protocol/ports";
 
-/** Without a sign of the other cluster for so long, calls go on. */
+/** Calls are allowed again when the other cluster has not replied for this long. */
 export const splitMs = 10_000;
-/** While calls are refused nodes are asked so often whether the other one is still there. */
+/** While calls are refused, the client checks at this interval whether the other cluster still replies. */
 const probeIntervalMs = 1000;
 
 export interface ClusterPinPorts {
@@ -29,7 +29,7 @@ export class ClusterPin {
     this.#ports = ports;
   }
 
-  /** Whether an answer is of this client's cluster; nodes that are in none may serve ensembles with fixed members. */
+  /** Whether a batch comes from the pinned cluster. A node that is in no cluster is accepted too, because it may serve ensembles with fixed members. */
   isOwn({ cluster, sender }: Batch): boolean {
     if (cluster === "" || cluster === this.#id) return true;
     if (this.#id === "") {
@@ -40,7 +40,7 @@ export class ClusterPin {
     return false;
   }
 
-  /** Before anything is sent for a call. @returns SPLIT_CLUSTER while another cluster answers, too. */
+  /** Returns a SPLIT_CLUSTER error if another cluster has replied recently, and otherwise null. Check it before sending a call. */
   refusal(): QuorateError | null {
     const { cluster, bus, clock, nextId } = this.#ports;
     const { id, node, seenAtMs } = this.#other;

@@ -1,4 +1,4 @@
-/** One question to all nodes, and what they answered within a short time. */
+/** Surveys of the cluster. A survey broadcasts one `locate` request, and collects the nodes' replies for a short time. */
 import { compareBallots } from "#machines/protocol/ballot";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { nodeOf } from "#machines/protocol/identifiers";
@@ -13,18 +13,18 @@ import type { Deadlines } from "../timeouts/deadlines.ts";
 import type { StoreFailures } from "./store-failures.ts";
 import * as callErrors from "../call-errors.ts";
 
-/** How long answers are collected when not every node that should answer has. */
+/** How long a survey waits if an expected node does not reply. */
 export const surveyMs = 200;
 
-/** What each node that answered said of itself. */
+/** The reply of each node, which describes that node's own peers. */
 export type SurveyReplies = ReadonlyMap<NodeName, Located>;
 
 interface Survey {
-  /** Null: of all. */
+  /** The ensemble that the survey is about, or null for all ensembles. */
   readonly ensemble: EnsembleName | null;
   readonly replies: Map<NodeName, Located>;
   readonly end: () => void;
-  /** It waits for so much longer, if that is allowed. */
+  /** Extends the survey's window by `ms` beyond its initial length, up to its maximum. */
   readonly extend: (ms: number) => void;
 }
 
@@ -36,7 +36,7 @@ export interface DiscoveryPorts {
   readonly failures: StoreFailures;
   readonly timeoutMs: number;
   nextId(): number;
-  /** Why the answers cannot be used. */
+  /** Returns the error that makes the replies unusable, such as SPLIT_CLUSTER, or null. */
   refusal(): QuorateError | null;
 }
 
@@ -49,7 +49,10 @@ export class Discovery {
     this.#ports = ports;
   }
 
-  /** Asks once. Ends when all members of the ensembles that were named have answered, or after `windowMs`; it may be empty. */
+  /**
+   * Runs one survey, whose result may be empty. It ends when all expected nodes have replied, or after `windowMs`. Large replies extend it up to
+   * `maxMs`.
+   */
   surveyOnce(ensemble: EnsembleName | null, windowMs: number, maxMs = windowMs): Promise<SurveyReplies> {
     const { bus, clock, deadlines } = this.#ports;
     return new Promise((resolve) => {
@@ -73,8 +76,9 @@ export class Discovery {
   }
 
   /**
-   * Asks until some node has answered.
-   * @throws QuorateError UNAVAILABLE when none has before the call's deadline; SPLIT_CLUSTER, CANCELLED, CLOSED.
+   * Repeats a survey until at least one node replies.
+   * @param what names the call in error messages.
+   * @throws QuorateError UNAVAILABLE if no node replies before the call's deadline; SPLIT_CLUSTER, CANCELLED, CLOSED.
    */
   async survey(what: string, ensemble: EnsembleName | null, options: CallOptions | undefined): Promise<SurveyReplies> {
     const { clock, cluster } = this.#ports;
@@ -110,7 +114,7 @@ export class Discovery {
   }
 }
 
-/** All members have answered: of the ensembles that were named, and of the cluster when all of it was asked for. */
+/** Whether all members of the reported ensembles have replied. A survey of all ensembles also needs a reply from every node of the cluster. */
 function isComplete({ ensemble, replies }: Survey): boolean {
   let named = false;
   for (const { peers, membership } of replies.values()) {
@@ -126,7 +130,7 @@ function isComplete({ ensemble, replies }: Survey): boolean {
   return named;
 }
 
-/** The newest that its members know of the cluster. Null when no node is in one. */
+/** Returns the newest cluster membership in the replies, or null if no node is in a cluster. */
 export function membershipIn(replies: SurveyReplies): Membership | null {
   let newest: Membership | null = null;
   for (const { membership } of replies.values())
@@ -135,8 +139,8 @@ export function membershipIn(replies: SurveyReplies): Membership | null {
 }
 
 /**
- * What every node of the cluster knows, if none is behind.
- * @throws QuorateError NOT_ENABLED, UNAVAILABLE, CONFIG
+ * Returns the features that all nodes of the cluster support.
+ * @throws QuorateError CONFIG if a node lacks a feature that another has; UNAVAILABLE if a node did not reply; NOT_ENABLED.
  */
 export function commonFeatures(replies: SurveyReplies): readonly string[] {
   const membership = membershipIn(replies);

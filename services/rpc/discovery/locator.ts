@@ -1,9 +1,9 @@
 /**
- * Who leads which ensemble. Nodes are asked on the discover channel and answer what their own peers are; the peer that
- * says it serves, with the highest epoch, is the leader, and the boot of the frame that said so is the leader's boot.
+ * Finds and caches the leader of each ensemble. The locator broadcasts `locate`, and each node replies with the state of its own peers. The serving
+ * peer with the highest epoch is the leader, and the frame of its reply carries the leader's boot id.
  *
- * A search runs only while somebody seeks. One search serves every waiter of an ensemble, and repeats with growing
- * pauses, since the bus may lose both question and answer.
+ * A search runs only while an operation waits for it, and all waiters of an ensemble share one search. It repeats with backoff, because the bus can
+ * lose both the request and the replies.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
@@ -13,7 +13,7 @@ import { type Instant, readInstant } from "../../runtime/instant.ts";
 import type { Deadline, Deadlines } from "../timeouts/deadlines.ts";
 import type { StoreFailures } from "./store-failures.ts";
 
-/** What a node does while its peer does not serve, by the state of the peer's chart. */
+/** Describes each state of the peer's chart, for the error message when no peer serves. */
 const stateDescriptions = new Map([
   ["", "holds no peer"],
   ["setup", "is starting"],
@@ -30,12 +30,12 @@ const stateDescriptions = new Map([
   ["stopped", "has stopped its peer"],
 ]);
 
-/** First pause of a search; doubles up to `maxPauseMs`. Up to half of it again is added at random. */
+/** The first pause between two requests of a search. It doubles up to `maxPauseMs`, and a random jitter of up to 50 % is added. */
 export const minPauseMs = 20;
 export const maxPauseMs = 250;
 /** The longest pause while hundreds of searches run. */
 const maxBusyPauseMs = 600;
-/** How long nodes must have answered without naming the ensemble, and how many rounds, before it is said not to exist. */
+/** An ensemble is reported as nonexistent when nodes have replied for this long, to this many requests, without mentioning it. */
 const unknownAfterMs = 250;
 const unknownAfterRounds = 2;
 
@@ -46,13 +46,13 @@ export interface KnownLeader {
   readonly time: NodeTime;
 }
 
-/** The leader's clock, as it was told last, and when. */
+/** The latest timestamp that the leader has sent, and the local time at which it arrived. */
 export interface NodeTime {
   seconds: number;
   receivedAt: Instant;
 }
 
-/** Somebody who waits for a leader: told once, and no longer a waiter then. */
+/** Waits for the leader of an ensemble. The locator calls one of the methods once, and then removes the waiter. */
 export interface LeaderWaiter {
   found(leader: KnownLeader): void;
   noSuchEnsemble(error: QuorateError): void;
@@ -61,19 +61,19 @@ export interface LeaderWaiter {
 interface EnsembleEntry {
   readonly ensemble: EnsembleName;
   leader: KnownLeader | undefined;
-  /** Some node has named this ensemble since the client began: it exists, whatever a node that just started says. */
+  /** A node has mentioned this ensemble. It therefore exists, even if a node that has just started does not know it. */
   isKnownToExist: boolean;
   readonly waiters: Set<LeaderWaiter>;
   search: LeaderSearch | undefined;
 }
 
 interface LeaderSearch {
-  /** Ids of its questions. */
+  /** The ids of the `locate` requests of this search. */
   readonly locateIds: Set<number>;
   readonly firstId: number;
   pauseMs: number;
   timer: Deadline | undefined;
-  /** Node -> what its peer said of itself; empty when it holds none. */
+  /** The state of each replying node's peer. It is empty if the node has no peer of the ensemble. */
   readonly peerStates: Map<NodeName, string>;
   readonly repliedIds: Set<number>;
   firstReplyAtMs: number;
@@ -86,14 +86,14 @@ export interface LocatorPorts {
   readonly random: Random;
   readonly deadlines: Deadlines;
   readonly failures: StoreFailures;
-  /** Ids of `locate` messages, shared with the surveys. */
+  /** Returns the next id for a `locate` request. Surveys use the same sequence. */
   nextId(): number;
 }
 
 export class Locator {
   readonly #ports: LocatorPorts;
   readonly #entries = new Map<EnsembleName, EnsembleEntry>();
-  /** Those that have a search. */
+  /** The entries with a running search. */
   readonly #searching = new Set<EnsembleEntry>();
   #connected = true;
 
@@ -105,7 +105,7 @@ export class Locator {
     return this.#entries.get(ensemble)?.leader;
   }
 
-  /** Tells `waiter` when a leader is known: at once when one is. */
+  /** Calls `waiter` when a leader is known. If one is cached, the call is synchronous. */
   waitForLeader(ensemble: EnsembleName, waiter: LeaderWaiter): void {
     const entry = this.#entry(ensemble);
     if (entry.leader !== undefined && this.#connected) {
@@ -122,7 +122,7 @@ export class Locator {
     this.#endSearch(entry);
   }
 
-  /** `leader` refused, did not answer or is not there: the next request looks again. Does nothing when another is known by now. */
+  /** Removes `leader` from the cache after a refusal or silence, so that the next request starts a search. A different cached leader is kept. */
   invalidateLeader(ensemble: EnsembleName, leader: KnownLeader): void {
     const entry = this.#entries.get(ensemble);
     const known = entry?.leader;
@@ -131,7 +131,7 @@ export class Locator {
     if (entry !== undefined) entry.leader = undefined;
   }
 
-  /** An answer to any `locate`, a survey's too. */
+  /** Handles a reply to any `locate` request, including those of surveys. */
   receive(batch: Batch, located: Located): void {
     const time: NodeTime = { seconds: located.nodeTime, receivedAt: readInstant(this.#ports.clock) };
     for (const status of located.peers) {
@@ -139,7 +139,7 @@ export class Locator {
       if (entry === undefined) continue;
       entry.isKnownToExist = true;
       entry.search?.peerStates.set(located.node, status.state);
-      // An answer from before the doubt that began this search would bring the same leader back.
+      // A reply to a request from before this search could restore the leader that was just invalidated.
       const isOld = entry.search !== undefined && located.id < entry.search.firstId;
       const isNewer = entry.leader === undefined || status.epoch > entry.leader.epoch;
       if (status.serving && isNewer && !isOld)
@@ -175,7 +175,7 @@ export class Locator {
     return `no peer of ensemble ${ensemble} serves (${states.join(", ")}): ${failed ?? "check that a majority of its nodes runs"}`;
   }
 
-  /** What is known may be wrong after a time without a connection, so every leader is asked for again. */
+  /** Handles a change of the NATS connection. After a reconnect, all cached leaders are dropped, because they may be outdated. */
   connection(connected: boolean): void {
     this.#connected = connected;
     if (!connected) return;
@@ -226,7 +226,8 @@ export class Locator {
     const { bus, clock, random, deadlines } = this.#ports;
     search.locateIds.add(id);
     if (this.#connected) bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble: entry.ensemble }]);
-    // A node answers again when it begins to serve. So many searches can ask seldom, and leave the nodes time for their elections.
+    // A node replies again as soon as it starts to serve. Many concurrent searches can therefore poll slowly, which leaves the nodes time for
+    // elections.
     const minMs = Math.max(search.pauseMs, Math.min(2 * this.#searching.size, maxBusyPauseMs));
     const pauseMs = minMs + random.below(Math.ceil(minMs / 2) + 1);
     search.pauseMs = Math.min(maxPauseMs, search.pauseMs * 2);

@@ -2,7 +2,7 @@
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 
-/** A node whose disk stays full opens its store again and again. Between two failures it answers like a node that is starting. */
+/** How long a report is kept. A node with a full disk keeps reopening its store, and between two failures it replies like a node that is starting. */
 const retentionMs = 5000;
 const maxNodes = 64;
 
@@ -19,7 +19,7 @@ export class StoreFailures {
     this.#reports.set(node, { reason, atMs: this.#clock.now() });
   }
 
-  /** The recent reports as one text; null if there is none. */
+  /** Joins the recent reports into one text. Returns null if there is none. */
   describe(): string | null {
     const sinceMs = this.#clock.now() - retentionMs;
     const recent = [...this.#reports.values()].filter(({ atMs }) => atMs >= sinceMs);

@@ -34,7 +34,10 @@ export class ByteWindow {
     return this.#waitingKeys.size > 0;
   }
 
-  /** @returns whether the operation has to wait. `takeAdmitted` yields it later. */
+  /**
+   * Queues the operation if the node's window is full or others are queued before it. `takeAdmitted` yields it later.
+   * @returns whether the operation was queued.
+   */
   holdBack(node: NodeName, operation: ClientOperation): boolean {
     const { key } = operation.command;
     const before = this.hasWaiting ? (this.#waitingKeys.get(key) ?? 0) : 0;
@@ -61,7 +64,7 @@ export class ByteWindow {
     }
   }
 
-  /** A request is sent. @returns the bytes to pass to `release` when it has ended. */
+  /** Counts a request that is being sent. @returns the bytes to pass to `release` when the request has ended. */
   charge(node: NodeName, operation: ClientOperation): number {
     const bytes = this.#costOf(node, operation);
     if (bytes > 0) this.#windowOf(node).inFlightBytes += bytes;
@@ -72,7 +75,7 @@ export class ByteWindow {
     if (bytes > 0) this.#windowOf(node).inFlightBytes -= bytes;
   }
 
-  /** A response has carried a value of this size. */
+  /** Updates the expected size of reads with the size of a value that a response has carried. */
   received(node: NodeName, bytes: number): void {
     const window = bytes > smallBytes ? this.#windowOf(node) : this.#nodes.get(node);
     if (window !== undefined) window.readBytes = nextReadBytes(window.readBytes, bytes);

@@ -1,20 +1,17 @@
-/**
- * Whoever watches a client's requests: metrics and traces. While there is nobody, a request costs nothing more. What an observer throws is ignored: the
- * request goes on.
- */
+/** Notifies metrics and traces of a client's calls. Without observers, a call has no extra cost. Exceptions from an observer are ignored. */
 import type { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Command } from "../command.ts";
 
-/** Sees one request. */
+/** Receives the events of one call. */
 export interface RequestObserver {
-  /** It is on its way to that leader, which asks its quorum. A refused one is sent again. */
+  /** A request was sent to `leader`. Each retry calls this method again. */
   sent(leader: NodeName): void;
-  /** @param error null when it was answered. */
+  /** The call has ended. `error` is null if it succeeded. */
   ended(error: QuorateError | null): void;
 }
 
-/** Undefined: nobody watches this request. */
+/** Called at the start of each call. Returns undefined if the call is not to be observed. */
 export type Observe = (command: Command) => RequestObserver | undefined;
 
 export class Observers {
@@ -51,6 +48,6 @@ function ignoringErrors(run: () => void): void {
   try {
     run();
   } catch {
-    // It is the application's, such as an exporter of traces.
+    // An observer runs the application's code, such as a trace exporter, whose errors must not fail the call.
   }
 }

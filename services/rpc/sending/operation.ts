@@ -1,4 +1,4 @@
-/** One call of a user, from the moment its arguments are checked to the moment its promise settles. */
+/** The state of one call to a leader, from the validation of its arguments until its promise settles. */
 import type { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { ClientResponse } from "#machines/protocol/messages";
@@ -9,33 +9,33 @@ import type { KnownLeader, LeaderWaiter } from "../discovery/locator.ts";
 import type { RequestObserver } from "./observers.ts";
 import { isWriteOp } from "#machines/protocol/operations";
 
-/** One request of an operation that went to a node. */
+/** One request that was sent for an operation. Each retry is a new attempt with a new id. */
 export interface RequestAttempt {
   readonly id: number;
   readonly operation: ClientOperation;
   readonly leader: KnownLeader;
   readonly frames: PublishedRequests;
-  /** Its share of the byte window. */
+  /** The bytes that this request counts against the byte window. */
   readonly bytes: number;
-  /** It has its answer, or nobody waits for it any more. */
+  /** The response has arrived, or the operation has stopped waiting for it. */
   ended: boolean;
 }
 
-/** What one publish carried, to know which requests an undelivered frame took with it. */
+/** The requests of one publish. It maps an undelivered frame to the requests that were lost with it. */
 export interface PublishedRequests {
   readonly node: NodeName;
   readonly first: number;
   readonly count: number;
-  /** A time before the publish. */
+  /** A time just before the publish. */
   readonly sentAt: Instant;
   readonly attempts: RequestAttempt[];
-  /** Of them, without an answer. */
+  /** The number of attempts that have not ended. */
   openCount: number;
-  /** Frames of it that are known to have reached nobody. */
+  /** The frames that NATS has reported as undelivered. */
   readonly lost: Set<number>;
 }
 
-/** Who sees an operation through. */
+/** Receives the result of the leader search that an operation waits for. */
 export interface OperationListener {
   found(operation: ClientOperation, leader: KnownLeader): void;
   noSuchEnsemble(operation: ClientOperation, error: QuorateError): void;
@@ -47,25 +47,24 @@ export class ClientOperation implements LeaderWaiter {
   deadlineMs: number;
   /** The caller gave no timeout, so the deadline moves when the client learns the nodes' setting. */
   hasDefaultTimeout = false;
-  /** Settles the call: called once. */
+  /** Settles the call's promise. Exactly one of `onResponse` and `onError` is called, once. */
   readonly onResponse: (response: ClientResponse, leader: KnownLeader) => void;
   readonly onError: (error: QuorateError) => void;
   readonly #listener: OperationListener;
   deadline: Deadline | undefined = undefined;
-  /** The next thing to do before the deadline: look for a newer leader, or try again. */
+  /** The timer for the next step before the deadline: a search for a newer leader, a retry, or giving up on a superseded leader. */
   retryTimer: Deadline | undefined = undefined;
-  /** Undefined while nobody watches. */
+  /** Undefined unless metrics or traces observe the call. */
   observer: RequestObserver | undefined = undefined;
-  /** Requests without an answer. A write has one at most; a read that was repeated may have several. */
+  /** The attempts in flight. A write has at most one, and a repeated read may have several. */
   readonly open: RequestAttempt[] = [];
-  /** It is in the list of operations to send. */
+  /** The operation is in the send queue, or waits for the byte window. */
   queued = false;
-  /** Times that it was refused, for the pauses in between. */
+  /** The number of refusals so far, which determines the backoff. */
   refusals = 0;
-  /** What the last refusal said. */
+  /** The message of the last refusal, for the error at the deadline. */
   lastRefusal = "";
   done = false;
-  /** Takes the listener off the caller's signal. */
   removeAbortListener: (() => void) | undefined = undefined;
 
   constructor(

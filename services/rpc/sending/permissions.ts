@@ -1,6 +1,6 @@
 /**
- * MissingPermissions that this client lacks on the NATS server. The server reports them apart from any call, so calls that wait end when it does.
- * For a while after that calls are refused at once; then they are tried again, since permissions may have been changed.
+ * Handles permissions that the NATS server denies to this client. The server reports a denial without naming a call, so the pending calls that need
+ * the permission fail. New calls then fail at once for a short time. After that they are sent again, because the permissions may have changed.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock, Refusal } from "#machines/protocol/ports";
@@ -20,7 +20,7 @@ export class MissingPermissions {
     this.#clock = clock;
   }
 
-  /** Ends the calls that need the permission. */
+  /** Returns a bus listener that fails the pending calls that need the denied permission. */
   listener(admin: Calls, others: readonly Calls[]): (refusal: Refusal) => void {
     return (refusal) => {
       const error = this.#errorOf(refusal);
@@ -28,7 +28,7 @@ export class MissingPermissions {
     };
   }
 
-  /** Null when no call needs it. */
+  /** Returns the error for a denial, or null if no call needs that permission. A denial that affects ordinary calls also starts the fail-fast period. */
   #errorOf({ operation, subject, kind }: Refusal): QuorateError | null {
     const error = new QuorateError(
       "FORBIDDEN",
@@ -41,7 +41,7 @@ export class MissingPermissions {
     return error;
   }
 
-  /** Why nothing may be asked now. */
+  /** Returns the error with which new calls must fail during the fail-fast period, and otherwise null. */
   refusal(): QuorateError | null {
     return this.#error !== null && this.#clock.now() < this.#untilMs ? this.#error : null;
   }

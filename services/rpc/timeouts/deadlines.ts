@@ -1,15 +1,16 @@
 /**
- * Many deadlines behind one timer. Requests end long before their deadline as a rule, so setting and cancelling one
- * must cost next to nothing: deadlines are kept in slots of a few milliseconds, and one timer runs, for the earliest slot. It
- * runs on when its slot has become empty, since what comes next mostly falls later: a caller by itself sets no timer a call.
+ * Runs many deadlines on one timer. Most requests end long before their deadline, so setting and cancelling a deadline must be cheap.
+ *
+ * Deadlines are grouped into slots of a few milliseconds, and the timer is set for the earliest slot. The timer is not cleared when that slot becomes
+ * empty, because the next deadline is usually later. A sequential caller therefore does not set a timer for each call.
  */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 
-/** Width of a slot, milliseconds: a deadline fires at most this much late, never early. */
+/** The width of a slot. A deadline fires at most this much late, and never early. */
 export const slotMs = 4;
 
 export interface Deadline {
-  /** -1 once it has fired or was cancelled. */
+  /** The number of the deadline's slot, or -1 after it has fired or was cancelled. */
   slot: number;
   readonly fire: () => void;
 }
@@ -17,7 +18,7 @@ export interface Deadline {
 export class Deadlines {
   readonly #clock: Clock;
   readonly #slots = new Map<number, Set<Deadline>>();
-  /** Slot numbers, rising; may hold slots that are empty by now. */
+  /** The slot numbers in ascending order. It may include slots that have become empty. */
   readonly #order: number[] = [];
   #timer: TimerHandle | undefined;
   #timerSlot = Number.POSITIVE_INFINITY;
@@ -41,7 +42,7 @@ export class Deadlines {
     return deadline;
   }
 
-  /** Harmless on a deadline that has fired. */
+  /** Cancels a deadline. It does nothing if the deadline has already fired. */
   cancel(deadline: Deadline | undefined): void {
     if (deadline === undefined || deadline.slot === -1) return;
     const members = this.#slots.get(deadline.slot);
@@ -51,7 +52,7 @@ export class Deadlines {
     if (this.#slots.size === 0) this.#order.length = 0;
   }
 
-  /** Drops all deadlines; none fires any more. */
+  /** Drops all deadlines without firing them. */
   close(): void {
     this.#slots.clear();
     this.#order.length = 0;
@@ -90,7 +91,7 @@ export class Deadlines {
     const next = this.#order[0];
     if (next !== undefined) this.#arm(next);
     for (const deadline of due) {
-      // An earlier one of this round may have cancelled it.
+      // The callback of an earlier deadline in this loop may have cancelled this one.
       if (deadline.slot === -1) continue;
       deadline.slot = -1;
       deadline.fire();

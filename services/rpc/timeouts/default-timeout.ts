@@ -1,4 +1,4 @@
-/** How long a call may take unless it says otherwise: the client's own `timeoutMs`, or else the nodes' setting `requestTimeoutMs`. */
+/** The timeout of calls that have none of their own: the client's option `timeoutMs`, or else the nodes' setting `requestTimeoutMs`. */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
 import { defaultSettings } from "#machines/protocol/settings";
@@ -13,12 +13,15 @@ export class DefaultTimeout {
     this.#ms = fixedMs ?? defaultSettings.requestTimeoutMs;
   }
 
-  /** Gives `ports` a `timeoutMs` that is always the current one. A copy made by spreading would keep the first. */
+  /** Adds a getter `timeoutMs` to `ports` that returns the current default. Spreading `ports` does not copy the getter. */
   addTo<Ports extends object>(ports: Ports): Ports & { readonly timeoutMs: number } {
     return Object.defineProperty(ports, "timeoutMs", { get: () => this.#ms }) as Ports & { readonly timeoutMs: number };
   }
 
-  /** Nodes that disagree, as during a rolling restart, give the longest of their times. @returns by how much the timeout has changed. */
+  /**
+   * Records the timeout that a node has announced. If nodes disagree, as during a rolling restart, the longest timeout wins.
+   * @returns the change of the default timeout, in milliseconds.
+   */
   learn({ node, requestTimeoutMs }: Located): number {
     if (this.#isFixed || requestTimeoutMs === 0 || this.#announced.get(node) === requestTimeoutMs) return 0;
     this.#announced.set(node, requestTimeoutMs);

@@ -6,8 +6,9 @@ export function hasSymbolField(object: object): boolean {
 }
 
 /**
- * @param fieldCount how many own enumerable fields the object has.
- * @returns where else it keeps content, as words that follow "with"; null if nowhere.
+ * Finds content of an object that is outside its own enumerable fields.
+ * @param fieldCount the number of its own enumerable fields.
+ * @returns a description that completes "an object with …", or null if there is no such content.
  */
 export function hiddenContent(object: object, fieldCount: number): string | null {
   const prototype = Object.getPrototypeOf(object) as object | null;
@@ -22,12 +23,12 @@ export function hiddenContent(object: object, fieldCount: number): string | null
   return hasSymbolField(object) ? "a field whose name is a symbol" : null;
 }
 
-/** What a prototype, with those it inherits from, says about its instances. */
+/** The properties of a prototype chain that indicate hidden content in its instances. */
 interface Traits {
   /** False for the Object.prototype of any realm. */
   readonly isClass: boolean;
   readonly hasPrivateFields: boolean;
-  /** It has getters, data or a `toJSON`, so an instance without fields is not simply empty. */
+  /** The chain has getters, data or a `toJSON`, so an instance without fields is not simply empty. */
   readonly hasContent: boolean;
 }
 
@@ -57,7 +58,7 @@ function traitsOf(prototype: object): Traits {
 const commentOrString = /\/\/.*|\/\*[^]*?\*\/|"(?:\\[^]|[^"\\\n])*"|'(?:\\[^]|[^'\\\n])*'|`(?:\\[^]|[^`\\])*`/g;
 /** The declaration of an instance field. Private methods and static fields are no content of an instance. */
 const privateField = /[{};\n]\s*#[\p{ID_Continue}$]+\s*[=;}\n]/u;
-/** What TypeScript, esbuild, Babel and SWC make of a private field for targets before ES2022. */
+/** Matches the code that TypeScript, esbuild, Babel and SWC emit for a private field if the target is older than ES2022. */
 const compiledPrivateField = /\b_\w+\.set\(this,|(?:__privateAdd|PrivateFieldInitSpec|_private_field_init)\(this,/;
 
 /** JavaScript has no reflection for private fields, so the source of the class is the only evidence. */

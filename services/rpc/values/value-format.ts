@@ -3,27 +3,27 @@
  * `moreTypes`. Clients of every release read this format, so nothing may be added to it without a feature.
  */
 
-/** How deep the format nests. A Set takes two levels, and a Map three. */
+/** The maximum nesting depth. A Set takes two levels, and a Map three. */
 export const maxDepth = 100;
 /** The longest bigint, in bytes of its two's complement. */
 export const maxBigIntBytes = 1024;
 
 export const extensions = {
-  /** One byte without meaning. */
+  /** The payload is one ignored byte. */
   undefined: 0x00,
-  /** Two's complement, big-endian. */
+  /** The payload is the number in big-endian two's complement. */
   bigInt: 0x42,
-  /** One byte without meaning. An array of pairs follows the extension. */
+  /** The payload is one ignored byte. An array of pairs follows the extension. */
   map: 0x4d,
-  /** One byte without meaning. An array follows the extension. */
+  /** The payload is one ignored byte. An array follows the extension. */
   set: 0x73,
-  /** A code for the kind, and the bytes. */
+  /** The payload is one byte for the array's type, followed by the array's bytes. */
   typedArray: 0x74,
   /** MessagePack's own timestamp. Any length other than 4, 8 and 12 is an invalid Date. */
   timestamp: 0xff,
 } as const;
 
-/** The index is the code of the kind. */
+/** The typed arrays, indexed by the code of their type. */
 export const typedArrays = [
   Int8Array,
   Uint8Array,

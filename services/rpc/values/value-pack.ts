@@ -32,7 +32,7 @@ export class PackedView {
   }
 }
 
-/** True while `unpackByDefinition` runs, for which a Map stands for an object. */
+/** True while `unpackByDefinition` runs. It decodes objects as Maps, so real Maps must stay wrapped in `PackedMap`. */
 let keepsMapsPacked = false;
 
 function readMap(pairs: unknown[]): object {
@@ -79,7 +79,7 @@ export function unpackValue(bytes: Uint8Array): unknown {
   }
 }
 
-/** msgpackr assigns fields, which throws for a name such as `toString` if the application has frozen Object.prototype. */
+/** Decodes without assigning fields. msgpackr's assignment throws for a name such as `toString` if the application has frozen Object.prototype. */
 function unpackByDefinition(buffer: Uint8Array): unknown {
   keepsMapsPacked = true;
   try {

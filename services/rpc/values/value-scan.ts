@@ -1,7 +1,6 @@
 /**
- * Reads over MessagePack bytes without building anything, so that a decoder is only shown what is whole, flat enough
- * and free of the extensions that run code or alias other data (HAZARDS "Bus and decoding": 40 bytes of nested array
- * headers cost an unguarded decoder seconds and gigabytes).
+ * Validates MessagePack bytes without decoding them. The decoder then sees only input that is complete, has a limited depth, and has no extensions
+ * that run code or alias other data (HAZARDS "Bus and decoding": 40 bytes of nested array headers cost an unguarded decoder seconds and gigabytes).
  */
 import { type BomString, losesBom } from "#machines/protocol/msgpack";
 import { extensions, maxBigIntBytes, maxDepth } from "./value-format.ts";
@@ -9,19 +8,19 @@ import { extensions, maxBigIntBytes, maxDepth } from "./value-format.ts";
 /** Clients of 0.1.0 let the members of an innermost Set or Map exceed `maxDepth`. */
 const maxReadDepth = maxDepth + 2;
 
-/** "__proto__", which decoders would have to rename: no client of ours writes it as a name. */
+/** The bytes of "__proto__". Quorate's clients never write a field of this name, and a decoder would have to rename it. */
 const protoKey = [0x5f, 0x5f, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x5f, 0x5f];
 
 /**
- * Takes time in proportion to the number of bytes.
- * @returns the strings that need a spare BOM before they are decoded.
- * @throws Error that says what is wrong with `bytes` as one value.
+ * Checks in linear time that `bytes` holds exactly one valid value.
+ * @returns the strings whose leading byte order mark (BOM) the decoder would drop, so that the caller can protect it.
+ * @throws Error that describes the first problem.
  */
 export function scanValue(bytes: Uint8Array): readonly BomString[] {
   return new Scan(bytes).run();
 }
 
-/** Each method moves `at` over what it is named after, and is false when that is not there as it should be. */
+/** Each parsing method advances `#at` past the element that it is named after, and returns false if that element is malformed. */
 class Scan {
   readonly #bytes: Uint8Array;
   readonly #bomStrings: BomString[] = [];
@@ -53,7 +52,7 @@ class Scan {
     return true;
   }
 
-  /** A length field of 1, 2 or 4 bytes; -1 when it is cut short. */
+  /** Reads a length field of 1, 2 or 4 bytes. Returns -1 if the input ends early. */
   #length(width: number): number {
     const at = this.#at;
     if (!this.#skip(width)) return -1;

@@ -13,7 +13,10 @@ export class Unstorable extends Error {
   /** Each container adds its step while the error passes through it, so a value that is accepted pays nothing for paths. */
   path = "";
 
-  /** @param thrown by a part of a container, or by the application's code that produces that part. */
+  /**
+   * Prepends `step` to the path of an error.
+   * @param thrown an error from a container's element, or from the application's getter, proxy or `toJSON` that produces the element.
+   */
   static at(step: string, thrown: unknown): Unstorable | TooLarge {
     if (thrown instanceof TooLarge) return thrown;
     const error =
@@ -23,7 +26,7 @@ export class Unstorable extends Error {
   }
 }
 
-/** The value exceeds the limit, and the rest of it was not looked at. */
+/** The value exceeds the size limit. The walk stops there, without checking the rest. */
 export class TooLarge extends Error {}
 
 function reasonOf(thrown: unknown): string {
@@ -35,7 +38,7 @@ function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice("[object ".length, -1);
 }
 
-/** A subclass may have a tag of its own. */
+/** Like `tagOf`, but it also recognizes a subclass of Map, Set or Error that has its own tag. */
 function kindOf(value: object): string {
   return value instanceof Map ? "Map" : value instanceof Set ? "Set" : value instanceof Error ? "Error" : tagOf(value);
 }
@@ -55,9 +58,9 @@ const refusedKinds = new Map([
 const typedArrayPrototype = Object.getPrototypeOf(Uint8Array.prototype) as object;
 
 export class ValueWalk {
-  /** The walk counts a lower bound of the packed size, so the caller checks the exact one. */
+  /** The remaining size budget. The walk counts only a lower bound of the packed size, so the caller must check the exact size. */
   #bytesLeft: number;
-  /** How often `toJSON` was called. */
+  /** The number of `toJSON` calls so far. */
   #conversions = 0;
 
   constructor(maxBytes: number) {
@@ -69,13 +72,13 @@ export class ValueWalk {
     return this.#value(value, 1);
   }
 
-  /** Each part takes at least one byte, so this also bounds the time for a value that shares parts many times over. */
+  /** Charges the size budget. Each part costs at least one byte, so the budget also bounds the time for a value with many shared references. */
   #spend(bytes: number): void {
     this.#bytesLeft -= bytes;
     if (this.#bytesLeft < 0) throw new TooLarge();
   }
 
-  /** The container has spent the first byte of this part. */
+  /** Copies one part of the value. Its container has already charged the part's first byte. */
   #value(value: unknown, depth: number): unknown {
     if (depth > maxDepth) throw tooDeep();
     if (typeof value === "string") return this.#string(value, "holds");
@@ -147,7 +150,7 @@ export class ValueWalk {
   /** Takes the result of `toJSON` in place of an object that would otherwise lose content. */
   #converted(object: object, hidden: string, depth: number): unknown {
     const { toJSON, constructor } = object as { readonly toJSON?: unknown; readonly constructor?: unknown };
-    // The method of a Date leaves out additional fields as well.
+    // `Date.prototype.toJSON` would drop the additional fields too.
     if (typeof toJSON !== "function" || tagOf(object) === "Date") {
       const kind =
         typeof constructor === "function" ? `an instance of ${formatArgument(constructor.name)}` : "an object";
@@ -240,7 +243,7 @@ function tooDeep(): Unstorable {
   return new Unstorable(`is nested deeper than ${maxDepth} levels, or contains itself`);
 }
 
-/** An enumerable field of an array that is not an element, such as `index` of a RegExp's match, as a message shows it. */
+/** Finds an enumerable field of an array that is not an element, such as `index` of a RegExp match. Returns its name, formatted for a message. */
 function namedFieldOf(items: readonly unknown[]): string | undefined {
   if (hasSymbolField(items)) return "of a symbol";
   // Counting is much faster than listing the indices as strings. Holes could make up for named fields in the count.

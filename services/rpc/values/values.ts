@@ -1,4 +1,4 @@
-/** Values as users see them, and the opaque bytes that nodes keep. docs/API.md lists the stored form of each kind of value. */
+/** Converts between users' values and the opaque bytes that nodes store. docs/API.md lists the stored form of each kind of value. */
 import { QuorateError } from "#machines/protocol/errors";
 import { invalid, formatArgument } from "../arguments.ts";
 import { packValue, unpackValue } from "./value-pack.ts";
@@ -34,13 +34,15 @@ function tooLarge(maxBytes: number): QuorateError {
 }
 
 /**
- * @param isOwn nobody else reads these bytes, so the value may share them.
- * @throws QuorateError CORRUPT when the bytes are no value that `encodeValue` makes.
+ * Decodes a stored value.
+ * @param key names the value in an error message.
+ * @param mayShare the caller owns `bytes`, so a large Buffer value may share their memory.
+ * @throws QuorateError CORRUPT if `bytes` is not a result of `encodeValue`.
  */
 export function decodeValue(bytes: Uint8Array, key: string, mayShare = false): unknown {
   const head = bufferHeadBytes(bytes, 0, bytes.length);
   if (head > 0) {
-    // A frame has at most one value of this size. It must not keep a much larger buffer alive.
+    // Only a large value shares memory: a frame holds at most one of this size. The value must not keep a much larger buffer alive.
     const isShared = mayShare && bytes.length > 40_000 && 8 * bytes.length > bytes.buffer.byteLength;
     return isShared
       ? Buffer.from(bytes.buffer, bytes.byteOffset + head, bytes.length - head)
@@ -53,7 +55,7 @@ export function decodeValue(bytes: Uint8Array, key: string, mayShare = false): u
   }
 }
 
-/** If exactly these bytes encode a Buffer: how many of them come before its content. Otherwise 0. */
+/** Returns the length of the MessagePack header if the given range encodes exactly one Buffer, and otherwise 0. */
 export function bufferHeadBytes(bytes: Uint8Array, start: number, length: number): number {
   const token = bytes[start] ?? 0;
   if (token < 0xc4 || token > 0xc6) return 0;

@@ -1,4 +1,4 @@
-/** Entries as users see them, with the time that they have left, and what users say of it when they write. */
+/** Validates the write options `ttlMs` and `session`, and encodes them into the stored value. */
 import { QuorateError } from "#machines/protocol/errors";
 import { type Expiry, maxTtlMs, withExpiry } from "#machines/protocol/expiry";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -13,7 +13,7 @@ function checkTtl(ttlMs: unknown): number {
   throw invalid(`ttlMs takes whole milliseconds from 1 to ${maxTtlMs}, not ${formatNumber(ttlMs)}`);
 }
 
-/** The value with what the options say of its expiry. @throws QuorateError INVALID_ARGUMENT, LOCK_LOST */
+/** Adds the expiry from `options`, if any, to an encoded value. @throws QuorateError INVALID_ARGUMENT, LOCK_LOST */
 export function withOptions(value: Uint8Array, ensemble: EnsembleName, options: WriteOptions | undefined): Uint8Array {
   if (options?.ttlMs === undefined && options?.session === undefined) return value;
   checkOptions(options, 1, writeOptions, ignoredByKeyWrites);

@@ -1,4 +1,4 @@
-/** Lists of keys, page by page, and what a selection of keys is. */
+/** `ensemble.list`: reads a range of keys page by page, and encodes the cursors. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { decodePage, type ListPage, maxListed, openPage, type PageReader, type SpanSum } from "#machines/protocol/list";
 import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
@@ -22,7 +22,7 @@ function encodeCursor(after: string, { prefix, start, end }: Range, reverse: boo
   return Buffer.from(toJsonBytes(fields)).toString("base64url");
 }
 
-/** @returns the last key that was seen. @throws QuorateError INVALID_ARGUMENT when it is none, or of another list. */
+/** Returns the last key that was read before the cursor. @throws QuorateError INVALID_ARGUMENT if the cursor is damaged or from another list. */
 function decodeCursor(cursor: string, range: Range, reverse: boolean): string {
   const fields = typeof cursor === "string" ? fromJsonBytes(Buffer.from(cursor, "base64url")) : undefined;
   const after = Array.isArray(fields) ? (fields as unknown as CursorFields)[1] : undefined;
@@ -64,7 +64,10 @@ async function requestPage(
   });
 }
 
-/** @param purpose is sent with the request for each page. */
+/**
+ * Creates a listing, which sends no request until it is read.
+ * @param purpose extra fields for each page request. `clear` uses them to have its right to write checked.
+ */
 export function listingOf<T>(
   { requests, clock, warn }: { readonly requests: Requests; readonly clock: Clock; readonly warn: Warn },
   ensemble: EnsembleName,
@@ -92,9 +95,9 @@ export function listingOf<T>(
       call,
     );
 
-  /** @param readsAhead asks for the next page while this one is used. */
+  /** Yields the pages. With `readsAhead`, it requests the next page while the caller processes the current one. */
   async function* pages(readsAhead: boolean): AsyncGenerator<PageReader, void> {
-    // Each loop over the list begins anew.
+    // Each iteration of the listing starts from the beginning.
     after = first;
     let ahead: Promise<PageReader> | undefined;
     for (let remaining = limit; remaining > 0;) {
@@ -102,10 +105,10 @@ export function listingOf<T>(
       remaining -= page.count;
       ahead = readsAhead && remaining > 0 && page.next !== "" ? read(page.next, remaining) : undefined;
       ahead?.catch(() => undefined);
-      // The request leaves at the end of this turn. Then the leader works while this page is decoded.
+      // Let the turn end, so that the request is sent. The leader then reads the next page while this one is decoded.
       if (ahead !== undefined) await new Promise<void>((resolve) => clock.defer(resolve));
       yield page;
-      // At the limit, the cursor stays at the last entry. The page may have gone on over deleted keys.
+      // At the limit, the cursor stays at the last entry, although `page.next` may point further, past deleted keys.
       if (page.next === "" || remaining <= 0) return;
       after = page.next;
     }
@@ -136,7 +139,7 @@ export function listingOf<T>(
   };
 }
 
-/** Values that are Buffers share the memory of their page. */
+/** Decodes a page into `entries`. Buffer values share the page's memory. */
 function addEntries<T>(ensemble: EnsembleName, { bytes, forEach }: PageReader, entries: Entry<T>[]): void {
   const { buffer, byteOffset } = bytes;
   forEach((stored, version, start, length) => {

@@ -4,7 +4,7 @@ import type { Selector } from "#machines/protocol/public-types";
 import { firstUserKey, isEscapedKey, storedKey } from "#machines/protocol/stored-key";
 import { checkKey, formatArgument, invalid } from "../../../rpc/arguments.ts";
 
-/** As nodes know it: stored keys that begin with `prefix`, from `start` up to, but without, `end`. Empty texts are no bounds. */
+/** The stored keys that begin with `prefix`, from `start` (inclusive) to `end` (exclusive). An empty string means no bound. */
 export interface Range {
   readonly prefix: string;
   readonly start: string;
@@ -40,7 +40,7 @@ export function rangeOf(selector: Selector = {}): Range {
   return { prefix: storedKey(prefix), start: storedKey(start), end: storedKey(end) };
 }
 
-/** The `start` of a request. Without one, a leader leaves out escaped keys, because clients of 0.1.0 would misread them. */
+/** Returns the `start` to send in a request. Without a `start`, a leader omits escaped keys, because clients of 0.1.0 would misread them. */
 export function startOf({ prefix, start }: Range): string {
   return start === "" && (prefix === "" || isEscapedKey(prefix)) ? firstUserKey : start;
 }

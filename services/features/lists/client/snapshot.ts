@@ -1,8 +1,8 @@
 /**
- * All entries of an ensemble at one moment, while others write.
+ * `ensemble.snapshot`: reads all entries as of one point in time, without blocking writers.
  *
- * The pages of a list show different moments. So the leader also tells of each change, from before the first page on. Behind the last page it
- * is asked how many changes there were. The pages with exactly these changes are what there was when it answered.
+ * The pages of a list show different points in time. The client therefore starts a watch before the first page, and asks for the watch's change count
+ * after the last page. Applying exactly those changes to the pages gives the state at the time of that last response.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import { expiryIn } from "#machines/protocol/expiry";
@@ -29,23 +29,23 @@ export interface SnapshotPorts {
   readonly watches: OpenWatches;
 }
 
-/** How far a leader has told a watch of changes. */
+/** The leader's epoch, and the number of the last change that it has sent to the watch. */
 interface WatchProgress {
   readonly epoch: number;
   readonly count: number;
 }
 
-/** A change may arrive so much later than its count. After that it is lost. */
+/** How long to wait for a change that the leader has counted. After that, the change is considered lost. */
 const maxChangeDelayMs = 2000;
-/** The leader forgets a watch that is silent for much longer. */
+/** The interval between renewals of the watch. The leader drops a watch only after a much longer silence. */
 const renewMs = 2000;
-/** For one question, so that a lost one is soon asked again. */
+/** The timeout of a single request. It is short, so that a lost request is retried soon. */
 const requestTimeoutMs = 5000;
 const allKeys = { prefix: "", start: countersStart, end: "" };
 
 /**
- * Begins anew when the leader changes, or a message is lost.
- * @throws QuorateError what ended the last attempt before the time was up.
+ * Takes a snapshot. It starts over if the leader changes or a message is lost.
+ * @throws QuorateError the last attempt's error if the time runs out; any error that is not transient.
  */
 export async function snapshotOf<T>(
   ensemble: EnsembleName,
@@ -68,7 +68,7 @@ export async function snapshotOf<T>(
     return {
       epoch,
       counters: Object.fromEntries(counters.map(({ key, value }) => [nameOfLock(key), countIn(value)])),
-      // Entries of a session end with it: they are no data to keep.
+      // Entries of a session are omitted, because they end with that session and must not be restored.
       entries: entries
         .slice(counters.length)
         .filter(({ value }) => (expiryIn(value)?.session ?? "") === "")
@@ -89,7 +89,7 @@ class SnapshotAttempt {
   readonly #ensemble: EnsembleName;
   readonly #ports: SnapshotPorts;
   readonly #call: CallOptions;
-  /** By their count: a message can come twice. */
+  /** The changes received, keyed by their count, because a message can arrive twice. */
   readonly #changes = new Map<number, Change>();
   #error: Error | null = null;
   #wake: () => void = () => undefined;
@@ -111,7 +111,7 @@ class SnapshotAttempt {
     this.#wake();
   }
 
-  /** @returns null when it has to begin anew. */
+  /** Runs the attempt. Returns null if the leader has changed or a change was lost. */
   async take(): Promise<{ readonly epoch: number; readonly entries: readonly ListedEntry[] } | null> {
     const { watches } = this.#ports;
     watches.add(this);
@@ -128,7 +128,7 @@ class SnapshotAttempt {
       return { epoch: last.epoch, entries: [...entries.values()].sort((a, b) => compareKeys(a.key, b.key)) };
     } finally {
       watches.delete(this);
-      // The leader forgets it by itself, too.
+      // A failure does not matter here, because the leader also drops a watch that is not renewed.
       void this.#renew(true).catch(() => undefined);
     }
   }
@@ -149,7 +149,7 @@ class SnapshotAttempt {
     }
   }
 
-  /** Whether every change between the two has come. */
+  /** Waits for all changes after `first` up to `last`. Returns false if some do not arrive in time. */
   async #awaitChanges(first: WatchProgress, last: WatchProgress): Promise<boolean> {
     const { clock } = this.#ports;
     const isComplete = (): boolean => {

@@ -1,11 +1,11 @@
 /**
- * Keeps the calls of one semaphore object in order around its resizes. A claim names the number of permits, so the leader would refuse one that
- * a resize has overtaken, or that was sent before the resize had ended. Claims do not wait for each other.
+ * Orders the calls of one semaphore object around its resizes. A claim states the number of permits, so the leader would refuse a claim that a resize
+ * has overtaken, or that was sent before the resize ended. Claims do not wait for each other.
  */
 export interface CallTurn {
   /** Resolves when the call may be sent. */
   readonly ready: Promise<unknown>;
-  /** Lets later calls go on. A claim calls it as soon as it has a place in the queue. */
+  /** Allows later calls to be sent. A claim calls it as soon as it has a place in the leader's queue. */
   end(): void;
 }
 

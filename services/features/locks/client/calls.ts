@@ -1,4 +1,7 @@
-/** The calls of an ensemble about locks. What they need is loaded with the first of them: most clients use none. */
+/**
+ * The public calls for sessions, locks, elections, semaphores and counters. Their implementation is loaded on first use, because most clients never
+ * need it.
+ */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type LockGranted, lockPermits, permitsMismatch } from "#machines/protocol/lock";
 import { checkKey, checkOptions, formatNumber, inEitherOrder, invalid, maxTimeoutMs } from "../../../rpc/arguments.ts";
@@ -20,9 +23,9 @@ import { CallOrder } from "./call-order.ts";
 import type { ClientLocks } from "./locks.ts";
 import type { SessionPorts } from "./session.ts";
 
-/** Pause between two looks at who leads. */
+/** The polling interval of `election.observe`. */
 const observeIntervalMs = 250;
-/** Besides `timeoutMs` and `signal`. */
+/** The options of a lock call, in addition to `timeoutMs` and `signal`. */
 const lockOptions = ["mode", "ifAvailable", "session"];
 
 export type LockCalls = Pick<EnsembleClient, "session" | "lock" | "acquire" | "election" | "semaphore" | "counter">;
@@ -32,13 +35,13 @@ type Work<R> = (lock: Lock | undefined) => Promise<R>;
 
 let loaded: Promise<typeof import("./locks.ts")> | undefined;
 
-/** Once in a process. The simulator calls it before its time begins. */
+/** Loads the implementation, once per process. The simulator calls it in advance, because an import takes real time. */
 export function loadLocks(): Promise<typeof import("./locks.ts")> {
   loaded ??= import("./locks.ts");
   return loaded;
 }
 
-/** The locks of a client. */
+/** Holds a client's `ClientLocks`, which is created on first use. */
 export class LockAccess {
   readonly #ports: SessionPorts;
   #locks: Promise<ClientLocks> | undefined;
@@ -47,7 +50,6 @@ export class LockAccess {
     this.#ports = ports;
   }
 
-  /** Made by the first call. */
   get(): Promise<ClientLocks> {
     this.#locks ??= loadLocks().then(({ ClientLocks: Locks }) => new Locks(this.#ports));
     return this.#locks;
@@ -57,7 +59,7 @@ export class LockAccess {
     void this.#locks?.then(({ sessions }) => sessions.receive(grant));
   }
 
-  /** While the client can still tell leaders that its sessions have ended. */
+  /** Ends all sessions. Call it before the client stops sending requests, so that the leaders are notified. */
   async close(): Promise<void> {
     await (await this.#locks)?.sessions.close();
   }
@@ -99,7 +101,7 @@ export function lockCalls(ensemble: EnsembleName, locks: LockAccess, warn: Warn)
   };
 }
 
-/** The function would never run, and the lock would never be released. @throws QuorateError INVALID_ARGUMENT */
+/** Rejects a function as an argument, because it would never run and the lock would never be released. @throws QuorateError INVALID_ARGUMENT */
 function refuseWork(call: string, args: readonly unknown[], advice: string): void {
   if (args.some((argument) => typeof argument === "function")) throw invalid(`${call} runs no function: ${advice}`);
 }
@@ -134,7 +136,10 @@ function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess, war
   };
 }
 
-/** Each answer is newer than the one before it, since reads are linearizable. It also tells of the changes in between. */
+/**
+ * Polls the election's leader. Reads are linearizable, so no result is older than the previous one. Each result also lists the leaders since the last
+ * poll.
+ */
 async function* observe(
   ensemble: EnsembleName,
   name: string,
@@ -146,7 +151,7 @@ async function* observe(
   let [last, cursor] = ["", ""];
   while (options.signal?.aborted !== true) {
     const result = await client.holders(ensemble, "election", name, options, cursor).catch((error: unknown) => {
-      // A caller's timeout limits the wait for the first answer. Afterwards the observer outlasts failures.
+      // The caller's timeout applies only until the first result. After that, transient errors are retried.
       const keepsRetrying = options.timeoutMs === undefined || last !== "";
       if (options.signal?.aborted === true || (keepsRetrying && isRetryable(error))) return null;
       throw error;

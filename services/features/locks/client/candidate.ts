@@ -1,4 +1,4 @@
-/** `election.run`: runs the chart of a candidate, and does what it asks for. */
+/** `election.run`: runs the candidate's statechart, and implements its actions. */
 import { candidateMachine, type CandidateEvent } from "#machines/candidate/machine";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock } from "#machines/protocol/ports";
@@ -11,12 +11,12 @@ import type { ClientClaim } from "./claim.ts";
 export interface Candidacy {
   readonly name: string;
   readonly options: LockOptions;
-  /** Resolves with `undefined` if the candidate does not wait, and another one leads. */
+  /** Campaigns once. With `ifAvailable`, it resolves with `undefined` if another candidate leads. */
   readonly campaign: () => Promise<Term | undefined>;
   readonly work: (term: Term) => Promise<void>;
 }
 
-/** Resolves when `signal` has aborted and the last term is given back. @throws what `work` throws, and what no campaign can overcome. */
+/** Resolves when `signal` has aborted and the last term is released. @throws the error of `work`, or an error of a campaign that is not retried. */
 export async function runCandidate(
   { name, options: { signal, session, timeoutMs }, campaign, work }: Candidacy,
   clock: Clock,
@@ -37,7 +37,7 @@ export async function runCandidate(
     term = won;
     return isActive() ? send("elected") : won.release();
   };
-  // Who waits can lose its session, and the cluster can be without a leader for a while.
+  // A lost session or a missing leader is transient, so the candidate campaigns again, unless the caller set a timeout or its own session has ended.
   const notElected = (error: unknown): void => {
     if (signal?.aborted === true) send("stop");
     else if (timeoutMs === undefined && session?.signal.aborted !== true && isRetryable(error)) send("failed");
@@ -47,7 +47,7 @@ export async function runCandidate(
     try {
       await work(term);
     } catch (error) {
-      // Work that was told to stop has not failed.
+      // An exception is not a failure if the work was asked to stop, or has lost its term.
       const wasStopped = term.signal.aborted && !claimOf(term).isReleasedByHolder;
       if (!wasStopped && !(error instanceof QuorateError && error.code === "LOCK_LOST")) fail(error);
     }

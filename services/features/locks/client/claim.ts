@@ -1,4 +1,4 @@
-/** One claim for a lock: runs its chart, and asks the leader what the chart wants. */
+/** A claim is one attempt to acquire and hold a lock. This class runs the lock's statechart, and sends the requests for its actions to the leader. */
 import type { Actor } from "xstate";
 import { lockMachine, type LockEvent } from "#machines/lock/machine";
 import { requestError, QuorateError } from "#machines/protocol/errors";
@@ -21,14 +21,14 @@ export interface LockRequest {
   readonly permits: number;
   readonly weight: number;
   readonly waits: boolean;
-  /** What it publishes about itself. */
+  /** The encoded value that the holder publishes, in Base64. */
   readonly value: string;
 }
 
-/** With the epoch of the leader that has answered. */
+/** The outcome of a lock command, with the epoch of the leader that responded. */
 type ClaimResult = LockOutcome & { readonly epoch: number };
 
-/** Errors after which the same question may succeed. */
+/** The errors after which the same request may succeed. */
 const retryableCodes: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
 const requestTimeoutMs = 5000;
 
@@ -39,10 +39,13 @@ export class ClientClaim {
   readonly #ports: SessionPorts;
   readonly #actor: Actor<typeof lockMachine>;
   readonly #stepWaiters = new Set<() => void>();
-  /** Ends the work under the lock. It also ends questions for the lock: one that is sent after the release would take it again, for nobody. */
+  /**
+   * Aborts the holder's work. It also cancels pending acquire requests: one that was sent after the release would take the lock again, with no
+   * holder.
+   */
   readonly #controller = new AbortController();
   #ticket = 0;
-  /** Why the leader refused it for good. */
+  /** The permanent error that has ended the claim, if any. */
   #error: Error | undefined = undefined;
   #refusal: QuorateError | null = null;
 
@@ -93,17 +96,17 @@ export class ClientClaim {
     return this.state === "held" && this.session.isAlive;
   }
 
-  /** Whether a leader has given it a place in a queue. */
+  /** Whether a leader has put the claim into the lock's queue. */
   get wasQueued(): boolean {
     return this.#ticket > 0;
   }
 
-  /** FORBIDDEN if its user lacks the right to it, otherwise null. */
+  /** The FORBIDDEN error if the user lacks the right to the lock, and otherwise null. */
   get refusal(): QuorateError | null {
     return this.#refusal;
   }
 
-  /** Whether its owner has released it before it was lost. */
+  /** Whether the holder has released the lock, as opposed to losing it. */
   get isReleasedByHolder(): boolean {
     return this.#refusal === null && (this.state === "releasing" || this.state === "released");
   }
@@ -112,14 +115,14 @@ export class ClientClaim {
     return this.#controller.signal;
   }
 
-  /** Tells its holder to stop working. The lock stays held. */
+  /** Aborts `signal`, so that the holder stops its work. The lock stays held. */
   interrupt(): void {
     this.#controller.abort(
       requestError("CANCELLED", `${nameOfLock(this.lockRequest.key)} is given back by its holder`),
     );
   }
 
-  /** Resolves when its state is none of these. */
+  /** Resolves with the claim's state as soon as that is none of `states`. */
   async waitWhile(...states: readonly string[]): Promise<string> {
     while (this.#error === undefined && states.includes(this.state))
       await new Promise<void>((resolve) => this.#stepWaiters.add(resolve));
@@ -127,7 +130,7 @@ export class ClientClaim {
     return this.state;
   }
 
-  /** Resolves when it has a place in the queue, or needs none any more. */
+  /** Resolves when the claim is in the leader's queue, or has left the state `claiming`. */
   async placed(): Promise<void> {
     while (this.#error === undefined && this.state === "claiming" && !this.wasQueued)
       await new Promise<void>((resolve) => this.#stepWaiters.add(resolve));
@@ -144,7 +147,7 @@ export class ClientClaim {
     if (outcome?.state !== "granted") throw new QuorateError("LOCK_LOST", "the term has ended: nothing was announced");
   }
 
-  /** A waiter is released too: a grant may be on its way. */
+  /** Gives up the claim after its right was revoked. A waiting claim is released too, because a grant may be in flight. */
   #revoke(cause: QuorateError, graceMs: number): void {
     if (this.state !== "claiming" && this.state !== "held") return;
     this.#refusal = cause;
@@ -180,12 +183,12 @@ export class ClientClaim {
             return this.#send({ type: "granted", token: outcome.token });
           case "waiting":
             this.#ticket = outcome.ticket;
-            // The session may have heard of the next leader meanwhile, whose queue does not have this claim.
+            // The session may already know a newer leader, whose queue does not contain this claim.
             return this.#send({ type: outcome.epoch < this.session.epoch ? "failed" : "queued" });
           case "taken":
             return this.#send({ type: "taken" });
           case "unknownSession":
-            // A new leader has not heard of it yet.
+            // A new leader does not know the session yet. Renew it, and then try again.
             return void this.session.renew().then(
               () => this.#send({ type: "failed" }),
               () => this.#send({ type: "failed" }),

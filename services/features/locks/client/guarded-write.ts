@@ -1,4 +1,4 @@
-/** Which claim at the leader a user's lock stands for: guarded writes name it. */
+/** Maps a user's `Lock` object to its claim at the leader, which a guarded write has to name. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { invalid } from "../../../rpc/arguments.ts";

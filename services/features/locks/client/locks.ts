@@ -1,4 +1,4 @@
-/** Sessions, locks, elections, semaphores and counters of an ensemble, as users call them. Loaded by the first call of any of them. */
+/** Implements sessions, locks, elections, semaphores and counters on the client. calls.ts loads this module on first use. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import {
@@ -70,12 +70,12 @@ export class ClientLocks {
     value: unknown = null,
   ): Promise<Term | undefined> {
     const { ifAvailable = false, session: given } = options;
-    // Without a time of its own, a claim waits for as long as it takes. One that does not queue is a call like any other.
+    // Without `timeoutMs`, a claim waits indefinitely. With `ifAvailable` it does not queue, so the client's default timeout applies.
     const limits = { ...(ifAvailable && { timeoutMs: this.#ports.timeoutMs }), ...callOptionsOf(options) };
     const wait = new Wait(this.#ports, ensemble, name, limits);
     const fixed = { key: keyOf(kind, name), waits: !ifAvailable, value: encodePublished(value) };
     if ("turn" in size) await wait.until(size.turn.ready);
-    // The client's own session can expire while no leader answers. A waiter has lost nothing then, and goes on with the next one.
+    // The shared session can expire while no leader responds. A waiting caller has lost nothing then, and retries with a new session.
     for (;;) {
       wait.throwIfOver();
       const lockRequest: LockRequest = { ...fixed, ...("turn" in size ? size.read() : size) };
@@ -84,7 +84,7 @@ export class ClientLocks {
       const claim = new ClientClaim(session, lockRequest, this.#ports);
       if ("turn" in size) void claim.placed().then(() => size.turn.end());
       const state = await this.#awaitClaim(claim, wait);
-      // The process may have stood still since the lock was granted.
+      // The process may have been paused since the lock was granted.
       session.endIfOver();
       if (claim.isHeld) return this.#lockOf(claim, name, value);
       if (claim.refusal !== null) throw claim.refusal;
@@ -151,7 +151,7 @@ export class ClientLocks {
     return runCandidate(candidacy, this.#ports.clock, (term) => claims.get(term) as ClientClaim);
   }
 
-  /** Ends early when the signal aborts. */
+  /** Waits for `ms`, or until the signal aborts. */
   pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
     const { clock } = this.#ports;
     return new Promise((resolve) => {
@@ -165,7 +165,10 @@ export class ClientLocks {
     });
   }
 
-  /** Null if the caller has to try again. Others may wait for the same session, so its opening goes on when this caller gives up. */
+  /**
+   * Returns the client's shared session, or null if the caller has to try again. Other calls may wait for the same session, so it keeps opening after
+   * this caller has given up.
+   */
   async #sharedSession(ensemble: EnsembleName, wait: Wait): Promise<OpenSession | null> {
     const opening = this.sessions.shared(ensemble, defaultSessionMs).catch((error: unknown) => {
       if (!isRetryable(error)) throw error;
@@ -187,7 +190,7 @@ export class ClientLocks {
     }
   }
 
-  /** The claim goes on asking the leader after the caller has stopped waiting, until its session ends. */
+  /** Releases a claim. If the caller stops waiting, the claim keeps retrying the release until its session ends. */
   async #release(claim: ClientClaim, name: string, options: unknown): Promise<void> {
     const given = optionsIn(options);
     const limits = { timeoutMs: this.#ports.timeoutMs, ...callOptionsOf(given) };
@@ -239,7 +242,10 @@ function checkSession(given: Session, ensemble: EnsembleName): OpenSession {
   return given;
 }
 
-/** `lock(name, work)` and its forms. */
+/**
+ * Implements `lock(name, work)`: runs `work` with the lock, and releases it afterwards. @throws QuorateError LOCK_LOST if the lock was lost
+ * meanwhile.
+ */
 export async function whileHeld<R>(
   name: string,
   acquired: Promise<Lock | undefined>,
@@ -291,7 +297,7 @@ function callOptionsOf({ timeoutMs, signal }: CallOptions): CallOptions {
   return { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal === undefined ? {} : { signal }) };
 }
 
-/** Bytes as text, for JSON. */
+/** Encodes the value that a holder publishes. It is Base64, because lock commands are JSON. */
 function encodePublished(value: unknown): string {
   return Buffer.from(encodeValue(value ?? null, maxPublishedLength / 2)).toString("base64");
 }

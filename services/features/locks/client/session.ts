@@ -1,7 +1,9 @@
 /**
- * Sessions of a client. All of them are renewed together: one message in each interval to each node that leads, whatever they hold.
+ * The sessions of a client. All of them are renewed together, so each interval costs one frame to each leading node, regardless of the number of
+ * locks.
  *
- * A session counts from the moment at which a renewal was sent, and ends on this side before the leader may give its locks to others.
+ * The client measures a session's lifetime from the moment at which it sent the renewal. The session therefore ends on the client before the leader
+ * may grant its locks to others.
  */
 import type { Actor } from "xstate";
 import { sessionMachine } from "#machines/session/machine";
@@ -32,25 +34,25 @@ import { optionsIn, type WaitPorts } from "./waits.ts";
 export interface SessionPorts extends WaitPorts {
   readonly requests: Requests;
   readonly random: Random;
-  /** How long a call may take unless it says otherwise. */
+  /** The client's default timeout. */
   readonly timeoutMs: number;
 }
 
-/** A claim of this session. */
+/** The callbacks through which a session notifies one of its claims. */
 export interface SessionClaim {
-  /** Of its lock. */
+  /** The name of the lock. */
   readonly name: string;
   granted(token: Token): void;
-  /** A waiting claim must ask the leader again. */
+  /** The leader may have lost its queue, so a waiting claim must send its request again. */
   leaderChanged(): void;
-  /** @param refusal FORBIDDEN, with the missing right. */
+  /** The user has lost the right to the lock. `refusal` is the FORBIDDEN error that names the right. */
   revoked(refusal: QuorateError, graceMs: number): void;
   sessionEnded(): void;
 }
 
-/** Between two renewals: a third of the shortest session. */
+/** The interval between renewals: a third of the shortest session lifetime. */
 const renewIntervalMs = minSessionMs / 3;
-/** Leaders end sessions by themselves, so a client that closes does not wait long to tell them. */
+/** How long a closing client waits to end a session. It can be short, because the leader also expires the session. */
 const endTimeoutMs = 1000;
 
 export class OpenSession implements Session {
@@ -61,7 +63,7 @@ export class OpenSession implements Session {
   readonly #controller = new AbortController();
   readonly #actor: Actor<typeof sessionMachine>;
   readonly #claims = new Map<string, SessionClaim>();
-  /** Grants that the leader need not send again. */
+  /** The ids of the claims whose grants have arrived. The next renewal acknowledges them, so that the leader stops resending them. */
   #knownGrants: string[] = [];
   #renewedAt: Instant | null = null;
   #renewing: Promise<void> | null = null;
@@ -89,31 +91,31 @@ export class OpenSession implements Session {
     return this.#controller.signal;
   }
 
-  /** Why the leader has stopped renewing it: FORBIDDEN. Null if it has not. */
+  /** The FORBIDDEN error with which the leader has refused a renewal, or null. */
   get refusal(): QuorateError | null {
     return this.#refusal;
   }
 
-  /** Whether nothing is left to tell the leader. A revoked session has aborted its signal before. */
+  /** Whether the session's chart has finished. A revoked session aborts its signal earlier, and finishes after a grace period. */
   get isOver(): boolean {
     return this.#actor.getSnapshot().status !== "active";
   }
 
-  /** By the clocks, not by a timer: right in the first turn after a pause of the process. */
+  /** Whether the session is still valid. This reads the clocks and not a timer, so it is correct in the first turn after a pause of the process. */
   get isAlive(): boolean {
     if (this.signal.aborted || this.#renewedAt === null) return false;
     return elapsedMs(this.#ports.clock, this.#renewedAt) < countedLeaseMs(this.ttlMs, defaultSettings.clockDrift);
   }
 
   /**
-   * Ends it as soon as one of the clocks says that its time is over: after a machine was suspended, its timer fires much later. Otherwise claims would go on
-   * with a session that the leader believes in, and nobody here.
+   * Ends the session if either clock shows that it has expired. After a suspend of the machine, the expiry timer fires much too late, and claims
+   * would keep using a session that is alive only at the leader.
    */
   endIfOver(): void {
     if (this.#renewedAt !== null && !this.signal.aborted && !this.isAlive) void this.end();
   }
 
-  /** Of the leader that confirmed the last renewal. */
+  /** The epoch of the leader that confirmed the last renewal. */
   get epoch(): number {
     return this.#epoch;
   }
@@ -131,7 +133,7 @@ export class OpenSession implements Session {
     this.#claims.get(id)?.granted(token);
   }
 
-  /** Only one question at a time. */
+  /** Renews the session. Concurrent calls share one request. */
   renew(options: CallOptions = {}): Promise<void> {
     this.#renewing ??= this.#renew(options).finally(() => (this.#renewing = null));
     return this.#renewing;
@@ -142,12 +144,12 @@ export class OpenSession implements Session {
     this.signal.throwIfAborted();
     const sentAt = readInstant(this.#ports.clock);
     const knownGrants = [...this.#knownGrants];
-    // The answer also tells of grants, and of another leader: one that was lost must not be waited for as long as the session lives.
+    // The response also reports grants and a new leader, so the timeout is short even for a session with a long lifetime.
     const call = { timeoutMs: 3 * renewIntervalMs, ...options };
-    // A later claim may rest on a later right than the answer knows.
+    // Check only the claims that exist now against the response's rights. A later claim may rely on a right that was granted later.
     const claims = [...this.#claims.values()];
     const { epoch, renewed } = await this.#sendRenewal(this.ttlMs, knownGrants, call);
-    // Its time was over meanwhile: an answer cannot bring it back.
+    // If the session has expired while the request was in flight, the response must not revive it.
     this.endIfOver();
     if (this.signal.aborted) return;
     const leftMs = countedLeaseMs(this.ttlMs, defaultSettings.clockDrift) - elapsedMs(this.#ports.clock, sentAt);
@@ -168,7 +170,7 @@ export class OpenSession implements Session {
     for (const claim of [...this.#claims.values()]) claim.leaderChanged();
   }
 
-  /** Renews it until it lives: the first answer can come after its time. */
+  /** Renews the session until it is alive. One renewal may not be enough, because its response can arrive after the lifetime has passed. */
   async open(options: CallOptions): Promise<void> {
     const { clock } = this.#ports;
     const deadlineMs = clock.now() + (options.timeoutMs ?? this.#ports.timeoutMs);
@@ -191,7 +193,7 @@ export class OpenSession implements Session {
     return Math.min(this.ttlMs, revokedGraceMs);
   }
 
-  /** The leader ends the session by itself if this does not arrive. */
+  /** Asks the leader to end the session. Errors are ignored, because the session also expires at the leader. */
   async #sendEnd(options: CallOptions): Promise<void> {
     await this.#sendRenewal(0, [], options).catch(() => undefined);
   }
@@ -237,7 +239,7 @@ export class OpenSession implements Session {
 export class Sessions {
   readonly #ports: SessionPorts;
   readonly #open = new Map<string, OpenSession>();
-  /** Of locks that name no session, by ensemble. */
+  /** The shared session of each ensemble, for locks without the option `session`. */
   readonly #shared = new Map<EnsembleName, Promise<OpenSession>>();
   #timer: TimerHandle | null = null;
   #isClosed = false;
@@ -263,7 +265,7 @@ export class Sessions {
     return session;
   }
 
-  /** The client's own session in this ensemble. Many calls wait for it, so no call's time or signal ends its opening. */
+  /** Returns the ensemble's shared session, and opens it if necessary. Many calls can wait for it, so it ignores their timeouts and signals. */
   shared(ensemble: EnsembleName, ttlMs: number): Promise<OpenSession> {
     const known = this.#shared.get(ensemble);
     if (known !== undefined) return known;
@@ -278,7 +280,7 @@ export class Sessions {
     this.#open.get(name)?.granted(id, [epoch, seq]);
   }
 
-  /** Leaders end the sessions of a client that does not come back. */
+  /** Stops the renewals, and ends all sessions. If a leader cannot be reached, its sessions expire. */
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
@@ -289,7 +291,7 @@ export class Sessions {
     if (this.#timer !== null || this.#open.size === 0 || this.#isClosed) return;
     this.#timer = this.#ports.clock.setTimer(() => {
       this.#timer = null;
-      // What fails is tried again in the next interval, while there is time.
+      // A failed renewal is retried in the next interval, until the session expires.
       for (const session of this.#open.values()) {
         if (session.isOver) this.#open.delete(session.id);
         else session.renew().catch(() => undefined);

@@ -1,4 +1,4 @@
-/** Ends a caller's wait at its deadline or its signal, with the error that is true at that moment. */
+/** Ends a caller's wait for a lock at its deadline or when its signal aborts, and chooses the error that describes the cause. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
@@ -13,11 +13,11 @@ export interface WaitPorts {
   readonly locator: Pick<Locator, "leaderOf" | "explain">;
 }
 
-/** A shorter silence says nothing about the cluster: the first answer may still be on its way. */
+/** A shorter wait without a leader is reported as TIMEOUT and not as UNAVAILABLE, because the first reply may still be in flight. */
 const minSilenceMs = 100;
 
 export class Wait {
-  /** The lock, or what else the caller waits for, as messages name it. */
+  /** The name of the lock or operation that the caller waits for, as error messages show it. */
   readonly name: string;
   /** The caller's latest claim, if it waits for a lock. */
   claim: { readonly state: string; readonly wasQueued: boolean } | null = null;
@@ -27,7 +27,7 @@ export class Wait {
   readonly #startMs: number;
   readonly #deadlineMs: number;
 
-  /** Without `timeoutMs`, only the signal ends it. */
+  /** Without `timeoutMs`, only the signal ends the wait. */
   constructor(ports: WaitPorts, ensemble: EnsembleName, name: string, { timeoutMs, signal }: CallOptions) {
     this.name = name;
     this.#ports = ports;
@@ -37,7 +37,7 @@ export class Wait {
     this.#deadlineMs = this.#startMs + (timeoutMs ?? Infinity);
   }
 
-  /** Whether it has a deadline that has not come yet. */
+  /** Whether the wait has a deadline, and that deadline is in the future. */
   get hasTimeLeft(): boolean {
     return this.#deadlineMs !== Infinity && this.#ports.clock.now() < this.#deadlineMs;
   }
@@ -48,7 +48,7 @@ export class Wait {
     if (this.#ports.clock.now() >= this.#deadlineMs) throw this.#timeoutError();
   }
 
-  /** Settles as `work` does, unless the wait ends first. The work itself goes on. */
+  /** Settles like `work`, or rejects if the wait ends first. `work` is not cancelled. */
   until<T>(work: Promise<T>): Promise<T> {
     const { clock } = this.#ports;
     return new Promise((resolve, reject) => {
@@ -67,7 +67,7 @@ export class Wait {
     });
   }
 
-  /** The error of a caller that no leader has answered. */
+  /** The error for a wait during which no leader has responded. */
   unavailable(cause?: unknown): QuorateError {
     const why = this.#ports.locator.explain(this.#ensemble);
     return new QuorateError("UNAVAILABLE", `waiting for ${this.name} failed: ${why}`, { cause });
@@ -88,7 +88,7 @@ export class Wait {
 }
 
 /**
- * The options of a call that programs also pass as a callback, such as `release`. An event or a result in their place is ignored.
+ * Returns the options of a method that programs also pass as a callback, such as `release`. An event or a result in their place is ignored.
  * @throws QuorateError INVALID_ARGUMENT
  */
 export function optionsIn(argument: unknown): CallOptions {

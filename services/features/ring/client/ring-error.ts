@@ -1,11 +1,11 @@
 import { type ErrorCode, QuorateError, recogniseAcrossCopies } from "#machines/protocol/errors";
 import type { VnodeAnswer } from "#machines/protocol/public-types";
 
-/** How a ring's calls fail: with what is known of the vnodes. */
+/** The error of a failed ring call. It carries the replies that did arrive. */
 export class RingError<T = unknown> extends QuorateError {
-  /** Those that came, in order of arrival. */
+  /** The vnodes' replies, in order of arrival. */
   readonly replies: readonly VnodeAnswer<T>[];
-  /** Ids of the partitions that were asked and did not answer. */
+  /** The ids of the partitions that did not reply. */
   readonly missing: readonly string[];
 
   constructor(

@@ -1,9 +1,9 @@
 /**
- * The way of a ring request: to any node, which runs it, and back. Source: riak_core "Quorum Requests", `wait_for_reqid`: the caller
- * has a timeout of its own, whatever becomes of the request.
+ * Sends ring requests to any node, which coordinates them, and collects the responses. Source: riak_core "Quorum Requests", `wait_for_reqid`: the
+ * caller has its own timeout, independent of the coordinator's.
  *
- * A request that reached nobody is sent to another node; so is one whose node is silent altogether, also when asked whether
- * it is there. Executing one twice does no harm: writes carry their stamp.
+ * A request is sent to another node if it was undelivered, or if its node is silent and also ignores a probe. Executing a request twice is harmless,
+ * because each write carries its timestamp.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
@@ -17,12 +17,12 @@ import { PendingCalls } from "../../../rpc/pending-calls.ts";
 
 /** The pause between two `locate` requests, while no node is known. */
 const locateEveryMs = 100;
-/** How often it is asked otherwise, while requests are made: nodes come back. */
+/** The interval at which the list of nodes is refreshed while requests are made, so that restarted nodes are used again. */
 const refreshEveryMs = 10_000;
-/** After this part of its time a request looks whether its node is there at all; and how long that node has to say so. */
+/** After this fraction of its timeout, a request probes a silent node. The node then has `probeTimeoutMs` to reply. */
 const silenceFraction = 0.2;
 const probeTimeoutMs = 250;
-/** The node ends its request so much before the caller's timeout, that its answer with all it knows is there in time. */
+/** The coordinator's timeout is this much shorter than the caller's, so that its response with the partial results arrives in time. */
 const responseMarginMs = 250;
 const requestOverheadBytes = 256;
 /** A node passes each value on to this many replicas, so the window is that much smaller (byte-window.ts). */
@@ -30,16 +30,16 @@ const usualReplicas = 3;
 
 export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs">;
 
-/** A response with all its parts; null when none came before the caller's timeout. */
+/** A response with all its parts merged, or null if none arrived before the caller's timeout. */
 export type RingResult = Omit<RingResponse, "type" | "id" | "part" | "parts"> | null;
 
 export interface RingRequestPorts {
   readonly bus: Bus;
   readonly clock: Clock;
   readonly deadlines: Deadlines;
-  /** Ids of `locate` messages, shared with the other searches. */
+  /** Returns the next id for a `locate` request. The locator and surveys use the same sequence. */
   nextId(): number;
-  /** Why nothing may be asked now. */
+  /** Returns the error with which new calls must fail at once, or null if they may be sent. */
   refusal(): QuorateError | null;
 }
 
@@ -52,23 +52,23 @@ interface SentRingRequest {
 
 interface PendingRingCall {
   readonly command: RingCommand;
-  /** It moves when the client learns the nodes' default timeout. */
+  /** Returns the call's deadline, which changes when the client learns the nodes' default timeout. */
   readonly deadlineMs: () => number;
-  /** Looks after a silent node. */
+  /** The timer that probes a silent node, or gives up on it. */
   silenceTimer: Deadline | undefined;
-  /** Whom it was sent to: the last in which frames, and when. */
+  /** All nodes that the request was sent to. `sent` describes the latest attempt. */
   readonly sentTo: Set<NodeName>;
   sent: SentRingRequest | undefined;
-  /** Its share of the bytes in flight. */
+  /** The bytes that this call counts against the limit of bytes in flight. */
   chargedBytes: number;
-  /** Parts that have come, by number. */
+  /** The parts of a multi-part response that have arrived, by part number. */
   parts: { readonly from: NodeName; readonly byNumber: Map<number, RingResponse> } | undefined;
 }
 
 export class RingRequests {
   readonly #ports: RingRequestPorts;
   readonly #pending = new PendingCalls<PendingRingCall, RingResult>((call) => this.#release(call));
-  /** Nodes that were heard of and not found silent, and when they were heard of last. */
+  /** The nodes that are considered reachable, each with the time of its last message. */
   readonly #nodes = new Map<NodeName, number>();
   #ready: number[] = [];
   #inFlightBytes = 0;
@@ -84,7 +84,7 @@ export class RingRequests {
     this.#ports = ports;
   }
 
-  /** Requests without an answer: for tests and status. */
+  /** The number of pending calls, for tests and status. */
   get inFlight(): number {
     return this.#pending.size;
   }
@@ -116,11 +116,11 @@ export class RingRequests {
 
   receive(batch: Batch, response: RingResponse): void {
     const call = this.#pending.get(response.id);
-    // Late, repeated, or of a node that was not asked.
+    // Drop a response that is late, is a duplicate, or comes from a node that did not get the request.
     if (call === undefined || !call.sentTo.has(batch.sender)) return;
     this.#noteContact(batch.sender);
     if (response.parts <= 1) return this.#complete(response.id, response, response.replies);
-    // Of two nodes that ran it, the parts of one.
+    // If two nodes have run the request, their parts must not be mixed.
     if (call.parts === undefined || call.parts.from !== batch.sender)
       call.parts = { from: batch.sender, byNumber: new Map() };
     const { byNumber } = call.parts;
@@ -134,7 +134,7 @@ export class RingRequests {
     );
   }
 
-  /** Any answer to a `locate` says that its node is there; one that is in no cluster and holds nothing knows no ring. */
+  /** Records a node that has replied to any `locate` request. A node with no cluster and no peers is skipped, because it has no ring. */
   located({ node, membership, peers }: Located): void {
     if (membership === null && peers.length === 0) return;
     this.#noteContact(node);
@@ -155,7 +155,7 @@ export class RingRequests {
     this.#nodes.set(node, this.#ports.clock.now());
   }
 
-  /** Whether its node has said anything since; if not, it is asked once, and then another runs the request. */
+  /** Starts the silence timer. If the node has sent nothing since the request, it is probed once. If it stays silent, another node gets the request. */
   #armSilenceTimer(id: number, call: PendingRingCall, sent: SentRingRequest, wasProbed: boolean): void {
     const { clock, deadlines } = this.#ports;
     const pauseMs = wasProbed
@@ -174,7 +174,7 @@ export class RingRequests {
     });
   }
 
-  /** Ends requests that no node has got. */
+  /** Fails the calls that were not sent yet, after the NATS server has denied a permission. */
   refused(error: QuorateError): void {
     this.#pending.rejectAll(error, ({ sent }) => sent === undefined);
   }
@@ -224,7 +224,7 @@ export class RingRequests {
     });
   }
 
-  /** All requests of a turn go to one node; nodes take turns. */
+  /** Sends all queued requests to one node. The nodes are chosen round-robin. */
   #flush(): void {
     if (this.#closed) return;
     const ids = this.#ready.filter((id) => this.#pending.get(id) !== undefined);
@@ -249,7 +249,7 @@ export class RingRequests {
       }
       const request = this.#toRequest(id);
       const size = requestOverheadBytes + (request.value?.length ?? 0) + 3 * 2048;
-      // One frame a publish, so that an undelivered frame names the requests that were in it.
+      // Each batch fits into one frame, so an undelivered frame identifies exactly the requests that were lost.
       if (bytes + size > maxFrameBytes && batch.length > 0) {
         this.#publish(node, batch);
         batch = [];

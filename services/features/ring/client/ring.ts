@@ -1,4 +1,4 @@
-/** The ring as users call it: every call answers with one reply a vnode, and the caller reconciles. */
+/** Builds the object that `client.ring(bucket)` returns. Each call returns one reply for each vnode, and the caller reconciles them. */
 import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
 import type { RingOp, RingReply } from "#machines/protocol/ring-messages";
 import { maxPartitions, partitionId } from "#machines/protocol/ring";
@@ -28,7 +28,7 @@ export interface RingPorts {
 
 /** Source: riak_core's default n_val. */
 const defaultReplicas = 3;
-/** A write that finds newer stamps than its own is stamped anew; more often than this only when others keep writing. */
+/** A write that is rejected as stale is retried with a newer timestamp. It needs more attempts than this only under constant contention. */
 const maxAttempts = 8;
 
 interface QuorumCounts {
@@ -37,7 +37,7 @@ interface QuorumCounts {
   readonly primaries: number;
 }
 
-/** All that a client needs for rings: `ring` for its users, `requests` for what arrives. */
+/** Creates the client's ring support: `ring` is the public method, and `requests` handles the incoming responses. */
 export function makeRings(
   ports: Omit<RingPorts, "requests" | "stamps" | "defaultTimeoutMs"> &
     RingRequestPorts & { readonly writer: string; readonly timeoutMs: number },
@@ -101,7 +101,7 @@ function checkRingOptions(options: unknown): void {
       throw invalid(`a ring has no option ${formatArgument(name)}; it takes ${optionNames.join(", ")}`);
 }
 
-/** What one call says of the counts. */
+/** Extracts the quorum sizes that a call's options set. */
 function countsIn(call: RingCallOptions | undefined): RingOptions {
   const { n, r, w, pr, pw } = call ?? {};
   return Object.fromEntries(Object.entries({ n, r, w, pr, pw }).filter(([, count]) => count !== undefined));
@@ -116,8 +116,8 @@ function writeCounts({ n, w, pw }: RingOptions): QuorumCounts {
 }
 
 /**
- * A majority unless said otherwise; and of them from primaries all, or all but one where all N are asked for: so much can a
- * node that is down not spoil.
+ * Applies the defaults to the quorum sizes, and validates them. By default a majority must reply, and all those replies must come from primaries. At
+ * most `n - 1` primaries are required by default, so that one node that is down cannot fail the request.
  */
 function countsOf(
   n: number,
@@ -146,7 +146,7 @@ function checkCount(name: string, count: unknown, min: number): void {
   throw invalid(`${name} must be a whole number from ${min} to ${maxPartitions}, not ${formatNumber(count)}`);
 }
 
-// --------------------------------------------------------------------------------------------------------------- asking
+// ------------------------------------------------------------------------------------------------------------- requests
 
 type RingCall = Pick<RingCommand, "op" | "bucket" | "key" | "value">;
 
@@ -232,7 +232,7 @@ function toRingError<T>(target: RingCall, counts: QuorumCounts, result: RingResu
   return new RingError(code, parts.join("; "), replies, missing);
 }
 
-/** Refusals that say for sure that nothing was written there. */
+/** The vnode errors after which that vnode has definitely not applied the write. */
 const definiteRefusals: ReadonlySet<string> = new Set([
   "stale",
   "clock",

@@ -1,4 +1,4 @@
-/** A copy of entries in memory. */
+/** `ensemble.mirror`: an in-memory copy of entries that a watch keeps up to date. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock, Log } from "#machines/protocol/ports";
 import { onAbort } from "../../../rpc/abort.ts";
@@ -6,7 +6,7 @@ import { invalid } from "../../../rpc/arguments.ts";
 import type { Entry, Mirror, WatchEvent } from "#machines/protocol/public-types";
 import type { OpenWatch } from "./watch.ts";
 
-/** A copy that a watch keeps up to date. Resolves when it is complete. */
+/** Builds a mirror from the events of `watch`. Resolves when the copy is complete. */
 export async function mirrorOf<T>(
   watch: OpenWatch<T>,
   { clock, log }: { readonly clock: Clock; readonly log?: Log | undefined },
@@ -15,7 +15,7 @@ export async function mirrorOf<T>(
 ): Promise<Mirror<T>> {
   const entries = new Map<string, Entry<T>>();
   const listeners = new Set<(entry: Entry<T> | undefined, key: string) => void>();
-  /** After a `reset`: keys that the watch has not told again. */
+  /** The keys that the watch has not delivered again since a `reset`. Those that remain at `synced` are deleted. */
   let unconfirmed = new Set<string>();
   let contactAtMs = clock.now();
   const events = watch[Symbol.asyncIterator]();
@@ -27,7 +27,7 @@ export async function mirrorOf<T>(
       try {
         listener(entry, key);
       } catch (error) {
-        // What a listener throws is its own: the copy goes on.
+        // An exception from a listener must not stop the mirror.
         log?.write("error", "a listener of a mirror threw", { key, error: String(error) });
       }
     }
@@ -55,7 +55,7 @@ export async function mirrorOf<T>(
   const follow = async (): Promise<void> => {
     for (let next = await events.next(); next.done !== true; next = await events.next()) apply(next.value);
   };
-  // What ends the watch ends the copy: `staleMs` grows.
+  // When the watch ends, the mirror's signal aborts. The copy stays readable, and `staleMs` keeps growing.
   const ended = new AbortController();
   follow().then(
     () => ended.abort(new QuorateError("CLOSED", "the mirror was closed")),

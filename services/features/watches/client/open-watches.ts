@@ -8,16 +8,16 @@ export type Renewal = WatchResponse & { readonly epoch: number };
 
 interface Watcher {
   readonly id: string;
-  /** Equal for watches that can share an id. */
+  /** Identifies the ensemble, range and options. Watches with an equal selection share an id. */
   readonly selection?: string;
-  /** Many events wait for its reader. */
+  /** Whether many events are queued for the watch's reader. */
   readonly isReaderBehind?: boolean;
-  /** @param isReplaced a newer change of the key follows in this turn, and none is missing in between. */
+  /** Handles a change. `isReplaced` means that a newer change of the same key follows in this turn, with no gap in between. */
   receive(change: Change, isReplaced?: boolean): void;
   fail(error: Error): void;
 }
 
-/** A list of changes, which all watches of an id share. */
+/** A node of the linked list of changes that all watches of an id share. */
 interface Link {
   readonly change: Change;
   isReplaced: boolean;
@@ -27,17 +27,17 @@ interface Link {
 /** The watches of one id. */
 interface Group {
   readonly all: Set<Watcher>;
-  /** Those without a backlog. */
+  /** The watches that have no backlog. */
   upToDate: Set<Watcher>;
   last: Link | null;
-  /** Of the last changes without a gap. */
+  /** The latest link of each key, among the recent changes that arrived without a gap. */
   readonly lastByKey: Map<string, Link>;
 }
 
-/** If more watches share an id, they get their changes at this pace. The program's other work runs between them. */
+/** If more watches than this share an id, a pacer delivers their changes, so that the application's other work can run in between. */
 const maxUnpacedWatches = 4;
 const pace = { perMs: 2, maxBurst: 64, maxTokens: 1000 };
-/** `lastByKey` begins anew after so many changes: it keeps them all in memory. */
+/** `lastByKey` is cleared after this many changes, because its links keep all later changes in memory. */
 const maxLinks = 256;
 
 export class OpenWatches {
@@ -46,7 +46,7 @@ export class OpenWatches {
   readonly #byId = new Map<string, Group>();
   readonly #idBySelection = new Map<string, string>();
   readonly #unsent = new Map<string, Promise<Renewal>>();
-  /** The first change that has arrived for a watch, and waits for the pacer. */
+  /** For each watch that waits for the pacer, the first change that it has not received yet. */
   readonly #backlogs = new Map<Watcher, Link>();
 
   constructor(clock: Clock) {
@@ -54,7 +54,7 @@ export class OpenWatches {
     this.#pacer = new Pacer(clock, pace, (watch) => this.deliver(watch));
   }
 
-  /** Renewals of the same name in one turn become one request. */
+  /** Merges the renewals with the same `name` in one turn into one request. */
   share(name: string, send: () => Promise<Renewal>): Promise<Renewal> {
     const renewal =
       this.#unsent.get(name) ??
@@ -104,7 +104,10 @@ export class OpenWatches {
     }
   }
 
-  /** How long the leader may collect changes: a tenth of the time that they take to reach all watches of this id. Slow readers can wait longer. */
+  /**
+   * How long the leader may batch changes: a tenth of the time that the pacer needs for all watches of this id, or the maximum if all readers are
+   * behind.
+   */
   lingerMs(id: string): number {
     const all = this.#byId.get(id)?.all ?? new Set();
     for (const watch of all) if (watch.isReaderBehind !== true) return Math.floor(all.size / pace.perMs / 10);
@@ -115,7 +118,7 @@ export class OpenWatches {
     return this.#backlogs.has(watch);
   }
 
-  /** Gives a watch its backlog now. */
+  /** Delivers a watch's backlog now. */
   deliver(watch: Watcher): void {
     const first = this.#backlogs.get(watch);
     if (first === undefined) return;
@@ -140,7 +143,7 @@ function append(group: Group, change: Change): Link {
   if (!hasBacklog || last === null) return link;
   last.next = link;
   const before = lastByKey.get(change.key);
-  // A leader that repairs a key tells its version again. That replaces nothing.
+  // A leader that repairs a key sends the same version again, which does not replace the earlier change.
   if (before !== undefined) before.isReplaced = compareVersions(change.version, before.change.version) > 0;
   lastByKey.set(change.key, link);
   return link;

@@ -1,6 +1,6 @@
 /**
- * Finds how the leader's entries differ from those that a watch knows. It descends as in a hash tree: first the sums of large spans of keys, then
- * those of small spans, then digests of pages. Only pages with a difference travel.
+ * Finds the differences between the leader's entries and those that a watch knows. Like a hash tree, it narrows them down in steps: checksums of
+ * large key spans, then of small spans, then digests of pages. Only the pages that differ are transferred.
  */
 import { compareKeys, keyAfter } from "#machines/protocol/key-order";
 import { maxKeysPerTurn, type ListedEntry, type ListPage, maxListed, type SpanSum } from "#machines/protocol/list";
@@ -17,34 +17,38 @@ export interface Differences {
   readonly gone: readonly string[];
 }
 
-/** The keys behind `after` up to `last`. An empty text is no bound. */
+/** The keys from `after` (exclusive) to `last` (inclusive). An empty string means no bound. */
 interface Span {
   readonly after: string;
   readonly last: string;
-  /** Those that the watch knows, in their order. */
+  /** The keys in this span that the watch knows, in order. */
   readonly keys: readonly string[];
 }
 
 const forward = { after: "", reverse: false, limit: maxKeysPerTurn };
-/** Keys in a span, on average, at each step of the descent. */
+/** The average number of keys in a span, for each step. */
 const spanSizes = [16 * keysPerRange, keysPerRange];
-/** Of the bounds in one request. As JSON they can take six times as many bytes. */
+/** The maximum total length of the span bounds in one request. In JSON, a character can take six bytes. */
 const maxCharacters = 5000;
 
-/** A page at a time. @param known versions by key. @param values whether changed entries come with their values. */
+/**
+ * Yields the differences page by page.
+ * @param known the version of each key that the watch knows.
+ * @param values whether changed entries include their values.
+ */
 export async function* differencesTo(
   known: ReadonlyMap<string, string>,
   values: boolean,
   readPage: ReadPage,
 ): AsyncGenerator<Differences> {
   let spans: readonly Span[] = [{ after: "", last: "", keys: [...known.keys()].sort(compareKeys) }];
-  // Few keys fit into one page.
+  // Skip the checksums if all known keys fit into one page.
   for (const size of known.size > maxKeysPerTurn ? spanSizes : []) {
     const parts = spans.flatMap((span) => splitSpan(span, size));
     const differing: Span[] = [];
     for (const batch of batchesOf(parts)) {
       differing.push(...(await findDifferingSpans(batch, known, readPage)));
-      // The watch renews itself between two steps.
+      // Yield an empty result, so that the watch can renew itself between two requests.
       yield { changed: [], gone: [] };
     }
     spans = mergeAdjacent(differing);
@@ -63,7 +67,7 @@ function splitSpan({ after, last, keys }: Span, size: number): Span[] {
   return [...parts, { after: keys[from - 1] ?? after, last, keys: keys.slice(from) }];
 }
 
-/** Makes one span of neighbours. */
+/** Merges adjacent spans. */
 function mergeAdjacent(spans: readonly Span[]): Span[] {
   const runs: Span[][] = [];
   for (const [at, span] of spans.entries())
@@ -89,7 +93,10 @@ function* batchesOf(spans: readonly Span[]): Generator<Span[]> {
   yield batch;
 }
 
-/** A span with an open end has no sum, and counts as different. So does each span if the leader is too old to compare sums. */
+/**
+ * Returns the spans whose checksum differs at the leader. A span with an open end has no checksum, and always counts as different. So do all spans if
+ * the leader is too old to compare checksums.
+ */
 async function findDifferingSpans(
   spans: readonly Span[],
   known: ReadonlyMap<string, string>,
@@ -140,13 +147,13 @@ async function* comparePages(
   } while (after !== "");
 }
 
-/** A leader reads whole ranges. So a full page ends with its last boundary key, unless that leaves few keys. */
+/** Chooses the keys of the next page. The leader reads whole ranges, so a full page ends at its last boundary key, unless that leaves few keys. */
 function firstPageOf(keys: readonly string[]): readonly string[] {
   const count = keys.findLastIndex((key) => isBoundary(key)) + 1;
   return keys.length < maxKeysPerTurn || count < keysPerRange ? keys : keys.slice(0, count);
 }
 
-/** Without those that were deleted meanwhile. */
+/** Reads the values of the entries. An entry that was deleted meanwhile is omitted. */
 async function withValues(entries: readonly ListedEntry[], readPage: ReadPage): Promise<ListedEntry[]> {
   const pages = entries.map(({ key }) => readPage({ start: key, end: keyAfter(key) }, { ...forward, values: true }));
   return (await Promise.all(pages)).flatMap((page) => page.entries);

@@ -1,24 +1,23 @@
-/** The cursor of a watch: a place in a leader's history, with a checksum that also covers ensemble and selection. */
+/** Encodes the cursors of a watch. A cursor is a position in a leader's history, with a checksum that also covers the ensemble and the key range. */
 import { crc32 } from "node:zlib";
 import { invalid } from "../../../rpc/arguments.ts";
 
-/** All changes up to this one were told. */
+/** A position in the history of one leader. The watch has all changes up to it. */
 export interface HistoryPlace {
   readonly history: string;
   readonly position: number;
 }
 
 export class WatchCursors {
-  /** Its checksum. */
   readonly #selectionChecksum: number;
-  /** Makes each cursor another one, also while no key changes. */
+  /** A counter that makes each cursor distinct, even while no key changes. */
   #count = 0;
 
   constructor(selection: string) {
     this.#selectionChecksum = crc32(selection);
   }
 
-  /** @param place null: no history leads on from here. */
+  /** Returns a new cursor. If `place` is null, a watch that resumes at this cursor begins with `reset`. */
   at(place: HistoryPlace | null): string {
     this.#count += 1;
     return this.#withChecksum(`${place?.history ?? ""}.${place?.position ?? 0}.${this.#count}`);

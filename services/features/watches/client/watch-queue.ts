@@ -8,12 +8,12 @@ import type { HistoryPlace } from "./watch-cursor.ts";
 
 export interface QueuedEvent {
   what: KeyChange | "synced" | "reset";
-  /** For its cursor. */
+  /** The history position for the event's cursor, or null if a watch cannot resume there. */
   place: HistoryPlace | null;
 }
 
 interface QueueLink extends QueuedEvent {
-  /** Grows with each event that is added. */
+  /** The event's sequence number in this queue. */
   readonly number: number;
   /** The number of the oldest event that this one has replaced, or its own. */
   readonly firstNumber: number;
@@ -22,8 +22,8 @@ interface QueueLink extends QueuedEvent {
 }
 
 /**
- * Events stay in the order of the leader's history: a change that replaces another one goes to the end. So no event is newer than the cursors
- * behind it, and a change that a cursor skips has a successor after that cursor.
+ * Events stay in the order of the leader's history: a change that replaces a queued one moves to the end. Therefore no event is newer than the
+ * cursors that follow it, and a change that a cursor skips has a successor after that cursor.
  */
 export class WatchQueue {
   #first: QueueLink | null = null;
@@ -32,10 +32,13 @@ export class WatchQueue {
   #added = 0;
   /** The number of the event that was read last. */
   #read = 0;
-  /** The numbers of the last `synced`, and of the last change whose cursor has a place. */
+  /** The sequence numbers of the last `synced`, and of the last change that has a history position. */
   #synced = 0;
   #placed = 0;
-  /** Null while no change waits that can be replaced. A map that lives long and changes often keeps the garbage collector busy. */
+  /**
+   * The queued change of each key. It is dropped whenever the queue is empty, because a long-lived map that changes often slows the garbage
+   * collector.
+   */
   #byKey: Map<string, QueueLink> | null = null;
   readonly #keepsEveryChange: boolean;
 
@@ -55,7 +58,7 @@ export class WatchQueue {
   add(what: QueuedEvent["what"], place: HistoryPlace | null): void {
     const replaced = typeof what === "string" ? undefined : this.#replaceable(what.key);
     if (replaced !== undefined && this.#last !== null && replaced.number < this.#synced) {
-      // A first entry stays before `synced`, whose cursor then covers the change.
+      // An initial entry is updated in place, so it stays before `synced`. The cursor of `synced` then covers the change.
       [replaced.what, this.#last.place] = [what, place];
       return;
     }
@@ -90,10 +93,11 @@ export class WatchQueue {
 
   #replaceable(key: string): QueueLink | undefined {
     const waiting = this.#byKey?.get(key);
-    // An event that the reader has overtaken stays. Otherwise a key that changes all the time would never be read.
+    // Do not replace an event again once the reader has passed its original position. Otherwise a key that changes constantly would never be
+    // delivered.
     if (waiting === undefined || waiting.firstNumber <= this.#read) return undefined;
     if (waiting.number > this.#synced) return waiting;
-    // The reader's copy must be complete at `synced`, so this event cannot move. It can change only while no other cursor lies behind it.
+    // The reader's copy must be complete at `synced`, so an initial entry cannot move. It can be updated in place only if no other cursor follows it.
     return this.#added === this.#synced && this.#placed < waiting.number ? waiting : undefined;
   }
 

@@ -1,9 +1,12 @@
-/** The version of each key that the reader of a watch knows. */
+/** Tracks the version of each key that a watch has delivered, so that the watch can compare its state with the leader's. */
 import type { ListPage } from "#machines/protocol/list";
 
 export class KnownVersions {
   readonly byKey = new Map<string, string>();
-  /** After a cursor, the reader knows more than its watch. The watch lists the versions, and notes which keys change meanwhile. */
+  /**
+   * A watch that resumes at a cursor does not know the versions that its reader has. It lists them in the background, and records the keys that
+   * change meanwhile. Null when the versions are complete.
+   */
   #listing: { readonly versions: Map<string, string>; readonly changed: Set<string>; next: string | null } | null;
 
   constructor(isResumed: boolean) {
@@ -14,7 +17,7 @@ export class KnownVersions {
     return this.#listing === null;
   }
 
-  /** @param version null if the key is gone. */
+  /** Records the version of a key. Null means that the key was deleted. */
   set(key: string, version: string | null): void {
     this.#listing?.changed.add(key);
     if (version === null) this.byKey.delete(key);
@@ -26,7 +29,7 @@ export class KnownVersions {
     this.#listing = null;
   }
 
-  /** Lists up to so many more pages. @returns whether it has read the last one now. */
+  /** Continues the background listing for at most `pages` pages. @returns whether this call has read the last page. */
   async list(pages: number, read: (after: string) => Promise<ListPage>): Promise<boolean> {
     const listing = this.#listing;
     for (let left = pages; left > 0 && typeof listing?.next === "string"; left -= 1) {
@@ -38,7 +41,7 @@ export class KnownVersions {
     return false;
   }
 
-  /** The watch has all changes up to a moment after the pages that were read so far. */
+  /** Adopts the listed versions if the listing has ended. Call it when the watch has all changes up to a time after the last page was read. */
   caughtUp(): void {
     if (this.#listing?.next !== null) return;
     const { versions, changed } = this.#listing;

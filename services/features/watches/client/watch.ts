@@ -1,6 +1,6 @@
 /**
- * A watch. The leader tells it of each change. If it has missed some, it asks the leader's history. If that does not have them, it compares its
- * keys with the leader's. docs/decisions/0023-watches.md has the reasons.
+ * `ensemble.watch`. The leader pushes each change to the watch, with a consecutive count. After a gap, the watch replays the leader's history. If the
+ * history lacks the missed changes, the watch compares its keys with the leader's. docs/decisions/0023-watches.md gives the reasons.
  */
 import { compareBallots, zeroBallot } from "#machines/protocol/ballot";
 import { QuorateError } from "#machines/protocol/errors";
@@ -41,23 +41,23 @@ export interface ClientWatchPorts {
   readonly watches: OpenWatches;
 }
 
-/** How often a watch is renewed, and what it has missed is looked for. */
+/** The interval at which a watch renews itself and checks for missed changes. */
 const renewMs = 1000;
-/** Changes that the leader has counted may arrive so much later than the count. */
+/** How long to wait for changes that the leader has counted but that have not arrived. */
 const maxChangeDelayMs = 100;
-/** After a failure, watches begin to compare at a random moment within this time, and not all at once. */
+/** A watch waits a random time below this before a comparison, so that not all watches compare at once after a failure. */
 const maxJitterMs = 500;
-/** Events that wait for the reader. What does not fit is read again later. */
+/** The maximum number of events that are queued for the reader. Further changes are dropped, and fetched again later. */
 const maxQueued = 10_000;
-/** Pages of versions that a watch lists between two renewals, after it has begun at a cursor. */
+/** A watch that has resumed at a cursor lists this many pages of versions between two renewals. */
 const pagesPerRenewal = 10;
 const timeoutMs = 10_000;
-/** The leader forgets a watch by itself, so nobody waits long to tell it. */
+/** How long `close` waits for the leader. It can be short, because the leader also drops a watch that is not renewed. */
 const closeTimeoutMs = 1000;
-/** What no later question can change. */
+/** The errors that end a watch, because a retry cannot succeed. */
 const fatalCodes: ReadonlySet<string> = new Set(["INVALID_ARGUMENT", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "CLOSED"]);
 
-/** An entry that the reader knows, and a comparison has not found. */
+/** An entry that the reader knows, but a comparison has not found at the leader. */
 type MissingEntry = Pick<KeyChange, "key" | "version">;
 
 export class OpenWatch<T> implements Watch<T> {
@@ -68,44 +68,44 @@ export class OpenWatch<T> implements Watch<T> {
   readonly #range: Range;
   readonly #values: boolean;
   readonly #keepsEveryChange: boolean;
-  /** Versions that the reader knows, or will when it has read the queue. */
+  /** The versions that the reader will know once it has read the queue. */
   readonly #known: KnownVersions;
   readonly #queue: WatchQueue;
-  /** What was told while the keys are compared, or have to be; null while nothing can have been missed. */
+  /** Buffers the changes that arrive while the watch has to catch up. Null while the watch is up to date. */
   #buffered: Change[] | null = [];
-  /** Something was missed since the keys were compared last, or while they are. */
+  /** A change was missed since the current or the last catch-up began. */
   #hasGap = false;
-  /** The reader knows all entries, or will when it has read the queue. */
+  /** `synced` is queued or delivered, so the reader will know all entries once it has read the queue. */
   #isSynced = false;
-  /** It wants no entries that were there when it began. */
+  /** True for `from: "now"` until `synced`: existing entries are recorded, but not delivered. */
   #skipsInitialEntries: boolean;
   #wake: (() => void) | null = null;
   #error: Error | null = null;
   #isClosed = false;
-  /** The leader's epoch and count of changes up to which everything was told, or is in `later`. */
+  /** The leader's epoch, and the count of the last change that was received or covered by a catch-up. */
   #epoch = -1;
   #count = 0;
-  /** If the count has not grown since the last renewal, the backlog is too old to wait. */
+  /** `#count` at the last renewal. If it has not grown since, the watch processes its backlog without waiting for the pacer. */
   #countAtCheck = 0;
-  /** Of the leader of that epoch. */
+  /** The id of the history of the leader of `#epoch`. */
   #history: string | undefined;
-  /** The newest change that has arrived. */
+  /** The epoch and history position of the newest change that has arrived. */
   #newestArrived: Pick<Change, "epoch" | "position"> = { epoch: 0, position: 0 };
-  /** When the leader last answered. */
+  /** The time of the last successful renewal. */
   #renewedAtMs = 0;
-  /** When it last answered while nothing was missing. */
+  /** The time of the last renewal at which no change was missing. A mirror's `staleMs` uses it. */
   contactAtMs = 0;
   #cursor: string;
   readonly #cursors: WatchCursors;
-  /** Up to where the queue has the changes; null while keys are compared. */
+  /** The history position up to which all changes were queued. Null if it is unknown, as during a comparison. */
   #place: HistoryPlace | null = null;
-  /** A comparison may have shown changes up to this position. A cursor before it would show older values again. */
+  /** A comparison may have delivered changes up to this position. Resuming at an earlier position would deliver older values again. */
   #comparedUpTo = 0;
-  /** From where the next leader can go on; null if that is not known. */
+  /** The ballots up to which the watch has all changes, from which the next leader can continue. Null if they are unknown. */
   #progress: Progress | null = null;
-  /** Of the newest change that was taken. */
+  /** The ballot of the newest change that was applied. */
   #newest = zeroBallot;
-  /** A write that failed under an earlier leader may have appeared. No history has it. */
+  /** A write that failed under an earlier leader may have taken effect since. No history contains it, so only a comparison finds it. */
   #mayLackOldWrites = false;
   #endPause: () => void = () => undefined;
   readonly #removeAbortListener: () => void;
@@ -182,11 +182,11 @@ export class OpenWatch<T> implements Watch<T> {
   receive(change: Change, isReplaced = false): void {
     const { epoch, count } = change;
     const isKnownEpoch = epoch === this.#epoch;
-    // It came twice, or the keys were compared since then.
+    // Ignore a duplicate, or a change that a catch-up has already covered.
     if (epoch < this.#epoch || (isKnownEpoch && count <= this.#count)) return;
     if (!isKnownEpoch || count > this.#count + 1) this.#markGap();
     if (isKnownEpoch) this.#count = count;
-    // It would only replace a waiting event, and be replaced itself.
+    // Skip a change that would only replace a queued event, and then be replaced itself in this turn.
     if (isReplaced && this.#buffered === null && this.#queue.size < maxQueued / 2 && this.#queue.replaces(change.key))
       return;
     if ((epoch - this.#newestArrived.epoch || change.position - this.#newestArrived.position) > 0)
@@ -196,7 +196,7 @@ export class OpenWatch<T> implements Watch<T> {
     else this.#markGap();
   }
 
-  // ----------------------------------------------------------------------------------------------------------- inside
+  // -------------------------------------------------------------------------------------------------------- internals
 
   get #isOver(): boolean {
     return this.#isClosed || this.#error !== null;
@@ -220,7 +220,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#notify();
   }
 
-  /** From now on nothing is told before it has caught up. */
+  /** Records a gap. New changes are buffered, and not delivered, until the watch has caught up. */
   #markGap(): void {
     this.#hasGap = true;
     this.#buffered ??= [];
@@ -236,7 +236,7 @@ export class OpenWatch<T> implements Watch<T> {
           this.#readPage({}, { after, reverse: false, limit: maxListed, values: false });
         if (this.#isSynced && !this.#isOver && (await this.#known.list(pagesPerRenewal, versions))) continue;
       } catch (error) {
-        // Others pass: the cluster may have no leader now.
+        // Other errors are transient, for example while the ensemble has no leader.
         if (error instanceof QuorateError && fatalCodes.has(error.code)) this.fail(error);
       }
       await this.#pause(renewMs);
@@ -248,7 +248,7 @@ export class OpenWatch<T> implements Watch<T> {
     const { watches } = this.#ports;
     const { epoch, count, position = 0 } = renewal;
     const isLive = this.#buffered === null && epoch === this.#epoch && renewal.history === this.#history;
-    // Changes arrive, and the pacer delivers them. A gap between them shows then.
+    // Changes are arriving, and the pacer is delivering them. `receive` will detect any gap between them.
     if (isLive && this.#known.isComplete && this.#count > this.#countAtCheck && watches.hasBacklog(this)) {
       this.#countAtCheck = this.#count;
       return;
@@ -266,14 +266,14 @@ export class OpenWatch<T> implements Watch<T> {
     this.#countAtCheck = this.#count;
   }
 
-  /** All changes up to this renewal are in what is read now. Later ones are told by the leader. */
+  /** Fetches the changes up to `renewal`, from the history or by a comparison. Later changes are pushed by the leader, and buffered meanwhile. */
   async #catchUp(renewal: Renewal): Promise<void> {
     const { epoch, count } = renewal;
     const buffered = (this.#buffered ?? []).filter((change) => change.epoch === epoch && change.count > count);
     this.#count = Math.max(count, epoch === this.#epoch ? this.#count : 0, buffered.at(-1)?.count ?? 0);
     [this.#epoch, this.#history] = [epoch, renewal.history];
     this.#buffered = buffered;
-    // There may be a gap among them already.
+    // The buffered changes may already have a gap.
     this.#hasGap = new Set(buffered.map((change) => change.count)).size < this.#count - count;
     await this.#inherit(renewal);
     if (await this.#replay(renewal)) {
@@ -281,7 +281,7 @@ export class OpenWatch<T> implements Watch<T> {
       if (this.#mayLackOldWrites && (this.#hasGap || !(await this.#findOldWrites()))) return;
     } else if (!(await this.#compareAll(renewal))) return;
     this.#mayLackOldWrites = false;
-    // Once more, in the next turn.
+    // After a new gap, the next renewal catches up again.
     if (this.#hasGap || this.#isOver) return;
     this.#buffered = null;
     if (!buffered.every((change) => this.#apply(change)) || this.#isSynced) return;
@@ -290,7 +290,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#enqueue("synced");
   }
 
-  /** Takes the leader's word on the progress, if the queue has all changes up to this renewal. */
+  /** Adopts the progress that the leader reports, if all changes up to this renewal were queued. */
   #confirm({ history, position = 0, progress }: Renewal): void {
     const place = this.#place;
     if (place === null || place.history !== history || place.position < position || position < this.#comparedUpTo)
@@ -299,7 +299,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#progress = progress ?? null;
   }
 
-  /** Asks a new leader for the last changes of the one before. If it has them all, its history leads on from there. */
+  /** Requests the last changes of the previous epoch from a new leader. If it has them all, the watch continues at the start of its history. */
   async #inherit({ epoch, history }: Renewal): Promise<void> {
     while (this.#progress !== null && this.#progress.epoch < epoch && this.#known.isComplete && history !== undefined) {
       this.#place = null;
@@ -319,16 +319,16 @@ export class OpenWatch<T> implements Watch<T> {
     }
   }
 
-  /** @returns false if not all differences could be told. */
+  /** Catches up by comparing all keys. @returns false if not all differences could be queued. */
   async #compareAll({ history, position = 0 }: Renewal): Promise<boolean> {
     [this.#place, this.#progress] = [null, null];
     await this.#waitJitter();
-    // Who wants each change has to begin anew: one that came and went leaves no trace.
+    // Start over with `reset` if the known versions are incomplete, or if the reader wants every change: a comparison misses intermediate values.
     if (!this.#known.isComplete || (this.#keepsEveryChange && this.#isSynced)) this.#reset();
     const gone = await this.#compare(() => true);
     if (gone === null) return false;
     const after = await this.#renew();
-    // Until the deletes are told, no history leads on from here.
+    // Until the deletes are queued, no cursor may have a position: a watch that resumed there would miss them.
     this.#comparedUpTo = Infinity;
     try {
       this.#place = history === undefined ? null : { history, position };
@@ -342,7 +342,7 @@ export class OpenWatch<T> implements Watch<T> {
     return true;
   }
 
-  /** Tells puts and deletes of earlier epochs that have appeared late. @returns false if it has to be done again. */
+  /** Queues the puts and deletes of earlier epochs that have taken effect late. @returns false if it has to be repeated. */
   async #findOldWrites(): Promise<boolean> {
     await this.#waitJitter();
     const isOld = (version: string): boolean => ballotOf(version).epoch < this.#epoch;
@@ -356,7 +356,7 @@ export class OpenWatch<T> implements Watch<T> {
     if (this.#isSynced) await this.#pause(this.#ports.random.below(maxJitterMs));
   }
 
-  /** A new ensemble has taken the name. It uses the same counts and versions for other writes. */
+  /** Starts over, because another ensemble has taken the name. It reuses the same counts and versions for different writes. */
   #resetForNewEnsemble(): void {
     [this.#epoch, this.#place, this.#progress, this.#buffered] = [-1, null, null, []];
     [this.#newestArrived, this.#newest] = [{ epoch: 0, position: 0 }, zeroBallot];
@@ -370,7 +370,7 @@ export class OpenWatch<T> implements Watch<T> {
     this.#enqueue("reset");
   }
 
-  /** Reads the leader's history up to the last change that was heard of. @returns false if it does not have all that was missed. */
+  /** Replays the leader's history up to the newest change that the watch knows of. @returns false if the history lacks some missed changes. */
   async #replay({ history, position = 0 }: Renewal): Promise<boolean> {
     if (this.#place === null || this.#place.history !== history) return false;
     const last = Math.max(position, this.#newestArrived.epoch === this.#epoch ? this.#newestArrived.position : 0);
@@ -385,7 +385,10 @@ export class OpenWatch<T> implements Watch<T> {
     return true;
   }
 
-  /** Tells the leader's entries that differ from the known ones. @returns those that it lacks; null if not all could be told. */
+  /**
+   * Queues the leader's entries that differ from the known ones.
+   * @returns the known entries that the leader does not have, or null if not all differences could be queued.
+   */
   async #compare(isWanted: (version: string) => boolean): Promise<MissingEntry[] | null> {
     const allGone: MissingEntry[] = [];
     const skipsEntries = this.#skipsInitialEntries;
@@ -414,9 +417,12 @@ export class OpenWatch<T> implements Watch<T> {
   readonly #readPage = (bounds: Partial<Range>, options: PageOptions): Promise<ListPage> =>
     readPage(this.#ports.requests, this.#ensemble, { ...this.#range, ...bounds }, options, { timeoutMs });
 
-  /** Call it after the replay. Otherwise a put from the history could follow the delete of its key. */
+  /**
+   * Queues deletes for the entries that a comparison did not find. Call it after the replay, or else a put from the history could follow the delete
+   * of its key.
+   */
   async #applyDeletes(gone: readonly MissingEntry[]): Promise<boolean> {
-    // Of a key that was written meanwhile, the changes themselves tell.
+    // Skip keys that were written meanwhile. Their buffered changes are newer than the comparison.
     const written = new Set(this.#buffered?.map(({ key }) => key));
     for (const { key, version } of gone) {
       if (written.has(key) || this.#known.byKey.get(key) !== version) continue;
@@ -426,7 +432,7 @@ export class OpenWatch<T> implements Watch<T> {
     return true;
   }
 
-  /** Waits until the reader has read enough, and lets the leader know meanwhile that this watch is still there. */
+  /** Waits until the queue is at most half full, and keeps renewing the watch meanwhile. */
   async #waitForReader(): Promise<void> {
     do {
       if (this.#ports.clock.now() - this.#renewedAtMs >= renewMs) await this.#renew();
@@ -435,7 +441,11 @@ export class OpenWatch<T> implements Watch<T> {
     } while (!this.#isOver);
   }
 
-  /** @param change with position 0 if a comparison has found it. @returns false if it could not be told. */
+  /**
+   * Queues a change for the reader, unless the reader already knows it.
+   * @param change has position 0 if it does not come from this leader's history.
+   * @returns false if the queue is full or the watch has ended.
+   */
   #apply(change: KeyChange): boolean {
     const { key, version, value, isDeleted, position } = change;
     if (this.#isOver) return false;
@@ -446,7 +456,7 @@ export class OpenWatch<T> implements Watch<T> {
       return true;
     }
     if (position > 0 && position <= (this.#place?.position ?? 0)) return true;
-    // The reader is too slow: it is read again when there is room.
+    // The reader is too slow. The change is fetched again when the queue has room.
     if (this.#queue.size >= maxQueued && !this.#queue.replaces(key)) {
       this.#markGap();
       return false;
@@ -460,11 +470,14 @@ export class OpenWatch<T> implements Watch<T> {
     return true;
   }
 
-  /** Also when a new leader has only written it again. @param version empty if a comparison has not found the key. */
+  /**
+   * Whether the reader already knows this change, as when a new leader has only rewritten the entry.
+   * @param version empty for a key that a comparison has not found.
+   */
   #isKnown(key: string, version: string, isDeleted: boolean): boolean {
     const known = this.#known.byKey.get(key);
     if (known !== undefined) return version !== "" && compareVersions(version, known) <= 0;
-    // Who has a cursor of this epoch has seen all entries of earlier ones.
+    // A reader that has resumed at a cursor of this epoch has seen all entries of earlier epochs.
     return this.#known.isComplete ? isDeleted : ballotOf(version).epoch < this.#epoch;
   }
 
