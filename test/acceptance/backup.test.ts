@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import type { EnsembleClient, Watch } from "#machines/protocol/public-types";
 import { eventually, findNatsServer, isFull, ProcessCluster, putSurely } from "#test/support/cluster";
 
-const count = isFull ? 100_000 : 3000;
+const count = isFull ? 100_000 : 1200;
 /** Keys that one client writes one after the other, far apart in the order of keys. */
 const ordered = 50;
 

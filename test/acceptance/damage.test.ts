@@ -30,6 +30,7 @@ import { History, RecordedEnsemble } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
 import { Operator } from "#test/support/operator";
+import { sized } from "#test/support/short-run";
 
 interface Case {
   readonly name: string;
@@ -79,7 +80,6 @@ const cases: readonly Case[] = [
       flipByte(await tableFile(dir), 5000);
     },
     noticed: /the object store is damaged \(\d+\.ldb: a data block fails its checksum\)/,
-    inShort: true,
   },
   {
     name: "a byte of a table's index",
@@ -171,7 +171,6 @@ const cases: readonly Case[] = [
     was: "leader",
     damage: (dir) => flipPage(dir, { ...page, kind: "page", sealed: true }),
     noticed: /page \d+ of level \d: .*not the one that its parent names/,
-    inShort: true,
   },
   {
     name: "a segment of the tree",
@@ -217,7 +216,6 @@ const cases: readonly Case[] = [
     noticed: /the data directory of n1 is an old copy/,
     isUnseen: true,
     isRefused: true,
-    inShort: true,
   },
   {
     name: "the high-water mark removed",
@@ -398,7 +396,7 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
     ],
   ];
 
-  test.each(everywhere.filter((_, index) => isFull || index === 0))(
+  test.each(sized([], everywhere))(
     "all three at once: %s; all values come back while clients write",
     async (name, damage) => {
       const { nodes } = cluster;

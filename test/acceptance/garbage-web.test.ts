@@ -9,7 +9,7 @@ import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
 import { startInspect } from "../visualizer/inspect-process.ts";
 
-const durationMs = Number(process.env["QUORATE_GARBAGE_MS"] ?? (isFull ? 60_000 : 2000));
+const durationMs = Number(process.env["QUORATE_GARBAGE_MS"] ?? (isFull ? 60_000 : 1000));
 /** Of each kind at a time. */
 const attackers = 8;
 

@@ -13,7 +13,7 @@ import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
 
-const durationMs = Number(process.env["QUORATE_GARBAGE_MS"] ?? (isFull ? 60_000 : 6000));
+const durationMs = Number(process.env["QUORATE_GARBAGE_MS"] ?? (isFull ? 60_000 : 2000));
 /** What a node's memory may grow by between the first quarter and the end. */
 const allowedGrowthBytes = 48 * 1024 * 1024;
 

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { connect } from "#api/quorate";
 import type { EnsembleClient } from "#machines/protocol/public-types";
 import { eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";
+import { isFull } from "#test/support/short-run";
 
 const names = ["n1", "n2", "n3"];
 
@@ -92,31 +93,33 @@ describe.skipIf(findNatsServer() === undefined)(
       expect((await kv.get("balance"))?.value).toBe(3);
     });
 
-    it("two disks are lost while the third node is down: nothing is made, and what is left stays", async () => {
-      await putSurely(kv, "balance", 4);
-      await Promise.all(names.map((name) => cluster.kill(name)));
-      for (const name of ["n1", "n2"]) {
-        renameSync(dirOf(name), dirOf(`${name}.lost`));
-        cluster.startNode(name);
-      }
-      const waits = (name: string): number => cluster.log(name).split("is in no cluster yet").length;
-      const before = waits("n2");
-      await eventually("both wait", () => waits("n1") > 2 && waits("n2") > before);
-      cluster.startNode("n3");
-      await eventually("n1 hears of the cluster, which has no quorum", () =>
-        /no cluster yet: .*(root|quorum|serves)/.test(cluster.log("n1")),
-      );
-      // The disks are found again.
-      for (const name of ["n1", "n2"]) {
-        await cluster.kill(name);
-        rmSync(dirOf(name), { recursive: true });
-        renameSync(dirOf(`${name}.lost`), dirOf(name));
-        cluster.startNode(name);
-      }
-      expect((await kv.get("balance"))?.value).toBe(4);
-      expect((await cluster.status()).nodes).toEqual(names);
-      expect(cluster.crashed).toEqual([]);
-    });
+    // The short run has these cases on virtual time, in test/services/identity.
+    if (isFull)
+      it("two disks are lost while the third node is down: nothing is made, and what is left stays", async () => {
+        await putSurely(kv, "balance", 4);
+        await Promise.all(names.map((name) => cluster.kill(name)));
+        for (const name of ["n1", "n2"]) {
+          renameSync(dirOf(name), dirOf(`${name}.lost`));
+          cluster.startNode(name);
+        }
+        const waits = (name: string): number => cluster.log(name).split("is in no cluster yet").length;
+        const before = waits("n2");
+        await eventually("both wait", () => waits("n1") > 2 && waits("n2") > before);
+        cluster.startNode("n3");
+        await eventually("n1 hears of the cluster, which has no quorum", () =>
+          /no cluster yet: .*(root|quorum|serves)/.test(cluster.log("n1")),
+        );
+        // The disks are found again.
+        for (const name of ["n1", "n2"]) {
+          await cluster.kill(name);
+          rmSync(dirOf(name), { recursive: true });
+          renameSync(dirOf(`${name}.lost`), dirOf(name));
+          cluster.startNode(name);
+        }
+        expect((await kv.get("balance"))?.value).toBe(4);
+        expect((await cluster.status()).nodes).toEqual(names);
+        expect(cluster.crashed).toEqual([]);
+      });
 
     it("two disks are lost for good: an operator makes the third one's data the truth, and nothing that it holds is lost", async () => {
       await whole();
@@ -143,67 +146,69 @@ describe.skipIf(findNatsServer() === undefined)(
       expect(cluster.crashed).toEqual([]);
     });
 
-    it("a node that makes its cluster alone loses its disk and starts first: it ends when the first cluster is back, and no write is lost", async () => {
-      const start = (name: string) =>
-        cluster.startProcess(
-          `alone-${name}`,
-          name,
-          "--cluster",
-          "alone",
-          ...(name === "n1" ? ["--enable"] : ["--join", "n1"]),
-        );
-      const ready = (name: string, times = 1) =>
-        eventually(`${name} is ready`, () => cluster.log(`alone-${name}`).split(`${name} ready`).length > times);
-      const client = () => connect({ cluster: "alone", servers: cluster.url, timeoutMs: 20_000 });
-      for (const name of names) start(name);
-      await Promise.all(names.map((name) => ready(name)));
-      const before = await client();
-      await before.admin.createEnsemble("kv", { members: names });
-      await putSurely(before.ensemble<number>("kv"), "balance", 1);
-      await cluster.kill("alone-n3");
-      await putSurely(before.ensemble<number>("kv"), "balance", 2);
-      await before.close();
-      for (const name of ["n1", "n2"]) await cluster.kill(`alone-${name}`);
-      rmSync(dirOf("alone-n1"), { recursive: true });
-      start("n1");
-      await ready("n1", 2);
-      start("n3");
-      await ended("alone-n1");
-      start("n1");
-      await ended("alone-n1");
-      expect(cluster.log("alone-n1").split("SPLIT_CLUSTER").length).toBeGreaterThan(2);
-      expect(cluster.crashed.splice(0)).toEqual(["alone-n1 ended with 1", "alone-n1 ended with 1"]);
-      start("n2");
-      const after = await client();
-      expect((await after.ensemble<number>("kv").get("balance"))?.value).toBe(2);
-      await after.close();
-      for (const name of ["n2", "n3"]) await cluster.kill(`alone-${name}`);
-    });
+    if (isFull)
+      it("a node that makes its cluster alone loses its disk and starts first: it ends when the first cluster is back, and no write is lost", async () => {
+        const start = (name: string) =>
+          cluster.startProcess(
+            `alone-${name}`,
+            name,
+            "--cluster",
+            "alone",
+            ...(name === "n1" ? ["--enable"] : ["--join", "n1"]),
+          );
+        const ready = (name: string, times = 1) =>
+          eventually(`${name} is ready`, () => cluster.log(`alone-${name}`).split(`${name} ready`).length > times);
+        const client = () => connect({ cluster: "alone", servers: cluster.url, timeoutMs: 20_000 });
+        for (const name of names) start(name);
+        await Promise.all(names.map((name) => ready(name)));
+        const before = await client();
+        await before.admin.createEnsemble("kv", { members: names });
+        await putSurely(before.ensemble<number>("kv"), "balance", 1);
+        await cluster.kill("alone-n3");
+        await putSurely(before.ensemble<number>("kv"), "balance", 2);
+        await before.close();
+        for (const name of ["n1", "n2"]) await cluster.kill(`alone-${name}`);
+        rmSync(dirOf("alone-n1"), { recursive: true });
+        start("n1");
+        await ready("n1", 2);
+        start("n3");
+        await ended("alone-n1");
+        start("n1");
+        await ended("alone-n1");
+        expect(cluster.log("alone-n1").split("SPLIT_CLUSTER").length).toBeGreaterThan(2);
+        expect(cluster.crashed.splice(0)).toEqual(["alone-n1 ended with 1", "alone-n1 ended with 1"]);
+        start("n2");
+        const after = await client();
+        expect((await after.ensemble<number>("kv").get("balance"))?.value).toBe(2);
+        await after.close();
+        for (const name of ["n2", "n3"]) await cluster.kill(`alone-${name}`);
+      });
 
-    it("two deployments of one name start at the same time: one process of each node stays, and there is one cluster", async () => {
-      const processes = names.flatMap((name) => [`one-${name}`, `two-${name}`]);
-      for (const process of processes)
-        cluster.startProcess(process, process.slice(4), "--cluster", "twice", "--members", names.join());
-      const running = () => processes.filter((process) => cluster.isRunning(process));
-      await eventually("one of each stays", () => running().length === names.length);
-      expect(
-        running()
-          .map((process) => process.slice(4))
-          .sort(),
-      ).toEqual(names);
-      for (const process of processes)
-        if (!cluster.isRunning(process)) expect(cluster.log(process)).toContain("DUPLICATE_NODE");
-      // A process that ended late may have taken part in the first start. Then there is no cluster, and the log says what to do.
-      await eventually("they are in a cluster, or say why not", () =>
-        running().every((process) => /ready|was lost during the first start/.test(cluster.log(process))),
-      );
-      const client = await connect({ cluster: "twice", servers: cluster.url, timeoutMs: 20_000 });
-      try {
-        // It belongs to the cluster that answers first. From the second call on it would reject if there were another one.
-        for (let time = 0; time < 3; time += 1) await client.status();
-      } finally {
-        await client.close();
-      }
-    });
+    if (isFull)
+      it("two deployments of one name start at the same time: one process of each node stays, and there is one cluster", async () => {
+        const processes = names.flatMap((name) => [`one-${name}`, `two-${name}`]);
+        for (const process of processes)
+          cluster.startProcess(process, process.slice(4), "--cluster", "twice", "--members", names.join());
+        const running = () => processes.filter((process) => cluster.isRunning(process));
+        await eventually("one of each stays", () => running().length === names.length);
+        expect(
+          running()
+            .map((process) => process.slice(4))
+            .sort(),
+        ).toEqual(names);
+        for (const process of processes)
+          if (!cluster.isRunning(process)) expect(cluster.log(process)).toContain("DUPLICATE_NODE");
+        // A process that ended late may have taken part in the first start. Then there is no cluster, and the log says what to do.
+        await eventually("they are in a cluster, or say why not", () =>
+          running().every((process) => /ready|was lost during the first start/.test(cluster.log(process))),
+        );
+        const client = await connect({ cluster: "twice", servers: cluster.url, timeoutMs: 20_000 });
+        try {
+          // It belongs to the cluster that answers first. From the second call on it would reject if there were another one.
+          for (let time = 0; time < 3; time += 1) await client.status();
+        } finally {
+          await client.close();
+        }
+      });
   },
 );

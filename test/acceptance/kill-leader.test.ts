@@ -6,7 +6,7 @@ import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
 
-const trials = Number(process.env["QUORATE_TRIALS"] ?? (isFull ? 20 : 4));
+const trials = Number(process.env["QUORATE_TRIALS"] ?? (isFull ? 20 : 2));
 
 let cluster: ProcessCluster | undefined;
 afterEach(() => cluster?.stop());

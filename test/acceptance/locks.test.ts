@@ -59,7 +59,7 @@ it("a holder that is killed gives way, and one that does not wait leaves at once
   const next = store.acquire("job");
   holder.child.kill("SIGKILL");
   // On a terminal, nobody is left to end its command.
-  spawnSync("kill", [command.split(" ")[1] ?? ""]);
+  spawnSync("sh", ["-c", 'kill "$0"', command.split(" ")[1] ?? ""]);
   const lock = await next;
   expect(lock.isHeld).toBe(true);
   await lock.release();

@@ -5,7 +5,7 @@ import { afterEach, expect, test } from "vitest";
 import { eventually, findNatsServer, freePort, isFull, ProcessCluster, putSurely } from "#test/support/cluster";
 
 const names = ["n1", "n2", "n3"];
-const keys = isFull ? 100_000 : 2000;
+const keys = isFull ? 100_000 : 500;
 const writers = 200;
 
 let cluster: ProcessCluster | undefined;

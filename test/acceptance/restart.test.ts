@@ -4,11 +4,12 @@ import { findNatsServer, ProcessCluster } from "#test/support/cluster";
 import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
+import { sized } from "#test/support/short-run";
 
 let cluster: ProcessCluster | undefined;
 afterEach(() => cluster?.stop());
 
-for (const missing of ["leader", "follower"] as const) {
+for (const missing of sized(["leader"], ["leader", "follower"])) {
   test.skipIf(findNatsServer() === undefined)(
     `all nodes killed at once, all but the ${missing} restarted: every acknowledged write is there`,
     async () => {

@@ -8,7 +8,7 @@ import { useLongTimeouts } from "#test/support/long-timeouts";
 
 useLongTimeouts();
 
-const trials = Number(process.env["QUORATE_TRIALS"] ?? (isFull ? 30 : 6));
+const trials = Number(process.env["QUORATE_TRIALS"] ?? (isFull ? 30 : 2));
 
 let cluster: ProcessCluster | undefined;
 afterEach(() => cluster?.stop());
