@@ -225,5 +225,10 @@ export function makeSettings(partial: Partial<Settings> = {}): Settings {
   for (const relation of settingRelations) {
     if (!relation.holds(settings)) throw new QuorateError("CONFIG", `settings must satisfy: ${relation.text}`);
   }
-  return { ...settings, maxValueBytes: Math.min(settings.maxValueBytes, largestValueBytes) };
+  return {
+    ...settings,
+    maxValueBytes: Math.min(settings.maxValueBytes, largestValueBytes),
+    // A timeout of 0 would fail every call. It is not refused, because released nodes start and serve clients with it.
+    requestTimeoutMs: settings.requestTimeoutMs || defaultSettings.requestTimeoutMs,
+  };
 }

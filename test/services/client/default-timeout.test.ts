@@ -40,3 +40,10 @@ it("the timeout of a client, and that of a call, come first", async () => {
   expect(await waitedMs(1000, get, 2000)).toBe(2000);
   expect(await waitedMs(1000, (client) => client.ensemble("demo").get("k", { timeoutMs: 3000 }))).toBe(3000);
 });
+
+it("a setting of 0 counts as the default, also for the calls of a node", async () => {
+  const cluster = new TestCluster(["n1"], { settings: { requestTimeoutMs: 0 }, first: ["n1"] });
+  cluster.start();
+  await cluster.serving("root");
+  expect(await endOf(cluster, () => cluster.member("n1").node.createEnsemble("other", { members: ["n1"] }))).toBe("ok");
+});
