@@ -25,7 +25,7 @@ const seeds = firstSeeds(8);
 
 const r1: Plant = {
   name: "R1",
-  what: "an object of this epoch is answered from although no quorum has acknowledged it",
+  what: "the leader answers from an object of this epoch that no quorum has acknowledged",
   variant: [
     withoutAssertions,
     replace<Settlement>("#services/consensus/leader/settlement", (original, ran) => ({
@@ -44,7 +44,7 @@ const r1: Plant = {
 
 const r17: Plant = {
   name: "R17",
-  what: "an object of an earlier epoch is answered from as it is",
+  what: "the leader answers from an object of an earlier epoch without rewriting it",
   variant: [
     replace<Settlement>("#services/consensus/leader/settlement", (original, ran) => ({
       settlementOf: (ballot, epoch, isUnsettled) => {
@@ -86,7 +86,7 @@ const r17: Plant = {
 
 const r2: Plant = {
   name: "R2",
-  what: "operations on one key run side by side",
+  what: "operations on one key run concurrently",
   variant: [
     withoutAssertions,
     replace<LanesModule>("#services/consensus/leader/key-queues", (original, ran) => ({
@@ -126,7 +126,7 @@ const r2: Plant = {
 
 const r7Early: Plant = {
   name: "R7 durable",
-  what: "answers to peers leave before what they promise is durable",
+  what: "replies to peers are sent before the writes that they acknowledge are durable",
   variant: [
     replace<OutboxModule>("#services/runtime/outbox", (original, ran) => ({
       Outbox: class extends original.Outbox {

@@ -14,7 +14,7 @@ const seeds = firstSeeds(8);
 
 const r11: Plant = {
   name: "R11",
-  what: "a peer promises in spite of its lease promise",
+  what: "a peer votes for a candidate despite its lease promise",
   variant: [
     replace<Guards>("#machines/peer/guards", (original, ran) => ({
       mayPromise: (context, event) => {
@@ -66,7 +66,7 @@ const p5: Plant = {
 
 const r19Lease: Plant = {
   name: "R19 lease",
-  what: "a lease that was once granted is taken for valid until it is given up",
+  what: "a lease stays valid until it is released",
   variant: [
     replace<LeaseModule>("#services/consensus/lease/lease", (original, ran) => ({
       Lease: class extends original.Lease {

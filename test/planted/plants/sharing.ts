@@ -28,7 +28,7 @@ function shared(options: ScriptedRun): (seed: number) => Omit<SimulateOptions, "
 
 export const l3: Plant = {
   name: "L3",
-  what: "a new leader gives no time to sessions that it has not heard of yet",
+  what: "a new leader expires the sessions that have not renewed with it yet",
   variant: [
     replace<LockSessions>("#services/features/locks/lock-sessions", (original, ran) => ({
       LockSessions: class extends original.LockSessions {
@@ -47,7 +47,7 @@ export const l3: Plant = {
 
 export const l6: Plant = {
   name: "L6",
-  what: "a guarded write is applied whoever has the lock",
+  what: "a guarded write is applied without checking the lock",
   variant: [
     replace<LockOperations>("#services/features/locks/lock-operations", (original, ran) => ({
       LockOperations: class extends original.LockOperations {
@@ -90,7 +90,7 @@ export const l8: Plant = {
 
 export const l10: Plant = {
   name: "L10",
-  what: "one who waits is not told of its grant",
+  what: "a waiter is not notified of its grant",
   variant: [
     replace<LockSessions>("#services/features/locks/lock-sessions", (original, ran) => ({
       LockSessions: class extends original.LockSessions {
@@ -107,7 +107,7 @@ export const l10: Plant = {
 
 export const w1: Plant = {
   name: "W1",
-  what: "an entry that a new leader has only written again is told as a change",
+  what: "an entry that a new leader has only rewritten is delivered as a change",
   variant: [
     replace<WatchMessages>("#machines/protocol/watch", (original, ran) => ({
       compareVersions: (a, b) => {
@@ -153,7 +153,7 @@ export const w2: Plant = {
 
 export const w5: Plant = {
   name: "W5",
-  what: "a new leader says that a watch has missed nothing of the leader before",
+  what: "a new leader reports that a watch has missed no change of the previous leader",
   variant: [
     replace<RecentWrites>("#services/features/watches/recent-writes", (original, ran) => ({
       RecentWrites: class extends original.RecentWrites {
@@ -211,7 +211,7 @@ export const s2: Plant = {
 
 export const t1: Plant = {
   name: "T1",
-  what: "a new leader takes entries that it has not heard of for expired",
+  what: "a new leader treats entries that it has not seen yet as expired",
   variant: [
     replace<Expiries>("#services/features/expiry/expiries", (original, ran) => ({
       Expiries: class extends original.Expiries {
@@ -239,7 +239,7 @@ export const t1: Plant = {
 
 export const v1: Plant = {
   name: "V1",
-  what: "what a new version adds is used while nodes run the version before",
+  what: "a new feature is used while some nodes run the previous version",
   variant: [
     replace<Features>("#services/node/request-validation", (_, ran) => ({
       checkFeatureGate: () => {
