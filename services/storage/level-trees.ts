@@ -9,6 +9,7 @@ import { Forest } from "./tree/forest.ts";
 import { records } from "./level-scan.ts";
 import { LevelPages, SharedSegmentCache } from "./tree/level-pages.ts";
 import { decodeRecord, segmentKind, segmentPlace } from "./tree/records.ts";
+import { restoreSegment } from "./tree/restore-segment.ts";
 import { segmentOf } from "./tree/shape.ts";
 import { Tree } from "./tree/tree.ts";
 import { encodeMarker, markerKey, type TreeStates } from "./clean-marker.ts";
@@ -204,14 +205,6 @@ export async function checkEnsemble(
   const segments = [...damaged].map((segment) => ({ segment, objects: salvaged.get(segment) ?? [] }));
   const isWhole = sameHash(tree.sumWith(segments.map((one) => [one.segment, one.objects])), sum);
   return { report: { keys, segments, isWhole }, unreferenced, orphans };
-}
-
-/**
- * Replaces a damaged segment's entries with those of `objects`. The next write to the tree makes the change durable.
- */
-export function restoreSegment(tree: Tree, segment: number, objects: readonly StoredObject[]): void {
-  tree.drop(segment);
-  for (const object of objects) tree.insert(object);
 }
 
 function damagedKeys(tree: Tree, segment: number, read: (key: string) => ReadResult): string[] {

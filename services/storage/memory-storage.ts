@@ -22,10 +22,10 @@ import type {
 import { type InnerPage, type SegmentPage, treeHeight, type TreeDamage, type TreeRead } from "#machines/protocol/tree";
 import { type Applied, Forest } from "./tree/forest.ts";
 import { MemoryPages } from "./tree/memory-pages.ts";
+import { restoreSegment } from "./tree/restore-segment.ts";
 import { segmentOf } from "./tree/shape.ts";
 import { Tree, type TreeState } from "./tree/tree.ts";
 import { sameHash } from "./content-hash.ts";
-import { restoreSegment } from "./level-trees.ts";
 import {
   damagedTree,
   encodeObject,
