@@ -4,7 +4,9 @@
  */
 import "./wiring/bundled-require.ts";
 import type { ClientOptions, QuorateClient, WithServers } from "#machines/protocol/public-types";
-import { assembleClient, natsBus } from "./wiring/client-wiring.ts";
+import { assembleClient } from "./wiring/assemble-client.ts";
+import { natsBus } from "./wiring/client-wiring.ts";
+import { findTestCluster } from "./wiring/test-clusters.ts";
 import { checkClientOptions } from "./wiring/validate.ts";
 
 export { type ErrorCode, QuorateError } from "#machines/protocol/errors";
@@ -56,7 +58,7 @@ export { RingError } from "#services/features/ring/client/ring-error";
 
 /**
  * Connects a client to NATS. It does not wait for the cluster's nodes. The client reconnects automatically until it is closed.
- * @throws QuorateError CONFIG (a bad option), UNAVAILABLE (no NATS server responds).
+ * @throws QuorateError CONFIG (a bad option), UNAVAILABLE (no NATS server responds), CLOSED (the options are those of a stopped test cluster).
  * @example
  * const client = await connect({ cluster: "shop", servers: "nats://127.0.0.1:4222" });
  * await client.ensemble("orders").put("order/1", { item: "book" });
@@ -64,5 +66,5 @@ export { RingError } from "#services/features/ring/client/ring-error";
  */
 export async function connect(options: WithServers<ClientOptions>): Promise<QuorateClient> {
   checkClientOptions(options);
-  return assembleClient(options, natsBus(options));
+  return findTestCluster(options)?.(options) ?? assembleClient(options, natsBus(options));
 }

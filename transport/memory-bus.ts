@@ -1,5 +1,5 @@
 /**
- * The bus inside one process: the same contract, without a server. `quorate up --embedded` and quick tests use it.
+ * The bus inside one process: the same contract, without a server. `quorate up --embedded`, `quorate/testing` and quick tests use it.
  *
  * Delivery is asynchronous and in order, through `defer`. Every frame is encoded and decoded as on NATS, so that nodes share
  * no memory; `codec: false` hands the messages over as they are. `intercept` decides what becomes of each frame.
@@ -28,16 +28,26 @@ export interface MemoryNetworkOptions {
    */
   readonly intercept?: (from: string, channel: Channel, batch: Batch) => readonly number[];
   readonly later?: (deliver: () => void, delayMs: number) => void;
+  /**
+   * Partitions the network by the names of the buses. It is evaluated when a frame arrives. A frame that reaches no
+   * subscriber is reported as undelivered. By default every bus reaches every other.
+   */
+  readonly canReach?: (sender: string, receiver: string) => boolean;
 }
 
 /** A frame on its way: one batch for each listener, and what to do when there is none. */
 interface Frame {
+  readonly sender: string;
   /** @param reader knows the parts that came before. @returns null for a part of a message that is not whole yet. */
   open(reader?: FrameReader): Batch | null;
   lost(): void;
 }
 
-type OnFrame = (frame: Frame) => void;
+interface Subscriber {
+  /** The sender name of the subscribing bus. */
+  readonly name: string;
+  receive(frame: Frame): void;
+}
 
 const usualMaxFrameBytes = 1024 * 1024 - 512;
 const delivered: readonly number[] = [0];
@@ -48,8 +58,8 @@ export class MemoryNetwork {
   readonly options: MemoryNetworkOptions;
   /** It may change, as when a server comes back with another max_payload. */
   maxFrameBytes: number;
-  readonly #subscribers = new Map<string, Set<OnFrame>>();
-  readonly #traces = new Set<OnFrame>();
+  readonly #subscribers = new Map<string, Set<Subscriber>>();
+  readonly #traces = new Set<Subscriber>();
   #buses = 0;
 
   constructor(options: MemoryNetworkOptions) {
@@ -65,20 +75,20 @@ export class MemoryNetwork {
     return new MemoryBus(this, ...names, `r${this.#buses}`);
   }
 
-  subscribe(subject: string, onFrame: OnFrame): Subscription {
+  subscribe(subject: string, subscriber: Subscriber): Subscription {
     const all = this.#subscribers.get(subject) ?? new Set();
-    this.#subscribers.set(subject, all.add(onFrame));
+    this.#subscribers.set(subject, all.add(subscriber));
     return {
       close: () => {
-        all.delete(onFrame);
+        all.delete(subscriber);
         if (all.size === 0 && this.#subscribers.get(subject) === all) this.#subscribers.delete(subject);
       },
     };
   }
 
-  subscribeTraces(onFrame: OnFrame): Subscription {
-    this.#traces.add(onFrame);
-    return { close: () => void this.#traces.delete(onFrame) };
+  subscribeTraces(subscriber: Subscriber): Subscription {
+    this.#traces.add(subscriber);
+    return { close: () => void this.#traces.delete(subscriber) };
   }
 
   send(channel: Channel, frame: Frame, delaysMs: readonly number[] = delivered): void {
@@ -91,9 +101,11 @@ export class MemoryNetwork {
 
   #arrive(channel: Channel, frame: Frame): void {
     const direct = this.#subscribers.get(this.subjects.inbox(channel)) ?? [];
-    const listeners = channel.kind === "trace" ? [...direct, ...this.#traces] : [...direct];
+    const { canReach } = this.options;
+    const all = channel.kind === "trace" ? [...direct, ...this.#traces] : [...direct];
+    const listeners = canReach === undefined ? all : all.filter(({ name }) => canReach(frame.sender, name));
     if (listeners.length === 0) this.options.defer(() => frame.lost());
-    for (const listener of listeners) listener(frame);
+    for (const listener of listeners) listener.receive(frame);
   }
 }
 
@@ -151,7 +163,7 @@ class MemoryBus implements Bus {
     this.#frame += openers.length;
     if (this.#isClosed) return { frame: first, frames: openers.length };
     for (const [index, open] of openers.entries()) {
-      const frame = { open, lost: () => this.#reportLost(channel, first + index) };
+      const frame = { sender: this.#sender, open, lost: () => this.#reportLost(channel, first + index) };
       const delaysMs = intercept?.(this.#sender, channel, open() ?? this.#partOf(channel, first + index));
       this.#network.send(channel, frame, delaysMs);
     }
@@ -219,16 +231,19 @@ class MemoryBus implements Bus {
     for (const listener of this.#listeners) listener.undelivered?.(channel, frame);
   }
 
-  #whileOpen(onBatch: OnBatch): OnFrame {
+  #whileOpen(onBatch: OnBatch): Subscriber {
     const reader = newReader();
-    return (frame) => {
+    const receive = (frame: Frame): void => {
       const batch = this.#isClosed ? null : frame.open(reader);
       if (batch !== null) onBatch(batch);
     };
+    return { name: this.#sender, receive };
   }
 
   #own(subscription: Subscription): Subscription {
-    this.#subscriptions.add(subscription);
+    // A subscription of a closed bus would hide from senders that their frames reach nobody.
+    if (this.#isClosed) subscription.close();
+    else this.#subscriptions.add(subscription);
     return {
       close: () => {
         this.#subscriptions.delete(subscription);

@@ -79,7 +79,7 @@ function hasCredentials(source: NatsOptions): boolean {
 }
 
 /** Returns the configured user, or else the NATS user, or else `any`. */
-function userOf(named: string | undefined, natsUser: string | undefined): string {
+export function userOf(named: string | undefined, natsUser: string | undefined): string {
   // The user's name appears in subjects, and those appear in logs.
   if (seedIn(`${named} ${natsUser}`) !== undefined)
     refuse("user takes a name, not the seed of an nkey: pass that as nkey");

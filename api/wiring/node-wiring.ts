@@ -1,15 +1,16 @@
 /** Assembles a node from the production storage, clock and log, on the bus that the caller provides. */
 import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
-import type { Bus, Log } from "#machines/protocol/ports";
+import type { Log } from "#machines/protocol/ports";
 import { makeSettings, restartWaitMs } from "#machines/protocol/settings";
 import { enterCluster } from "#services/node/join-cluster";
 import { createNode } from "#services/node/node";
 import type { NodeOptions, QuorateNode } from "#machines/protocol/public-types";
 import { DirectoryLock } from "#services/storage/lock/directory-lock";
 import { openStorage, openVnodes } from "#services/storage/open";
-import { logOf, type MakeBus } from "./client-wiring.ts";
+import { logOf, type MakeBus } from "./assemble-client.ts";
 import { watchEventLoop } from "./event-loop.ts";
 import { makeLog } from "./log.ts";
+import { toPublicNode } from "./public-node.ts";
 import { makeId, systemClock, systemRandom } from "./system-ports.ts";
 
 /** @throws QuorateError like `startNode`. The bus and the directory lock are released in that case. */
@@ -78,36 +79,4 @@ async function join(node: QuorateNode, nodes: readonly NodeName[], signal: Abort
   } catch (error) {
     if (!signal.aborted) log.write("error", `the node has joined no cluster: ${String(error)}`);
   }
-}
-
-/** Returns the node's public interface. Its `stop` also closes the bus. */
-function toPublicNode(node: QuorateNode, bus: Bus, unwatch: () => void): QuorateNode {
-  let stopping: Promise<void> | undefined;
-  const stopBoth = async (): Promise<void> => {
-    unwatch();
-    try {
-      await node.stop();
-    } finally {
-      await bus.close();
-    }
-  };
-  return {
-    name: node.name,
-    status: () => node.status(),
-    metrics: () => node.metrics(),
-    enable: (options) => node.enable(options),
-    join: (other, options) => node.join(other, options),
-    remove: (other, options) => node.remove(other, options),
-    createEnsemble: (ensemble, config, options) => node.createEnsemble(ensemble, config, options),
-    ensureEnsemble: (ensemble, config, options) => node.ensureEnsemble(ensemble, config, options),
-    deleteEnsemble: (ensemble, options) => node.deleteEnsemble(ensemble, options),
-    updateMembers: (ensemble, changes, options) => node.updateMembers(ensemble, changes, options),
-    whenJoined: (options) => node.whenJoined(options),
-    whenRemoved: () => node.whenRemoved(),
-    ready: (ensemble, options) => node.ready(ensemble, options),
-    stop: () => {
-      stopping ??= stopBoth();
-      return stopping;
-    },
-  };
 }

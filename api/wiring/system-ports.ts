@@ -12,35 +12,40 @@ interface SystemTimer {
   timeout: NodeJS.Timeout | null;
 }
 
-function arm(timer: SystemTimer, delayMs: number): void {
-  timer.timeout = setTimeout(fire, Math.min(Math.max(delayMs, 0), maxTimerMs), timer);
-}
+type Timers = Pick<typeof globalThis, "setTimeout" | "clearTimeout" | "setImmediate">;
 
-function fire(timer: SystemTimer): void {
-  const leftMs = timer.dueMs - performance.now();
-  // A Node.js timer can fire up to a millisecond early, and a very long delay takes several timers.
-  if (leftMs >= 1) return arm(timer, leftMs);
-  timer.timeout = null;
-  return timer.callback();
-}
-
-export const systemClock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  setTimer: (callback, delayMs) => {
-    const timer: SystemTimer = { callback, dueMs: performance.now() + delayMs, timeout: null };
-    arm(timer, delayMs);
-    return timer;
-  },
-  clearTimer: (handle) => {
-    const timer = handle as SystemTimer;
-    if (timer.timeout !== null) clearTimeout(timer.timeout);
+/** Returns a clock on real time. It looks up the functions of `timers` at each call. */
+export function createClock(timers: Timers, wall: () => number): Clock {
+  const arm = (timer: SystemTimer, delayMs: number): void => {
+    timer.timeout = timers.setTimeout(fire, Math.min(Math.max(delayMs, 0), maxTimerMs), timer);
+  };
+  const fire = (timer: SystemTimer): void => {
+    const leftMs = timer.dueMs - performance.now();
+    // A Node.js timer can fire up to a millisecond early, and a very long delay takes several timers.
+    if (leftMs >= 1) return arm(timer, leftMs);
     timer.timeout = null;
-  },
-  // setImmediate runs after the poll phase, so all frames that the sockets had ready share one turn and one disk write. A microtask would end the
-  // turn after the first frame.
-  defer: (callback) => void setImmediate(callback),
-};
+    return timer.callback();
+  };
+  return {
+    now: () => performance.now(),
+    wall,
+    setTimer: (callback, delayMs) => {
+      const timer: SystemTimer = { callback, dueMs: performance.now() + delayMs, timeout: null };
+      arm(timer, delayMs);
+      return timer;
+    },
+    clearTimer: (handle) => {
+      const timer = handle as SystemTimer;
+      if (timer.timeout !== null) timers.clearTimeout(timer.timeout);
+      timer.timeout = null;
+    },
+    // setImmediate runs after the poll phase, so all frames that the sockets had ready share one turn and one disk write. A microtask would end the
+    // turn after the first frame.
+    defer: (callback) => void timers.setImmediate(callback),
+  };
+}
+
+export const systemClock: Clock = createClock(globalThis, () => Date.now());
 
 export const systemRandom: Random = {
   // The largest bound of randomInt is 2 ** 48 - 1, and the port allows 2 ** 48.

@@ -58,12 +58,12 @@ export function checkClientOptions(options: ClientOptions): void {
     refuse(`maxValueBytes takes a whole number of bytes above 0, not ${formatOption(maxValueBytes)}`);
 }
 
-function refuse(message: string): never {
+export function refuse(message: string): never {
   throw new QuorateError("CONFIG", message);
 }
 
 /** Formats an option's value for an error message. Only a short word is quoted, because the value may be a misplaced credential. */
-function formatOption(value: unknown): string {
+export function formatOption(value: unknown): string {
   if (typeof value === "string") return /^[a-z\d. -]{0,12}$/.test(value) ? JSON.stringify(value) : "this text";
   return typeof value === "object" && value !== null
     ? "an object"
@@ -72,14 +72,14 @@ function formatOption(value: unknown): string {
       : String(value);
 }
 
-function checkShape(call: string, options: unknown, keys: readonly string[]): void {
+export function checkShape(call: string, options: unknown, keys: readonly string[]): void {
   if (typeof options !== "object" || options === null) refuse(`${call} takes an object of options`);
   for (const key of givenNames(options)) {
     if (!keys.includes(key)) refuse(`${call} has no option ${JSON.stringify(key)}; it takes ${keys.join(", ")}`);
   }
 }
 
-function checkName(option: string, value: unknown): void {
+export function checkName(option: string, value: unknown): void {
   if (!isName(value)) refuse(`${option} takes ${nameRule}, not ${formatOption(value)}`);
   // Names appear in every log line.
   if (seedIn(value) !== undefined) refuse(`${option} takes a name, not the seed of an nkey`);

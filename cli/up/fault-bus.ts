@@ -5,7 +5,8 @@
 import type { Batch, Bus, Channel, Clock, Random } from "#machines/protocol/ports";
 import type { NodeOptions, QuorateNode } from "#machines/protocol/public-types";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
-import { type MakeBus, natsBus } from "#api/wiring/client-wiring";
+import type { MakeBus } from "#api/wiring/assemble-client";
+import { natsBus } from "#api/wiring/client-wiring";
 import { assembleNode } from "#api/wiring/node-wiring";
 
 export interface NodeFaults {

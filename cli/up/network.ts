@@ -13,7 +13,8 @@ import { systemClock } from "#api/wiring/system-ports";
 import { connectionOf, namedServers } from "../target.ts";
 import type { UpOptions } from "../commands/up.ts";
 import type { UpReporter } from "./reporter.ts";
-import { type MakeBus, natsBus } from "#api/wiring/client-wiring";
+import type { MakeBus } from "#api/wiring/assemble-client";
+import { natsBus } from "#api/wiring/client-wiring";
 
 export interface UpNetwork {
   /** Without credentials; null when there is no NATS: all nodes share this process. */

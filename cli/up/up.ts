@@ -22,7 +22,7 @@ import { ownUpDirectory } from "./up-lock.ts";
 import { chooseNetwork, type UpNetwork } from "./network.ts";
 import { startNodes, type UpNodes } from "./nodes.ts";
 import { upReporter, type UpReporter } from "./reporter.ts";
-import { assembleClient } from "#api/wiring/client-wiring";
+import { assembleClient } from "#api/wiring/assemble-client";
 
 const ensemble = "demo";
 /** How long the whole cluster may take to serve. */

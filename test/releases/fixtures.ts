@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { runCli } from "#cli/program";
-import { assembleClient, type MakeBus } from "#api/wiring/client-wiring";
+import { assembleClient, type MakeBus } from "#api/wiring/assemble-client";
 import { assembleNode } from "#api/wiring/node-wiring";
 import { systemClock } from "#api/wiring/system-ports";
 import { MemoryNetwork } from "#transport/memory-bus";

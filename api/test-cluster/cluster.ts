@@ -1,0 +1,195 @@
+/** Implements `TestCluster` (types.ts): the nodes, the clients and the partitions of one network in memory. */
+import { rootEnsemble } from "#machines/protocol/cluster-state";
+import { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { Bus } from "#machines/protocol/ports";
+import type { ClientOptions, QuorateClient, QuorateNode } from "#machines/protocol/public-types";
+import type { Settings } from "#machines/protocol/settings";
+import { checkName, formatArgument, invalid } from "#services/rpc/arguments";
+import { MemoryDisk } from "#services/storage/memory-storage";
+import { MemoryNetwork } from "#transport/memory-bus";
+import { assembleClient } from "../wiring/assemble-client.ts";
+import { userOf } from "../wiring/nats-target.ts";
+import { makeId, systemRandom } from "../wiring/system-ports.ts";
+import { testClusters, testClusterScheme } from "../wiring/test-clusters.ts";
+import { ClusterClock } from "./clocks.ts";
+import { findLeader } from "./leader.ts";
+import { type Host, NodeProcess } from "./node-process.ts";
+
+const clusterName = "test";
+/** Forming takes under a second. This limit is only reached with unusable settings, or on a machine that stands still. */
+const formTimeoutMs = 60_000;
+const leaderPollMs = 10;
+
+export class InProcessCluster {
+  readonly clientOptions: ClientOptions;
+  readonly #url = testClusterScheme + makeId("t", systemRandom);
+  readonly #clock = new ClusterClock();
+  readonly #settings: Settings;
+  readonly #network: MemoryNetwork;
+  readonly #nodes = new Map<NodeName, { readonly host: Host; process: NodeProcess }>();
+  /** The name of each client's bus. Closed clients stay known, but can be garbage-collected. */
+  readonly #clientNames = new WeakMap<QuorateClient, string>();
+  readonly #openClients = new Set<QuorateClient>();
+  /** The partition of each isolated node or client, by the name of its bus. All others share one partition. */
+  readonly #partitions = new Map<string, symbol>();
+  #stopping: Promise<void> | undefined;
+
+  constructor(members: readonly NodeName[], settings: Settings) {
+    const network = new MemoryNetwork({ cluster: clusterName, defer: this.#clock.defer, canReach: this.#canReach });
+    this.#settings = settings;
+    this.#network = network;
+    for (const name of members) {
+      const host = {
+        name,
+        members,
+        settings,
+        clock: this.#clock,
+        network,
+        disk: new MemoryDisk(),
+        vnodeDisk: new Map(),
+      };
+      this.#nodes.set(name, { host, process: new NodeProcess(host) });
+    }
+    this.clientOptions = Object.freeze({ cluster: clusterName, servers: this.#url });
+    testClusters().set(this.#url, (options) => this.#connect(options));
+  }
+
+  /** Starts the nodes as first members, so the cluster is created with all features enabled. */
+  async form(ensembles: readonly EnsembleName[]): Promise<void> {
+    const members = [...this.#nodes.keys()];
+    const wait = { timeoutMs: formTimeoutMs };
+    await Promise.all([...this.#nodes.values()].map(({ process }) => process.start()));
+    const nodes = members.map((name) => this.node(name));
+    await Promise.all(nodes.map((node) => node.whenJoined(wait)));
+    const creator = this.node(await this.#leader(rootEnsemble, formTimeoutMs));
+    await Promise.all(ensembles.map((ensemble) => creator.createEnsemble(ensemble, { members }, wait)));
+    await Promise.all(ensembles.flatMap((ensemble) => nodes.map((node) => node.ready(ensemble, wait))));
+  }
+
+  /** @param surplus the arguments of the public call, which takes none. Ignoring a `user` would test the wrong rights. */
+  async connect(surplus: readonly unknown[]): Promise<QuorateClient> {
+    if (surplus.some((argument) => typeof argument === "object"))
+      throw invalid('cluster.connect() takes no options: call connect({ ...cluster.clientOptions, … }) of "quorate"');
+    return this.#connect(this.clientOptions);
+  }
+
+  node(name: NodeName): QuorateNode {
+    const { process } = this.#nodeNamed(name);
+    if (!process.isRunning) throw new QuorateError("CLOSED", `${name} is down: call restart("${name}") first`);
+    return process.node;
+  }
+
+  async leader(ensemble: EnsembleName): Promise<NodeName> {
+    checkName("the ensemble", ensemble);
+    const { requestTimeoutMs, followerTimeoutMs, electionJitterMs } = this.#settings;
+    // A test may shorten the timeout of requests below the duration of an election.
+    return this.#leader(ensemble, Math.max(requestTimeoutMs, 5 * (followerTimeoutMs + electionJitterMs)));
+  }
+
+  async kill(name: NodeName): Promise<void> {
+    this.#nodeNamed(name).process.kill();
+  }
+
+  async restart(name: NodeName): Promise<void> {
+    const node = this.#nodeNamed(name);
+    node.process.kill();
+    node.process = new NodeProcess(node.host);
+    await node.process.start();
+  }
+
+  isolate(parts: readonly (NodeName | QuorateClient)[]): void {
+    this.#requireRunning();
+    if (parts.length === 0) throw invalid("isolate takes at least one node name or client");
+    const partition = Symbol("partition");
+    for (const name of parts.map((part) => this.#busNameOf(part))) this.#partitions.set(name, partition);
+  }
+
+  heal(): void {
+    this.#requireRunning();
+    this.#partitions.clear();
+  }
+
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop();
+    return this.#stopping;
+  }
+
+  async #stop(): Promise<void> {
+    testClusters().delete(this.#url);
+    // A closing client ends its sessions, and would wait for a timeout if it reached no leader.
+    this.#partitions.clear();
+    await Promise.allSettled([...this.#openClients].map((client) => client.close()));
+    for (const { process } of this.#nodes.values()) process.kill();
+    this.#nodes.clear();
+    await this.#clock.whenIdle();
+  }
+
+  async #connect(options: ClientOptions): Promise<QuorateClient> {
+    this.#requireRunning();
+    if (options.cluster !== clusterName)
+      throw new QuorateError(
+        "CONFIG",
+        `a test cluster is named "${clusterName}": keep the cluster of its clientOptions`,
+      );
+    // The environment and the configuration file describe a real cluster, so only the options name the user.
+    const user = userOf(options.user, options.nats?.user);
+    let bus!: Bus;
+    let busName!: string;
+    const makeBus = async (name: string, boot: string): Promise<Bus> => {
+      busName = name;
+      return (bus = this.#network.bus(name, boot, user));
+    };
+    const client = await assembleClient(options, makeBus, this.#clock);
+    this.#clientNames.set(client, busName);
+    this.#openClients.add(client);
+    bus.listen({ status: (status) => void (status === "closed" && this.#openClients.delete(client)) });
+    // The cluster may have been stopped while the client was assembled.
+    if (this.#stopping !== undefined) await client.close();
+    this.#requireRunning();
+    return client;
+  }
+
+  async #leader(ensemble: EnsembleName, timeoutMs: number): Promise<NodeName> {
+    const deadlineMs = this.#clock.now() + timeoutMs;
+    for (;;) {
+      this.#requireRunning();
+      const running = [...this.#nodes.values()].filter(({ process }) => process.isRunning);
+      const statuses = running.map(({ process }) => process.node.status());
+      const leader = findLeader(statuses, ensemble, this.#canReach);
+      if (leader !== undefined) return leader;
+      const isUnknown =
+        running.length === this.#nodes.size &&
+        statuses.every(({ membership: { id, ensembles } }) => id !== null && !ensembles.includes(ensemble));
+      if (isUnknown && ensemble !== rootEnsemble)
+        throw new QuorateError("NO_SUCH_ENSEMBLE", `the test cluster has no ensemble ${ensemble}`);
+      if (this.#clock.now() >= deadlineMs) {
+        const cause = "a majority of its members must run, and reach each other";
+        throw new QuorateError("UNAVAILABLE", `ensemble ${ensemble} had no leader within ${timeoutMs} ms: ${cause}`);
+      }
+      await new Promise<void>((resolve) => this.#clock.setTimer(resolve, leaderPollMs));
+    }
+  }
+
+  readonly #canReach = (from: string, to: string): boolean => this.#partitions.get(from) === this.#partitions.get(to);
+
+  #busNameOf(part: NodeName | QuorateClient): string {
+    if (typeof part === "string") return this.#nodeNamed(part).host.name;
+    const name = this.#clientNames.get(part);
+    if (name === undefined) throw invalid("isolate takes node names, and clients that were connected to this cluster");
+    return name;
+  }
+
+  #nodeNamed(name: NodeName): { readonly host: Host; process: NodeProcess } {
+    this.#requireRunning();
+    checkName("the node", name);
+    const node = this.#nodes.get(name);
+    if (node !== undefined) return node;
+    const names = [...this.#nodes.keys()].join(", ");
+    throw new QuorateError("NOT_IN_CLUSTER", `the test cluster has no node ${formatArgument(name)}, only ${names}`);
+  }
+
+  #requireRunning(): void {
+    if (this.#stopping !== undefined) throw new QuorateError("CLOSED", "the test cluster is stopped");
+  }
+}

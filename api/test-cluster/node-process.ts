@@ -1,0 +1,128 @@
+/** One boot of a node of a test cluster. It stands for a process: it can be killed at any instant, and only its disks outlive it. */
+import { debuglog } from "node:util";
+import { QuorateError } from "#machines/protocol/errors";
+import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
+import type { Bus, Clock, Log, OpenReport } from "#machines/protocol/ports";
+import type { QuorateNode } from "#machines/protocol/public-types";
+import type { Settings } from "#machines/protocol/settings";
+import { createNode } from "#services/node/node";
+import type { RunningNode } from "#services/node/types";
+import { type MemoryDisk, MemoryStorage } from "#services/storage/memory-storage";
+import { MemoryVnodeStore, type VnodeDisk } from "#services/storage/vnode-memory";
+import type { MemoryNetwork } from "#transport/memory-bus";
+import { toPublicNode } from "../wiring/public-node.ts";
+import { makeId, systemRandom } from "../wiring/system-ports.ts";
+import { HaltableClock } from "./clocks.ts";
+
+/** What a node keeps from one boot to the next. */
+export interface Host {
+  readonly name: NodeName;
+  readonly members: readonly NodeName[];
+  readonly settings: Settings;
+  readonly clock: Clock;
+  readonly network: MemoryNetwork;
+  readonly disk: MemoryDisk;
+  readonly vnodeDisk: VnodeDisk;
+}
+
+const debug = debuglog("quorate");
+
+/** A node logs to stderr only with NODE_DEBUG=quorate, because the faults that tests inject would fill their output with warnings. */
+function logOf(name: NodeName): Log {
+  return { write: (level, message, fields = {}) => debug("%s %s: %s %j", name, level, message, fields) };
+}
+
+/** Promise callbacks of a killed node still run. This store keeps them from opening the disk that the next boot needs. */
+class KillableStorage extends MemoryStorage {
+  isKilled = false;
+
+  override async open(): Promise<OpenReport> {
+    if (this.isKilled) throw new QuorateError("CLOSED", "the node was killed");
+    return super.open();
+  }
+}
+
+export class NodeProcess {
+  /** The node as a test sees it. Its pending and later calls fail with CLOSED when it is killed. */
+  readonly node: QuorateNode;
+  readonly #host: Host;
+  readonly #clock: HaltableClock;
+  readonly #bus: Bus;
+  readonly #storage: KillableStorage;
+  readonly #running: RunningNode;
+  /** Each function ends one pending call. */
+  readonly #onKill = new Set<() => void>();
+  #isStopping = false;
+
+  constructor(host: Host) {
+    const { name, members, settings, network, disk, vnodeDisk } = host;
+    const { cluster } = network.options;
+    this.#clock = new HaltableClock(host.clock);
+    const { defer } = this.#clock;
+    const boot = makeId("b", systemRandom);
+    this.#host = host;
+    this.#bus = network.bus(name, boot, nodesUser);
+    this.#storage = new KillableStorage({ cluster, node: name, disk, defer });
+    this.#running = createNode({
+      ...{ name, cluster, boot, members, settings, ensembles: {}, log: logOf(name) },
+      ...{ clock: this.#clock, random: systemRandom, bus: this.#bus, storage: this.#storage },
+      vnodes: new MemoryVnodeStore({ disk: vnodeDisk, defer }),
+    });
+    this.node = this.#killable(toPublicNode(this.#running, this.#bus, () => (this.#isStopping = true)));
+  }
+
+  get isRunning(): boolean {
+    return !this.#storage.isKilled && !this.#isStopping;
+  }
+
+  start(): Promise<void> {
+    return this.#untilKilled(() => this.#running.start());
+  }
+
+  /** Takes effect at once: the node sends nothing more, and its commits that are not durable yet are lost. */
+  kill(): void {
+    if (this.#storage.isKilled) return;
+    this.#storage.isKilled = true;
+    this.#host.disk.cutOff();
+    this.#clock.halt();
+    void this.#bus.close();
+    for (const end of this.#onKill) end();
+  }
+
+  #killable({ name, status, stop, ...calls }: QuorateNode): QuorateNode {
+    const guarded = Object.entries<(...args: never[]) => Promise<unknown>>(calls).map(([method, call]) => [
+      method,
+      (...args: never[]) => this.#untilKilled(() => call(...args)),
+    ]);
+    return {
+      ...(Object.fromEntries(guarded) as typeof calls),
+      name,
+      status: () => {
+        if (this.#storage.isKilled) throw this.#killedError();
+        return status();
+      },
+      // A kill ends a graceful stop as well, and is no failure of it.
+      stop: () =>
+        this.#untilKilled(stop).catch((error: unknown) => {
+          if (!this.#storage.isKilled) throw error;
+        }),
+      // As on a stopped node, this stays pending. Programs do not expect it to reject.
+      whenRemoved: calls.whenRemoved,
+    };
+  }
+
+  /** The timeouts of a killed node never fire, so its pending calls have to be rejected from outside. */
+  #untilKilled<T>(call: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const end = (): void => reject(this.#killedError());
+      if (this.#storage.isKilled) return end();
+      const result = call().finally(() => this.#onKill.delete(end));
+      this.#onKill.add(end);
+      return void result.then(resolve, reject);
+    });
+  }
+
+  #killedError(): QuorateError {
+    return new QuorateError("CLOSED", `${this.#host.name} was killed`);
+  }
+}

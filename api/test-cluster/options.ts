@@ -1,0 +1,36 @@
+/** Validates the options of `startTestCluster`, and fills in their defaults. */
+import { rootEnsemble } from "#machines/protocol/cluster-state";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import { maxMembers } from "#machines/protocol/quorum";
+import { makeSettings, type Settings } from "#machines/protocol/settings";
+import { checkName, checkShape, formatOption, refuse } from "../wiring/validate.ts";
+import type { TestClusterOptions } from "./types.ts";
+
+const maxEnsembles = 1000;
+
+export interface ClusterPlan {
+  readonly names: readonly NodeName[];
+  readonly ensembles: readonly EnsembleName[];
+  readonly settings: Settings;
+}
+
+/** @throws QuorateError CONFIG that names the option and what it takes. */
+export function readOptions(options: TestClusterOptions): ClusterPlan {
+  checkShape("startTestCluster", options, ["nodes", "ensembles", "settings"]);
+  const { nodes = 3, ensembles = ["test"], settings = {} } = options;
+  if (!Number.isInteger(nodes) || nodes < 1 || nodes > maxMembers)
+    refuse(`nodes takes a whole number from 1 to ${maxMembers}, not ${formatOption(nodes)}`);
+  checkEnsembles(ensembles);
+  if (typeof settings !== "object" || settings === null || Array.isArray(settings))
+    refuse("settings takes an object, such as { requestTimeoutMs: 1000 }");
+  const names = Array.from({ length: nodes }, (_, index) => `n${index + 1}`);
+  return { names, ensembles: [...ensembles], settings: makeSettings(settings) };
+}
+
+function checkEnsembles(ensembles: unknown): void {
+  if (!Array.isArray(ensembles)) refuse('ensembles takes an array of names, such as ["accounts"]');
+  if (ensembles.length > maxEnsembles) refuse(`ensembles takes at most ${maxEnsembles} names, not ${ensembles.length}`);
+  for (const name of ensembles) checkName("a name in ensembles", name);
+  if (ensembles.includes(rootEnsemble)) refuse(`the ensemble name ${rootEnsemble} is the cluster's own`);
+  if (new Set(ensembles).size < ensembles.length) refuse("ensembles names an ensemble twice");
+}

@@ -1,0 +1,64 @@
+/** Assembles a client on the bus that the caller provides. It loads neither NATS, storage nor statecharts. */
+import process from "node:process";
+import { QuorateError } from "#machines/protocol/errors";
+import type { Bus, Clock, Log } from "#machines/protocol/ports";
+import { createClient } from "#services/client/client";
+import type { ClientOptions, Logger, QuorateClient } from "#machines/protocol/public-types";
+import { makeId, systemClock, systemRandom } from "./system-ports.ts";
+import { findOpenTelemetry } from "./open-telemetry.ts";
+
+/** Opens a bus for the sender with this name and boot id. `user` defaults to the user of the connection options. A node passes `nodes`. */
+export type MakeBus = (name: string, boot: string, log: Log, user?: string) => Promise<Bus>;
+
+/** @throws QuorateError CONFIG, UNAVAILABLE. */
+export async function assembleClient(
+  options: ClientOptions,
+  makeBus: MakeBus,
+  clock: Clock = systemClock,
+): Promise<QuorateClient> {
+  const id = makeId("c", systemRandom);
+  const boot = makeId("b", systemRandom);
+  const log = logOf(options.log);
+  const [bus, observe] = await Promise.all([makeBus(id, boot, log), findOpenTelemetry(options.cluster)]);
+  try {
+    const { timeoutMs, maxValueBytes } = options;
+    return createClient({
+      cluster: options.cluster,
+      id,
+      boot,
+      bus,
+      clock,
+      random: systemRandom,
+      timeoutMs,
+      maxValueBytes,
+      log,
+      warnings: options.log === undefined ? processWarnings : log,
+      ...(observe === undefined ? {} : { observe }),
+    });
+  } catch (error) {
+    await bus.close();
+    throw asConfig(error);
+  }
+}
+
+/** Reports warnings about API misuse as process warnings, for programs that have no logger. */
+const processWarnings: Log = { write: (_level, message) => process.emitWarning(message, "QuorateWarning") };
+
+function asConfig(error: unknown): unknown {
+  return error instanceof QuorateError && error.code === "INVALID_ARGUMENT"
+    ? new QuorateError("CONFIG", error.message, { cause: error })
+    : error;
+}
+
+/** Adapts the application's logger. Without a logger, entries are discarded. */
+export function logOf(logger: Logger | undefined): Log {
+  return {
+    write: (level, message, fields = {}) => {
+      try {
+        logger?.(level, message, fields);
+      } catch {
+        // An exception from the application's logger must not fail the operation that logs.
+      }
+    },
+  };
+}
