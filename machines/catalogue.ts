@@ -1,6 +1,7 @@
 /** Every machine of Quorate, by the name that traces call it. */
 import type { AnyStateMachine } from "xstate";
 import { candidateMachine } from "./candidate/machine.ts";
+import { transactionMachine } from "./transaction/machine.ts";
 import { exchangeMachine } from "./exchange/machine.ts";
 import { leaseMachine } from "./lease/machine.ts";
 import { livenessMachine } from "./liveness/machine.ts";
@@ -22,4 +23,5 @@ export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   session: sessionMachine,
   lock: lockMachine,
   candidate: candidateMachine,
+  transaction: transactionMachine,
 };

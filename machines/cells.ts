@@ -3,6 +3,7 @@
  * read from the chart; only the meaning of its empty cells is written down, in a table beside each.
  */
 import { candidateEmptyCells } from "./candidate/cells.ts";
+import { transactionEmptyCells } from "./transaction/cells.ts";
 import type { EmptyCells } from "./empty-cells.ts";
 import { exchangeEmptyCells } from "./exchange/cells.ts";
 import { leaseEmptyCells } from "./lease/cells.ts";
@@ -26,6 +27,7 @@ export const emptyCells: Readonly<Record<string, Readonly<Record<string, readonl
   session: sessionEmptyCells,
   lock: lockEmptyCells,
   candidate: candidateEmptyCells,
+  transaction: transactionEmptyCells,
 };
 
 /** Events whose transitions are all guarded, or all but the last: what it means that no guard holds. */

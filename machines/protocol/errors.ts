@@ -38,6 +38,8 @@ export function isErrorCode(value: unknown): value is ErrorCode {
 /** The only error that Quorate's public calls reject with. `code` is stable; `message` says what to do. */
 export class QuorateError extends Error {
   readonly code: ErrorCode;
+  /** On PRECONDITION_FAILED from a commit: the keys whose checks have failed. */
+  declare readonly keys?: readonly string[];
   override readonly name = "QuorateError";
 
   constructor(code: ErrorCode, message: string, options?: { cause?: unknown }) {

@@ -20,11 +20,12 @@ export interface Versions {
  * - `expiry`: entries that expire, by time or with a session.
  * - `nul-keys`: user keys that start with U+0000 (stored-key.ts).
  * - `parts`: messages larger than a frame.
+ * - `transactions`: commits of several keys, which every new leader must complete (decision 0028).
  * - `value-log`: large values are stored in separate files.
  */
 export const ownVersions: Versions = {
   oldest: 3,
   newest: 3,
-  features: ["exact-copies", "expiry", "nul-keys", "parts", "value-log"],
+  features: ["exact-copies", "expiry", "nul-keys", "parts", "transactions", "value-log"],
   release: "0.2.0",
 };

@@ -6,7 +6,7 @@
 
 export interface OperationRules {
   /** The part of the leader that executes the operation. */
-  readonly owner: "core" | "locks" | "lists" | "watches" | "expiry";
+  readonly owner: "core" | "locks" | "lists" | "watches" | "expiry" | "transactions";
   /**
    * What the request's key is.
    * - `data`: a user's key.
@@ -83,6 +83,10 @@ const rows = {
   guarded: { ...write, owner: "locks", options: writeOptions },
   /** Gives an existing entry a new time to live. */
   touch: { ...write, owner: "expiry" },
+  /** Applies several writes if all checks hold (commit.ts). The request's key is that of the first write, and each key needs its own right. */
+  commit: { ...write, owner: "transactions", options: ["guard"], histogram: "none" },
+  /** A commit without writes, which is safe to repeat. */
+  check: { ...read, owner: "transactions", options: ["guard"], histogram: "none" },
 } as const satisfies Record<string, OperationRules>;
 
 export type ClientOp = keyof typeof rows;

@@ -13,6 +13,8 @@ export interface WatchRequest {
   readonly values: boolean;
   /** The leader may skip all but the newest change of a key. Otherwise it sends every change. */
   readonly latest?: boolean;
+  /** The client understands `burstKey`. */
+  readonly bursts?: boolean;
   /** Ends the watch. */
   readonly isOver: boolean;
   /** The leader may buffer changes for this long, and send them together. Capped at `maxLingerMs`. */
@@ -62,6 +64,12 @@ export type KeyChange = Pick<Change, "key" | "version" | "isDeleted" | "value" |
  * ballot, and it has a value if the leader is stepping down.
  */
 export const frontierKey = "\u0000frontier";
+
+/**
+ * The key of a pseudo-change that precedes changes which include a commit of several keys. Its version is the number of those changes, in decimal.
+ * Until all of them have arrived, the watcher may have half a commit.
+ */
+export const burstKey = "\u0000burst";
 
 /** A leader notifies a watching client of a write that a quorum has stored. */
 export interface Change {

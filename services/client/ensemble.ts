@@ -19,6 +19,7 @@ import {
 import * as callErrors from "../rpc/call-errors.ts";
 import type { OpenWatches } from "../features/watches/client/open-watches.ts";
 import { lockCalls, type LockAccess } from "../features/locks/client/calls.ts";
+import { transactionCalls } from "../features/transactions/client/calls.ts";
 import { guardOf } from "../features/locks/client/guarded-write.ts";
 import { type Command, commandOf, formatCommand, throwFailure } from "../rpc/command.ts";
 import type { Requests } from "../rpc/requests.ts";
@@ -119,6 +120,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
       return remove("safeDelete", key, version, options);
     },
     ...multiKeyCalls<T>(name, ports, get, (key, options) => remove("delete", key, "", options)),
+    ...transactionCalls<T>(name, ports),
     ...lockCalls(name, ports.locks, warn),
   };
   return ensemble;

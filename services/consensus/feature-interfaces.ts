@@ -1,5 +1,5 @@
 /**
- * The boundary between the consensus core and the features that are built on it: locks, expiry, lists and watches.
+ * The boundary between the consensus core and the features that are built on it: locks, expiry, lists, watches and transactions.
  *
  * The core declares these interfaces and imports no feature. `services/node/features.ts` implements them. Every call is synchronous, and the core
  * makes each one at a fixed point, so a seed of the simulator always gives the same run. docs/ARCHITECTURE.md shows how to add a feature.
@@ -38,12 +38,24 @@ export interface LeaderContext {
   /** Queues an internal operation behind the other operations on its key. */
   submit(request: InternalRequest, respond: (result: Result) => void): void;
   readonly hold: Hold;
+  readonly writer: HeldKeyWriter;
   /** Responds with a result that was read from local state, once a lease or a quorum has confirmed the leadership (PROTOCOL R19). */
   respondConfirmed(operation: Operation, result: Result): void;
   /** Reads a key in the background. The read repairs a damaged copy, and resolves a write whose outcome is unknown. */
   repairKey(key: string): void;
   /** Reports damage in the hash tree. The peer steps down and repairs it. */
   treeDamaged(reason: string): void;
+}
+
+/** Writes keys that a feature holds. It bypasses the observers' notifications of clients, so the feature has to send those itself. */
+export interface HeldKeyWriter {
+  /**
+   * Builds the key's next object, with a new ballot. The key is unsettled from now on, so the feature must replicate the object before it releases it.
+   * @param version the object's version, if it is not to be derived from the ballot.
+   */
+  reserve(key: string, value: Uint8Array | null, version?: string): StoredObject;
+  /** Writes a reserved object, and sends it until a quorum has it. `hasQuorum` is false only if the epoch ends first. */
+  replicate(object: StoredObject, done: (hasQuorum: boolean) => void): void;
 }
 
 /** How far a leader's objects are replicated. */
@@ -78,6 +90,11 @@ export interface LeaderFeatures {
   readonly operations: OperationHandler;
   readonly writes: WriteObserver;
   readonly expiry: ExpiryPolicy;
+  /**
+   * Returns the response for all requests while a feature completes the work of an earlier epoch, and then null. No tombstone is reaped meanwhile. The
+   * first call comes after the leader has synced with a quorum.
+   */
+  startupRefusal(): Result | null;
   close(): void;
 }
 
@@ -112,12 +129,13 @@ export interface Decision {
  * - `expiry`: the entry has expired, and the object is its tombstone.
  * - `restamp`: an object of an earlier epoch gets a ballot of this epoch, and keeps its value and version.
  * - `resend`: the previous round for this ballot ended without a quorum.
+ * - `held`: a feature writes a key that it holds, through `HeldKeyWriter`.
  */
-export type WritePurpose = "write" | "expiry" | "restamp" | "resend";
+export type WritePurpose = "write" | "expiry" | "restamp" | "resend" | "held";
 
 /** Observes a leader's writes. Each `began` is followed by one `reachedQuorum` or `outcomeUnknown`. */
 export interface WriteObserver {
-  /** @param isNewKey the key had no object, not even a tombstone. */
+  /** @param isNewKey the key had no object, not even a tombstone, so it counts as absent until this write has a quorum. */
   began(object: StoredObject, isNewKey: boolean): void;
   reachedQuorum(object: StoredObject, purpose: WritePurpose): void;
   outcomeUnknown(key: string): void;
@@ -155,6 +173,7 @@ export const noFeatures: PeerFeatures = {
       respond: (operation, result) => operation.respond(result),
     },
     expiry: { isExpired: () => false, visibleValue: ({ value }) => value, delaysWrite: () => false, written: ignore },
+    startupRefusal: () => null,
     close: ignore,
   }),
   close: ignore,

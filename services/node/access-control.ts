@@ -18,6 +18,7 @@ import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { readListRequest } from "#machines/protocol/list";
 import { isLockKey, nameOfLock, readLockCommand } from "#machines/protocol/lock";
 import type { ClientRequest } from "#machines/protocol/messages";
+import { decodeCommit } from "#machines/protocol/commit";
 import { operations } from "#machines/protocol/operations";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { RingRequest } from "#machines/protocol/ring-messages";
@@ -104,6 +105,7 @@ export class AccessControl {
     const { access } = operations[op];
     // The leader checks sessions and releases itself, because only it knows what they hold (services/features/locks/session-rights.ts).
     if (rules.length === 0 || access === "session" || access === "none") return null;
+    if (operations[op].owner === "transactions") return forbiddenInCommit(rules, user, request);
     const page = op === "list" ? readListRequest(value) : null;
     const right = page?.clears === true ? "write" : access;
     const forbidden = forbiddenBy(
@@ -177,4 +179,22 @@ export class AccessControl {
     }, ms);
     this.#timers.add(timer);
   }
+}
+
+/** A check needs the right to read its key, and a write the right to write it (X6). The leader refuses a malformed commit. */
+function forbiddenInCommit(
+  rules: readonly AccessRule[],
+  user: string,
+  { ensemble, value }: ClientRequest,
+): string | null {
+  const { checks = [], writes = [] } = decodeCommit(value) ?? {};
+  for (const [right, parts] of [
+    ["write", writes],
+    ["read", checks],
+  ] as const)
+    for (const { key } of parts) {
+      const forbidden = forbiddenBy(rules, user, right, keyScope(ensemble, userKeyOf(key)));
+      if (forbidden !== null) return forbidden;
+    }
+  return null;
 }

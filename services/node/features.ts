@@ -1,4 +1,4 @@
-/** Connects locks, expiry, lists and watches to the consensus core, and to each other. See services/consensus/feature-interfaces.ts. */
+/** Connects locks, expiry, lists, watches and transactions to the consensus core, and to each other. See services/consensus/feature-interfaces.ts. */
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
 import type {
@@ -15,6 +15,9 @@ import { keySourceOf } from "../features/lists/key-source.ts";
 import { Lists } from "../features/lists/lists.ts";
 import { PageCache } from "../features/lists/page-cache.ts";
 import { LockOperations } from "../features/locks/lock-operations.ts";
+import { CommitRecord } from "../features/transactions/commit-record.ts";
+import { Commits } from "../features/transactions/commits.ts";
+import { Recovery } from "../features/transactions/recovery.ts";
 import { hasWatchedKey, RecentWrites } from "../features/watches/recent-writes.ts";
 import { Watches } from "../features/watches/watches.ts";
 import type { Tracer } from "../runtime/tracer.ts";
@@ -32,6 +35,9 @@ interface FeatureSet {
   readonly expiries: Expiries;
   readonly lists: Lists;
   readonly watches: Watches;
+  readonly commits: Commits;
+  readonly record: CommitRecord;
+  readonly recovery: Recovery;
 }
 
 /** @returns the factory for the features of each peer. All peers of a node share one page cache, and one pacer for background work. */
@@ -63,8 +69,10 @@ export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (pee
           operations: operationHandler(features, context),
           writes: writeObserver(features),
           expiry: features.expiries,
+          startupRefusal: () => features.recovery.refusal(),
           close() {
             locks = null;
+            features.record.close();
             features.locks.close();
             features.expiries.close();
             features.lists.close();
@@ -88,6 +96,7 @@ function createFeatureSet(
 ): FeatureSet {
   const visibleValue = (object: Pick<StoredObject, "key" | "value">): Uint8Array | null =>
     expiries.visibleValue(object);
+  const recovery = new Recovery({ clock, leader, objects });
   const locks: LockOperations = new LockOperations({
     clock,
     leader,
@@ -100,6 +109,7 @@ function createFeatureSet(
     objects,
     settings,
     isStable: leader.replication.isStable,
+    isPaused: () => recovery.refusal() !== null,
     submit: leader.submit,
     isSessionAlive: (name, ttlMs) => locks.isSessionAlive(name, ttlMs),
   });
@@ -123,16 +133,26 @@ function createFeatureSet(
     visibleValue,
     whenIndexed: (operation, then) => lists.whenIndexed(operation, then),
   });
-  return { locks, expiries, lists, watches };
+  const record = new CommitRecord({ clock, leader, maxReplyBytes, publish: (written) => watches.committed(written) });
+  const commits = new Commits({
+    clock,
+    leader,
+    record,
+    expiry: expiries,
+    fence: (lock, id, then) => locks.fence(lock, id, then),
+    respond: (operation, result) => watches.respondWhenSent(operation, result),
+  });
+  return { locks, expiries, lists, watches, commits, record, recovery };
 }
 
-function operationHandler({ locks, lists, watches }: FeatureSet, leader: LeaderContext): OperationHandler {
+function operationHandler({ locks, lists, watches, commits }: FeatureSet, leader: LeaderContext): OperationHandler {
   return {
     serve(operation) {
       const { op } = operation.request;
       if (op === "list") lists.list(operation);
       else if (op === "watch") watches.watch(operation);
       else if (op === "renew") leader.respondConfirmed(operation, locks.renew(operation));
+      else if (op === "commit" || op === "check") commits.serve(operation);
       else return false;
       return true;
     },
@@ -152,8 +172,9 @@ function writeObserver({ lists, watches }: FeatureSet): WriteObserver {
     },
     reachedQuorum(object, purpose) {
       lists.settled(object.key);
-      // A restamp changes neither value nor version. Watchers find the objects of earlier epochs by comparison.
-      if (purpose !== "restamp") watches.settled(object, purpose === "expiry");
+      // A restamp changes neither value nor version. Watchers find the objects of earlier epochs by comparison. A commit has
+      // published its writes already.
+      if (purpose !== "restamp" && purpose !== "held") watches.settled(object, purpose === "expiry");
     },
     outcomeUnknown: (key) => watches.outcomeUnknown(key),
     respond: (operation, result) => watches.respondWhenSent(operation, result),

@@ -8,6 +8,7 @@
  *
  * Each user has a separate table, so that a user with many clients does not evict those of others.
  */
+import { decodeCommit } from "#machines/protocol/commit";
 import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
 import type { Clock } from "#machines/protocol/ports";
 import { sharedName } from "../runtime/quota.ts";
@@ -103,8 +104,7 @@ export class RequestDedup {
       return { kind: request.nodeTime <= this.#forgottenAt ? "ignore" : "refused" };
     const memory = this.#recordOf(client, request);
     if (memory === null) return this.#refuseUnknown(request);
-    if (request.id < memory.floor || request.id < (memory.settled.get(placeOf(request)) ?? 0))
-      return { kind: "ignore" };
+    if (request.id < memory.floor || isSettledBefore(memory, request)) return { kind: "ignore" };
     const known = memory.responses.get(request.id);
     if (known === null) return { kind: "ignore" };
     if (known !== undefined) return { kind: "answered", response: known };
@@ -214,6 +214,14 @@ export class RequestDedup {
   }
 }
 
-function placeOf({ ensemble, key }: ClientRequest): string {
+/** Whether the client has settled a key of this write after sending it. For a commit, any written key counts (X4). */
+function isSettledBefore({ settled }: ClientMemory, request: ClientRequest): boolean {
+  if (settled.size === 0) return false;
+  const { op, ensemble, id, value } = request;
+  const writes = op === "commit" ? (decodeCommit(value)?.writes ?? []) : [request];
+  return writes.some(({ key }) => id < (settled.get(placeOf({ ensemble, key })) ?? 0));
+}
+
+function placeOf({ ensemble, key }: Pick<ClientRequest, "ensemble" | "key">): string {
   return `${ensemble}/${key}`;
 }

@@ -8,6 +8,7 @@ import { valueTooLarge } from "#machines/protocol/object";
 import type { Batch } from "#machines/protocol/ports";
 import { isEscapedKey } from "#machines/protocol/stored-key";
 import { includesPeer } from "#machines/protocol/views";
+import { commitTooLarge } from "#machines/protocol/commit";
 import { isWriteOp, operations } from "#machines/protocol/operations";
 import type { Result } from "../consensus/leader/results.ts";
 import { closedGate } from "../consensus/gate.ts";
@@ -32,6 +33,8 @@ export function validateRequest(request: ClientRequest, maxValueBytes: number, m
   // A `modify` request carries an argument in addition to its initial value, and a guarded write carries its lock.
   const besides = request.op === "modify" ? maxValueBytes : request.op === "guarded" ? guardBytes : 0;
   const valueBytes = isExpiring(request.value) ? valueIn(request.value).length : bytes;
+  if (valueBytes > maxValueBytes && operations[request.op].owner === "transactions")
+    return commitTooLarge(valueBytes, maxValueBytes);
   if (valueBytes > maxValueBytes + besides) return valueTooLarge(valueBytes, maxValueBytes);
   // A UTF-16 code unit takes at most three bytes, so the key of a small request need not be measured.
   if (bytes + 3 * request.key.length + messageOverheadBytes <= maxMessageBytes) return null;
@@ -45,6 +48,7 @@ export function checkFeatureGate(
   maxFrameBytes: number,
   uses: (feature: string) => boolean,
 ): string | null {
+  if (op === "commit") return uses("transactions") ? null : untilFinalized("transactions cannot write");
   if (isEscapedKey(key) && isWriteOp(op) && !uses("nul-keys")) return untilFinalized("keys cannot begin with U+0000");
   const bytes = (value?.length ?? 0) + 3 * key.length + messageOverheadBytes;
   const expires = op === "touch" || isExpiring(op === "guarded" ? (decodeGuarded(value)?.value ?? null) : value);

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { AnyStateMachine } from "xstate";
 import type { Model } from "#coverage/coverage";
 import { candidateModel } from "./models/candidate.ts";
+import { transactionModel } from "./models/transaction.ts";
 import { exchangeModel } from "./models/exchange.ts";
 import { leaseModel } from "./models/lease.ts";
 import { livenessModel } from "./models/liveness.ts";
@@ -25,6 +26,7 @@ export const models: Readonly<Record<string, Model>> = Object.fromEntries(
     sessionModel,
     lockModel,
     candidateModel,
+    transactionModel,
   ].map((model) => [model.name, model as unknown as Model<AnyStateMachine>]),
 );
 

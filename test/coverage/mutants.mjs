@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 
 const machines = [
   "candidate",
+  "transaction",
   "exchange",
   "lease",
   "liveness",

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { AnyStateMachine } from "xstate";
 import { cellTable, configurationsOf } from "#coverage/record/cells";
 import { candidateConfigurations } from "#machines/candidate/cells";
+import { transactionConfigurations } from "#machines/transaction/cells";
 import { catalogue } from "#machines/catalogue";
 import { emptyCells, fallThrough } from "#machines/cells";
 import { exchangeConfigurations } from "#machines/exchange/cells";
@@ -27,6 +28,7 @@ it.each([
   ["supervisor", supervisorConfigurations],
   ["session", sessionConfigurations],
   ["candidate", candidateConfigurations],
+  ["transaction", transactionConfigurations],
   ["lock", lockConfigurations],
 ])("the table of %s knows every configuration that an event can find, and no other", (name, configurations) => {
   const found = configurationsOf(catalogue[name] as AnyStateMachine).filter(({ isTransient }) => !isTransient);

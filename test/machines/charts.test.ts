@@ -5,6 +5,7 @@
 import { createActor, type AnyStateMachine, type AnyStateNode } from "xstate";
 import { describe, expect, it } from "vitest";
 import { candidateMachine } from "#machines/candidate/machine";
+import { transactionMachine } from "#machines/transaction/machine";
 import { exchangeMachine } from "#machines/exchange/machine";
 import { leaseMachine } from "#machines/lease/machine";
 import { livenessMachine } from "#machines/liveness/machine";
@@ -28,6 +29,7 @@ const machines: readonly (readonly [string, AnyStateMachine, object])[] = [
   ["liveness", livenessMachine, {}],
   ["session", sessionMachine, {}],
   ["candidate", candidateMachine, {}],
+  ["transaction", transactionMachine, {}],
   ["lock", lockMachine, {}],
   ["supervisor", supervisorMachine, { children: ["one"], settings: defaultSettings }],
   [

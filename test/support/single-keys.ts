@@ -5,7 +5,7 @@ const missing = (): never => {
   throw new Error("this fake has only the calls for single keys");
 };
 
-type Others = "touch" | "snapshot" | "getMany" | "list" | "clear" | "watch" | "mirror";
+type Others = "touch" | "snapshot" | "getMany" | "list" | "clear" | "watch" | "mirror" | "atomic" | "transaction";
 type Locks = "session" | "lock" | "acquire" | "election" | "semaphore" | "counter";
 
 export const onlySingleKeys: Pick<EnsembleClient<never>, Others | Locks> = {
@@ -17,6 +17,8 @@ export const onlySingleKeys: Pick<EnsembleClient<never>, Others | Locks> = {
     clear: missing,
     watch: missing,
     mirror: missing,
+    atomic: missing,
+    transaction: missing,
   },
   ...{ session: missing, lock: missing, acquire: missing, election: missing, semaphore: missing, counter: missing },
 };

@@ -24,7 +24,7 @@ import { exchangeViews } from "#machines/protocol/views";
 import { objectOverheadBytes } from "../../runtime/byte-budget.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
 import { contentHash } from "../../storage/content-hash.ts";
-import type { InternalRequest, LeaderFeatures, WritePurpose } from "../feature-interfaces.ts";
+import type { InternalRequest, LeaderContext, LeaderFeatures, WritePurpose } from "../feature-interfaces.ts";
 import { Drain } from "./drain.ts";
 import { EpochChecks } from "./epoch-checks.ts";
 import { fetchNewest } from "./fetch-newest.ts";
@@ -124,7 +124,7 @@ export class KvLeader {
       clock,
       objects: ports.objects,
       rounds: this.#rounds,
-      electorate: () => (chart.isStable() ? this.#electorate : null),
+      electorate: () => (chart.isStable() && this.#features.startupRefusal() === null ? this.#electorate : null),
       isBusy: (key) => this.#queues.isBusy(key) || this.#unsettled.has(key),
       pauseMs: () => ports.settings().tickMs,
       timeoutMs,
@@ -133,7 +133,12 @@ export class KvLeader {
       reaped: reports.reaped,
     });
     this.#reaper.start();
-    this.#features = ports.createFeatures({
+    this.#features = ports.createFeatures(this.#featureContext());
+  }
+
+  #featureContext(): LeaderContext {
+    const { epoch, chart, reports } = this.#ports;
+    return {
       epoch,
       replication: {
         seq: () => this.#seq,
@@ -144,10 +149,14 @@ export class KvLeader {
       },
       submit: (request, respond) => this.#submitInternal(request, respond),
       hold: (key, deadline, hold) => this.#hold(key, deadline, hold),
+      writer: {
+        reserve: (key, value, version) => this.#reserve(key, value, version),
+        replicate: (object, done) => this.#replicateHeld(object, done),
+      },
       respondConfirmed: (operation, result) => this.#confirmLeadership(result, (final) => operation.respond(final)),
       repairKey: (key) => this.repairKey(key),
       treeDamaged: reports.treeDamaged,
-    });
+    };
   }
 
   get epoch(): number {
@@ -190,6 +199,8 @@ export class KvLeader {
     const { op, key } = operation.request;
     if (op === "pingQuorum" || op === "checkQuorum") return checkQuorum(operation, this.#checks);
     if (op === "countQuorum") return countQuorum(operation, this.#ports, this.#electorate, this.#rounds);
+    const refusal = this.#features.startupRefusal();
+    if (refusal !== null) return operation.respond(refusal);
     if (!isCoreOp(op) && this.#features.operations.serve(operation)) return undefined;
     if (!this.#queues.add(key, operation, this.#ports.settings().maxQueuedPerKey))
       operation.respond(unavailable("too many requests wait for this key; ask again later"));
@@ -423,6 +434,22 @@ export class KvLeader {
     return { key, value, version, ballot, hash: contentHash(key, version, value) };
   }
 
+  #reserve(key: string, value: Uint8Array | null, version?: string): StoredObject {
+    const object = this.#newObject(key, value, version);
+    this.#unsettled.set(key, object.ballot.seq);
+    return object;
+  }
+
+  #replicateHeld(object: StoredObject, done: (hasQuorum: boolean) => void): void {
+    if (this.#stopped) return done(false);
+    const { expiry } = this.#features;
+    expiry.written(object.key, object.value);
+    return this.#replicate(object, Infinity, "held", (end) => {
+      if (end === "quorum") expiry.written(object.key, object.value);
+      done(end === "quorum");
+    });
+  }
+
   /** The ballot that the next write in this turn will get. */
   #peekBallot(): Ballot {
     return { epoch: this.#ports.epoch, seq: this.#seq + 1 };
@@ -526,7 +553,7 @@ export class KvLeader {
       return this.#ports.reports.treeDamaged(`the segment of key ${JSON.stringify(key)}`);
     }
     this.#unsettled.set(key, ballot.seq);
-    writes.began(object, present?.kind === "absent");
+    writes.began(object, present?.kind === "absent" && purpose !== "held");
     const bytes = objectOverheadBytes + (object.value?.length ?? 0);
     this.#replicatingBytes += bytes;
     budget.charge(bytes);

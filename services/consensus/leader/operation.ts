@@ -17,6 +17,9 @@ export type SendChange = (change: Omit<Change, "ensemble">) => void;
 /** The user behind a request, and the callbacks for later messages to that client. */
 export type Requester = Pick<Operation, "sendGrant" | "sendChange" | "user" | "writable">;
 
+/** Returns a refusal, or null to allow a write. */
+export type Precondition = () => Result | null;
+
 export interface Operation {
   readonly request: ClientRequest;
   /** The time on the leader's monotonic clock at which the operation times out. */
@@ -31,7 +34,7 @@ export interface Operation {
   /** If present, the operation is a hold: the leader settles the key, and passes it to this callback instead of running the request. */
   readonly hold?: HoldCallback;
   /** Checked in the turn in which the write gets its ballot. It returns a refusal, or null to allow the write. */
-  readonly precondition?: () => Result | null;
+  readonly precondition?: Precondition;
 }
 
 /** The template for the requests that a leader issues itself. Only these have the id 0. */
@@ -57,26 +60,41 @@ export type HoldCallback = (held: Held, release: () => void) => void;
 /** Queues a hold on a key: `held` gets the settled object, and exclusive use of the key. @returns false if the key's queue is full. */
 export type Hold = (key: string, deadline: number, held: HoldCallback) => boolean;
 
-/** Settles these keys, and calls `use` while nothing is written to any of them. */
-export function holdAll(
+/** The settled objects of several held keys, or the reason why one of them could not be settled. */
+export type HeldKeys = ReadonlyMap<string, StoredObject | null> | { readonly failed: Result };
+
+/**
+ * Settles these distinct keys, and passes them to `use`, which must call `release` once. All queues are joined in this turn and are FIFO, so two
+ * callers cannot wait for each other.
+ */
+export function holdKeys(
   hold: Hold,
   keys: readonly string[],
   deadline: number,
-  use: (held: ReadonlyMap<string, StoredObject | null> | { readonly failed: Result }) => void,
+  use: (held: HeldKeys, release: () => void) => void,
 ): void {
   const objects = new Map<string, StoredObject | null>();
   const releases: (() => void)[] = [];
+  const releaseAll = (): void => {
+    for (const one of releases) one();
+  };
   let failure: { readonly failed: Result } | undefined;
-  if (keys.length === 0) use(objects);
+  if (keys.length === 0) use(objects, releaseAll);
   for (const key of keys) {
     const take = (held: Held, release: () => void): void => {
       if ("failed" in held) failure = held;
       else objects.set(key, held.object);
-      if (releases.push(release) < keys.length) return;
-      use(failure ?? objects);
-      for (const one of releases) one();
+      if (releases.push(release) === keys.length) use(failure ?? objects, releaseAll);
     };
     if (!hold(key, deadline, take))
       take({ failed: unavailable("too many requests wait for a key; ask again later") }, () => undefined);
   }
+}
+
+/** Settles these keys, and calls `use` while nothing is written to any of them. */
+export function holdAll(hold: Hold, keys: readonly string[], deadline: number, use: (held: HeldKeys) => void): void {
+  holdKeys(hold, keys, deadline, (held, release) => {
+    use(held);
+    release();
+  });
 }

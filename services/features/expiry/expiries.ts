@@ -21,6 +21,8 @@ export interface ExpiryPorts {
   isStable(): boolean;
   /** Whether a session is still valid. @param ttlMs the lifetime to assume if this leader has seen no renewal of the session. */
   isSessionAlive(name: string, ttlMs: number): boolean;
+  /** No entry expires while this is true. A tombstone would outrank the write of a commit that the leader has not completed yet. */
+  isPaused?(): boolean;
   readonly submit: LeaderContext["submit"];
 }
 
@@ -83,7 +85,7 @@ export class Expiries implements ExpiryPolicy {
 
   /** Whether the entry has expired. The leader must then delete it before it reports the key as absent. */
   isExpired({ key, value }: StoredObject): boolean {
-    if (!isExpiring(value)) return false;
+    if (!isExpiring(value) || this.#ports.isPaused?.() === true) return false;
     const due = this.#entries.get(key) ?? this.#dueOf(value, this.#sinceMs);
     return this.#hasEnded(due);
   }

@@ -24,7 +24,7 @@ import type { LocksReport } from "#machines/protocol/trace";
 import { type Result, lockLost, unavailable } from "../../consensus/leader/results.ts";
 import type { Decision, LeaderContext } from "../../consensus/feature-interfaces.ts";
 import { addTo, countIn } from "./counter.ts";
-import type { Operation } from "../../consensus/leader/operation.ts";
+import type { Operation, Precondition } from "../../consensus/leader/operation.ts";
 import { Locks } from "./locks.ts";
 import { SessionRights } from "./session-rights.ts";
 
@@ -120,10 +120,7 @@ export class LockOperations {
     return this.#locks.isSessionAlive(session, ttlMs);
   }
 
-  /**
-   * Unwraps a guarded write, and makes it conditional on its lock. The lock's record is read first if this leader has not read it yet. `then` gets
-   * the write, or a refusal.
-   */
+  /** Unwraps a guarded write, and makes it conditional on its lock. `then` gets the write, or a refusal. */
   guard(operation: Operation, then: (guarded: Operation | Result) => void): void {
     const read = decodeGuarded(operation.request.value);
     if (read === null) return then(malformed);
@@ -131,18 +128,21 @@ export class LockOperations {
     const { maxValueBytes } = this.#ports.settings();
     const bytes = read.value === null ? 0 : valueIn(read.value).length;
     if (bytes > maxValueBytes) return then(refusal("INVALID_ARGUMENT", valueTooLarge(bytes, maxValueBytes)));
-    const precondition = (): Result | null => {
+    const request = { ...operation.request, op, version, value: read.value };
+    return this.fence(lock, id, (precondition) =>
+      then(typeof precondition === "function" ? { ...operation, request, precondition } : precondition),
+    );
+  }
+
+  /** Passes `then` the condition that this claim holds the lock, or a refusal. The lock's record is read first if this leader has not read it yet. */
+  fence(lock: string, id: string, then: (precondition: Precondition | Result) => void): void {
+    const precondition: Precondition = () => {
       if (this.#locks.isHeldBy(lock, id) === true) return null;
       return this.#locks.isDoubtful(lock) ? unavailable("a write of the lock is in doubt; ask again") : lockLost;
     };
-    const write: Operation = {
-      ...operation,
-      request: { ...operation.request, op, version, value: read.value },
-      precondition,
-    };
-    if (this.#locks.isHeldBy(lock, id) !== undefined) return then(write);
+    if (this.#locks.isHeldBy(lock, id) !== undefined) return then(precondition);
     return this.#ports.leader.submit({ key: lock, op: "holders" }, ({ code, message }) =>
-      then(code === "ok" ? write : unavailable(`the lock could not be read: ${message}`)),
+      then(code === "ok" ? precondition : unavailable(`the lock could not be read: ${message}`)),
     );
   }
 

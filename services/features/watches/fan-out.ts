@@ -10,7 +10,7 @@
 import { compareKeys } from "#machines/protocol/key-order";
 import { firstPlainKey } from "#machines/protocol/stored-key";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import { type Change, frontierKey, type KeyChange } from "#machines/protocol/watch";
+import { burstKey, type Change, frontierKey, type KeyChange } from "#machines/protocol/watch";
 import { Pacer } from "../../runtime/pacer.ts";
 
 /** Selects the changes that a watcher gets. An empty `start` or `end` means no bound. */
@@ -29,6 +29,8 @@ export interface Receiver {
   /** The sequence number of the last change that was sent to this receiver. */
   count: number;
   lingerMs: number;
+  /** The receiver understands `burstKey`. */
+  wantsBursts?: boolean;
 }
 
 /** The receivers that share one filter, and the changes that have not been sent to all of them. */
@@ -42,6 +44,8 @@ interface Feed {
   /** The unsent changes in order. They are indexed by key if a later change may replace them, and otherwise by number. */
   unsent: Map<string | number, Unsent>;
   bytes: number;
+  /** The number of the latest change that belongs to a commit of several keys. */
+  lastCommitted: number;
 }
 
 interface Unsent {
@@ -112,6 +116,7 @@ export class FanOut {
       due: new Map(),
       unsent: new Map(),
       bytes: 0,
+      lastCommitted: 0,
     };
     feed.idle.add(receiver);
     this.#feeds.set(name, feed);
@@ -128,11 +133,14 @@ export class FanOut {
     if (feed.idle.size + feed.due.size === 0) this.#feeds.delete(feed.name);
   }
 
-  add(change: KeyChange): void {
+  /** @param isCommitted the change belongs to a commit of several keys, whose changes are all added in this turn. */
+  add(change: KeyChange, isCommitted = false): void {
     this.#number += 1;
     for (const feed of this.#feeds.values()) {
       const shown = change.key === frontierKey ? change : applyFilter(feed.filter, change);
-      if (shown !== null) this.#append(feed, shown);
+      if (shown === null) continue;
+      this.#append(feed, shown);
+      if (isCommitted) feed.lastCommitted = this.#number;
     }
   }
 
@@ -153,6 +161,8 @@ export class FanOut {
     if (this.#lingering.has(receiver)) this.#clock.clearTimer(this.#lingering.get(receiver));
     this.#lingering.delete(receiver);
     const [id, epoch] = [receiver.id, this.#epoch];
+    if (feed.lastCommitted >= first && receiver.wantsBursts === true && !isDropped)
+      this.#announceBurst(receiver, feed, first);
     for (const [name, unsent] of feed.unsent) {
       if (unsent.number < first) continue;
       const { key, version, isDeleted, value, position } = unsent.change;
@@ -172,6 +182,23 @@ export class FanOut {
   flush(): void {
     for (const receiver of this.#feedOf.keys()) this.send(receiver);
     this.#work();
+  }
+
+  #announceBurst(receiver: Receiver, feed: Feed, first: number): void {
+    let length = 0;
+    for (const { number } of feed.unsent.values()) if (number >= first) length += 1;
+    const [id, epoch, count, version] = [receiver.id, this.#epoch, (receiver.count += 1), String(length)];
+    receiver.send({
+      type: "change",
+      id,
+      epoch,
+      count,
+      key: burstKey,
+      version,
+      isDeleted: true,
+      value: null,
+      position: 0,
+    });
   }
 
   #append(feed: Feed, change: KeyChange): void {

@@ -100,6 +100,7 @@ export class Watches {
       // The filter is replaced, because only the access rights of this request have been checked.
       this.#fanOut.subscribe(watcher, filter);
       watcher.send = operation.sendChange;
+      watcher.wantsBursts = wanted.bursts === true;
       watcher.lingerMs = Math.min(wanted.lingerMs ?? 0, maxLingerMs);
       watcher.untilMs = this.#ports.clock.now() + watcherTimeoutMs;
       this.#keepHistory();
@@ -157,7 +158,7 @@ export class Watches {
   }
 
   /** Adds a write that has reached a quorum to the history, and sends it to the watchers. */
-  settled(object: StoredObject, isExpired: boolean): void {
+  settled(object: StoredObject, isExpired: boolean, isCommitted = false): void {
     const { key, version } = object;
     if (!isData(key)) return;
     // The history starts with the epoch's first write, because the previous leader's watchers may resume here.
@@ -169,7 +170,12 @@ export class Watches {
     const change = { key, version, isDeleted, value, position: this.#position };
     this.#history.add(change);
     this.#forgetLater();
-    this.#fanOut.add(change);
+    this.#fanOut.add(change, isCommitted);
+  }
+
+  /** Publishes the writes of a commit together, as soon as its record has a quorum. */
+  committed(objects: readonly StoredObject[]): void {
+    for (const object of objects) this.settled(object, false, objects.length > 1);
   }
 
   /** Responds to an operation. The response to a client's write is delayed while many changes are unsent, which slows the writer down. */

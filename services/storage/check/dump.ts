@@ -1,10 +1,12 @@
 /** One item in the dump of a stopped node's data directory. Dumping does not change the directory. */
 import { QuorateError } from "#machines/protocol/errors";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
+import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#machines/protocol/commit";
 import { expiryIn, valueIn } from "#machines/protocol/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
 import { fromJsonBytes, isLockKey, kindOfLock, nameOfLock } from "#machines/protocol/lock";
 import { storedKey, userKeyOf } from "#machines/protocol/stored-key";
+import { compareVersions } from "#machines/protocol/watch";
 import { findObjects } from "../level-db.ts";
 import { nodeFiles } from "../node-files.ts";
 import { checkTables } from "../leveldb/salvage.ts";
@@ -79,14 +81,38 @@ async function* readAll({ peers }: Metadata, db: ReadCopy["db"], isPreviousForma
       members: (fact.views[0] ?? []).map(nodeOf),
       epoch: Math.max(promised.epoch, fact.epoch),
     };
-    for await (const [recordKey, bytes] of db.iterator(objectRange(ensemble))) {
-      const key = userKeyBytes(ensemble, recordKey).toString();
-      const found = decodeVerified(key, recordKey, bytes, db.readValue);
-      if (!found.ok) yield { damaged: `${ensemble}, key ${JSON.stringify(key)}: ${found.what}` };
-      else if (found.value.value !== null)
-        yield* userDataIn(isPreviousFormat ? storedKey(key) : key, found.value.value);
-    }
+    yield* readEnsemble(ensemble, db, isPreviousFormat);
   }
+}
+
+/**
+ * Yields the data of one ensemble. The node may have stopped between a commit's record and its keys, so the recorded writes are applied here, as the
+ * next leader would (decision 0028). The record's key sorts before all users' keys.
+ */
+async function* readEnsemble(
+  ensemble: string,
+  db: ReadCopy["db"],
+  isPreviousFormat: boolean,
+): AsyncGenerator<DumpItem> {
+  const recorded = new Map<string, RecordedWrite>();
+  for await (const [recordKey, bytes] of db.iterator(objectRange(ensemble))) {
+    const stored = userKeyBytes(ensemble, recordKey).toString();
+    const found = decodeVerified(stored, recordKey, bytes, db.readValue);
+    if (!found.ok) {
+      yield { damaged: `${ensemble}, key ${JSON.stringify(stored)}: ${found.what}` };
+      // The damaged object may be newer than the recorded write.
+      recorded.delete(stored);
+      continue;
+    }
+    const key = isPreviousFormat ? storedKey(stored) : stored;
+    const write = recorded.get(key);
+    recorded.delete(key);
+    const { value } =
+      write !== undefined && compareVersions(write.version, found.value.version) > 0 ? write : found.value;
+    if (key === commitRecordKey) for (const one of decodeCommitRecord(value) ?? []) recorded.set(one.key, one);
+    else if (value !== null) yield* userDataIn(key, value);
+  }
+  for (const { key, value } of recorded.values()) if (value !== null) yield* userDataIn(key, value);
 }
 
 /**

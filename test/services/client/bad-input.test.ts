@@ -4,6 +4,7 @@
  */
 // Loaded by the first call about locks: that takes time which is not virtual.
 import "#services/features/locks/client/locks";
+import "#services/features/transactions/client/transaction";
 import { beforeAll, describe, expect, test } from "vitest";
 import { QuorateError } from "#machines/protocol/errors";
 import type { QuorateClient } from "#machines/protocol/public-types";
@@ -156,6 +157,7 @@ const calls: Readonly<Record<"client" | "admin" | "ensemble" | "node", Readonly<
     watch: ["selector", "options"],
     mirror: ["selector", "options"],
     getMany: ["keys", "options"],
+    transaction: ["change", "options"],
     election: ["key"],
     counter: ["key"],
   },
@@ -175,7 +177,7 @@ const calls: Readonly<Record<"client" | "admin" | "ensemble" | "node", Readonly<
 const others = {
   client: ["admin", "close", "metrics", "ring"],
   admin: [],
-  ensemble: ["name", "lock", "semaphore"],
+  ensemble: ["name", "lock", "semaphore", "atomic"],
   node: ["name", "status", "metrics", "whenRemoved", "stop"],
 } as const;
 

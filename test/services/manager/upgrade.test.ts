@@ -36,7 +36,7 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   cluster.versions = ownVersions;
   for (const name of ["n1", "n2"]) await replace(name);
   expect(await end(client.status())).toMatchObject({
-    heldBack: ["exact-copies", "expiry", "nul-keys", "parts", "value-log"],
+    heldBack: ["exact-copies", "expiry", "nul-keys", "parts", "transactions", "value-log"],
     versions: { n3: olderVersions },
   });
   expect(await end(client.admin.finalize())).toMatch(
@@ -51,7 +51,14 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   // The version before the list of features refuses a directory by this number alone.
   const format = () => /"format":\d+/.exec(new TextDecoder().decode(cluster.member("n2").storage.manager()))?.[0];
   const before = format();
-  expect(await end(client.admin.finalize())).toEqual(["exact-copies", "expiry", "nul-keys", "parts", "value-log"]);
+  expect(await end(client.admin.finalize())).toEqual([
+    "exact-copies",
+    "expiry",
+    "nul-keys",
+    "parts",
+    "transactions",
+    "value-log",
+  ]);
   await cluster.clock.advance(2000);
   expect(await end(client.status())).toMatchObject({ heldBack: [] });
   expect(await put()).toMatchObject({ value: 1 });
@@ -70,6 +77,6 @@ it("a new cluster uses everything from the beginning", async () => {
   await cluster.until(() => nodes.every((name) => cluster.member(name).node.status().membership.id !== null));
   const stored = cluster.member("n2").storage.manager() ?? new Uint8Array();
   expect(new TextDecoder().decode(stored)).toContain(
-    '"features":["exact-copies","expiry","nul-keys","parts","value-log"]',
+    '"features":["exact-copies","expiry","nul-keys","parts","transactions","value-log"]',
   );
 });

@@ -6,7 +6,10 @@ import { invalid } from "../../../rpc/arguments.ts";
 import type { Entry, Mirror, WatchEvent } from "#machines/protocol/public-types";
 import type { OpenWatch } from "./watch.ts";
 
-/** Builds a mirror from the events of `watch`. Resolves when the copy is complete. */
+/**
+ * Builds a mirror from the events of `watch`, and resolves when the copy is complete. Events take effect together, at the moments when the watch is
+ * consistent, so the mirror never shows half a commit (X5).
+ */
 export async function mirrorOf<T>(
   watch: OpenWatch<T>,
   { clock, log }: { readonly clock: Clock; readonly log?: Log | undefined },
@@ -15,14 +18,9 @@ export async function mirrorOf<T>(
 ): Promise<Mirror<T>> {
   const entries = new Map<string, Entry<T>>();
   const listeners = new Set<(entry: Entry<T> | undefined, key: string) => void>();
-  /** The keys that the watch has not delivered again since a `reset`. Those that remain at `synced` are deleted. */
-  let unconfirmed = new Set<string>();
+  const pending: WatchEvent<T>[] = [];
   let contactAtMs = clock.now();
-  const events = watch[Symbol.asyncIterator]();
-  const set = (key: string, entry: Entry<T> | undefined): void => {
-    unconfirmed.delete(key);
-    if (entry === undefined) entries.delete(key);
-    else entries.set(key, entry);
+  const notify = ([key, entry]: MirrorChange<T>): void => {
     for (const listener of [...listeners]) {
       try {
         listener(entry, key);
@@ -32,32 +30,30 @@ export async function mirrorOf<T>(
       }
     }
   };
-  const apply = (event: WatchEvent<T>): void => {
-    contactAtMs = clock.now();
-    if (event.type === "put") set(event.entry.key, event.entry);
-    else if (event.type === "delete") set(event.key, undefined);
-    else if (event.type === "reset") unconfirmed = new Set(entries.keys());
-    else for (const key of unconfirmed) set(key, undefined);
-  };
+  const complete = new Promise<void>((resolve) => {
+    watch.onConsistent = () => {
+      if (pending.length > 0) contactAtMs = clock.now();
+      // All entries change before the first listener runs, because a listener may read other keys.
+      for (const change of applyEvents(entries, pending.splice(0))) notify(change);
+      resolve();
+    };
+  });
+  const following = (async (): Promise<void> => {
+    for await (const event of watch) pending.push(event);
+  })();
   const removeAbortListener = onAbort(signal, () => void watch.close());
   const timeoutError = new QuorateError("TIMEOUT", "the mirror was not complete in time");
   const timer = clock.setTimer(() => watch.fail(timeoutError), timeoutMs);
   try {
-    for (let next = await events.next(); ; next = await events.next()) {
-      if (next.done === true) throw new QuorateError("CANCELLED", "the mirror was cancelled before it was complete");
-      apply(next.value);
-      if (next.value.type === "synced") break;
-    }
+    const isComplete = await Promise.race([complete.then(() => true), following.then(() => false)]);
+    if (!isComplete) throw new QuorateError("CANCELLED", "the mirror was cancelled before it was complete");
   } finally {
     removeAbortListener();
     clock.clearTimer(timer);
   }
-  const follow = async (): Promise<void> => {
-    for (let next = await events.next(); next.done !== true; next = await events.next()) apply(next.value);
-  };
   // When the watch ends, the mirror's signal aborts. The copy stays readable, and `staleMs` keeps growing.
   const ended = new AbortController();
-  follow().then(
+  following.then(
     () => ended.abort(new QuorateError("CLOSED", "the mirror was closed")),
     (error: unknown) => {
       if (!(error instanceof QuorateError && error.code === "CLOSED"))
@@ -82,4 +78,27 @@ export async function mirrorOf<T>(
     },
     [Symbol.asyncDispose]: () => watch.close(),
   };
+}
+
+/** A key with its new entry, or undefined if it was deleted. */
+type MirrorChange<T> = readonly [key: string, entry: Entry<T> | undefined];
+
+/** Applies events in which each `reset` is followed by its `synced`. @returns the changes, in their order. */
+function applyEvents<T>(entries: Map<string, Entry<T>>, events: readonly WatchEvent<T>[]): MirrorChange<T>[] {
+  const changes: MirrorChange<T>[] = [];
+  /** The keys that the watch has not delivered again since a `reset`. Those that remain at `synced` are deleted. */
+  let unconfirmed: Set<string> | null = null;
+  const set = (key: string, entry: Entry<T> | undefined): void => {
+    unconfirmed?.delete(key);
+    if (entry === undefined) entries.delete(key);
+    else entries.set(key, entry);
+    changes.push([key, entry]);
+  };
+  for (const event of events) {
+    if (event.type === "put") set(event.entry.key, event.entry);
+    else if (event.type === "delete") set(event.key, undefined);
+    else if (event.type === "reset") unconfirmed = new Set(entries.keys());
+    else for (const key of unconfirmed ?? []) set(key, undefined);
+  }
+  return changes;
 }

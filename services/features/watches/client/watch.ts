@@ -10,6 +10,7 @@ import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
 import type { Clock, Random } from "#machines/protocol/ports";
 import {
   ballotOf,
+  burstKey,
   type Change,
   compareVersions,
   frontierKey,
@@ -108,6 +109,10 @@ export class OpenWatch<T> implements Watch<T> {
   /** A write that failed under an earlier leader may have taken effect since. No history contains it, so only a comparison finds it. */
   #mayLackOldWrites = false;
   #endPause: () => void = () => undefined;
+  /** Until `#count` reaches this number, the events so far may include half a commit. */
+  #wholeAtCount = 0;
+  /** Called whenever the reader has taken all events, and they add up to a state that the ensemble has had. A mirror sets it. */
+  onConsistent: (() => void) | null = null;
   readonly #removeAbortListener: () => void;
 
   constructor(ensemble: EnsembleName, selector: Selector | undefined, options: WatchOptions, ports: ClientWatchPorts) {
@@ -156,7 +161,11 @@ export class OpenWatch<T> implements Watch<T> {
           yield event;
         } else if (this.#error !== null) throw this.#error;
         else if (this.#isClosed) return;
-        else await new Promise<void>((resolve) => (this.#wake = resolve));
+        else {
+          const woken = new Promise<void>((resolve) => (this.#wake = resolve));
+          if (this.#buffered === null && this.#count >= this.#wholeAtCount) this.onConsistent?.();
+          await woken;
+        }
       }
     } finally {
       await this.close();
@@ -186,6 +195,10 @@ export class OpenWatch<T> implements Watch<T> {
     if (epoch < this.#epoch || (isKnownEpoch && count <= this.#count)) return;
     if (!isKnownEpoch || count > this.#count + 1) this.#markGap();
     if (isKnownEpoch) this.#count = count;
+    if (isKnownEpoch && change.key === burstKey)
+      this.#wholeAtCount = Math.max(this.#wholeAtCount, count + Number(change.version));
+    // The last change of a burst may be one that the reader knows already, and that adds no event.
+    if (count === this.#wholeAtCount) this.#notify();
     // Skip a change that would only replace a queued event, and then be replaced itself in this turn.
     if (isReplaced && this.#buffered === null && this.#queue.size < maxQueued / 2 && this.#queue.replaces(change.key))
       return;
@@ -272,7 +285,7 @@ export class OpenWatch<T> implements Watch<T> {
     const buffered = (this.#buffered ?? []).filter((change) => change.epoch === epoch && change.count > count);
     this.#count = Math.max(count, epoch === this.#epoch ? this.#count : 0, buffered.at(-1)?.count ?? 0);
     [this.#epoch, this.#history] = [epoch, renewal.history];
-    this.#buffered = buffered;
+    [this.#buffered, this.#wholeAtCount] = [buffered, 0];
     // The buffered changes may already have a gap.
     this.#hasGap = new Set(buffered.map((change) => change.count)).size < this.#count - count;
     await this.#inherit(renewal);
@@ -281,13 +294,25 @@ export class OpenWatch<T> implements Watch<T> {
       if (this.#mayLackOldWrites && (this.#hasGap || !(await this.#findOldWrites()))) return;
     } else if (!(await this.#compareAll(renewal))) return;
     this.#mayLackOldWrites = false;
+    if (this.onConsistent !== null) await this.#findConsistentCount();
     // After a new gap, the next renewal catches up again.
     if (this.#hasGap || this.#isOver) return;
     this.#buffered = null;
+    this.#notify();
     if (!buffered.every((change) => this.#apply(change)) || this.#isSynced) return;
     this.#isSynced = true;
     this.#skipsInitialEntries = false;
     this.#enqueue("synced");
+  }
+
+  /**
+   * A catch-up reads pages from different moments, and each can end inside a commit. A later renewal counts every change that they have shown, so the
+   * state is consistent once the live stream has reached that count.
+   */
+  async #findConsistentCount(): Promise<void> {
+    const { epoch, count } = await this.#renew();
+    if (epoch === this.#epoch) this.#wholeAtCount = Math.max(this.#wholeAtCount, count);
+    else this.#markGap();
   }
 
   /** Adopts the progress that the leader reports, if all changes up to this renewal were queued. */
@@ -450,6 +475,7 @@ export class OpenWatch<T> implements Watch<T> {
     const { key, version, value, isDeleted, position } = change;
     if (this.#isOver) return false;
     const ballot = ballotOf(version);
+    if (key === burstKey) return true;
     if (key === frontierKey) {
       if (this.#progress?.epoch === ballot.epoch) this.#progress = { ...this.#progress, frontier: ballot.seq };
       if (value !== null) this.#endPause();
@@ -515,6 +541,7 @@ export class OpenWatch<T> implements Watch<T> {
         end,
         values: this.#values,
         latest,
+        bursts: true,
         lingerMs,
         isOver: false,
         ...more,

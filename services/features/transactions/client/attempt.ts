@@ -1,0 +1,87 @@
+/** The `tx` of one attempt of a transaction. It records the version of each key that it reads, and buffers its writes. */
+import type { CommitCheck, CommitWrite } from "#machines/protocol/commit";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { ClientResponse } from "#machines/protocol/messages";
+import type { CallOptions, Entry, EntryOptions, Transaction } from "#machines/protocol/public-types";
+import { checkedStoredKey, invalid } from "../../../rpc/arguments.ts";
+import { commandOf, throwFailure } from "../../../rpc/command.ts";
+import { entryOf } from "../../../rpc/values/entry.ts";
+import { checkEntryCount, encodePut, type TransactionPorts } from "./commit.ts";
+
+type StoredEntry = Pick<ClientResponse, "value" | "version">;
+
+export class Attempt<T> {
+  readonly checks: CommitCheck[] = [];
+  readonly #writes = new Map<string, CommitWrite>();
+  /** Each key is read once, so that all reads of it in this attempt agree. */
+  readonly #reads = new Map<string, Promise<StoredEntry>>();
+  readonly #ensemble: EnsembleName;
+  readonly #ports: TransactionPorts;
+  readonly #callOptions: () => CallOptions;
+  #isOver = false;
+
+  /** The caller's view. Its functions need no `this`, so they can be destructured. */
+  readonly tx: Transaction<T> = {
+    get: (key) => this.#get(key),
+    getMany: async (keys) => {
+      this.#checkOpen();
+      if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
+      return Promise.all(keys.map((key: string) => this.#get(key)));
+    },
+    put: (key, value, options?: EntryOptions) =>
+      this.#write(key, () => encodePut(this.#ensemble, value, options, this.#ports.maxValueBytes)),
+    delete: (key) => this.#write(key, () => null),
+  };
+
+  /** @param callOptions returns the signal and the remaining time of the whole transaction. */
+  constructor(ensemble: EnsembleName, ports: TransactionPorts, callOptions: () => CallOptions) {
+    this.#ensemble = ensemble;
+    this.#ports = ports;
+    this.#callOptions = callOptions;
+  }
+
+  get writes(): CommitWrite[] {
+    return [...this.#writes.values()];
+  }
+
+  end(): void {
+    this.#isOver = true;
+  }
+
+  async #get(userKey: string): Promise<Entry<T> | undefined> {
+    this.#checkOpen();
+    const key = checkedStoredKey(userKey);
+    const own = this.#writes.get(key);
+    const { value, version } = own === undefined ? await this.#read(key) : { value: own.value, version: "" };
+    return value === null ? undefined : entryOf<T>(this.#ensemble, userKey, value, version);
+  }
+
+  #read(key: string): Promise<StoredEntry> {
+    let read = this.#reads.get(key);
+    if (read !== undefined) return read;
+    checkEntryCount(this.#reads.size + this.#writes.size + 1);
+    const command = commandOf(this.#ensemble, "get", key);
+    read = this.#ports.requests.call(command, this.#callOptions(), (response) => {
+      if (response.code !== "absent") throwFailure(response, command);
+      // A read that the function has not awaited cannot have influenced it.
+      if (!this.#isOver) this.checks.push({ key, version: response.version });
+      return response;
+    });
+    this.#reads.set(key, read);
+    return read;
+  }
+
+  #write(userKey: string, encode: () => Uint8Array | null): void {
+    this.#checkOpen();
+    const key = checkedStoredKey(userKey);
+    if (!this.#writes.has(key)) checkEntryCount(this.#reads.size + this.#writes.size + 1);
+    this.#writes.set(key, { key, value: encode() });
+  }
+
+  #checkOpen(): void {
+    if (this.#isOver)
+      throw invalid(
+        "this tx has ended: use it only inside the function of transaction(), and await all its work there",
+      );
+  }
+}

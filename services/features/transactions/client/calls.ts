@@ -1,0 +1,34 @@
+/** The calls `atomic` and `transaction` of an ensemble. The chart of a transaction is loaded with its first use, because it needs XState. */
+import { rootEnsemble } from "#machines/protocol/cluster-state";
+import { requestError } from "#machines/protocol/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { operations } from "#machines/protocol/operations";
+import type { CommitOptions, Transaction, Transactions } from "#machines/protocol/public-types";
+import { checkOptions, inEitherOrder, invalid } from "../../../rpc/arguments.ts";
+import { ignoredByKeyWrites } from "../../../rpc/shared-options.ts";
+import { AtomicCommit, type TransactionPorts } from "./commit.ts";
+
+let loaded: Promise<typeof import("./transaction.ts")> | undefined;
+
+/** Loads the module once in a process. The simulator calls this before its virtual time begins. */
+export function loadTransactions(): Promise<typeof import("./transaction.ts")> {
+  loaded ??= import("./transaction.ts");
+  return loaded;
+}
+
+export function transactionCalls<T>(ensemble: EnsembleName, ports: TransactionPorts): Transactions<T> {
+  return {
+    atomic: () => new AtomicCommit<T>(ensemble, ports),
+    transaction: async <R>(...args: unknown[]) => {
+      const usage = "transaction takes a function, which gets a tx to read and write with";
+      const [work, options] = inEitherOrder<(tx: Transaction<T>) => R | Promise<R>, CommitOptions>(args, usage);
+      checkOptions(options, 1, operations.commit.options, ignoredByKeyWrites);
+      if (ensemble === rootEnsemble)
+        throw invalid(`the ensemble ${rootEnsemble} holds the cluster's own state, not your data`);
+      const { TransactionCall } = await loadTransactions();
+      if (options?.signal?.aborted === true)
+        throw requestError("CANCELLED", `the transaction in ensemble ${ensemble} was cancelled before it began`);
+      return new TransactionCall<T, R>(ensemble, ports, work, options ?? {}).run();
+    },
+  };
+}

@@ -1,0 +1,151 @@
+/** Builds and sends one commit. `atomic()` is this alone; `transaction()` repeats it. */
+import {
+  type Commit,
+  type CommitCheck,
+  type CommitConflict,
+  type CommitWrite,
+  commitTooLarge,
+  encodeCommit,
+  maxCommitEntries,
+} from "#machines/protocol/commit";
+import { requestError, type QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { fromJsonBytes } from "#machines/protocol/lock";
+import type { Clock, Random } from "#machines/protocol/ports";
+import type { Atomic, CommitOptions, EntryOptions } from "#machines/protocol/public-types";
+import { userKeyOf } from "#machines/protocol/stored-key";
+import { checkedStoredKey, checkVersion, formatArgument, invalid } from "../../../rpc/arguments.ts";
+import { commandOf, throwFailure } from "../../../rpc/command.ts";
+import type { Requests } from "../../../rpc/requests.ts";
+import { givenNames } from "../../../rpc/shared-options.ts";
+import { encodeValue } from "../../../rpc/values/values.ts";
+import { withOptions } from "../../expiry/client/expiry.ts";
+import { guardOf } from "../../locks/client/guarded-write.ts";
+
+export interface TransactionPorts {
+  readonly requests: Requests;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly timeoutMs: number;
+  readonly maxValueBytes: number;
+}
+
+/** The versions of a commit's writes, in their order, or the reason why it was not applied. */
+export type CommitOutcome = { readonly versions: readonly string[] } | CommitConflict;
+
+/** Encodes the value of a put, with its lifetime. @throws QuorateError INVALID_ARGUMENT, or LOCK_LOST if its session has ended. */
+export function encodePut(
+  ensemble: EnsembleName,
+  value: unknown,
+  options: EntryOptions | undefined,
+  maxValueBytes: number,
+): Uint8Array {
+  if (options !== undefined && (typeof options !== "object" || options === null))
+    throw invalid(`the options must be an object, not ${formatArgument(options)}`);
+  const other = givenNames(options ?? {}).find((name) => name !== "ttlMs" && name !== "session");
+  if (other !== undefined)
+    throw invalid(
+      `a put in a commit takes only ttlMs and session; ${formatArgument(other)} may be an option of the commit`,
+    );
+  return withOptions(encodeValue(value, maxValueBytes), ensemble, options);
+}
+
+/** @throws QuorateError INVALID_ARGUMENT if a commit would have more checks and writes than allowed (X8). */
+export function checkEntryCount(count: number): void {
+  if (count > maxCommitEntries)
+    throw invalid(`a commit can have at most ${maxCommitEntries} checks and writes together: split it`);
+}
+
+export async function sendCommit(
+  ensemble: EnsembleName,
+  { requests, maxValueBytes }: TransactionPorts,
+  { checks, writes, contender }: Omit<Commit, "guard">,
+  options: CommitOptions | undefined,
+): Promise<CommitOutcome> {
+  const first = writes[0] ?? checks[0];
+  if (first === undefined) throw invalid("the commit is empty: add a check, a put or a delete");
+  checkEntryCount(checks.length + writes.length);
+  const claim = options?.guard === undefined ? undefined : guardOf(options.guard, ensemble);
+  const value = encodeCommit({ checks, writes, contender, guard: claim && { lock: claim.key, id: claim.id } });
+  if (value.length > maxValueBytes) throw invalid(commitTooLarge(value.length, maxValueBytes));
+  const command = commandOf(ensemble, writes.length === 0 ? "check" : "commit", first.key, { value });
+  return requests.call(command, options, (response) => {
+    if (response.code === "PRECONDITION_FAILED") return fromJsonBytes(response.value) as CommitConflict;
+    throwFailure(response, command);
+    return { versions: fromJsonBytes(response.value) as string[] };
+  });
+}
+
+/** The error for a commit whose checks have failed. Its `keys` lists them. */
+export function conflictError(
+  message: string,
+  checks: readonly CommitCheck[],
+  failed: readonly number[],
+): QuorateError {
+  const keys = [...new Set(failed.map((index) => userKeyOf(checks[index]?.key ?? "")))];
+  const named =
+    keys.slice(0, 5).map(formatArgument).join(", ") + (keys.length > 5 ? ` and ${keys.length - 5} more` : "");
+  return Object.assign(requestError("PRECONDITION_FAILED", keys.length === 0 ? message : `${message}: ${named}`), {
+    keys,
+  });
+}
+
+export class AtomicCommit<T> implements Atomic<T> {
+  readonly #ensemble: EnsembleName;
+  readonly #ports: TransactionPorts;
+  readonly #checks: CommitCheck[] = [];
+  readonly #writes = new Map<string, CommitWrite>();
+  /** The first refused argument. `commit` rejects with it, so a commit is never sent without one of its parts. */
+  #refusal: { readonly error: unknown } | null = null;
+
+  constructor(ensemble: EnsembleName, ports: TransactionPorts) {
+    this.#ensemble = ensemble;
+    this.#ports = ports;
+  }
+
+  check(key: string, version: string | undefined): this {
+    return this.#add(() => {
+      if (version !== undefined) checkVersion(version);
+      this.#checks.push({ key: checkedStoredKey(key), version: version ?? "" });
+    });
+  }
+
+  put(key: string, value: T, options?: EntryOptions): this {
+    return this.#add(() => this.#write(key, encodePut(this.#ensemble, value, options, this.#ports.maxValueBytes)));
+  }
+
+  delete(key: string): this {
+    return this.#add(() => this.#write(key, null));
+  }
+
+  async commit(options?: CommitOptions): Promise<{ readonly versions: ReadonlyMap<string, string> }> {
+    if (this.#refusal !== null) throw this.#refusal.error;
+    const [checks, writes] = [[...this.#checks], [...this.#writes.values()]];
+    const outcome = await sendCommit(this.#ensemble, this.#ports, { checks, writes }, options);
+    if ("failed" in outcome)
+      throw conflictError(
+        `nothing was written in ensemble ${this.#ensemble}, because a check failed`,
+        checks,
+        outcome.failed,
+      );
+    const versions = new Map<string, string>();
+    for (const [index, { key, value }] of writes.entries())
+      if (value !== null) versions.set(userKeyOf(key), outcome.versions[index] ?? "");
+    return { versions };
+  }
+
+  #write(userKey: string, value: Uint8Array | null): void {
+    const key = checkedStoredKey(userKey);
+    if (this.#writes.has(key)) throw invalid(`the commit writes the key ${formatArgument(userKey)} twice`);
+    this.#writes.set(key, { key, value });
+  }
+
+  #add(addPart: () => void): this {
+    try {
+      if (this.#refusal === null) addPart();
+    } catch (error) {
+      this.#refusal = { error };
+    }
+    return this;
+  }
+}

@@ -1,0 +1,145 @@
+/** Runs the chart of one `transaction` call, and performs its effects. */
+import { requestError } from "#machines/protocol/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { TimerHandle } from "#machines/protocol/ports";
+import type { CallOptions, CommitOptions, Transaction } from "#machines/protocol/public-types";
+import { type TransactionEvent, transactionMachine } from "#machines/transaction/machine";
+import { onAbort } from "../../../rpc/abort.ts";
+import { hosted, makeChart } from "../../../runtime/actors.ts";
+import { drawId } from "../../../runtime/draw-id.ts";
+import { Attempt } from "./attempt.ts";
+import { conflictError, sendCommit, type TransactionPorts } from "./commit.ts";
+
+export class TransactionCall<T, R> {
+  readonly #ensemble: EnsembleName;
+  readonly #ports: TransactionPorts;
+  readonly #work: (tx: Transaction<T>) => R | Promise<R>;
+  readonly #options: CommitOptions;
+  readonly #id: string;
+  readonly #beganMs: number;
+  #send: (type: TransactionEvent["type"]) => void = () => undefined;
+  #attempt!: Attempt<T>;
+  #attemptBeganMs = 0;
+  #timer: TimerHandle | null = null;
+  #pauseMs = 0;
+  #result: R | undefined;
+  /** The error with which the call rejects if its chart ends in `failed`. */
+  #error: unknown;
+  /** Creates the error for the last conflict; null before the first one. */
+  #conflict: (() => Error) | null = null;
+
+  constructor(
+    ensemble: EnsembleName,
+    ports: TransactionPorts,
+    work: (tx: Transaction<T>) => R | Promise<R>,
+    options: CommitOptions,
+  ) {
+    this.#ensemble = ensemble;
+    this.#ports = ports;
+    this.#work = work;
+    this.#options = options;
+    this.#id = drawId(ports.random, 16);
+    this.#beganMs = ports.clock.now();
+  }
+
+  async run(): Promise<R> {
+    const { clock } = this.#ports;
+    const chart = hosted(transactionMachine, {
+      actions: {
+        runWork: () => void this.#runWork(),
+        endAttempt: () => this.#attempt.end(),
+        sendCommit: () => void this.#request(true),
+        sendCheck: () => void this.#request(false),
+      },
+      delays: { conflictPause: () => this.#pauseMs },
+    });
+    let removeAbortListener = (): void => undefined;
+    const state = await new Promise((resolve, reject) => {
+      const ended = (): void => resolve(actor.getSnapshot().value);
+      const actor = makeChart(chart, { id: `transaction:${this.#id}`, clock, ended, crashed: reject });
+      this.#send = (type) => void (actor.getSnapshot().status === "active" && actor.send({ type }));
+      // A request in flight ends by itself at the same deadline and signal, and knows whether it may have been applied.
+      const interrupt = (): void => {
+        if (actor.getSnapshot().can({ type: "interrupted" })) this.#interrupt();
+      };
+      removeAbortListener = onAbort(this.#options.signal, interrupt);
+      this.#armTimeout(interrupt);
+      actor.start();
+    }).finally(() => {
+      removeAbortListener();
+      if (this.#timer !== null) clock.clearTimer(this.#timer);
+    });
+    if (state === "failed") throw this.#error;
+    return this.#result as R;
+  }
+
+  /** The default timeout can change during the first read, when the client learns the nodes' setting. */
+  #leftMs(): number {
+    return this.#beganMs + (this.#options.timeoutMs ?? this.#ports.timeoutMs) - this.#ports.clock.now();
+  }
+
+  #armTimeout(expire: () => void): void {
+    const check = (): void => (this.#leftMs() > 0 ? this.#armTimeout(expire) : expire());
+    this.#timer = this.#ports.clock.setTimer(check, Math.max(1, this.#leftMs()));
+  }
+
+  #callOptions(): CallOptions {
+    const { signal } = this.#options;
+    return { timeoutMs: Math.max(1, this.#leftMs()), ...(signal && { signal }) };
+  }
+
+  get #isInterrupted(): boolean {
+    return this.#options.signal?.aborted === true || this.#leftMs() <= 0;
+  }
+
+  #interrupt(): void {
+    const what = `the transaction in ensemble ${this.#ensemble}`;
+    this.#error =
+      this.#options.signal?.aborted === true
+        ? requestError("CANCELLED", `${what} was cancelled: nothing was written`)
+        : (this.#conflict?.() ??
+          requestError(
+            "TIMEOUT",
+            `${what} did not reach its commit in time: nothing was written. Allow more timeoutMs`,
+          ));
+    this.#send("interrupted");
+  }
+
+  async #runWork(): Promise<void> {
+    const attempt = new Attempt<T>(this.#ensemble, this.#ports, () => this.#callOptions());
+    [this.#attempt, this.#attemptBeganMs] = [attempt, this.#ports.clock.now()];
+    let end: "returned" | "threw" = "returned";
+    let error: unknown;
+    try {
+      this.#result = await this.#work(attempt.tx);
+    } catch (thrown) {
+      [end, error] = ["threw", thrown];
+    }
+    // A commit that is sent without time to spare would end with an unknown outcome.
+    if (this.#isInterrupted) return this.#interrupt();
+    this.#error = error;
+    return this.#send(end);
+  }
+
+  /** Sends the attempt's reads as checks, with its writes if the function has returned. */
+  async #request(withWrites: boolean): Promise<void> {
+    const { checks } = this.#attempt;
+    const writes = withWrites ? this.#attempt.writes : [];
+    if (checks.length + writes.length === 0) return this.#send("accepted");
+    const { guard } = this.#options;
+    const contender = { id: this.#id, attemptMs: Math.ceil(this.#ports.clock.now() - this.#attemptBeganMs) };
+    try {
+      const options = { ...this.#callOptions(), ...(withWrites && guard !== undefined && { guard }) };
+      const outcome = await sendCommit(this.#ensemble, this.#ports, { checks, writes, contender }, options);
+      if ("versions" in outcome) return this.#send("accepted");
+      const message = `others kept writing in ensemble ${this.#ensemble} until the transaction's timeout, and nothing was written`;
+      this.#conflict = () => conflictError(message, checks, outcome.failed);
+      this.#pauseMs = outcome.pauseMs;
+      this.#send("conflict");
+      return this.#isInterrupted ? this.#interrupt() : undefined;
+    } catch (error) {
+      this.#error = error;
+      return this.#send("requestFailed");
+    }
+  }
+}

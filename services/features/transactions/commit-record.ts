@@ -1,0 +1,154 @@
+/** Makes the writes of a commit atomic, by replicating them in one object before their keys. These are steps 2 to 5 of decision 0028. */
+import { commitRecordKey, type CommitWrite, encodeCommitRecord } from "#machines/protocol/commit";
+import { toJsonBytes } from "#machines/protocol/lock";
+import type { StoredObject } from "#machines/protocol/object";
+import type { Clock } from "#machines/protocol/ports";
+import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
+import { inDoubt, type Result, steppedDown } from "../../consensus/leader/results.ts";
+
+export interface CommitRecordPorts {
+  readonly clock: Clock;
+  readonly leader: Pick<LeaderContext, "hold" | "writer">;
+  /** The limit on the total size of the values in one message. */
+  maxReplyBytes(): number;
+  /** Sends the writes of one commit to the watchers. */
+  publish(objects: readonly StoredObject[]): void;
+}
+
+/** A commit whose checks have passed, and whose keys are held. */
+export interface PendingCommit {
+  readonly writes: readonly CommitWrite[];
+  /** The size of the request, as an estimate of the commit's share of the record. */
+  readonly bytes: number;
+  /** Called in the turn in which the writes get their ballots. If it returns false, it has refused the commit and released the keys. */
+  mayBegin(): boolean;
+  respond(result: Result): void;
+  /** Releases the keys. */
+  release(): void;
+}
+
+interface RecordedCommit {
+  readonly commit: PendingCommit;
+  readonly objects: readonly StoredObject[];
+}
+
+/** A record grows beyond this size only for a single commit. A larger one would delay the small commits that share it. */
+const maxRecordBytes = 256 * 1024;
+
+export class CommitRecord {
+  readonly #ports: CommitRecordPorts;
+  #waiting: PendingCommit[] = [];
+  /** The commits that every record has to list, because one of their keys has no quorum yet. */
+  readonly #recorded = new Set<RecordedCommit>();
+  #recordedBytes = 0;
+  /** Whether this class holds the record's key, or is about to. */
+  #isWriting = false;
+  #isClosed = false;
+
+  constructor(ports: CommitRecordPorts) {
+    this.#ports = ports;
+  }
+
+  add(commit: PendingCommit): void {
+    if (this.#isClosed) return commit.respond(steppedDown);
+    this.#waiting.push(commit);
+    return this.#schedule();
+  }
+
+  /** Refuses the commits that have no ballots yet. Their keys stay held, so that no queued operation starts on a leader that stops. */
+  close(): void {
+    this.#isClosed = true;
+    for (const commit of this.#waiting.splice(0)) commit.respond(steppedDown);
+  }
+
+  /** The write is deferred, so that all commits of this turn share one record. */
+  #schedule(): void {
+    if (this.#isWriting || this.#waiting.length === 0) return;
+    this.#isWriting = true;
+    this.#ports.clock.defer(() => this.#holdRecord());
+  }
+
+  #holdRecord(): void {
+    const { leader, clock } = this.#ports;
+    const refuse = (result: Result): void => {
+      this.#isWriting = false;
+      for (const commit of this.#waiting.splice(0)) {
+        commit.respond(result);
+        commit.release();
+      }
+    };
+    const isQueued = leader.hold(commitRecordKey, clock.now() + holdTimeoutMs, (held, release) => {
+      if ("failed" in held) {
+        release();
+        refuse(held.failed);
+      } else if (held.object !== null) this.#writeNext(release);
+      // A later leader that finds no record skips its recovery, so the first record on a quorum must be an empty one.
+      else this.#write((hasQuorum) => hasQuorum && this.#writeNext(release));
+    });
+    if (!isQueued) refuse(steppedDown);
+  }
+
+  /** Writes one record after the other while commits are waiting, and then releases the record's key. */
+  #writeNext(release: () => void): void {
+    if (this.#isClosed) return;
+    const batch = this.#takeBatch();
+    if (batch.length === 0) {
+      this.#isWriting = false;
+      return release();
+    }
+    return this.#write((hasQuorum) => {
+      for (const one of batch) {
+        if (hasQuorum) this.#apply(one);
+        else one.commit.respond(inDoubt);
+      }
+      if (hasQuorum) this.#writeNext(release);
+    });
+  }
+
+  /** Assigns ballots to the waiting commits that fit into the next record. */
+  #takeBatch(): RecordedCommit[] {
+    const { leader, maxReplyBytes } = this.#ports;
+    const maxBytes = Math.min(maxRecordBytes, maxReplyBytes());
+    const batch: RecordedCommit[] = [];
+    let taken = 0;
+    // A refusal releases keys, which can append further commits during this loop.
+    for (const commit of this.#waiting) {
+      if (this.#recorded.size > 0 && this.#recordedBytes + commit.bytes > maxBytes) break;
+      taken += 1;
+      if (!commit.mayBegin()) continue;
+      const recorded = { commit, objects: commit.writes.map(({ key, value }) => leader.writer.reserve(key, value)) };
+      this.#recorded.add(recorded);
+      this.#recordedBytes += commit.bytes;
+      batch.push(recorded);
+    }
+    this.#waiting = this.#waiting.slice(taken);
+    return batch;
+  }
+
+  #write(done: (hasQuorum: boolean) => void): void {
+    const { writer } = this.#ports.leader;
+    const objects: StoredObject[] = [];
+    for (const one of this.#recorded) objects.push(...one.objects);
+    writer.replicate(writer.reserve(commitRecordKey, encodeCommitRecord(objects)), done);
+  }
+
+  /** Writes the keys of a commit that has happened. They all change in this turn, because lists and watches do not pass through the key queues. */
+  #apply(recorded: RecordedCommit): void {
+    const { commit, objects } = recorded;
+    let missing = objects.length;
+    const replicated = (hasQuorum: boolean): void => {
+      // Without a quorum the epoch is over. The keys stay held, and the next leader completes the commit.
+      if (!hasQuorum || (missing -= 1) > 0) return;
+      this.#recorded.delete(recorded);
+      this.#recordedBytes -= commit.bytes;
+      commit.release();
+      this.#schedule();
+    };
+    for (const object of objects) this.#ports.leader.writer.replicate(object, replicated);
+    if (!this.#isClosed) this.#ports.publish(objects);
+    commit.respond({ code: "ok", value: toJsonBytes(objects.map(({ version }) => version)), version: "", message: "" });
+  }
+}
+
+/** How long the leader tries to settle the record or one of its keys, before it reports a failure. */
+export const holdTimeoutMs = 3000;

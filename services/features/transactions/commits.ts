@@ -1,0 +1,131 @@
+/** Serves `commit` and `check` requests on a leader: it holds their keys, and evaluates their checks. This is step 1 of decision 0028. */
+import { type Commit, type CommitCheck, type CommitConflict, decodeCommit } from "#machines/protocol/commit";
+import { isExpiring } from "#machines/protocol/expiry";
+import { toJsonBytes } from "#machines/protocol/lock";
+import type { StoredObject } from "#machines/protocol/object";
+import type { Clock } from "#machines/protocol/ports";
+import type { ExpiryPolicy, LeaderContext } from "../../consensus/feature-interfaces.ts";
+import { holdKeys, type Operation, type Precondition } from "../../consensus/leader/operation.ts";
+import { invalidArgument, type Result, unavailable } from "../../consensus/leader/results.ts";
+import { Claims } from "./claims.ts";
+import type { CommitRecord } from "./commit-record.ts";
+
+export interface CommitPorts {
+  readonly clock: Clock;
+  readonly leader: Pick<LeaderContext, "hold" | "respondConfirmed">;
+  readonly record: CommitRecord;
+  readonly expiry: Pick<ExpiryPolicy, "isExpired" | "delaysWrite">;
+  /** Passes `then` the condition that this claim holds the lock, or a refusal if the lock cannot be read. */
+  fence(lock: string, id: string, then: (fence: Precondition | Result) => void): void;
+  /** Responds to a commit that has written, and may delay that while watchers are behind. */
+  respond(operation: Operation, result: Result): void;
+}
+
+/** A request whose keys are held. */
+interface HeldCommit {
+  readonly operation: Operation;
+  readonly commit: Commit;
+  readonly objects: ReadonlyMap<string, StoredObject | null>;
+  release(): void;
+}
+
+const malformed = invalidArgument("the commit is malformed");
+const late = unavailable("the commit's timeout ended before it began");
+/** The client repeats the request, and that hold replicates the entry's tombstone before the check fails. */
+const expiredMeanwhile = unavailable("a checked entry has just expired; ask again");
+const passed: Result = { code: "ok", value: toJsonBytes([]), version: "", message: "" };
+
+export class Commits {
+  readonly #ports: CommitPorts;
+  readonly #claims: Claims;
+
+  constructor(ports: CommitPorts) {
+    this.#ports = ports;
+    this.#claims = new Claims(ports.clock);
+  }
+
+  serve(operation: Operation): void {
+    const commit = decodeCommit(operation.request.value);
+    // Only a `commit` is deduplicated, so a `check` must not write.
+    if (commit === null || (operation.request.op === "check" && commit.writes.length > 0))
+      return operation.respond(malformed);
+    const keys = new Set<string>();
+    for (const { key } of commit.checks) keys.add(key);
+    for (const { key } of commit.writes) keys.add(key);
+    return holdKeys(this.#ports.leader.hold, [...keys], operation.deadline, (objects, release) => {
+      if ("failed" in objects) {
+        operation.respond(objects.failed);
+        return release();
+      }
+      const held = { operation, commit, objects, release };
+      if (commit.guard === undefined) return this.#evaluate(held, () => null);
+      return this.#ports.fence(commit.guard.lock, commit.guard.id, (fence) =>
+        typeof fence === "function" ? this.#evaluate(held, fence) : refuse(held, fence),
+      );
+    });
+  }
+
+  #evaluate(held: HeldCommit, fence: Precondition): void {
+    const { operation, commit, release } = held;
+    const { expiry, record, respond } = this.#ports;
+    const result = fence() ?? this.#conflictOf(held) ?? this.#lapseOf(held);
+    if (result !== null || commit.writes.length === 0) return this.#finishRead(held, result ?? passed);
+    const mayBegin = (): boolean => {
+      const refusal = fence() ?? this.#lapseOf(held);
+      if (refusal !== null) this.#finishRead(held, refusal);
+      return refusal === null;
+    };
+    const add = (): void =>
+      record.add({
+        writes: commit.writes,
+        bytes: operation.request.value?.length ?? 0,
+        mayBegin,
+        respond: (final) => respond(operation, final),
+        release,
+      });
+    const expiring = commit.writes.find(({ value }) => isExpiring(value))?.value ?? null;
+    const isDelayed = expiry.delaysWrite(expiring, (failed) => (failed === null ? add() : refuse(held, failed)));
+    return isDelayed ? undefined : add();
+  }
+
+  /** Returns the refusal of a commit whose checks fail, or that has to yield to an older transaction. */
+  #conflictOf({ commit: { checks, writes, contender }, objects }: HeldCommit): Result | null {
+    const failed = checks.flatMap((check, index) => (holds(check, objects.get(check.key) ?? null) ? [] : index));
+    if (contender === undefined) return failed.length === 0 ? null : conflict({ failed, pauseMs: 0 });
+    const written = writes.map(({ key }) => key);
+    if (failed.length > 0 || this.#claims.countAhead(contender.id, written) > 0)
+      return conflict({ failed, pauseMs: this.#claims.claim(contender, [...objects.keys()]) });
+    this.#claims.drop(contender.id);
+    return null;
+  }
+
+  /** Returns the refusal of a commit that time has overtaken while its keys were held. */
+  #lapseOf({ operation, commit, objects }: HeldCommit): Result | null {
+    const { clock, expiry } = this.#ports;
+    if (clock.now() >= operation.deadline) return late;
+    for (const { key } of commit.checks) {
+      const object = objects.get(key) ?? null;
+      if (object !== null && expiry.isExpired(object)) return expiredMeanwhile;
+    }
+    return null;
+  }
+
+  /** Ends a request that writes nothing. Its result was read from local state, so the leadership has to be confirmed (PROTOCOL R19). */
+  #finishRead({ operation, release }: HeldCommit, result: Result): void {
+    this.#ports.leader.respondConfirmed(operation, result);
+    release();
+  }
+}
+
+function holds({ version }: CommitCheck, object: StoredObject | null): boolean {
+  return version === (object === null || object.value === null ? "" : object.version);
+}
+
+function conflict(details: CommitConflict): Result {
+  return { code: "PRECONDITION_FAILED", value: toJsonBytes(details), version: "", message: "a check has failed" };
+}
+
+function refuse({ operation, release }: HeldCommit, result: Result): void {
+  operation.respond(result);
+  release();
+}
