@@ -428,15 +428,13 @@ export class Requests {
     if (attempt === undefined || attempt === unsent || attempt.leader.node !== batch.sender) return;
     const { operation, leader } = attempt;
     this.#endAttempt(attempt);
-    if (batch.boot === leader.boot && response.nodeTime > leader.time.seconds) {
-      leader.time.seconds = response.nodeTime;
-      leader.time.receivedAt = readInstant(this.#ports.clock);
-    }
+    if (batch.boot === leader.boot && response.nodeTime > leader.time.seconds)
+      this.#ports.locator.updateTime(leader, response.nodeTime);
     if (response.value !== null) this.#window.received(leader.node, response.value.length);
     const code = batch.boot === leader.boot ? response.code : this.#codeOfOtherBoot(attempt, response);
     switch (code) {
       case "redirect":
-        this.#retry(operation, leader, response.message);
+        if (!this.#followRedirect(operation, leader, response)) this.#retry(operation, leader, response.message);
         return;
       case "UNAVAILABLE":
         if (operations[operation.command.op].retry === "unlessUnavailable") this.#finish(operation, response, leader);
@@ -479,6 +477,23 @@ export class Requests {
       this.#endAttempt(attempt);
       this.#retry(attempt.operation, attempt.leader, `node ${channel.node} is not there`);
     }
+  }
+
+  /**
+   * Sends the operation to the leader that a redirect names (docs/decisions/0002). This does not count as a refusal, so a wrong hint adds no
+   * backoff to the search that follows it.
+   * @returns false if the hint cannot be used.
+   */
+  #followRedirect(operation: ClientOperation, from: KnownLeader, response: ClientResponse): boolean {
+    const { deadlines, locator } = this.#ports;
+    if (operation.hasFollowedRedirect || operation.open.length > 0) return false;
+    if (!locator.followRedirect(operation.command.ensemble, from, response.leader, response.epoch)) return false;
+    operation.hasFollowedRedirect = true;
+    operation.lastRefusal = response.message;
+    deadlines.cancel(operation.retryTimer);
+    operation.retryTimer = undefined;
+    this.#submit(operation);
+    return true;
   }
 
   /** Sends the operation again after a refusal, or after a failed read. The first retry is immediate, and later ones back off exponentially. */

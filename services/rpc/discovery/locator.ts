@@ -95,6 +95,8 @@ export class Locator {
   readonly #entries = new Map<EnsembleName, EnsembleEntry>();
   /** The entries with a running search. */
   readonly #searching = new Set<EnsembleEntry>();
+  /** The boot id and latest timestamp of each node that has replied. A request needs both, and a redirect carries neither. */
+  readonly #contacts = new Map<NodeName, Pick<KnownLeader, "boot" | "time">>();
   #connected = true;
 
   constructor(ports: LocatorPorts) {
@@ -131,9 +133,30 @@ export class Locator {
     if (entry !== undefined) entry.leader = undefined;
   }
 
+  /**
+   * Caches the leader that a redirect from `from` names, if its epoch is newer. A running search takes precedence, because it yields a leader that
+   * is known to serve. A wrong hint is invalidated like any other leader.
+   * @returns whether a newer leader than `from` is cached.
+   */
+  followRedirect(ensemble: EnsembleName, from: KnownLeader, node: NodeName, epoch: number): boolean {
+    const entry = this.#entries.get(ensemble);
+    const contact = this.#contacts.get(node);
+    if (epoch <= from.epoch || contact === undefined || entry === undefined || entry.search !== undefined) return false;
+    if (entry.leader === undefined || entry.leader.epoch < epoch) entry.leader = { node, epoch, ...contact };
+    return true;
+  }
+
+  /** Records a newer timestamp from a response of `leader`. */
+  updateTime({ node, boot, time }: KnownLeader, seconds: number): void {
+    time.seconds = seconds;
+    time.receivedAt = readInstant(this.#ports.clock);
+    if (this.#contacts.get(node)?.boot === boot) this.#contacts.set(node, { boot, time });
+  }
+
   /** Handles a reply to any `locate` request, including those of surveys. */
   receive(batch: Batch, located: Located): void {
     const time: NodeTime = { seconds: located.nodeTime, receivedAt: readInstant(this.#ports.clock) };
+    this.#contacts.set(located.node, { boot: batch.boot, time });
     for (const status of located.peers) {
       const entry = this.#entries.get(status.ensemble);
       if (entry === undefined) continue;
@@ -179,6 +202,7 @@ export class Locator {
   connection(connected: boolean): void {
     this.#connected = connected;
     if (!connected) return;
+    this.#contacts.clear();
     for (const entry of this.#entries.values()) {
       entry.leader = undefined;
       if (entry.waiters.size > 0) this.#startSearch(entry);

@@ -62,6 +62,8 @@ export class ClientOperation implements LeaderWaiter {
   queued = false;
   /** The number of refusals so far, which determines the backoff. */
   refusals = 0;
+  /** An operation follows at most one redirect, so nodes that name each other cannot make it loop. */
+  hasFollowedRedirect = false;
   /** The message of the last refusal, for the error at the deadline. */
   lastRefusal = "";
   done = false;
