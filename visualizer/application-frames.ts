@@ -3,8 +3,8 @@ import type { Json, TraceRecord } from "#machines/protocol/trace";
 import { isTraceRecord } from "#transport/trace-field";
 import type { ChartDefinition, ChartState, ChartTransition } from "./chart/definition.ts";
 
-const outcomes = ["taken", "ignored", "failed", "stopped", "refused"] as const;
-/** What came of an event from the page. `refused`: the actor is inspected without controls. */
+const outcomes = ["taken", "ignored", "failed", "stopped", "refused", "unsupported"] as const;
+/** What came of an event from the page. `refused`: the actor is inspected without controls. `unsupported`: Stately's client accepts no events. */
 export type SendOutcome = (typeof outcomes)[number];
 
 export type ApplicationFrame =

@@ -19,8 +19,9 @@ import {
   targetOf,
   urlHost,
 } from "./access.ts";
-import { readApplicationFrame } from "./application-frames.ts";
+import { serveApplication } from "./application-socket.ts";
 import { Applications } from "./applications.ts";
+import { visibleText } from "./chart/text.ts";
 import { Charts } from "./charts.ts";
 import type { CountsFile } from "./counts-file.ts";
 import { allowed, type CommandPort, readPageFrame } from "./commands.ts";
@@ -126,12 +127,20 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   const sockets = new WebSocketServer({ noServer: true, maxPayload: maxPageFrameBytes, perMessageDeflate: false });
   const tabs = new WebSocketServer({ noServer: true, maxPayload: maxApplicationFrameBytes, perMessageDeflate: false });
   const openPages = { count: 0, most: options.maxPages ?? 16 };
+  const warn = warnOnce(hub, options);
   server.on("upgrade", (request, socket, head) => {
     const wanted = judgeUpgrade(access, request);
+    // Stately's client retries in silence. A page from an earlier start explains itself.
+    if (typeof wanted === "number" && isForApplications && targetOf(request)?.pathname !== "/stream")
+      warn(
+        'a WebSocket client was refused: give it the whole "server" address that "quorate inspect --app" prints, with its token',
+      );
     if (typeof wanted === "number") return refuse(socket, wanted);
     if (wanted === "/application") {
       if (!isForApplications || tabs.clients.size >= maxApplications) return refuse(socket, 403);
-      return tabs.handleUpgrade(request, socket, head, (tab) => serveApplication(tab, applications));
+      return tabs.handleUpgrade(request, socket, head, (tab) =>
+        serveApplication(tab, applications, options.clock, warn),
+      );
     }
     sockets.handleUpgrade(request, socket, head, (page) => {
       // Also of one that is let go at once: what nobody hears ends the process.
@@ -163,6 +172,19 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
         server.closeAllConnections();
       });
     },
+  };
+}
+
+const maxWarnings = 100;
+
+/** Returns a function that writes each distinct warning once to the log and to the page. */
+function warnOnce(hub: Hub, { log, clock }: InspectorOptions): (text: string) => void {
+  const written = new Set<string>();
+  return (text) => {
+    if (written.has(text) || written.size >= maxWarnings) return;
+    written.add(text);
+    log.write("warn", visibleText(text), {});
+    hub.add([hub.live.note("command", text, clock.wall())]);
   };
 }
 
@@ -263,18 +285,6 @@ function servePage(
   link.sendFrame(charts.definitions);
   // The snapshot is taken when it is sent: whatever comes after it is a delta.
   link.welcome([hub.snapshot()]);
-}
-
-function serveApplication(socket: WebSocket, applications: Applications): void {
-  const link = applications.connect((frame) => socket.send(JSON.stringify(frame)));
-  socket.on("error", () => socket.terminate());
-  socket.on("close", () => link.close());
-  socket.on("message", (data: Buffer) => {
-    const frame = readApplicationFrame(data.toString());
-    if (frame === null)
-      socket.close(closeCodes.malformed, "it cannot read this application; use the same version in both");
-    else link.take(frame);
-  });
 }
 
 function setPulse(hub: Hub, link: PageLink): () => void {

@@ -6,7 +6,8 @@ import type { StatelyInspectionEvent } from "@statelyai/inspect";
 import type { AnyStateMachine } from "xstate";
 import type { TraceRecord } from "#machines/protocol/trace";
 import type { ActorNow, StreamEntry } from "./stream.ts";
-import { locksMachine, messageMachine } from "./active-state.ts";
+import { locksMachine, messageMachine, nameOf } from "./active-state.ts";
+import { annotationOf, payloadOf } from "./step-outcome.ts";
 
 /** Of the package whose events these are. */
 const protocolVersion = "0.7.2";
@@ -25,7 +26,11 @@ export class StatelyStream {
   begin(actors: readonly ActorNow[], time: number): StatelyEvent[] {
     return actors
       .filter(({ machine }) => machine !== locksMachine)
-      .flatMap((actor) => this.#actor(actor.actor, actor.machine, actor.at, actor.context, time));
+      .flatMap(({ actor, machine, at, context, lastStep }) => [
+        ...this.#actor(actor, machine, at, context, time),
+        // An actor that has ended takes no further step that would report its status.
+        ...(lastStep !== null && annotationOf(lastStep.record, "@status") !== undefined ? this.convert(lastStep) : []),
+      ]);
   }
 
   /** What an entry is there. */
@@ -35,11 +40,13 @@ export class StatelyStream {
     if (record.machine === messageMachine || record.machine === locksMachine) return [];
     const { actor, machine, after, context } = record;
     const events = this.#known.has(actor) ? [] : this.#actor(actor, machine, after, context, time);
-    const event = { type: record.event === "" ? "@quorate.snapshot" : record.event, ...record.data };
+    const event = { type: record.event === "" ? "@quorate.snapshot" : record.event, ...payloadOf(record.data) };
     const common = { sessionId: actor, rootId: actor, createdAt: String(time), _version: protocolVersion };
     const id = `${record.node}:${record.boot}:${record.n}`;
     if (record.kind === "step") {
-      const sourceId = record.cause === "" ? undefined : record.cause;
+      const sender = annotationOf(record, "@from");
+      const sourceId =
+        sender === undefined ? record.cause || undefined : [...this.#known].find((other) => nameOf(other) === sender);
       events.push({ type: "@xstate.event", ...common, id, event, sourceId });
     }
     events.push({
@@ -92,8 +99,14 @@ function named(_key: string, value: unknown): unknown {
 }
 
 function snapshotOf(record: TraceRecord): object {
-  const status = record.kind === "stopped" ? "stopped" : "active";
-  return { status, value: valueOf(record.after), context: record.context };
+  const status = record.kind === "stopped" ? "stopped" : (annotationOf(record, "@status") ?? "active");
+  const message = annotationOf(record, "@error");
+  return {
+    status,
+    value: valueOf(record.after),
+    context: record.context,
+    ...(message !== undefined && { error: { message } }),
+  };
 }
 
 interface StateValueTree {

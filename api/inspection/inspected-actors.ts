@@ -2,16 +2,17 @@
  * Observes an application's actors, with every machine that they invoke or spawn, and sends their steps to an inspector.
  * This module runs in Node.js and in browsers, and never throws into the application.
  */
-import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, InspectionEvent } from "xstate";
+import type { AnyActorRef, AnyEventObject, AnyMachineSnapshot, AnyStateMachine, InspectionEvent } from "xstate";
 import { QuorateError } from "#machines/protocol/errors";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { transitionId } from "#machines/transition-id";
 import { statesOf } from "#services/runtime/tracer";
 import type { ApplicationFrame, SendFrame, SendOutcome } from "#visualizer/application-frames";
-import { chartDefinition, definitionHash } from "#visualizer/chart/definition";
+import { type ChartDefinition, chartDefinition, definitionHash } from "#visualizer/chart/definition";
 import { freeName } from "#visualizer/active-state";
+import { candidatesByLeaf, payloadOf, type StepAnnotations } from "#visualizer/step-outcome";
 import { isStateMachine } from "./is-machine.ts";
-import { PlainReader } from "./plain-data.ts";
+import { describeThrown, PlainReader } from "./plain-data.ts";
 
 export interface ActorOptions {
   /** The actor's name on the page. Default: the actor's id, or the machine's id if the actor has none. */
@@ -33,19 +34,39 @@ interface ObservedActor {
   readonly actor: AnyActorRef;
   readonly name: string;
   readonly machine: string;
+  readonly definition: ChartDefinition;
+  readonly isChild: boolean;
   readonly options: ActorOptions;
   readonly children: Set<ObservedActor>;
   at: readonly string[];
   effects: string[];
+  /** The events that were sent to the actor and that it has not finished processing, oldest first. */
+  readonly mailbox: Delivery[];
+  /** Whether a record has reported that the actor is done, has failed or was stopped. */
+  hasEnded: boolean;
+  /** How many microsteps have taken a transition. */
+  transitionCount: number;
+}
+
+interface Delivery {
+  readonly event: AnyEventObject;
+  /** The sender's name, until a record has reported it. */
+  from: string | undefined;
 }
 
 const maxActors = 1000;
 const maxQueued = 500;
+const maxMailbox = 1000;
 const flushAfterMs = 25;
 
 function machineOf(actor: AnyActorRef | undefined): AnyStateMachine | undefined {
   const logic = (actor as { readonly logic?: unknown } | undefined)?.logic;
   return isStateMachine(logic) ? logic : undefined;
+}
+
+/** XState names an invoked actor without an id after its position, such as `0.shop.paying`. The name of its source reads better. */
+function childName({ id, src }: AnyActorRef): string {
+  return /^\d+\./.test(id) && typeof src === "string" && !src.startsWith("xstate.") ? src : id;
 }
 
 /** @throws QuorateError INVALID_ARGUMENT when the actor runs no machine. */
@@ -61,7 +82,9 @@ export class InspectedActors {
   readonly #sink: FrameSink;
   readonly #reader = new PlainReader(() => performance.now());
   readonly #named = new Map<string, ObservedActor>();
-  readonly #keys = new WeakMap<AnyStateMachine, string>();
+  readonly #charts = new WeakMap<AnyStateMachine, Pick<ObservedActor, "machine" | "definition">>();
+  /** Actors with unfinished events. XState emits nothing when a transition throws, so their status is polled. */
+  readonly #busy = new Set<ObservedActor>();
   readonly #newMachines = new Map<string, Parameters<FrameSink["sendFrame"]>>();
   #queue: TraceRecord[] = [];
   /** The last dropped record of each actor. It is still sent, so that the page knows the current state of that actor. */
@@ -100,6 +123,7 @@ export class InspectedActors {
 
   /** Sends the queued records, or retries later if the connection is not ready. */
   flush(): void {
+    this.#safely(() => this.#detectFailures());
     this.close();
     if (!this.#sink.isReady()) return this.#schedule();
     const records = [...this.#lastDropped.values(), ...this.#queue].sort((a, b) => a.n - b.n);
@@ -134,23 +158,91 @@ export class InspectedActors {
     const status = (): string | undefined => (observed?.actor.getSnapshot() as AnyMachineSnapshot | undefined)?.status;
     if (observed === undefined || status() !== "active") return "stopped";
     if (observed.options.controls === false) return "refused";
-    const before = this.#n;
+    const before = observed.transitionCount;
     observed.actor.send(event);
     if (status() === "error") return "failed";
-    return this.#n > before ? "taken" : "ignored";
+    return observed.transitionCount > before ? "taken" : "ignored";
   }
 
   #onInspectionEvent(tree: Map<unknown, ObservedActor>, observed: ObservedActor, event: InspectionEvent): void {
-    if (event.type === "@xstate.action" && !event.action.type.startsWith("xstate."))
-      observed.effects.push(event.action.type);
-    if (event.type === "@xstate.snapshot") {
+    if (event.type === "@xstate.event") {
+      // A failure is recorded before the events that follow from it.
+      this.#detectFailures();
+      if (observed.hasEnded || observed.mailbox.length >= maxMailbox) return;
+      const { sourceRef } = event;
+      const unobserved = sourceRef === undefined ? "" : `${observed.name}/${childName(sourceRef as AnyActorRef)}`;
+      observed.mailbox.push({ event: event.event, from: tree.get(sourceRef)?.name ?? unobserved });
+      this.#busy.add(observed);
+      this.#schedule();
+    } else if (event.type === "@xstate.action") {
+      if (!event.action.type.startsWith("xstate.")) observed.effects.push(event.action.type);
+    } else if (event.type === "@xstate.microstep") {
+      this.#onMicrostep(
+        observed,
+        event.event,
+        event.snapshot as AnyMachineSnapshot,
+        event._transitions.map(transitionId),
+      );
+    } else if (event.type === "@xstate.snapshot") {
+      this.#detectFailure(observed, event.event);
+      observed.mailbox.splice(0, observed.mailbox.findIndex((one) => one.event === event.event) + 1);
+      // The actor makes its own `xstate.init` event for the first snapshot.
+      if (observed.mailbox[0]?.event.type === "xstate.init") observed.mailbox.shift();
+      if (observed.mailbox.length === 0) this.#busy.delete(observed);
       observed.effects = [];
       this.#syncChildren(tree, observed, event.snapshot);
     }
-    if (event.type !== "@xstate.microstep" || event._transitions.length === 0) return;
-    const data = Object.fromEntries(Object.entries(this.#reader.read(event.event)).filter(([name]) => name !== "type"));
-    const step = { event: String(event.event.type), data, transitions: event._transitions.map(transitionId) };
-    this.#record(observed, "step", event.snapshot, { ...step, effects: observed.effects.splice(0) });
+  }
+
+  #onMicrostep(
+    observed: ObservedActor,
+    event: AnyEventObject,
+    snapshot: AnyMachineSnapshot,
+    transitions: string[],
+  ): void {
+    const { status } = snapshot;
+    // `#detectFailure` reports an error, and the parent reports the stop of a child.
+    if (status === "error" || (status === "stopped" && observed.isChild)) return;
+    if (transitions.length > 0) observed.transitionCount += 1;
+    else if (status === "active" && event.type.startsWith("xstate.")) {
+      // XState raises events that few charts handle. They matter only if a guard has refused them.
+      if (candidatesByLeaf(observed.definition, observed.at, event.type).flat().length === 0) return;
+    }
+    observed.hasEnded = status !== "active";
+    this.#recordStep(observed, event, snapshot, transitions, observed.hasEnded ? { "@status": status } : {});
+  }
+
+  #detectFailures(): void {
+    for (const observed of this.#busy) this.#detectFailure(observed);
+  }
+
+  /** Subscribing would report the error too, but XState rethrows an unhandled error only if the actor has no such subscriber. */
+  #detectFailure(observed: ObservedActor, event = observed.mailbox[0]?.event): void {
+    const snapshot = observed.actor.getSnapshot() as AnyMachineSnapshot | undefined;
+    if (snapshot?.status !== "error" || observed.hasEnded) return;
+    observed.hasEnded = true;
+    this.#busy.delete(observed);
+    const annotations = { "@status": "error", "@error": describeThrown(snapshot.error) };
+    this.#recordStep(observed, event ?? { type: "" }, snapshot, [], annotations);
+  }
+
+  #recordStep(
+    observed: ObservedActor,
+    event: AnyEventObject,
+    snapshot: unknown,
+    transitions: string[],
+    annotations: StepAnnotations,
+  ): void {
+    const delivery = observed.mailbox.find((one) => one.event === event);
+    const sender = delivery?.from === undefined ? {} : { "@from": delivery.from };
+    if (delivery !== undefined) delivery.from = undefined;
+    const data = { ...payloadOf(this.#reader.read(event)), ...sender, ...annotations };
+    this.#record(observed, "step", snapshot, {
+      event: String(event.type),
+      data,
+      transitions,
+      effects: observed.effects.splice(0),
+    });
   }
 
   #add(
@@ -166,17 +258,22 @@ export class InspectedActors {
     const observed: ObservedActor = {
       actor,
       name,
-      machine: this.#keyOf(machine),
+      ...this.#chartOf(machine),
       options,
+      isChild: parent !== undefined,
       children: new Set(),
       at: [],
       effects: [],
+      mailbox: [],
+      hasEnded: false,
+      transitionCount: 0,
     };
     tree.set(actor, observed);
     this.#named.set(name, observed);
     parent?.children.add(observed);
     this.#record(observed, "snapshot", actor.getSnapshot());
     this.#syncChildren(tree, observed, actor.getSnapshot());
+    this.#detectFailure(observed);
   }
 
   /** Adds the children that a step started, and removes those that it stopped. */
@@ -194,20 +291,23 @@ export class InspectedActors {
 
   #remove(tree: Map<unknown, ObservedActor>, observed: ObservedActor): void {
     for (const child of observed.children) this.#remove(tree, child);
+    this.#detectFailure(observed);
+    this.#busy.delete(observed);
     tree.delete(observed.actor);
     this.#named.delete(observed.name);
     this.#record(observed, "stopped", observed.actor.getSnapshot());
   }
 
-  /** Returns the hash of the machine's definition, so that equal machines from a factory share one chart. */
-  #keyOf(machine: AnyStateMachine): string {
-    const known = this.#keys.get(machine);
+  /** Returns the machine's definition, and its hash as the key, so that equal machines from a factory share one chart. */
+  #chartOf(machine: AnyStateMachine): Pick<ObservedActor, "machine" | "definition"> {
+    const known = this.#charts.get(machine);
     if (known !== undefined) return known;
     const definition = chartDefinition(machine);
     const key = definitionHash(definition);
-    this.#keys.set(machine, key);
+    const chart = { machine: key, definition };
+    this.#charts.set(machine, chart);
     this.#newMachines.set(key, [{ type: "machine", key, definition }, machine]);
-    return key;
+    return chart;
   }
 
   #record(

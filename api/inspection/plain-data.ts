@@ -46,6 +46,12 @@ export class PlainReader {
   }
 }
 
+/** Returns the message of whatever was thrown, outside the time budget: a failure is always shown. */
+export function describeThrown(thrown: unknown): string {
+  const plain = new Conversion(() => false).convert(thrown, 2);
+  return typeof plain === "string" ? plain.replace(/^Error: /, "") : JSON.stringify(plain);
+}
+
 function isRecord(plain: Json): plain is Plain {
   return typeof plain === "object" && plain !== null && !Array.isArray(plain);
 }

@@ -57,7 +57,7 @@ Examples:
   quorate inspect                                  the cluster that "quorate up" runs here
   quorate inspect --nats nats://127.0.0.1:4222 --cluster demo --port 7071
   quorate inspect --recording failure/seed-17.ndjson
-  quorate inspect --app                            for inspectActor of quorate/inspector/browser
+  quorate inspect --app                            for quorate/inspector/browser, or Stately's createWebSocketInspector
   quorate inspect --counts all.json                what the recordings of "quorate coverage --counts all.json" never did
 
 Prints the page's address, which carries its key. Ctrl-C ends it.

@@ -4,18 +4,26 @@ import type { Json } from "#machines/protocol/trace";
 import { grouped, describe } from "../chart/boxes.ts";
 import { isWithin } from "../chart/parts.ts";
 import { nameOf } from "../active-state.ts";
+import { annotationOf } from "../step-outcome.ts";
 import { command } from "./connection.ts";
 import { steady } from "./memo.ts";
 import { hello, isLive } from "./model.ts";
 import { go } from "./route.ts";
 import { actors, chart, chosenActor } from "./selection.ts";
 
+const maxFailures = 3;
+
 const chosen = computed(() => chosenActor.value?.actor ?? "");
 
 /** Children below their parent. */
 const rows = steady(() =>
   actors.value
-    .map(({ actor, at }) => ({ actor, at, path: nameOf(actor).split("/") }))
+    .map(({ actor, at, lastStep }) => ({
+      actor,
+      at,
+      status: annotationOf(lastStep?.record, "@status"),
+      path: nameOf(actor).split("/"),
+    }))
     .sort((a, b) => (a.path.join("\0") < b.path.join("\0") ? -1 : 1)),
 );
 
@@ -26,7 +34,7 @@ export function ActorList() {
         Actors <span class="count">{rows.value.length}</span>
       </h2>
       <ul>
-        {rows.value.map(({ actor, at, path }) => (
+        {rows.value.map(({ actor, at, status, path }) => (
           <li key={actor} class={path.length > 1 ? "child" : ""} style={{ marginLeft: `${12 * (path.length - 1)}px` }}>
             <button
               type="button"
@@ -38,12 +46,26 @@ export function ActorList() {
             >
               <strong class="cut">{path.at(-1)}</strong>{" "}
               <span class="hint cut">{at.map((state) => state.split(".").at(-1)).join(", ")}</span>
+              {status !== undefined && <span class={`status ${status}`}>{status === "error" ? "failed" : status}</span>}
             </button>
           </li>
         ))}
       </ul>
     </section>
   );
+}
+
+/** Names each actor that has failed, with the event and the message. */
+export function Failures() {
+  const failed = actors.value.flatMap(({ lastStep }) =>
+    annotationOf(lastStep?.record, "@status") === "error" ? (lastStep ?? []) : [],
+  );
+  return failed.slice(0, maxFailures).map(({ serial, record }) => (
+    <p key={serial} class="notice failure" role="alert" data-failure={nameOf(record.actor)}>
+      <strong>{nameOf(record.actor)} failed</strong>
+      {record.event === "" ? "" : ` on ${record.event}`}: {annotationOf(record, "@error")}
+    </p>
+  ));
 }
 
 export function NoActors() {
@@ -56,6 +78,9 @@ export function NoActors() {
       <pre>
         {'import { inspectActor } from "quorate/inspector/browser";\n\ninspectActor(actor, { server: "ws://…" });'}
       </pre>
+      <p>
+        Stately's client works too: <code>{'createWebSocketInspector({ url: "ws://…" })'}</code>
+      </p>
     </section>
   );
 }
@@ -64,6 +89,7 @@ export function NoActors() {
 const accepted = steady(() => {
   const { states = [], transitions = [] } = chart.value?.definition ?? {};
   const at = chosenActor.value?.at ?? [];
+  if (annotationOf(chosenActor.value?.lastStep?.record, "@status") !== undefined) return [];
   if (states.some(({ path, parent, type }) => parent === "" && type === "final" && at.includes(path))) return [];
   const events = (at.length === 0 ? [""] : at).flatMap((path) => {
     const own = transitions.filter(
@@ -83,10 +109,11 @@ const accepted = steady(() => {
 
 const outcomes: Readonly<Record<string, string>> = {
   taken: "was taken.",
-  ignored: "caused no transition. A guard may have refused it.",
-  failed: "made the actor fail. The application has the error.",
+  ignored: "caused no transition. The log says why.",
+  failed: "made the actor fail.",
   stopped: "was not sent: the actor has stopped.",
   refused: "was not sent: the actor is inspected with controls: false.",
+  unsupported: "was not sent: Stately's client accepts no events. Use inspectActor to send them.",
 };
 
 function payloadOf(text: string): Record<string, Json> | null {

@@ -1,7 +1,7 @@
 /** The page: header, the chosen view, what is beside it, and the timeline below. */
 import { effect, signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { ActorList, ContextPane, NoActors, SendPane } from "./actor-panes.tsx";
+import { ActorList, ContextPane, Failures, NoActors, SendPane } from "./actor-panes.tsx";
 import { ChartPane } from "./chart-pane.tsx";
 import { ControlsPane } from "./controls-pane.tsx";
 import { DetailPane } from "./detail-pane.tsx";
@@ -53,7 +53,7 @@ export function App() {
     <>
       <header class="top">
         <Title />
-        {isCluster && <Views />}
+        <Views names={isCluster ? views : ["chart", "sequence"]} />
         <span class="grow" />
         {isCluster && <Nodes />}
         <a class="link" href="/recording.ndjson" download>
@@ -62,6 +62,7 @@ export function App() {
         <Connection />
       </header>
       <Notice />
+      {!isCluster && <Failures />}
       {isProgram.value ? (
         <Application />
       ) : (
@@ -74,14 +75,15 @@ export function App() {
   );
 }
 
-function Views() {
+function Views({ names }: { readonly names: readonly PageView[] }) {
+  const current = names.includes(route.value.view) ? route.value.view : names[0];
   return (
     <nav class="views" aria-label="Views">
-      {views.map((view) => (
+      {names.map((view) => (
         <button
           key={view}
           type="button"
-          aria-current={view === route.value.view ? "page" : undefined}
+          aria-current={view === current ? "page" : undefined}
           data-view={view}
           onClick={() => go(route.value.view === "locks" ? { view, machine: null, node: null } : { view })}
         >
@@ -96,7 +98,7 @@ function Application() {
   const isThere = chart.value !== null;
   return (
     <main class="panes view-application">
-      {isThere ? <ChartPane /> : <NoActors />}
+      {route.value.view === "sequence" ? <SequencePane /> : isThere ? <ChartPane /> : <NoActors />}
       <Side>
         {isThere && <ActorList />}
         {isThere && <SendPane />}

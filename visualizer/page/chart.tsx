@@ -8,6 +8,7 @@ import type { Box, Drawing, Edge, Rectangle, TextLine } from "../chart/drawing.t
 import { overlap, roundedPath } from "../chart/geometry.ts";
 import { isWithin } from "../chart/parts.ts";
 import { shorten, titleLength } from "../chart/text.ts";
+import { annotationOf } from "../step-outcome.ts";
 import { readable, scale, sight } from "./camera.ts";
 import { requestedState, toggleState } from "./chart-view.ts";
 import { heatLevel, heatOf } from "./heat.ts";
@@ -21,6 +22,7 @@ const maxShapes = 400;
 
 /** From afar, texts would be too small: they are left out, and names are written larger. */
 const isFar = computed(() => scale.value < readable);
+const hasFailed = computed(() => annotationOf(lastMove.value?.record, "@status") === "error");
 /** What each node did last, also within a top-level state. */
 const recent = steady(() =>
   shown.value.flatMap(({ lastStep }) =>
@@ -191,7 +193,7 @@ function State({ box }: { readonly box: Box }) {
   const isRequested = useDerived(box, () => requestedState.value === path);
   const heat = heatOf();
   const seen = heat === null ? undefined : (heat.states[path] ?? 0);
-  const marks = `${box.isRegion ? " region" : ""}${here === "" ? "" : " on"}${isRequested ? " sought" : ""}`;
+  const marks = `${box.isRegion ? " region" : ""}${here === "" ? "" : " on"}${isRequested ? " sought" : ""}${here !== "" && hasFailed.value ? " failed" : ""}`;
   return (
     <g
       class={`state ${box.children}${marks}${heatClass(seen)}`}

@@ -1,11 +1,12 @@
 /** One entry in full: what changed in the context, timers that run now, effects, messages, what caused it and what it caused. */
 import { Causes, sentBy } from "../causes.ts";
 import { differences } from "../difference.ts";
+import { annotationOf, payloadOf } from "../step-outcome.ts";
 import type { StreamEntry, LogEntry } from "../stream.ts";
 import { charts, look, pastProblem, selected, stretch } from "./model.ts";
 import { findTransition, isProgram } from "./selection.ts";
 import { Author, TableHead } from "./widgets.tsx";
-import { cell, entryText, eventText, guardText, jsonText, timeText, wayText } from "./text.ts";
+import { cell, entryText, eventText, guardsThatRefused, guardText, jsonText, timeText, wayText } from "./text.ts";
 
 export function DetailPane() {
   const entry = selected.value;
@@ -36,6 +37,8 @@ function RecordDetail({ entry }: { readonly entry: LogEntry }) {
   const cause = causes.causeOf(entry);
   const effects = causes.effectsOf(entry);
   const sent = isProgram.value ? [] : sentBy(entry);
+  const refused = isProgram.value ? guardsThatRefused(record) : [];
+  const sender = annotationOf(record, "@from") ?? "";
   const timers = timersOf(record.machine, record.after);
   return (
     <div data-detail={entry.serial}>
@@ -45,13 +48,20 @@ function RecordDetail({ entry }: { readonly entry: LogEntry }) {
       <dl>
         <Fact name="event">{`${eventText(entry)}${guardText(entry)}`}</Fact>
         <Fact name="actor">{record.actor}</Fact>
+        {sender !== "" && <Fact name="sent by">{sender}</Fact>}
+        {refused.length > 0 && <Fact name="false guards">{refused.join(", ")}</Fact>}
         <Fact name="when">{timeText(record.at)}</Fact>
         {record.cause !== "" && <Fact name="request">{record.cause}</Fact>}
         {record.effects.length > 0 && <Fact name="effects">{record.effects.join(", ")}</Fact>}
         {timers.length > 0 && <Fact name="timers">{timers.join(", ")}</Fact>}
         {sent.length > 0 && <Fact name="sent">{sent.map(({ to, kind }) => `${kind} to ${to}`).join(", ")}</Fact>}
       </dl>
-      <Pairs title="Event" data={Object.entries(record.data).filter(([name]) => isProgram.value || name !== "sent")} />
+      <Pairs
+        title="Event"
+        data={Object.entries(isProgram.value ? payloadOf(record.data) : record.data).filter(
+          ([name]) => isProgram.value || name !== "sent",
+        )}
+      />
       <table class="difference">
         <caption>{before === null ? "Context (no step before it is known)" : "Context, what changed"}</caption>
         {changes.length > 0 && <TableHead columns={["field", "before", "after"]} />}

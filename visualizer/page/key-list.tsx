@@ -4,6 +4,7 @@ import { useEffect } from "preact/hooks";
 import type { Json } from "#machines/protocol/trace";
 import { shorten } from "../chart/text.ts";
 import { command } from "./connection.ts";
+import { isLive } from "./model.ts";
 import { Checkbox, TableHead } from "./widgets.tsx";
 
 /** As cli/inspect/inspector-commands.ts answers `kv.list`. */
@@ -28,7 +29,7 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
   const listing = useSignal<KeyListing | null>(null);
   const problem = useSignal("");
   useEffect(() => {
-    let isWanted = ensemble !== "";
+    let isWanted = ensemble !== "" && isLive.value;
     const ask = async (known: { readonly seen?: string }): Promise<void> => {
       if (!isWanted) return;
       const { ok, result, message } = await command("kv.list", { ensemble, prefix: prefix.value, ...known });
@@ -40,7 +41,7 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
     };
     setTimeout(() => void ask({}), pauseMs);
     return () => void (isWanted = false);
-  }, [ensemble, prefix.value, isWatching.value]);
+  }, [ensemble, prefix.value, isWatching.value, isLive.value]);
   const { entries = [], isCut = false } = listing.value ?? {};
   return (
     <>
@@ -55,6 +56,11 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
         />
         <Checkbox label="watch for changes" state={isWatching} />
       </div>
+      {!isLive.value && (
+        <p class="empty" role="status">
+          Paused: the list is not updated. Press Live to see the current keys.
+        </p>
+      )}
       {problem.value !== "" && (
         <p class="problem" role="alert">
           {problem.value}

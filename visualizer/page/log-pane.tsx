@@ -3,6 +3,7 @@ import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
 import { filterFields, parseFilter } from "../filter.ts";
 import { groupOfRecord, isMove, nameOf } from "../active-state.ts";
+import { annotationOf, isIgnored } from "../step-outcome.ts";
 import type { StreamEntry, LogEntry } from "../stream.ts";
 import { cursor, isLive, look, missed, moves, news, slowStretch } from "./model.ts";
 import { chart, group, isProgram } from "./selection.ts";
@@ -129,7 +130,7 @@ function Row({
   };
   return (
     <li
-      class={`row${isMove(record) || isProgram.value ? "" : " quiet"}${chosen}`}
+      class={`row${isMove(record) || isProgram.value ? "" : " quiet"}${outcomeClass(record)}${chosen}`}
       data-log={entry.serial}
       style={style}
     >
@@ -140,13 +141,18 @@ function Row({
   );
 }
 
+function outcomeClass(record: LogEntry["record"]): string {
+  if (!isProgram.value) return "";
+  return annotationOf(record, "@status") === "error" ? " failed" : isIgnored(record) ? " quiet ignored" : "";
+}
+
 const Step = memo(({ entry }: { readonly entry: LogEntry }) => {
   const [{ record }, event, guard] = [entry, eventText(entry), guardText(entry)];
   return (
     <>
       <time>{timeText(record.at)}</time>
       <Author record={record} />
-      <span class="way" title={`${record.before.join(", ")} → ${record.after.join(", ")}`}>
+      <span class="way" title={`${wayText(entry)}\n${record.before.join(", ")} → ${record.after.join(", ")}`}>
         {route.value.view === "log" && record.machine !== chart.value?.name ? `${record.machine}: ` : ""}
         {wayText(entry)}
       </span>

@@ -1,4 +1,5 @@
 import "./browser-check.ts";
+import "./visible-text.ts";
 import { render } from "preact";
 import { App } from "./app.tsx";
 import { connect } from "./connection.ts";

@@ -2,18 +2,19 @@
 import { computed, signal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { isMove } from "../active-state.ts";
+import { actorSequenceOf, outsideLane } from "../actor-sequence.ts";
 import { parseFilter } from "../filter.ts";
 import { isOfGroup, isRoutine, sequenceOf, type SequenceRow, countSkipped } from "../sequence.ts";
 import type { StreamEntry } from "../stream.ts";
 import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch } from "./model.ts";
-import { actors, ensembles, group } from "./selection.ts";
+import { actors, ensembles, group, isProgram } from "./selection.ts";
 import { steady } from "./memo.ts";
 import { Paced } from "./pace.ts";
 import { colourOf } from "./palette.ts";
 import { FilterBox } from "./log-pane.tsx";
 import { reads } from "./reads.ts";
 import { route, go } from "./route.ts";
-import { timeText } from "./text.ts";
+import { eventText, timeText, wayText } from "./text.ts";
 import { Checkbox, Choice } from "./widgets.tsx";
 import { Windowed } from "./windowed.tsx";
 
@@ -54,6 +55,10 @@ const members = steady(() =>
 
 const sequence = computed(() => {
   const holds = parseFilter(route.value.filter);
+  if (isProgram.value) {
+    const steps = slowStretch.value.filter(holds).slice(-maxEntries);
+    return { ...actorSequenceOf(steps, { event: eventText, outcome: wayText }), skipped: 0 };
+  }
   const owner = route.value.group ?? group.value;
   const isWanted = (entry: StreamEntry, own: string): boolean => {
     if (!isOfGroup(entry, own, owner) || !holds(entry)) return false;
@@ -105,18 +110,20 @@ export function SequencePane() {
     <section class="pane sequence" aria-label="Sequence of messages">
       <h2>
         Sequence <span class="count">{rows.length}</span>
-        <Checkbox label="heartbeats" state={areHeartbeatsShown} />
-        <Checkbox label="every machine" state={isEverythingShown} near />
+        {!isProgram.value && <Checkbox label="heartbeats" state={areHeartbeatsShown} />}
+        {!isProgram.value && <Checkbox label="every machine" state={isEverythingShown} near />}
       </h2>
-      <div class="buttons">
-        <Choice
-          label="Ensemble"
-          names={ensembles.value}
-          chosen={route.value.group ?? group.value}
-          choose={(name) => go({ group: name })}
-        />
-        <FilterBox />
-      </div>
+      {!isProgram.value && (
+        <div class="buttons">
+          <Choice
+            label="Ensemble"
+            names={ensembles.value}
+            chosen={route.value.group ?? group.value}
+            choose={(name) => go({ group: name })}
+          />
+          <FilterBox />
+        </div>
+      )}
       {skipped > 0 && (
         <p
           class="gap"
@@ -128,8 +135,8 @@ export function SequencePane() {
           <div class="lane-heads" aria-hidden="true">
             {lanes.map((lane, index) => (
               <span key={lane} style={{ left: `${leftMargin + index * laneWidth}px`, width: `${laneWidth}px` }}>
-                <span class={`badge ${laneClass(lane)}`}>
-                  {lane.length > 16 ? `${lane.slice(0, 6)}…${lane.slice(-4)}` : lane}
+                <span class={`badge ${laneClass(lane)}`} title={lane}>
+                  {laneName(lane)}
                 </span>
               </span>
             ))}
@@ -139,7 +146,11 @@ export function SequencePane() {
               rows={rows}
               rowHeight={rowHeight}
               label="Messages, oldest first"
-              empty="No message matches. Write a key under Keys, or show the heartbeats."
+              empty={
+                isProgram.value
+                  ? "No event has been sent yet."
+                  : "No message matches. Write a key under Keys, or show the heartbeats."
+              }
               follow={isLive.value}
               reveal={at === null ? -1 : rows.findIndex(({ entry }) => entry.serial >= at)}
               row={(row, index, top) => (
@@ -157,8 +168,14 @@ export function SequencePane() {
   );
 }
 
+function laneName(lane: string): string {
+  if (isProgram.value) return lane.split("/").at(-1) ?? lane;
+  return lane.length > 16 ? `${lane.slice(0, 6)}…${lane.slice(-4)}` : lane;
+}
+
 /** Clients have no colour of their own. */
 function laneClass(lane: string): string {
+  if (isProgram.value && lane !== outsideLane) return `c${colourOf(laneName(lane))}`;
   return nodes.value.has(lane) ? `c${colourOf(lane)}` : "client";
 }
 

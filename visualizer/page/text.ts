@@ -2,7 +2,9 @@
 import type { Json } from "#machines/protocol/trace";
 import { boxesOf, isMove, placeOf } from "../active-state.ts";
 import type { StreamEntry, LogEntry } from "../stream.ts";
+import { annotationOf, isIgnored, refusingGuards } from "../step-outcome.ts";
 import { gapText } from "../world.ts";
+import { charts } from "./model.ts";
 import { findTransition, isProgram } from "./selection.ts";
 
 const pad = (value: number, length: number): string => String(value).padStart(length, "0");
@@ -27,7 +29,8 @@ export function jsonText(value: Json | undefined): string {
 /** Where a record took its actor. */
 export function wayText({ record }: LogEntry): string {
   if (record.kind === "stopped") return `${placeOf(record.before)} → stopped`;
-  if (isProgram.value || boxesOf(record.after).length > 1) return changeText(record);
+  if (isProgram.value) return outcomeText(record);
+  if (boxesOf(record.after).length > 1) return changeText(record);
   const place = placeOf(record.after);
   if (isMove(record)) return `${placeOf(record.before)} → ${place}`;
   // Inside a box: what of it changed, by its name there.
@@ -38,6 +41,21 @@ export function wayText({ record }: LogEntry): string {
       .join(", ");
   const left = inner(record.before, record.after);
   return left === "" ? place : `${place}: ${left} → ${inner(record.after, record.before)}`;
+}
+
+/** Describes the step of an application: its change of state, a failure, or why its event had no effect. */
+function outcomeText(record: LogEntry["record"]): string {
+  const status = annotationOf(record, "@status");
+  if (status === "error") return `failed: ${annotationOf(record, "@error")}`;
+  if (status === "stopped") return "stopped";
+  if (!isIgnored(record)) return changeText(record);
+  const guards = guardsThatRefused(record);
+  return guards.length === 0 ? "ignored" : `refused by ${guards.map((guard) => `[${guard}]`).join(", ")}`;
+}
+
+export function guardsThatRefused(record: LogEntry["record"]): string[] {
+  const definition = charts.value.find(({ name }) => name === record.machine)?.definition;
+  return definition === undefined ? [] : refusingGuards(definition, record);
 }
 
 /** The states that were left and entered, without the states around all of them. */
