@@ -62,6 +62,12 @@ export class Charts {
     return name;
   }
 
+  /** Replaces all charts. */
+  replace(definitions: Definitions): void {
+    this.#definitions = definitions;
+    this.#options.changed();
+  }
+
   /** Never rejects. @returns null when there is no such chart, or no layout was found in time. */
   async draw(machine: string, view: ChartView): Promise<Drawing | null> {
     const definition = this.#definitions.machines.find(({ name }) => name === machine)?.definition;

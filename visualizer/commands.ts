@@ -97,13 +97,18 @@ export function readPageFrame(text: string): PageFrame | null {
   if (typeof id !== "number" || !Number.isSafeInteger(id)) return null;
   if (type === "counts") return { type, id, of: of === "file" ? of : "here" };
   if (type === "layout") {
-    const { collapsed, hasLabels, hasTokens } = (view ?? {}) as Record<string, unknown>;
+    const { collapsed, hasLabels, hasTokens, hasEventNames } = (view ?? {}) as Record<string, unknown>;
     if (typeof machine !== "string" || !Array.isArray(collapsed) || !collapsed.every(Number.isSafeInteger)) return null;
     return {
       type,
       id,
       machine,
-      view: { collapsed: collapsed as number[], hasLabels: hasLabels === true, hasTokens: hasTokens === true },
+      view: {
+        collapsed: collapsed as number[],
+        hasLabels: hasLabels === true,
+        hasTokens: hasTokens === true,
+        ...(hasEventNames === true && { hasEventNames }),
+      },
     };
   }
   if (type === "window") {

@@ -14,9 +14,12 @@ const layoutVersion = 7;
 
 const hashes = new WeakMap<ChartDefinition, string>();
 
-export function drawingKey(definition: ChartDefinition, { collapsed, hasLabels, hasTokens }: ChartView): string {
+export function drawingKey(
+  definition: ChartDefinition,
+  { collapsed, hasLabels, hasTokens, hasEventNames = false }: ChartView,
+): string {
   if (!hashes.has(definition)) hashes.set(definition, definitionHash(definition));
-  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasTokens} ${collapsed.join()}`;
+  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasEventNames} ${hasTokens} ${collapsed.join()}`;
 }
 
 /** Beside this module when it is built, in `dist` when it runs from its source. */

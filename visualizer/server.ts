@@ -77,6 +77,8 @@ export interface Inspector {
   readonly applicationUrl: string;
   /** Shows an application of this process. */
   readonly connect: Applications["connect"];
+  /** Replaces the charts that pages show. The workbench calls it after each step and each load. */
+  readonly show: Charts["replace"];
   close(): Promise<void>;
 }
 
@@ -101,7 +103,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   );
   const access = makeAccess(options.random, host, port, options.allowedHosts ?? []);
   const live = options.recording?.live ?? new LiveState(options.retained);
-  const isForApplications = options.bus === null && options.recording === undefined;
+  const isForApplications = options.bus === null && options.recording === undefined && options.commands === undefined;
   const send: CommandPort = { changes: true, args: ["actor", "event"], run: (args) => applications.send(args) };
   const commands = allowed(
     isForApplications ? { "actor.send": send } : (options.commands ?? {}),
@@ -131,10 +133,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   server.on("upgrade", (request, socket, head) => {
     const wanted = judgeUpgrade(access, request);
     // Stately's client retries in silence. A page from an earlier start explains itself.
-    if (typeof wanted === "number" && isForApplications && targetOf(request)?.pathname !== "/stream")
-      warn(
-        'a WebSocket client was refused: give it the whole "server" address that "quorate inspect --app" prints, with its token',
-      );
+    if (typeof wanted === "number" && isForApplications && targetOf(request)?.pathname !== "/stream") warn(refusal);
     if (typeof wanted === "number") return refuse(socket, wanted);
     if (wanted === "/application") {
       if (!isForApplications || tabs.clients.size >= maxApplications) return refuse(socket, 403);
@@ -161,20 +160,20 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     port,
     applicationUrl: `ws://${shown}:${port}/application?token=${access.applicationToken}`,
     connect: (sendFrame) => applications.connect(sendFrame),
+    show: (definitions) => charts.replace(definitions),
     close: async () => {
       charts.close();
       watcher?.close();
       hub.close();
       for (const socket of [...sockets.clients, ...tabs.clients]) socket.terminate();
-      await new Promise<void>((resolve) => {
-        sockets.close();
-        server.close(() => resolve());
-        server.closeAllConnections();
-      });
+      sockets.close();
+      await stopListening(server);
     },
   };
 }
 
+const refusal =
+  'a WebSocket client was refused: give it the whole "server" address that "quorate inspect --app" prints, with its token';
 const maxWarnings = 100;
 
 /** Returns a function that writes each distinct warning once to the log and to the page. */
@@ -214,6 +213,13 @@ async function openingOf(
   const isOfCluster = hello.cluster !== "";
   const layout = await charts.first(isOfCluster ? "peer" : world.actors[0]?.machine, isOfCluster);
   return { hello, definitions: charts.definitions, world, layout };
+}
+
+function stopListening(server: Server): Promise<void> {
+  return new Promise((resolve) => {
+    server.close(() => resolve());
+    server.closeAllConnections();
+  });
 }
 
 function listen(server: Server, host: string, port: number): Promise<number> {

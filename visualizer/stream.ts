@@ -6,6 +6,7 @@
 import type { Json, TraceRecord } from "#machines/protocol/trace";
 import type { ChartDefinition } from "./chart/definition.ts";
 import type { ChartView, Drawing } from "./chart/drawing.ts";
+import type { WorkbenchView } from "./workbench.ts";
 
 export const streamVersion = 2;
 
@@ -126,6 +127,8 @@ export interface Definitions {
   readonly machines: readonly MachineChart[];
   /** Instead of a cluster, the page then plays these tests of the one machine. */
   readonly tests?: PlannedTests;
+  /** Present if the page simulates the one machine of a source file. */
+  readonly workbench?: WorkbenchView;
 }
 
 /** What `quorate coverage --report recording` writes. */

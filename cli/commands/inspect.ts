@@ -4,9 +4,14 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { Terminal } from "../output.ts";
 import { name, wholeNumber } from "../parse.ts";
 import { type NatsFlags, withNatsFlags } from "../target.ts";
-import { warnOfFlags } from "./unused-flags.ts";
+import { refuseFlags, warnOfFlags } from "./unused-flags.ts";
 
 export interface InspectOptions extends NatsFlags {
+  /** `FILE` or `FILE#EXPORT`: a source file to simulate. */
+  readonly file?: string;
+  readonly out?: string;
+  readonly runner?: "vitest" | "node:test";
+  readonly conditions?: readonly string[];
   readonly cluster?: string;
   readonly data?: string;
   readonly port: number;
@@ -25,7 +30,8 @@ export type Inspect = (options: InspectOptions, terminal: Terminal) => Promise<v
 export function addInspectCommand(program: Command, terminal: Terminal, inspect: Inspect | undefined): void {
   const command = program
     .command("inspect")
-    .description("show a running cluster, a recording or your own statecharts in the browser");
+    .description("show a running cluster, a recording or your own statecharts in the browser")
+    .argument("[file]", "FILE or FILE#EXPORT: try its machine in the browser, without a program");
   withNatsFlags(command)
     .option("--cluster <name>", "the cluster (else: that of --config, QUORATE_CLUSTER or quorate up, else demo)", name)
     .option("--data <dir>", 'the directory of a cluster that "quorate up" runs (else: .quorate)')
@@ -49,11 +55,22 @@ export function addInspectCommand(program: Command, terminal: Terminal, inspect:
     .option("--counts <file>", "show the counts of coverage --counts as heat on the charts")
     .option("--controls", "let the page write keys and step leaders down")
     .option("--show-values", "show the values of keys, not only their length")
+    .option("--out <dir>", "with FILE: where a saved path is written as a test (else: beside FILE)")
+    .addOption(
+      new Option("--runner <name>", "with FILE: the runner of saved tests (else: vitest)").choices([
+        "vitest",
+        "node:test",
+      ]),
+    )
+    .option("--conditions <list>", "with FILE: conditions of package imports, for TypeScript files", (text) =>
+      text.split(","),
+    )
     .option("--json", "print JSON lines, errors too");
   command.addHelpText(
     "after",
     `
 Examples:
+  quorate inspect src/door.ts                      click through a machine; it is redrawn when you save
   quorate inspect                                  the cluster that "quorate up" runs here
   quorate inspect --nats nats://127.0.0.1:4222 --cluster demo --port 7071
   quorate inspect --recording failure/seed-17.ndjson
@@ -63,11 +80,13 @@ Examples:
 Prints the page's address, which carries its key. Ctrl-C ends it.
 `,
   );
-  command.action(async () => {
+  command.action(async (file: string | undefined) => {
     if (inspect === undefined) throw new QuorateError("CONFIG", "this build cannot inspect");
     const options = command.opts<InspectOptions>();
-    if (options.app === true || options.recording !== undefined)
+    if (file === undefined) warnOfFlags(command, ["out", "runner", "conditions"], "without FILE", terminal);
+    else refuseFlags(command, ["app", "recording", "counts", "nats", "cluster"], "with FILE");
+    if (file !== undefined || options.app === true || options.recording !== undefined)
       warnOfFlags(command, ["config", "user", "data", "controls", "showValues"], "without a cluster", terminal);
-    await inspect(options, terminal);
+    await inspect(file === undefined ? options : { ...options, file }, terminal);
   });
 }

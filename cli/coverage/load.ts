@@ -59,6 +59,11 @@ export function loadModels(target: string, options: LoadOptions): Promise<Loaded
   return loadWith(target, options, pickAll);
 }
 
+/** Imports Vite ahead of a load that will need it. */
+export async function preloadBundler(target: string, cwd: string): Promise<void> {
+  if (typescript.has(extname(target.replace(/#[^#]*$/, "")))) await findVite(cwd);
+}
+
 /** Turns a machine's name into a file name without directories or control characters. */
 export function safeFileName(name: string): string {
   const safe = name.replaceAll(/[^\p{L}\p{N}_.-]+/gu, "-").replaceAll(/^[.-]+|-+$/g, "");

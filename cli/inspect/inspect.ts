@@ -1,4 +1,4 @@
-/** Starts the inspector: for a cluster on some NATS server, for a recording, or for applications. */
+/** Starts the inspector: for a cluster on some NATS server, for a recording, for applications, or for a source file. */
 import { catalogue } from "#machines/catalogue";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Bus } from "#machines/protocol/ports";
@@ -7,6 +7,8 @@ import type { CommandPort } from "#visualizer/commands";
 import { type CountsFile, readCountsFile } from "#visualizer/counts-file";
 import { readRecording } from "#visualizer/recording";
 import { forApplications, type Inspector, startInspector } from "#visualizer/server";
+import { workbenchCommand } from "#visualizer/workbench";
+import { Workbench } from "../workbench/workbench.ts";
 import type { InspectOptions } from "../commands/inspect.ts";
 import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
 import { type Terminal, toJson } from "../output.ts";
@@ -19,7 +21,14 @@ import { assembleClient, type MakeBus, natsBus } from "#api/wiring/client-wiring
 /** @throws QuorateError CONFIG, UNAVAILABLE with what to do. */
 export async function inspect(options: InspectOptions, terminal: Terminal): Promise<void> {
   const stopped = whenStopRequested();
-  const open = options.app === true ? openForApplications : options.recording === undefined ? openLive : openRecording;
+  const open =
+    options.file !== undefined
+      ? openFile
+      : options.app === true
+        ? openForApplications
+        : options.recording === undefined
+          ? openLive
+          : openRecording;
   const opened = await open(options, terminal);
   const { url, applicationUrl: server } = opened.inspector;
   if (options.json === true) terminal.out(`${toJson({ event: "inspector", url, ...(options.app && { server }) })}\n`);
@@ -44,6 +53,30 @@ async function openForApplications({ host, port }: InspectOptions): Promise<Open
     log,
   });
   return { inspector, close: () => inspector.close() };
+}
+
+async function openFile({
+  file = "",
+  host,
+  port,
+  out,
+  runner = "vitest",
+  conditions = [],
+}: InspectOptions): Promise<OpenedInspector> {
+  const workbench = new Workbench({ target: file, out, runner, conditions });
+  try {
+    await workbench.open();
+    const inspector = await startInspector({
+      ...{ ...forApplications, host, port, clock: systemClock, random: systemRandom },
+      log: makeLog("warn", { part: "inspector" }),
+      commands: { [workbenchCommand]: workbench.command },
+    });
+    workbench.subscribe(inspector.show);
+    return { inspector, close: () => Promise.resolve(workbench.close()).then(() => inspector.close()) };
+  } catch (error) {
+    workbench.close();
+    throw error;
+  }
 }
 
 async function openRecording(options: InspectOptions): Promise<OpenedInspector> {

@@ -108,9 +108,15 @@ export class Inputs {
       input.kind === "settle" && `${this.#nameOf(input.child)}${input.label.slice(input.child.length)}` === label;
     // A generated test always states a duration, so `wait N` also has to match an advance to the next timer.
     const timed = label.replace(/^wait \d+/, "advance");
-    return (
-      inputs.find((input) => input.label === label) ?? inputs.find((input) => input.label === timed || called(input))
-    );
+    const listed =
+      inputs.find((input) => input.label === label) ?? inputs.find((input) => input.label === timed || called(input));
+    if (listed !== undefined) return listed;
+    // A path that was saved in the workbench may stub any guard, not only the `outsideGuards` of the model.
+    const [, plain, stubs = ""] = /^(.+?) ((?:if|unless) .*)$/s.exec(label) ?? [];
+    const [input, guards] = [plain === undefined ? undefined : this.named(world, plain), parseStubs(stubs)];
+    return input === undefined || guards === undefined
+      ? undefined
+      : { ...input, label: `${input.label} ${stubs}`, guards };
   }
 
   #nameOf(id: string): string {

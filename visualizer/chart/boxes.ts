@@ -20,7 +20,7 @@ export const token = { y: 8, width: 26, height: 20 };
 const seats = 3;
 const seatStep = token.width + 2;
 /** The limits of one box or label. The tooltip and the table show everything. */
-const maxLines = 60;
+const maxLines = 200;
 const maxNoteLines = 12;
 const maxNameLength = 100;
 const columns = 30;
@@ -118,7 +118,7 @@ function noteLines({ description, entry, invokes }: ChartState): TextLine[] {
   );
 }
 
-/** Lists the transitions that stay in a state. Guarded ones get lines of their own, except in the dense charts of a cluster. */
+/** Lists the transitions that stay in a state. Each gets its own lines, so that it can be clicked, except in the dense charts of a cluster. */
 function ownLines(own: readonly ChartTransition[], { hasTokens }: ChartView): TextLine[] {
   const isListed = ({ guard }: ChartTransition): boolean => hasTokens || guard === "";
   const guarded = grouped(
@@ -129,16 +129,16 @@ function ownLines(own: readonly ChartTransition[], { hasTokens }: ChartView): Te
     const mark: Span = { text: line.spans[0]?.tone === "event" ? "↻ " : "  ", tone: "muted" };
     return { ...line, spans: [mark, ...line.spans] };
   });
-  return [...listLines(own.filter(isListed)), ...marked];
+  return [...listLines(own.filter(isListed), hasTokens ? columns : 0), ...marked];
 }
 
-/** Writes events as one comma-separated list. `↑` marks an event that re-enters an enclosing state. */
-function listLines(own: readonly ChartTransition[]): TextLine[] {
+/** Writes events as a list, separated by commas while a line has room. `↑` marks an event that re-enters an enclosing state. */
+function listLines(own: readonly ChartTransition[], maxColumns: number): TextLine[] {
   const byText = grouped(own, ({ label, source, targets }) => {
     const isOutward = targets.some((target) => target.length < source.length);
     return `${formatName(label)}${isOutward ? " ↑" : ""}`;
   });
-  return breakList([...byText], ([text]) => text, columns).map((line, index) =>
+  return breakList([...byText], ([text]) => text, maxColumns).map((line, index) =>
     textLine(
       [
         { text: index === 0 ? "↻ " : "  ", tone: "muted" },

@@ -37,6 +37,8 @@ export interface ChartView {
   readonly collapsed: readonly number[];
   /** False for an overview: names of states, and arrows without their events. */
   readonly hasLabels: boolean;
+  /** In a view without labels: arrows still name their events, without guards. */
+  readonly hasEventNames?: boolean;
   /** Whether top-level states have room for the tokens of several actors. */
   readonly hasTokens: boolean;
 }

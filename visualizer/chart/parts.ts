@@ -65,7 +65,9 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     );
     parts.set(state.path, addPart(state.path, box, parent));
   }
-  const leaving = ways.filter(({ from, to }) => !isWithin(from, to) && (view.hasLabels || from !== ""));
+  const leaving = ways.filter(
+    ({ from, to }) => !isWithin(from, to) && (view.hasLabels || view.hasEventNames === true || from !== ""),
+  );
   for (const [id, same] of grouped(leaving, ({ from, to }) => `${from || "*"}->${to}`)) {
     const [from, to] = [parts.get(same[0].from), parts.get(same[0].to)];
     if (from === undefined || to === undefined) continue;
@@ -74,12 +76,21 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     connect(source, to, {
       ...{ id, source: source.id, target: to.id, points: [], kind: same[0].transition.kind },
       transitions: transitions.map((transition) => transition.id),
-      label: measureLabel(view.hasLabels ? transitions : []),
+      label: measureLabel(labelled(transitions, view)),
       title: transitions.map(describe).join("\n"),
     });
   }
   if (view.hasLabels && staying.has("")) addPart("#any", measureChip("#any", ownOf(""), view), root);
   return root;
+}
+
+/** Returns the transitions as an arrow's label shows them in this view. */
+function labelled(
+  transitions: readonly ChartTransition[],
+  { hasLabels, hasEventNames }: ChartView,
+): readonly ChartTransition[] {
+  if (hasLabels) return transitions;
+  return hasEventNames === true ? transitions.map((transition) => ({ ...transition, guard: "" })) : [];
 }
 
 /** From which box to which boxes a transition leads. */

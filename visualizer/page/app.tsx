@@ -20,6 +20,8 @@ import { tests } from "./tests.ts";
 import { TestsPane } from "./tests-pane.tsx";
 import { Timeline } from "./timeline.tsx";
 import { WhyPane } from "./why-pane.tsx";
+import { isWorkbench, workbench } from "./workbench.ts";
+import { WorkbenchPanes } from "./workbench-panes.tsx";
 
 /** The chart comes first. The other panes follow when the connection stands or has failed, some in each frame. */
 const stage = signal(0);
@@ -48,6 +50,7 @@ function Side({ children }: { readonly children: ComponentChildren }) {
 
 export function App() {
   if (tests.value !== null) return <TestsApp />;
+  if (isWorkbench.value) return <WorkbenchApp />;
   const isCluster = !isProgram.value;
   return (
     <>
@@ -129,10 +132,25 @@ function TestsApp() {
   );
 }
 
+function WorkbenchApp() {
+  return (
+    <>
+      <header class="top">
+        <Title />
+        <span class="grow" />
+        <Connection />
+      </header>
+      <Notice />
+      {workbench.value !== null && <WorkbenchPanes view={workbench.value} />}
+    </>
+  );
+}
+
 function Title() {
   return (
     <h1>
-      <span class="brand">Quorate</span> <span class="cluster">{cluster.value || "inspector"}</span>
+      <span class="brand">Quorate</span>{" "}
+      <span class="cluster">{workbench.value?.file ?? (cluster.value || "inspector")}</span>
     </h1>
   );
 }

@@ -23,14 +23,15 @@ const zoom = signal<number | null>(null);
 
 const drawing = computed(() => drawn.value?.drawing);
 
-const fitting = computed(() => {
+/** The scale at which the whole drawing is visible. */
+export const fitScale = computed(() => {
   const { width = 1, height = 1 } = drawing.value ?? {};
   return Math.max(0.005, Math.min(frame.value.width / width, frame.value.height / height, largest.fitted));
 });
 
 export const scale = computed(() => {
-  if (zoom.value === null) return Math.max(fitting.value, readable);
-  return Math.max(zoom.value, zoom.value === 0 ? fitting.value : Math.min(fitting.value, readable));
+  if (zoom.value === null) return Math.max(fitScale.value, readable);
+  return Math.max(zoom.value, zoom.value === 0 ? fitScale.value : Math.min(fitScale.value, readable));
 });
 
 /** The part of the drawing that is in sight or near it, in steps, so that it seldom changes. */
@@ -72,7 +73,7 @@ export function zoomBy(factor: number, around?: Point): void {
   });
 }
 
-export function fit(): void {
+export function zoomToFit(): void {
   zoom.value = 0;
   aim(false);
 }

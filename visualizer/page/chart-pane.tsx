@@ -2,12 +2,13 @@
 import { signal } from "@preact/signals";
 import { overviewOf, wholeView } from "../chart/parts.ts";
 import type { MachineChart } from "../stream.ts";
-import { fit, follow, followed, isFollowing, zoomBy } from "./camera.ts";
+import { follow, followed, isFollowing, zoomBy } from "./camera.ts";
 import { CellTable } from "./cell-table.tsx";
 import { Chart } from "./chart.tsx";
 import { ChartTable } from "./chart-table.tsx";
 import { chooseView, drawn, revealState, view } from "./chart-view.ts";
 import { saveChart } from "./export.ts";
+import { fit } from "./fit.ts";
 import { chooseHeat, countsFile, heatProblem, heatSource, isHeatShown } from "./heat.ts";
 import { charts } from "./model.ts";
 import { go, route } from "./route.ts";
@@ -15,6 +16,8 @@ import { chart, clientMachines, group, groups, hasTokens, lastMove } from "./sel
 import { eventText, guardText, wayText } from "./text.ts";
 import { Viewport, zoomStep } from "./viewport.tsx";
 import { Badge, Checkbox, Choice } from "./widgets.tsx";
+import { isWorkbench, workbench } from "./workbench.ts";
+import { request } from "./workbench-requests.ts";
 
 const isTableShown = signal(false);
 const problem = signal("");
@@ -43,7 +46,7 @@ export function ChartPane() {
         <span class={trouble === "" ? "hint" : "problem"} role="status">
           {trouble || layoutText[picture?.layout ?? "final"]}
         </span>
-        <Heat />
+        {!isWorkbench.value && <Heat />}
         <button
           type="button"
           aria-pressed={isTableShown.value}
@@ -70,10 +73,20 @@ export function ChartPane() {
 
 /** Which machine, and whose actors. */
 function Subject({ name }: { readonly name: string }) {
+  const inFile = workbench.value?.machines ?? [];
   if (!hasTokens.value)
     return (
       <div class="subject grow">
-        <h2 class="cut">{name}</h2>
+        {inFile.length > 1 ? (
+          <Choice
+            label="Machine"
+            names={inFile}
+            chosen={name}
+            choose={(next) => void request({ type: "machine", name: next })}
+          />
+        ) : (
+          <h2 class="cut">{name}</h2>
+        )}
         <Trail />
       </div>
     );
@@ -130,7 +143,7 @@ function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
         <button
           type="button"
           title="Top-level states, without events"
-          aria-pressed={!view.value.hasLabels}
+          aria-pressed={JSON.stringify(view.value) === JSON.stringify(overviewOf(definition, hasTokens.value))}
           onClick={() => chooseView(overviewOf(definition, hasTokens.value))}
         >
           Overview
@@ -138,7 +151,7 @@ function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
         <button
           type="button"
           title="All states and events"
-          aria-pressed={view.value.hasLabels}
+          aria-pressed={view.value.hasLabels && view.value.collapsed.length === 0}
           onClick={() => chooseView(wholeView)}
         >
           Details
@@ -161,7 +174,7 @@ function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
         >
           +
         </button>
-        <button type="button" title="Show all of the chart (0)" onClick={fit}>
+        <button type="button" title="Show all of the chart, in as much detail as fits (0)" onClick={fit}>
           Fit
         </button>
         <button

@@ -1,18 +1,23 @@
 /** What of the chart is drawn, and the drawing for it: a quick one made here, until the server has a better one. */
 import { batch, computed, effect, signal } from "@preact/signals";
+import { definitionHash } from "../chart/definition.ts";
 import type { ChartView, Drawing } from "../chart/drawing.ts";
 import { gridLayout } from "../chart/grid-layout.ts";
 import { isWithin, overviewOf, wholeView } from "../chart/parts.ts";
 import { askLayout } from "./connection.ts";
 import { steady } from "./memo.ts";
 import { opening, phase } from "./model.ts";
+import { reads } from "./reads.ts";
 import { route } from "./route.ts";
 import { chart, hasTokens } from "./selection.ts";
+import { isWorkbench } from "./workbench.ts";
 
 export interface Drawn {
   /** The machine, and whether it is on the first page: each place has a view of its own. */
   readonly place: string;
   readonly drawing: Drawing;
+  /** The view that `drawing` shows. */
+  readonly view: ChartView;
   /** `pending`: a better one is being made. `failed`: none was found in time. */
   readonly layout: "final" | "pending" | "failed";
 }
@@ -21,14 +26,23 @@ export interface Drawn {
 const layoutTimeoutMs = { empty: 500, drawn: 3000 };
 
 const machine = computed(() => chart.value?.name);
-const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
-const place = computed(() => `${isFirstPage.value} ${machine.value}`);
-const choices = signal<Readonly<Record<string, ChartView>>>({});
+export const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
+export const place = computed(() => `${isFirstPage.value} ${machine.value}`);
+/** Changes when the workbench has loaded an edited chart under the same name. */
+const revision = computed(() =>
+  isWorkbench.value && chart.value !== null ? definitionHash(chart.value.definition) : "",
+);
+/** Collapsed states are kept by path, because an edit changes their indexes. */
+const choices = signal<Readonly<Record<string, { readonly paths: readonly string[]; readonly view: ChartView }>>>({});
+export const chosenView = computed(() => choices.value[place.value]);
 
 export const view = steady<ChartView>(() => {
   const definition = chart.value?.definition;
   const usual = isFirstPage.value && definition !== undefined ? overviewOf(definition, true) : wholeView;
-  return { ...(choices.value[place.value] ?? usual), hasTokens: hasTokens.value };
+  if (chosenView.value === undefined) return { ...usual, hasTokens: hasTokens.value };
+  const { paths, view: chosen } = chosenView.value;
+  const collapsed = definition?.states.flatMap(({ path }, at) => (paths.includes(path) ? [at] : [])) ?? [];
+  return { ...chosen, collapsed, hasTokens: hasTokens.value };
 });
 
 export const drawn = signal<Drawn | null>(null);
@@ -36,8 +50,9 @@ export const drawn = signal<Drawn | null>(null);
 export const requestedState = signal<string | null>(null);
 
 export function chooseView(next: ChartView, state: string | null = null): void {
+  const paths = next.collapsed.map((at) => chart.peek()?.definition.states[at]?.path ?? "");
   batch(() => {
-    choices.value = { ...choices.peek(), [place.peek()]: next };
+    choices.value = { ...choices.peek(), [place.peek()]: { paths, view: next } };
     requestedState.value = state;
   });
 }
@@ -57,6 +72,7 @@ export function revealState(path: string): void {
 }
 
 const quickLayout = computed(() => {
+  reads(revision.value);
   const [name, wanted, definition] = [machine.value, view.value, chart.peek()?.definition];
   return name === undefined || definition === undefined ? null : gridLayout(definition, wanted);
 });
@@ -65,11 +81,11 @@ effect(() => {
   const [name, wanted, { layout: given }] = [machine.value, view.value, opening];
   if (drawn.peek()?.place !== place.value) [drawn.value, requestedState.value] = [null, null];
   let isWanted = true;
-  const show = (drawing: Drawing, layout: Drawn["layout"]): void => {
-    if (isWanted) drawn.value = { place: place.peek(), drawing, layout };
+  const show = (drawing: Drawing, layout: Drawn["layout"], shown = wanted): void => {
+    if (isWanted) drawn.value = { place: place.peek(), drawing, layout, view: shown };
   };
   if (name === undefined) return undefined;
-  if (given?.machine === name && JSON.stringify(given.view) === JSON.stringify(wanted))
+  if (revision.value === "" && given?.machine === name && JSON.stringify(given.view) === JSON.stringify(wanted))
     return show(given.drawing, "final");
   const quick = quickLayout.value;
   if (quick === null) return undefined;
@@ -78,7 +94,7 @@ effect(() => {
   // Only the charts of a cluster were laid out beforehand.
   if (earlier === null && !wanted.hasTokens) show(quick.drawing, "pending");
   if (phase.value !== "open") return undefined;
-  if (earlier !== null) show(earlier.drawing, "pending");
+  if (earlier !== null) show(earlier.drawing, "pending", earlier.view);
   const timer = setTimeout(() => show(quick.drawing, "pending"), layoutTimeoutMs[earlier === null ? "empty" : "drawn"]);
   void askLayout(name, wanted).then((drawing) => {
     clearTimeout(timer);

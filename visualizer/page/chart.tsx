@@ -16,6 +16,7 @@ import { memo, steady, useDerived } from "./memo.ts";
 import { Paced } from "./pace.ts";
 import { colourOf } from "./palette.ts";
 import { hasTokens, lastMove, lastTaken, places, shown } from "./selection.ts";
+import { enabled, takeOnClick } from "./workbench-requests.ts";
 
 /** Of a larger drawing only what is in sight is in the document. */
 const maxShapes = 400;
@@ -108,9 +109,15 @@ function hasAny({ transitions }: Edge, ids: readonly string[]): boolean {
   return transitions.some((id) => ids.includes(id));
 }
 
+function isEnabled(ids: readonly string[]): boolean {
+  return ids.some((id) => enabled.value.has(id));
+}
+
 function useMark(edge: Edge): string {
-  return useDerived(edge, () =>
-    hasAny(edge, lastTaken.value) ? " last" : hasAny(edge, recent.value) ? " recent" : "",
+  return useDerived(
+    edge,
+    () =>
+      `${hasAny(edge, lastTaken.value) ? " last" : hasAny(edge, recent.value) ? " recent" : ""}${isEnabled(edge.transitions) ? " enabled" : ""}`,
   );
 }
 
@@ -131,9 +138,11 @@ function heatClass(seen: number | undefined): string {
 function Arrow({ edge }: { readonly edge: Edge }) {
   const mark = useMark(edge);
   const seen = timesTaken(edge.transitions);
+  const onClick = takeOnClick(edge.transitions);
   return (
-    <g class={`edge ${edge.kind}${mark}${heatClass(seen)}`} data-edge={edge.id} data-seen={seen}>
+    <g class={`edge ${edge.kind}${mark}${heatClass(seen)}`} data-edge={edge.id} data-seen={seen} onClick={onClick}>
       <title>{edge.title}</title>
+      {onClick !== undefined && <path class="hit-area" d={roundedPath(edge.points)} />}
       <path class="line" d={roundedPath(edge.points)} />
       <path class="head" d={arrowHead(edge.points)} />
     </g>
@@ -143,10 +152,10 @@ function Arrow({ edge }: { readonly edge: Edge }) {
 function Label({ edge }: { readonly edge: Edge }) {
   const [{ label, title, transitions }, mark] = [edge, useMark(edge)];
   return (
-    <g class={`edge-label${mark}`} transform={at(label)}>
+    <g class={`edge-label${mark}`} transform={at(label)} onClick={takeOnClick(transitions)}>
       <title>{title}</title>
       <rect width={label.width} height={label.height} rx="6" />
-      <Lines lines={label.lines} taken={mark === " last" ? lastTaken.value : undefined} />
+      <Lines lines={label.lines} taken={mark.startsWith(" last") ? lastTaken.value : undefined} />
       {heatOf() !== null && <Count seen={timesTaken(transitions)} x={label.width} />}
     </g>
   );
@@ -170,8 +179,15 @@ function Lines({
 }) {
   return (isFar.value ? [] : lines).map(({ x, y, spans, transitions }) => {
     const isTaken = transitions.some((id) => taken.includes(id));
+    const mark = isTaken ? "hit" : timesTaken(transitions) === 0 ? "never" : "";
     return (
-      <text key={y} x={x} y={y} class={isTaken ? "hit" : timesTaken(transitions) === 0 ? "never" : undefined}>
+      <text
+        key={y}
+        x={x}
+        y={y}
+        class={isEnabled(transitions) ? `${mark} enabled` : mark || undefined}
+        onClick={takeOnClick(transitions)}
+      >
         {spans.map(({ tone, text }) => (
           <tspan key={tone} class={tone}>
             {text}

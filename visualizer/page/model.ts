@@ -19,12 +19,14 @@ import { steady } from "./memo.ts";
 import { afterPaint } from "./pace.ts";
 import { go, route } from "./route.ts";
 import { tests } from "./tests.ts";
+import { workbench } from "./workbench.ts";
 
 /** How the page is connected, and what a person can do about it. */
 export type Phase = "connecting" | "open" | "unreachable" | "refused" | "full" | "outdated";
 
 export const opening = JSON.parse(document.getElementById("opening")?.textContent ?? "") as Opening;
 tests.value = opening.definitions.tests ?? null;
+workbench.value = opening.definitions.workbench ?? null;
 
 export const phase = signal<Phase>("connecting");
 export const hello = signal(opening.hello);
@@ -322,7 +324,8 @@ function run(): void {
 function apply(frames: readonly ServerFrame[]): void {
   for (const frame of frames) {
     if (frame.type === "hello") hello.value = frame;
-    else if (frame.type === "definitions") [charts.value, tests.value] = [frame.machines, frame.tests ?? null];
+    else if (frame.type === "definitions")
+      [charts.value, tests.value, workbench.value] = [frame.machines, frame.tests ?? null, frame.workbench ?? null];
     else if (frame.type === "snapshot") takeSnapshot(frame);
     else if (frame.type === "delta") {
       link.value = frame.link;

@@ -7,6 +7,7 @@ import { steady } from "./memo.ts";
 import { charts, hello, world } from "./model.ts";
 import { route } from "./route.ts";
 import { played, tests } from "./tests.ts";
+import { isWorkbench, simulated } from "./workbench.ts";
 
 export const cluster = computed(() => hello.value.cluster);
 
@@ -20,7 +21,7 @@ export const actors = computed(() => [...world.value.actors.values()]);
 
 /** Of an application: the actor that the address names, or the first. */
 export const chosenActor = computed(
-  () => actors.value.find(({ actor }) => nameOf(actor) === route.value.node) ?? actors.value[0],
+  () => simulated.value ?? actors.value.find(({ actor }) => nameOf(actor) === route.value.node) ?? actors.value[0],
 );
 
 /** These charts run in clients. The page knows of them what the leader knows. */
@@ -28,6 +29,7 @@ export const clientMachines = ["lock", "candidate", "session"];
 
 export const chart = computed(() => {
   const named = (wanted: string | null | undefined) => charts.value.find(({ name }) => name === wanted);
+  if (isWorkbench.value) return charts.value[0] ?? null;
   if (isProgram.value) return named(chosenActor.value?.machine) ?? null;
   const { view, machine } = route.value;
   const wanted =

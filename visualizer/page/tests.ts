@@ -2,7 +2,7 @@
 import { computed, signal } from "@preact/signals";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { isMove } from "../active-state.ts";
-import type { ActorNow, LogEntry, PlannedTests } from "../stream.ts";
+import type { ActorNow, LogEntry, PlannedStep, PlannedTests } from "../stream.ts";
 import { go, route } from "./route.ts";
 
 /** Null: a cluster or a program is shown. */
@@ -31,7 +31,13 @@ export const played = computed<ActorNow | null>(() => {
   const { test, step: at } = position.value;
   const steps = tests.value?.list[test]?.steps ?? [];
   const step = steps[at];
-  if (step === undefined) return null;
+  return step === undefined ? null : actorAfter(step, steps[at - 1], at);
+});
+
+type PlayedStep = Pick<PlannedStep, "event" | "states" | "taken">;
+
+/** Returns an actor whose last step is this one, for charts that no trace drives. */
+export function actorAfter(step: PlayedStep, before: Pick<PlayedStep, "states"> | undefined, at: number): ActorNow {
   const record: TraceRecord = {
     ...{
       node: "now",
@@ -48,10 +54,10 @@ export const played = computed<ActorNow | null>(() => {
     kind: at === 0 ? "snapshot" : "step",
     event: step.event,
     transitions: step.taken,
-    before: (steps[at - 1] ?? step).states,
+    before: (before ?? step).states,
     after: step.states,
   };
   const entry: LogEntry = { what: "record", serial: at, time: 0, record };
   const { node, actor, machine, context } = record;
   return { node, actor, machine, context, at: step.states, lastMove: isMove(record) ? entry : null, lastStep: entry };
-});
+}

@@ -3,7 +3,10 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Point } from "../chart/drawing.ts";
 import { distance } from "../chart/geometry.ts";
-import { fit, follow, frame, offset, panBy, zoomBy } from "./camera.ts";
+import { follow, frame, offset, panBy, zoomBy } from "./camera.ts";
+import { drawn } from "./chart-view.ts";
+import { fit } from "./fit.ts";
+import { Minimap } from "./minimap.tsx";
 
 export const zoomStep = 1.25;
 const panStep = 80;
@@ -90,6 +93,7 @@ export function Viewport({ children }: { readonly children: ComponentChildren })
       <div class={isGliding ? "canvas gliding" : "canvas"} style={{ transform: `translate(${x}px, ${y}px)` }}>
         {frame.value.width > 0 && children}
       </div>
+      {frame.value.width > 0 && drawn.value !== null && <Minimap drawing={drawn.value.drawing} />}
     </div>
   );
 }
