@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { QuorateError } from "#machines/protocol/errors";
-import { shownArguments } from "#api/wiring/nats-target";
+import { formatCommandLine } from "#api/wiring/nats-urls";
 import { exitCodes, printError, type Terminal } from "./output.ts";
 import { StandardOutput } from "./standard-output.ts";
 
@@ -33,7 +33,7 @@ export async function runProcess(
   run: (args: readonly string[], version: string, terminal: Terminal) => Promise<number>,
 ): Promise<void> {
   // Others can see the arguments of a process.
-  const shown = shownArguments(process.argv);
+  const shown = formatCommandLine(process.argv);
   if (shown !== process.argv.join(" ")) process.title = shown;
 
   const args = process.argv.slice(2);

@@ -20,7 +20,8 @@ import {
   withTargetOptions,
 } from "../target.ts";
 import { isStdinDrained } from "#api/wiring/input-files";
-import { localServer, parseServers, shownArguments } from "#api/wiring/nats-target";
+import { localServer } from "#api/wiring/nats-target";
+import { parseServers, formatCommandLine } from "#api/wiring/nats-urls";
 
 /** Where lines come from: a person's terminal, or a file. */
 export interface ShellInput {
@@ -144,7 +145,7 @@ function openLines(session: ShellSession, { data = upDirectory }: ShellOptions, 
     historySize: keptLines,
     completer: (line: string) => session.complete(line),
   });
-  const keep = (line: string): void => appendFileSync(file, `${shownArguments(line.split(" "))}\n`, { mode: 0o600 });
+  const keep = (line: string): void => appendFileSync(file, `${formatCommandLine(line.split(" "))}\n`, { mode: 0o600 });
   if (isKept) lines.on("line", (line) => line.trim() !== "" && keep(line));
   // Ctrl-C leaves the statement, twice on an empty line the shell.
   lines.on("SIGINT", () => {

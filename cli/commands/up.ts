@@ -5,7 +5,7 @@ import type { NodeOptions } from "#machines/protocol/public-types";
 import { type Terminal, UsageError } from "../output.ts";
 import { name, oneOf, settingOption, wholeNumber } from "../parse.ts";
 import { namedCluster, namedServers, type NatsFlags, upDirectory } from "../target.ts";
-import { parseServers } from "#api/wiring/nats-target";
+import { parseServers } from "#api/wiring/nats-urls";
 import { warnOfFlags } from "./unused-flags.ts";
 
 export interface UpOptions extends NatsFlags {

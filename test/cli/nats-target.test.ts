@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { natsTarget, shownArguments } from "#api/wiring/nats-target";
+import { natsTarget } from "#api/wiring/nats-target";
+import { formatCommandLine } from "#api/wiring/nats-urls";
 import type { ConnectionOptions } from "#machines/protocol/public-types";
 
 let directory: string;
@@ -136,7 +137,7 @@ it.each([`{ "server": "a" }`, `{ "nats": { "password": "secret" } }`, "[1]", "{ 
 );
 
 it("hides credentials in the arguments of a command", () => {
-  expect(shownArguments(["quorate", "kv", "--nats", "nats://u:p@a", "--nats=u:p@b", "get", "x@y"])).toBe(
+  expect(formatCommandLine(["quorate", "kv", "--nats", "nats://u:p@a", "--nats=u:p@b", "get", "x@y"])).toBe(
     "quorate kv --nats nats://***@a --nats=***@b get x@y",
   );
 });

@@ -8,7 +8,8 @@ import { generateKeyPairSync } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
 import { connect, startNode } from "#api/quorate";
-import { natsTarget, shownArguments } from "#api/wiring/nats-target";
+import { natsTarget } from "#api/wiring/nats-target";
+import { formatCommandLine } from "#api/wiring/nats-urls";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 
 const user = nkeys.createUser();
@@ -131,5 +132,5 @@ it.each<string[]>([
 
 it("the title of the process shows no secret", () => {
   const config = JSON.stringify({ nats: { pass: password } });
-  expect(shownArguments(["--nats", `u:${password}`, "--config", config, ...withForm])).not.toMatch(secret);
+  expect(formatCommandLine(["--nats", `u:${password}`, "--config", config, ...withForm])).not.toMatch(secret);
 });
