@@ -120,3 +120,19 @@ it("pages and snapshots show whole commits while keys are slow to reach their qu
   isOver = true;
   await end(writing);
 });
+
+it("a page shows both new keys of a commit, although only one of them has its quorum (X5)", async () => {
+  const { cluster, end, store } = await bank();
+  await end(store.list().toArray());
+  const leader = await cluster.serving();
+  const publish = leader.bus.publish.bind(leader.bus);
+  let isLosing = true;
+  leader.bus.publish = (channel, messages) =>
+    publish(
+      channel,
+      messages.filter((message) => !(isLosing && message.type === "put" && message.object.key === "y")),
+    );
+  await end(store.atomic().put("x", 1).put("y", -1).commit());
+  cluster.clock.setTimer(() => (isLosing = false), 50);
+  expect((await end(store.list({ start: "x" }).toArray())).map(({ key }) => key)).toEqual(["x", "y"]);
+});
