@@ -1,10 +1,12 @@
-import { defineConfig } from "vite";
+import { defaultClientConditions, defineConfig } from "vite";
 
 /** Builds the inspector's page into dist/visualizer/page: one script, one style sheet, nothing from elsewhere. */
 export default defineConfig({
   root: import.meta.dirname,
   base: "/",
   logLevel: "warn",
+  // The page is built while the compiler writes dist/, so `#machines/...` has to resolve to the sources.
+  resolve: { conditions: ["quorate-source", ...defaultClientConditions] },
   oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {
     outDir: "../../dist/visualizer/page",
