@@ -34,6 +34,8 @@ export interface OperationRules {
   readonly histogram: "read" | "write" | "none";
   /** Which value counts against the client's limit of bytes in flight (services/rpc/sending/byte-window.ts). */
   readonly throttledBy: "request" | "response" | "none";
+  /** A client sends the operation only to a node with this feature (features.ts). An older node would drop the whole frame as malformed. */
+  readonly feature: string | null;
 }
 
 /** The options of a call that stores a value. */
@@ -47,6 +49,7 @@ const read: OperationRules = {
   options: [],
   histogram: "read",
   throttledBy: "request",
+  feature: null,
 };
 const write: OperationRules = { ...read, access: "write", retry: "ifNotExecuted", histogram: "write" };
 const quorumCheck: OperationRules = { ...read, key: "none", access: "none", retry: "unlessUnavailable" };
@@ -84,9 +87,9 @@ const rows = {
   /** Gives an existing entry a new time to live. */
   touch: { ...write, owner: "expiry" },
   /** Applies several writes if all checks hold (commit.ts). The request's key is that of the first write, and each key needs its own right. */
-  commit: { ...write, owner: "transactions", options: ["guard"], histogram: "none" },
+  commit: { ...write, owner: "transactions", feature: "transactions", options: ["guard"], histogram: "none" },
   /** A commit without writes, which is safe to repeat. */
-  check: { ...read, owner: "transactions", options: ["guard"], histogram: "none" },
+  check: { ...read, owner: "transactions", feature: "transactions", options: ["guard"], histogram: "none" },
 } as const satisfies Record<string, OperationRules>;
 
 export type ClientOp = keyof typeof rows;

@@ -246,11 +246,21 @@ export class Requests {
   #send(batches: Map<NodeName, RequestBatch>, operation: ClientOperation, now: Instant, isAdmitted: boolean): void {
     operation.queued = false;
     if (operation.done) return;
-    const { ensemble } = operation.command;
+    const { ensemble, op } = operation.command;
+    const { feature } = operations[op];
     const leader = this.#leaderOf(ensemble, now);
     if (leader === undefined || !this.#connected) this.#ports.locator.waitForLeader(ensemble, operation);
+    else if (feature !== null && !leader.features.includes(feature))
+      this.#refuseOlderLeader(operation, leader, feature);
     else if (!isAdmitted && this.#window.holdBack(leader.node, operation)) operation.queued = true;
     else this.#addToBatch(batches, operation, leader, now);
+  }
+
+  /** The cached leader may have been upgraded since, so the call fails only after a new search. */
+  #refuseOlderLeader(operation: ClientOperation, leader: KnownLeader, feature: string): void {
+    const reason = `node ${leader.node} runs a version without ${feature}: upgrade every node, and then call: quorate cluster finalize`;
+    if (operation.lastRefusal === reason) this.#fail(operation, invalid(reason));
+    else this.#retry(operation, leader, reason);
   }
 
   /** Returns the known leader. If its timestamp is too old for a request, the leader is invalidated, so that a new search refreshes the timestamp. */

@@ -32,6 +32,8 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   await end(client.admin.createEnsemble("kv", { members: nodes }));
   await cluster.until(() => cluster.leader("kv") !== undefined);
   expect(await end(client.status())).toMatchObject({ heldBack: [] });
+  const commit = () => end(client.ensemble("kv").atomic().put("a", 1).put("b", 2).commit());
+  expect(await commit()).toMatch(/runs a version without transactions/);
 
   cluster.versions = ownVersions;
   for (const name of ["n1", "n2"]) await replace(name);
@@ -44,6 +46,7 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   );
   await replace("n3");
   expect(await put()).toMatch(/entries cannot expire until every node runs this version/);
+  expect(await commit()).toMatch(/transactions cannot write until every node runs this version/);
   const kv = client.ensemble("kv");
   expect(await end(kv.put("\u0000a", 1))).toMatch(/keys cannot begin with U\+0000 until every node runs this version/);
   expect(await end(kv.lock("job", (guard) => kv.put("k", 1, { guard, ttlMs: 60_000 })))).toMatch(/cannot expire/);
@@ -62,6 +65,7 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   await cluster.clock.advance(2000);
   expect(await end(client.status())).toMatchObject({ heldBack: [] });
   expect(await put()).toMatchObject({ value: 1 });
+  expect(await commit()).toHaveProperty("versions");
   expect(format()).not.toBe(before);
 
   cluster.versions = olderVersions;
