@@ -16,7 +16,7 @@ throughput:
   --seconds S           each measurement, default 1
   --rounds N            every system in turn, N times; medians are printed, default 2
   --concurrency L       callers, default 1,64,256,1024
-  --operations L        default put,get,update
+  --operations L        default put,get,update,commit; a commit checks and puts two keys
 sizes:
   --bytes L             of a value, default 128,1024,4096,16384,65536,262144
 warm-up: the first five seconds after a start and after an election
@@ -68,7 +68,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
     args: [...args],
     options: {
       ...{ parts: text(partNames.join(",")), systems: text(everySystem), seconds: text("1"), rounds: text("2") },
-      ...{ concurrency: text("1,64,256,1024"), operations: text("put,get,update"), trials: text("10") },
+      ...{ concurrency: text("1,64,256,1024"), operations: text("put,get,update,commit"), trials: text("10") },
       ...{ block: text("5"), starts: text("3"), "data-keys": text("100000"), keys: text("10,1000,100000,1000000") },
       ...{ "memory-systems": text("quorate"), nodes: text("1,3,5"), ensembles: text("1,16,256") },
       ...{ bytes: text("128,1024,4096,16384,65536,262144"), rest: text("10"), out: text("bench.json") },
@@ -85,7 +85,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
     ms: 1000 * number("seconds", values.seconds, Number.MIN_VALUE),
     rounds: whole("rounds", values.rounds),
     levels: wholes("concurrency", values.concurrency),
-    operations: choices("operations", values.operations, ["put", "get", "update"]),
+    operations: choices("operations", values.operations, ["put", "get", "update", "commit"]),
     trials: whole("trials", values.trials),
     block: whole("block", values.block),
     starts: whole("starts", values.starts),

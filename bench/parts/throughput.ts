@@ -17,21 +17,38 @@ const warmUpCallers = 64;
 /** As long as two measurements. */
 const warmUpTimes = 2;
 
-/** A compare-and-swap takes a key that no other caller has in hand: what is measured is not how often callers collide. */
+/** A compare-and-swap or a commit takes keys that no other caller is using, so conflicts are not part of the measurement. */
 async function operationOn(store: Store, operation: Operation): Promise<(n: number) => Promise<unknown>> {
-  const { put, get, update } = store;
+  const { put, get, update, commit } = store;
   if (operation === "put" && put !== undefined) return (n) => put(keyOf(n));
   if (operation === "get" && get !== undefined) return (n) => get(keyOf(n));
-  if (operation !== "update" || get === undefined || update === undefined) throw new Error(`no ${operation} here`);
+  if (operation === "update" && get !== undefined && update !== undefined) {
+    const pool = new Pool(await readVersions(get));
+    return () =>
+      pool.use(async (one) => {
+        one[1] = await update(one[0], one[1]);
+      });
+  }
+  if (operation === "commit" && get !== undefined && commit !== undefined) {
+    const pool = new Pool(inPairs(await readVersions(get)));
+    return () =>
+      pool.use(async ([first, second]) => {
+        [first[1], second[1]] = await commit(first, second);
+      });
+  }
+  throw new Error(`no ${operation} here`);
+}
+
+async function readVersions(get: (key: string) => Promise<Version>): Promise<[string, Version][]> {
   const versions: [string, Version][] = [];
   await forEachOf(0, keyCount, callersAtFirst, async (n) => {
     versions.push([keyOf(n), await untilItWorks(() => get(keyOf(n)))]);
   });
-  const pool = new Pool(versions);
-  return () =>
-    pool.use(async (one) => {
-      one[1] = await update(one[0], one[1]);
-    });
+  return versions;
+}
+
+function inPairs<T>(items: readonly T[]): [T, T][] {
+  return items.flatMap((item, n): [T, T][] => (n % 2 === 1 ? [[items[n - 1] as T, item]] : []));
 }
 
 export async function measureThroughput(

@@ -44,13 +44,13 @@ export function goalsOf(figures: Figures): Goal[] {
 function rateTargets(rows: readonly Row[]): Target[] {
   const of = (system: string, operation: Row["operation"], concurrency: number) =>
     rows.find((row) => row.system === system && row.operation === operation && row.concurrency === concurrency);
-  const rate = (operation: "put" | "get", callers: number, system: string, least: number): Target => ({
+  const rate = (operation: Row["operation"], callers: number, system: string, least: number): Target => ({
     goal: `${operation}, ${callers} callers: rate to ${to[system]}`,
     least,
     unit: "times",
     figure: of(system, operation, callers)?.rateRatio ?? null,
   });
-  const p50 = (operation: "put" | "get", system: string, most: number): Target => ({
+  const p50 = (operation: Row["operation"], system: string, most: number): Target => ({
     goal: `${operation}, one caller: p50 to ${to[system]}`,
     most,
     unit: "times",
@@ -72,6 +72,8 @@ function rateTargets(rows: readonly Row[]): Target[] {
       ...{ goal: "compare-and-swap: rate to our put, the lowest of all", least: 0.85, unit: "times" },
       figure: swaps.length === 0 ? null : Math.min(...swaps),
     },
+    rate("commit", 64, "etcd", 3),
+    p50("commit", "etcd", 1.2),
     p50("get", "round-trip", 1.3),
     rate("get", 256, "etcd", 4),
     rate("get", 256, "jetstream", 1.5),

@@ -15,6 +15,7 @@ const colors: Readonly<Record<string, string>> = {
 const operations: readonly { readonly operation: Operation; readonly title: string }[] = [
   { operation: "put", title: "puts a second" },
   { operation: "update", title: "compare-and-swaps a second" },
+  { operation: "commit", title: "commits of two keys a second" },
   { operation: "get", title: "gets a second" },
 ];
 const dimensions: readonly { readonly dimension: Dimension; readonly title: string }[] = [

@@ -63,7 +63,7 @@ function tidy(value: number): number {
   return value >= 1000 ? Math.round(value) : Number(value.toPrecision(4));
 }
 
-const order: readonly Operation[] = ["put", "update", "get"];
+const order: readonly Operation[] = ["put", "update", "commit", "get"];
 
 function summaryOf({ name, title, durable }: System, samples: readonly Sample[]): SystemSummary {
   const own = samples.filter(({ system }) => system === name);
@@ -75,7 +75,12 @@ function summaryOf({ name, title, durable }: System, samples: readonly Sample[])
   };
 }
 
-const titles: Readonly<Record<Operation, string>> = { put: "Put", update: "Compare and swap", get: "Get" };
+const titles: Readonly<Record<Operation, string>> = {
+  put: "Put",
+  update: "Compare and swap",
+  commit: "Commit of two keys: two checks and two puts",
+  get: "Get",
+};
 
 /** As Markdown, for docs/PERFORMANCE.md and for people. */
 export function throughputTables(report: Summary): string[] {

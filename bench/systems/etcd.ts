@@ -107,7 +107,7 @@ export const etcd: System = {
   name: "etcd",
   title: "etcd",
   durable: "fsynced by two of three",
-  operations: ["put", "get", "update"],
+  operations: ["put", "get", "update", "commit"],
   elects: true,
   missing: async () =>
     (await findProgram("etcd", "ETCD_BIN")) === null ? "no etcd: apt-get install etcd-server, or set ETCD_BIN" : null,
@@ -134,6 +134,15 @@ export const etcd: System = {
             const { succeeded, header } = await client.if(key, "Mod", "==", Number(version)).then(change).commit();
             if (!succeeded) throw new Error("another version");
             return header.revision;
+          },
+          commit: async ([first, firstVersion], [second, secondVersion]) => {
+            const { succeeded, header } = await client
+              .if(first, "Mod", "==", Number(firstVersion))
+              .and(second, "Mod", "==", Number(secondVersion))
+              .then(client.put(first).value(value), client.put(second).value(value))
+              .commit();
+            if (!succeeded) throw new Error("another version");
+            return [header.revision, header.revision];
           },
         },
         firstPutMs,

@@ -164,6 +164,11 @@ function storeOf(stores: readonly EnsembleClient<Uint8Array>[]): Required<Runnin
     get: async (key) => (await of(key).get(key))?.version ?? "",
     list: async (prefix) => (await only.list({ prefix }).toArray()).length,
     update: async (key, version) => (await of(key).update(key, String(version), value)).version,
+    commit: async ([first, firstVersion], [second, secondVersion]) => {
+      const checked = of(first).atomic().check(first, String(firstVersion)).check(second, String(secondVersion));
+      const { versions } = await checked.put(first, value).put(second, value).commit();
+      return [versions.get(first) ?? "", versions.get(second) ?? ""];
+    },
   };
 }
 
@@ -171,7 +176,7 @@ export const quorate: System = {
   name: "quorate",
   title: "Quorate",
   durable: "fsynced by two of three",
-  operations: ["put", "get", "update"],
+  operations: ["put", "get", "update", "commit"],
   elects: true,
   missing: async () =>
     (await findNatsServer({ fetch: false })) === null

@@ -8,8 +8,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { bytesOf } from "#cli/commands/bench-load";
 import type { Member } from "./member.ts";
 
-export type Operation = "put" | "get" | "update";
+export type Operation = "put" | "get" | "update" | "commit";
 export type Version = string | number;
+
+/** A key, and the version that it must have. */
+export type Versioned = readonly [key: string, version: Version];
 
 export interface Store {
   /** @param bytes 128 of them unless given. */
@@ -18,6 +21,8 @@ export interface Store {
   readonly get?: (key: string) => Promise<Version>;
   /** Compare and swap. Answers the new version. */
   readonly update?: (key: string, version: Version) => Promise<Version>;
+  /** Checks the versions of two keys and puts both, atomically. Resolves with their new versions. */
+  readonly commit?: (first: Versioned, second: Versioned) => Promise<readonly [Version, Version]>;
   /** Reads all entries with a prefix that ends in a dot. Answers their number. */
   readonly list?: (prefix: string) => Promise<number>;
 }

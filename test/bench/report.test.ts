@@ -6,7 +6,7 @@ import { summarize } from "../../bench/report/throughput.ts";
 import { systems } from "../../bench/systems/all.ts";
 import type { Dimension, OutageKind, Sample } from "../../bench/tasks.ts";
 
-function result(perSecond: number, p50Ms: number, operation: "put" | "get" | "update" = "put") {
+function result(perSecond: number, p50Ms: number, operation: "put" | "get" | "update" | "commit" = "put") {
   return {
     ...{ operation, concurrency: 64, ops: perSecond * 2, errors: 1, perSecond, p50Ms, p99Ms: 9 },
     ...{ serverCpu: 0.1, clientCpu: 0.01 },
@@ -121,6 +121,20 @@ it("judges a figure as it is shown", () => {
   expect(goals.find(({ goal }) => goal.startsWith("compare-and-swap"))).toMatchObject({
     ...{ figure: "0.85 times", outcome: "met" },
   });
+});
+
+it("judges commits against etcd's: the rate with 64 callers, and the p50 with one", () => {
+  const text = tables(
+    report([
+      { system: "quorate", kind: "result", result: result(6000, 9, "commit") },
+      { system: "etcd", kind: "result", result: result(2000, 30, "commit") },
+      { system: "quorate", kind: "result", result: { ...result(700, 1.3, "commit"), concurrency: 1 } },
+      { system: "etcd", kind: "result", result: { ...result(900, 1, "commit"), concurrency: 1 } },
+    ]),
+  );
+  expect(text).toContain("**Commit of two keys");
+  expect(text).toContain("| commit, 64 callers: rate to etcd's | at least 3 times | 3 times | met |");
+  expect(text).toContain("| commit, one caller: p50 to etcd's | at most 1.2 times | 1.3 times | missed |");
 });
 
 it("compares systems at each size, and the second second with the steady rate", () => {
