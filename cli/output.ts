@@ -1,5 +1,6 @@
 /** What the command line prints, and how it ends: results on stdout, errors on stderr, one exit code a kind of end. */
 import { type CodedError, toCodedError } from "#api/wiring/coded-error";
+import { QuorateError } from "#machines/protocol/errors";
 import { redact } from "#machines/protocol/secrets";
 import { RingError } from "#services/features/ring/client/ring-error";
 
@@ -47,7 +48,8 @@ export function exitCodeOf(error: unknown): number {
 export function printError(terminal: Terminal, error: unknown, json: boolean): void {
   const { code, message } = describeError(error);
   const known = error instanceof RingError ? { missing: error.missing, replies: error.replies } : {};
-  terminal.err(json ? `${toJson({ error: { code, message, ...known } })}\n` : `error: ${message} (${code})\n`);
+  const keys = error instanceof QuorateError ? error.keys : undefined;
+  terminal.err(json ? `${toJson({ error: { code, message, keys, ...known } })}\n` : `error: ${message} (${code})\n`);
 }
 
 /** JSON of anything that a value may be: bytes as base64, big integers as text, maps and sets as arrays. */

@@ -102,7 +102,7 @@ export function parseJson(what: string, text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch (error) {
-    const [, position] = /in JSON at position (\d+)(?: \(.*\))?$/.exec((error as Error).message) ?? [];
+    const [, position] = /(?:in|after) JSON at position (\d+)(?: \(.*\))?$/.exec((error as Error).message) ?? [];
     const lines = text.slice(0, Number(position)).split("\n");
     const place = position === undefined ? "" : ` (line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1})`;
     throw new QuorateError("CONFIG", `${what} is not JSON${place}`);

@@ -1,4 +1,4 @@
-/** `quorate kv`: the operations on one key. */
+/** `quorate kv`: the operations on one key, lists and watches. */
 import process from "node:process";
 import { type Command, Option } from "commander";
 import { maxTtlMs } from "#machines/protocol/expiry";
@@ -7,6 +7,7 @@ import { type Terminal, table } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 import { parseValue, showText, showValue, valueJson } from "../value-text.ts";
+import { addKvCommit } from "./kv-commit.ts";
 import { checkUserEnsemble } from "./user-data.ts";
 
 interface KvOptions extends TargetOptions {
@@ -131,6 +132,7 @@ export function addKvCommand(program: Command, terminal: Terminal, connect: Conn
   const kv = program.command("kv").description("read and write keys of an ensemble");
   kv.addHelpText("after", `\nExamples:\n${commands.map((one) => `  ${one.example}\n`).join("")}`);
   for (const one of commands) addOne(kv, one, terminal, connect);
+  addKvCommit(kv, terminal, connect);
   addList(kv, terminal, connect);
   addWatch(kv, terminal, connect);
 }

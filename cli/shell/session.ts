@@ -121,6 +121,11 @@ export class ShellSession {
   async #command(line: string): Promise<Evaluated> {
     const words = wordsOf(line);
     if (words === undefined) return { kind: "failed", text: "* a quote is not closed\n" };
+    if (words[0] === "kv" && words[1] === "commit")
+      return {
+        kind: "failed",
+        text: "* kv commit reads standard input, as the shell does: run it outside the shell\n",
+      };
     const { text, ok } = await this.#options.run(words);
     return { kind: ok ? "done" : "failed", text };
   }

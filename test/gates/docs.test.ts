@@ -110,7 +110,10 @@ describe("docs/CLI.md", () => {
     ["lock"],
     ["elect"],
     ["nats-config"],
-    ...["get", "put", "create", "update", "delete", "safe-delete", "list", "watch"].map((name) => ["kv", name]),
+    ...["get", "put", "create", "update", "delete", "safe-delete", "commit", "list", "watch"].map((name) => [
+      "kv",
+      name,
+    ]),
   ];
 
   it.each(commands)("names every option of %s %s", async (...command) => {
