@@ -1,6 +1,7 @@
 /** The files in deploy/ use what `quorate node` has. */
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { runCli } from "#cli/program";
@@ -38,8 +39,13 @@ it("the members in Kubernetes are its pods", () => {
 const systemdAnalyze = findTool(systemdTool);
 
 it.skipIf(systemdAnalyze === undefined)("systemd accepts the unit", () => {
-  const { status, stderr } = spawnSync(systemdAnalyze!, ["verify", join(folder, "quorate.service")], {
+  // The system scope would create /run/systemd, which only root may do. The user scope parses the same settings.
+  const scope = existsSync("/run/systemd") ? "system" : "user";
+  const runtime = mkdtempSync(join(tmpdir(), "quorate-systemd-"));
+  const { status, stderr } = spawnSync(systemdAnalyze!, [`--${scope}`, "verify", join(folder, "quorate.service")], {
     encoding: "utf8",
+    env: { ...process.env, SCOPE: scope, XDG_RUNTIME_DIR: runtime },
   });
+  rmSync(runtime, { recursive: true });
   expect([status, stderr]).toEqual([0, ""]);
 });

@@ -55,7 +55,8 @@ export const systemdTool: Tool = {
   programs: ["systemd-analyze"],
   packages: ["systemd"],
   packaged: "usr/bin/systemd-analyze",
-  environment: { SYSTEMD_UNIT_PATH: "$root/lib/systemd/system:$root/usr/lib/systemd/system" },
+  // The caller sets SCOPE to "system" or "user", as it does the option of that name.
+  environment: { SYSTEMD_UNIT_PATH: "$root/lib/systemd/$SCOPE:$root/usr/lib/systemd/$SCOPE" },
   howToInstall: "it exists only on Linux (Debian: sudo apt-get install systemd)",
 };
 
