@@ -32,8 +32,10 @@ const isolated = [
 /** Measurements (see docs/PLANTED.md), not checks: only when they are asked for. */
 const measurements = process.env["PLANTED_RANDOM"] === undefined ? ["test/planted/random-seeds.test.ts"] : [];
 
-/** Only `npm run test:release` runs these files. acceptance/membership.test.ts and simulation/run.test.ts are the short runs of their kinds. */
-const releaseOnly = isFull ? [] : ["test/acceptance/five-nodes.test.ts", "test/planted/shrink.test.ts"];
+/** Only `npm run test:release` runs these files. The short run changes members in docs/operations.test.ts, and shrinks in simulation/run.test.ts. */
+const releaseOnly = isFull
+  ? []
+  : ["test/acceptance/five-nodes.test.ts", "test/acceptance/membership.test.ts", "test/planted/shrink.test.ts"];
 
 /** `npm run coverage:all`: the machines of every test file are counted. Otherwise nothing is loaded. */
 const setupFiles = process.env["QUORATE_COVERAGE"] === undefined ? [] : ["test/support/record.ts"];

@@ -122,12 +122,11 @@ it("the user app cannot change the cluster: the error names the permission and t
 it("a client that names another user is refused at once", async () => {
   const client = await connect({ cluster: "demo", servers: url("app"), user: "billing" });
   open.push(client);
-  const began = performance.now();
-  await expect(client.ensemble("accounts").get("k")).rejects.toMatchObject({
+  // A refusal that waited for the call's timeout would exceed the test's.
+  await expect(client.ensemble("accounts").get("k", { timeoutMs: 900_000 })).rejects.toMatchObject({
     code: "FORBIDDEN",
     message: expect.stringContaining(".billing") as string,
   });
-  expect(performance.now() - began).toBeLessThan(4000);
 });
 
 describe("the NATS server refuses", () => {

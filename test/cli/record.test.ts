@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { sized } from "#test/support/short-run";
 
 const root = join(import.meta.dirname, "../..");
 const command = join(root, "dist/cli/main.js");
@@ -75,7 +76,7 @@ it("counts each process of a program of one's own, killed ones too, and adds the
 });
 
 it("counts Quorate's own machines in every thread, and tells of those that never ran", async () => {
-  const simulated = await run([command, "simulate", "--seeds", "2", "--minutes", "0.2", "--jobs", "2"]);
+  const simulated = await run([command, "simulate", "--seeds", "2", "--minutes", sized("0.04", "0.2"), "--jobs", "2"]);
   expect(simulated.code).toBe(0);
   expect(counted()).toHaveLength(2);
   const { out } = await merge("--merge", at("seen"));

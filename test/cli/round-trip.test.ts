@@ -15,8 +15,9 @@ import { largestValueBytes } from "#machines/protocol/object";
 import type { Entry, QuorateClient, QuorateNode } from "#machines/protocol/public-types";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 import { anyKey, anyOption, anyValue, anyWriteOptions, refused } from "#test/support/any-value";
+import { sized } from "#test/support/short-run";
 
-const numRuns = Number(process.env["QUORATE_VALUES"] ?? 300);
+const numRuns = Number(process.env["QUORATE_VALUES"] ?? sized(100, 300));
 const seed = Number(process.env["QUORATE_SEED"] ?? 1);
 const timeoutMs = 60_000;
 

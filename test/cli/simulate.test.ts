@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { SeedRun } from "#api/simulation-seed";
 import type { Totals } from "#cli/simulate/totals";
-import { shortRunFlags } from "#test/support/short-run";
+import { shortRunFlags, sized } from "#test/support/short-run";
 
 const main = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 
@@ -46,41 +46,41 @@ beforeEach(() => {
 
 afterEach(() => rmSync(directory, { recursive: true }));
 
-it(
-  "24 seeds of three to five nodes keep every promise, and most kinds of faults fire",
-  { timeout: 1_800_000 },
-  async () => {
-    const { runs, totals, ran } = await runJson(
-      "--seeds",
-      "24",
-      "--minutes",
-      "0.1",
-      "--nodes",
-      "5,4,3,3",
-      "--jobs",
-      "1",
-    );
-    expect(runs.filter(({ violations }) => violations.length > 0)).toEqual([]);
-    expect({ code: ran.code, seeds: totals.seeds, failed: totals.failed }).toEqual({
-      code: 0,
-      seeds: 24,
-      failed: [],
-    });
-    // Some are rare. The run before a release shows those that never fire (docs/RELIABILITY.md).
-    const counts = Object.values(totals.fired).flatMap((group) => Object.values(group));
-    expect(counts.length).toBeGreaterThan(60);
-    expect(counts.filter((count) => count > 0).length).toBeGreaterThan(0.6 * counts.length);
-    // What the judge gives up on is not judged: it must stay rare.
-    expect(totals.undecidedKeys).toBeLessThan(4);
-    expect(totals.operationsPerSecond).toBeGreaterThanOrEqual(30);
-  },
-);
+const seeds = sized(3, 24);
+
+it(`${seeds} seeds of three to five nodes keep every promise, and faults fire`, { timeout: 1_800_000 }, async () => {
+  const { runs, totals, ran } = await runJson(
+    "--seeds",
+    String(seeds),
+    "--minutes",
+    "0.1",
+    "--nodes",
+    "5,4,3,3",
+    "--jobs",
+    "1",
+  );
+  expect(runs.filter(({ violations }) => violations.length > 0)).toEqual([]);
+  expect({ code: ran.code, seeds: totals.seeds, failed: totals.failed }).toEqual({
+    code: 0,
+    seeds,
+    failed: [],
+  });
+  // Some are rare. The run before a release shows those that never fire (docs/RELIABILITY.md).
+  const counts = Object.values(totals.fired).flatMap((group) => Object.values(group));
+  expect(counts.length).toBeGreaterThan(60);
+  expect(counts.filter((count) => count > 0).length).toBeGreaterThan(sized(0.1, 0.6) * counts.length);
+  // What the judge gives up on is not judged: it must stay rare.
+  expect(totals.undecidedKeys).toBeLessThan(4);
+  expect(totals.operationsPerSecond).toBeGreaterThanOrEqual(30);
+});
 
 describe("a seed", () => {
+  const minutes = sized("0.01", "0.03");
+
   it("gives the same trace on another thread and in another process", async () => {
     const [several, one] = await Promise.all([
-      runJson("--seeds", "4", "--minutes", "0.03", "--nodes", "3,5", "--jobs", "2"),
-      runJson("--seed", "3", "--minutes", "0.03", "--nodes", "5"),
+      runJson("--seeds", "4", "--minutes", minutes, "--nodes", "3,5", "--jobs", "2"),
+      runJson("--seed", "3", "--minutes", minutes, "--nodes", "5"),
     ]);
     expect(several.runs.map(({ seed, nodes }) => `${seed}: ${nodes}`).toSorted()).toEqual([
       "1: 5",
@@ -101,7 +101,7 @@ describe("a seed", () => {
 });
 
 describe("--results", () => {
-  const args = ["--minutes", "0.02", "--fixed", "--nodes", "2", "--jobs", "1", "--results"] as const;
+  const args = ["--minutes", sized("0.005", "0.02"), "--fixed", "--nodes", "2", "--jobs", "1", "--results"] as const;
 
   it("goes on where it was stopped, and adds up", async () => {
     const path = join(directory, "results.ndjson");

@@ -10,6 +10,7 @@ import type { UpFile } from "#cli/up/up-file";
 import { eventually } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
 import { longTimeouts } from "#test/support/long-timeouts";
+import { isFull, sized } from "#test/support/short-run";
 
 const command = join(import.meta.dirname, "../../dist/cli/main.js");
 const natsServer = await findNatsServer();
@@ -168,7 +169,7 @@ describe.skipIf(natsServer === null)("quorate up over NATS", () => {
   });
 
   it("starts a node again that was killed, as often as it is", async () => {
-    const up = startUp();
+    const up = startUp("--nodes", sized("2", "3"));
     await untilReady(up);
     for (let round = 1; round <= 2; round += 1) {
       process.kill(upFile().nodes[1]?.pid ?? 0, "SIGKILL");
@@ -178,47 +179,52 @@ describe.skipIf(natsServer === null)("quorate up over NATS", () => {
     expect((await kv("put", "demo", "k", "1")).code).toBe(0);
   });
 
-  it("leaves a node dead that was removed, says in one line how to start it, and that line works", async () => {
-    const up = startUp();
-    const file = await untilReady(up);
-    expect((await run("cluster", "remove", "n2", "--data", directory, "--timeout", "60000")).code).toBe(0);
-    const line = await eventually("the line", () => /^n2 ended \(.*\); start it again with: (.+)$/m.exec(up.err)?.[1]);
-    rmSync(file.nodes[1]?.dataDir ?? "", { recursive: true });
-    const child = spawn("sh", ["-c", `exec ${line}`], { stdio: ["ignore", "pipe", "ignore"], env });
-    extra.push(child);
-    let said = "";
-    child.stdout.on("data", (chunk: Buffer) => (said += chunk.toString()));
-    await eventually("n2 is ready again", () => said.includes("n2 ready"));
-    const closed = new Promise((resolve) => child.once("close", resolve));
-    child.kill("SIGTERM");
-    expect(await closed).toBe(0);
-  });
+  if (isFull)
+    it("leaves a node dead that was removed, says in one line how to start it, and that line works", async () => {
+      const up = startUp();
+      const file = await untilReady(up);
+      expect((await run("cluster", "remove", "n2", "--data", directory, "--timeout", "60000")).code).toBe(0);
+      const line = await eventually(
+        "the line",
+        () => /^n2 ended \(.*\); start it again with: (.+)$/m.exec(up.err)?.[1],
+      );
+      rmSync(file.nodes[1]?.dataDir ?? "", { recursive: true });
+      const child = spawn("sh", ["-c", `exec ${line}`], { stdio: ["ignore", "pipe", "ignore"], env });
+      extra.push(child);
+      let said = "";
+      child.stdout.on("data", (chunk: Buffer) => (said += chunk.toString()));
+      await eventually("n2 is ready again", () => said.includes("n2 ready"));
+      const closed = new Promise((resolve) => child.once("close", resolve));
+      child.kill("SIGTERM");
+      expect(await closed).toBe(0);
+    });
 
   it("continues with the data, even when the up before was killed with everything running", async () => {
-    const first = startUp();
+    const [nodes, otherNodes] = sized([1, 2], [3, 5]);
+    const first = startUp("--nodes", String(nodes));
     const before = await untilReady(first);
     expect((await kv("put", "demo", "k", '"kept"')).code).toBe(0);
     first.child.kill("SIGKILL");
     await first.ended;
-    const second = startUp();
+    const second = startUp("--nodes", String(nodes));
     const after = await untilReady(second);
     expect(JSON.parse((await kv("get", "demo", "k")).out)).toMatchObject({ value: "kept" });
     await eventually("what the first up started is gone", () =>
       [...before.nodes.map(({ pid }) => pid), before.nats.pid ?? 0].every((pid) => !isAlive(pid)),
     );
-    expect(after.nodes.map(({ pid }) => isAlive(pid))).toEqual([true, true, true]);
+    expect(after.nodes.map(({ pid }) => isAlive(pid))).toEqual(Array(nodes).fill(true));
     second.child.kill("SIGINT");
     expect(await second.ended).toBe(0);
 
-    const other = await run("up", "--data", directory, "--nodes", "5", "--json");
+    const other = await run("up", "--data", directory, "--nodes", String(otherNodes), "--json");
     expect([other.code, code(other)]).toEqual([1, "CONFIG"]);
-    const fresh = startUp("--fresh", "--nodes", "5");
-    expect((await untilReady(fresh)).nodes).toHaveLength(5);
+    const fresh = startUp("--fresh", "--nodes", String(otherNodes));
+    expect((await untilReady(fresh)).nodes).toHaveLength(otherNodes);
     expect((await kv("get", "demo", "k")).out).toBe("null\n");
   });
 
   it("stops cleanly while it starts", async () => {
-    const up = startUp();
+    const up = startUp("--nodes", sized("2", "3"));
     await eventually("the server runs", () => up.out.includes("nats://"));
     up.child.kill("SIGINT");
     expect(await up.ended).toBe(0);

@@ -9,6 +9,7 @@ import { planTests, runPath, type Model, type Plan, type Sut } from "#coverage/c
 import { makeProject } from "#test/coverage/project";
 import { findChromium, launchBrowser } from "#test/support/chromium";
 import { blocksOf } from "#test/support/printed";
+import { isFull } from "#test/support/short-run";
 
 const html = readFileSync(join(import.meta.dirname, "checkout.html"), "utf8");
 
@@ -102,27 +103,33 @@ describe.skipIf(findChromium() === undefined)("docs/COVERAGE.md: a real web page
     expect(await firstFailure(plan, "")).toBe("");
   });
 
-  it(
-    "finds four of the five faults, the fifth when time passes in each state, and says which steps lead there",
-    { timeout: 600_000 },
-    async () => {
-      for (const [right] of Object.values(bugs)) expect(html).toContain(right);
-      const plan = planTests(checkoutModel, { maxSteps: 10 });
-      const names = Object.keys(bugs) as (keyof typeof bugs)[];
-      const found: [string, string][] = [];
-      for (const name of names) found.push([name, await firstFailure(plan, name)]);
-      const patient = planTests({ ...checkoutModel, waits: [600_000] }, { maxSteps: 10 });
-      expect(Object.fromEntries(found)).toEqual({
-        "back leads to the wrong step": 'order, send:right, back: it does not look like "address"',
-        "any text is an email address": 'order, send:wrong: it does not look like "address"',
-        "refused payments are not counted":
-          'order, send:right, pay, pay=error, pay, pay=error, pay, pay=error: it does not look like "refused"',
-        "a timer goes on when its step is left": "",
-        "one can pay twice": "order, send:right, pay, back: the step failed",
-      });
-      expect(await firstFailure(patient, "a timer goes on when its step is left")).toBe(
-        'order, send:right, pay, wait 600000: it does not look like "paying"',
-      );
-    },
-  );
+  it("finds a fault, and says which steps lead there", async () => {
+    const failure = await firstFailure(planTests(checkoutModel, { maxSteps: 10 }), "any text is an email address");
+    expect(failure).toBe('order, send:wrong: it does not look like "address"');
+  });
+
+  if (isFull)
+    it(
+      "finds four of the five faults, the fifth when time passes in each state, and says which steps lead there",
+      { timeout: 600_000 },
+      async () => {
+        for (const [right] of Object.values(bugs)) expect(html).toContain(right);
+        const plan = planTests(checkoutModel, { maxSteps: 10 });
+        const names = Object.keys(bugs) as (keyof typeof bugs)[];
+        const found: [string, string][] = [];
+        for (const name of names) found.push([name, await firstFailure(plan, name)]);
+        const patient = planTests({ ...checkoutModel, waits: [600_000] }, { maxSteps: 10 });
+        expect(Object.fromEntries(found)).toEqual({
+          "back leads to the wrong step": 'order, send:right, back: it does not look like "address"',
+          "any text is an email address": 'order, send:wrong: it does not look like "address"',
+          "refused payments are not counted":
+            'order, send:right, pay, pay=error, pay, pay=error, pay, pay=error: it does not look like "refused"',
+          "a timer goes on when its step is left": "",
+          "one can pay twice": "order, send:right, pay, back: the step failed",
+        });
+        expect(await firstFailure(patient, "a timer goes on when its step is left")).toBe(
+          'order, send:right, pay, wait 600000: it does not look like "paying"',
+        );
+      },
+    );
 });

@@ -2,11 +2,15 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { isFull } from "#test/support/short-run";
 import { isCaught, type Plant } from "./plant.ts";
 import { plants } from "./plants.ts";
 import { importSimulator } from "./simulator.ts";
 
 const sound = await importSimulator([], () => undefined);
+
+/** The control run, without the plant, doubles the cost. The short run has it for a sample of the plants, the release run for all. */
+const controlEvery = 4;
 
 /** Runs the plant's seeds until one is caught. */
 async function hunt(plant: Plant): Promise<{ readonly seed: number; readonly ran: number } | null> {
@@ -24,6 +28,7 @@ describe.each(plants.map((plant) => [plant.name, plant] as const))("%s left out"
     const caught = await hunt(plant);
     expect(caught, "no seed was caught").not.toBeNull();
     expect(caught?.ran, "the planted code never ran").toBeGreaterThan(0);
+    if (!isFull && plants.indexOf(plant) % controlEvery !== 0) return;
     // The same run without it.
     const seed = caught?.seed ?? 0;
     const result = await sound({ ...plant.run(seed), seed }, plant.script);

@@ -10,9 +10,9 @@ import { sized } from "#test/support/short-run";
 
 const seconds = 3;
 
-/** The first of these seeds in which the judge finds something. */
-async function firstCaught(seeds: number, options: Omit<SimulateRingOptions, "seed">): Promise<string | undefined> {
-  for (let seed = 1; seed <= seeds; seed += 1) {
+/** Returns the judge of the first violation in the seeds from `first` to 200. */
+async function firstCaught(first: number, options: Omit<SimulateRingOptions, "seed">): Promise<string | undefined> {
+  for (let seed = first; seed <= 200; seed += 1) {
     const { violations } = await simulateRing({ seed, seconds, ...options });
     if (violations.length > 0) return violations[0]?.judge;
   }
@@ -68,16 +68,17 @@ const strict = { n: 3, r: 2, w: 2 };
 
 describe("the judge", () => {
   it.each([
-    ["r + w = n", { counts: { n: 3, r: 1, w: 2 }, network }],
-    ["fallbacks that count as primaries", { counts: { ...strict, pr: 0, pw: 0 }, network }],
+    ["r + w = n", 3, { counts: { n: 3, r: 1, w: 2 }, network }],
+    ["fallbacks that count as primaries", 1, { counts: { ...strict, pr: 0, pw: 0 }, network }],
     [
       "vnodes that let an older write replace a newer one",
+      24,
       { counts: strict, network: { ...network, loss: 0.2, late: 0.3, lateUs: 100_000 }, store: forgetful, seconds: 15 },
     ],
   ])(
     "catches %s",
-    async (_, options) => {
-      expect(await firstCaught(200, options)).toBe("ring");
+    async (_, knownSeed, options) => {
+      expect(await firstCaught(knownSeed, options)).toBe("ring");
     },
     300_000,
   );

@@ -126,10 +126,13 @@ test("after a twin has taken over, the first directory comes back only if all ot
   await expectClean({ seed: 7_002_486, minutes: 0.15, nodes: 3 });
 });
 
-test("a node that is still stopping when all faults end is started again", async () => {
-  await expectClean({ seed: 7_006_259, minutes: 1, nodes: 3 });
-});
+// Each of the next two seeds needs a whole simulated minute.
+if (isFull)
+  test("a node that is still stopping when all faults end is started again", async () => {
+    await expectClean({ seed: 7_006_259, minutes: 1, nodes: 3 });
+  });
 
-test("a twin of the new version is not judged by the version of a process that has ended", async () => {
-  await expectClean({ seed: 7_001_689, minutes: 1, nodes: 4 });
-});
+if (isFull)
+  test("a twin of the new version is not judged by the version of a process that has ended", async () => {
+    await expectClean({ seed: 7_001_689, minutes: 1, nodes: 4 });
+  });

@@ -8,6 +8,7 @@ import { simulate } from "#simulation/run";
 import * as scenarios from "#simulation/fault-scenarios";
 import { drawProfile, profiles } from "#simulation/profiles";
 import { planWorkload, sizesOf, type ClientStyle } from "#simulation/workload";
+import { sized } from "#test/support/short-run";
 
 const nodes = ["n1", "n2", "n3", "n4", "n5"];
 
@@ -41,7 +42,7 @@ describe.each(profiles.map((theme) => [theme.name, theme] as const))("theme %s",
 const byName = profiles.map((theme) => [theme.name, theme] as const);
 
 it.each(byName)("%s runs clean", { timeout: 600_000 }, async (_, theme) => {
-  const { violations } = await simulate({ seed: 1, theme, minutes: 0.15, nodes: theme.minNodes ?? 3 });
+  const { violations } = await simulate({ seed: 1, theme, minutes: sized(0.08, 0.15), nodes: theme.minNodes ?? 3 });
   expect(violations).toEqual([]);
 });
 

@@ -5,9 +5,11 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 const longest = [
   "test/cli/up.test.ts",
   "test/visualizer/cluster.test.ts",
-  "test/acceptance/identity.test.ts",
-  "test/acceptance/membership.test.ts",
   "test/cli/simulate.test.ts",
+  "test/acceptance/damage.test.ts",
+  "test/docs/operations.test.ts",
+  "test/acceptance/identity.test.ts",
+  "test/acceptance/locks.test.ts",
   "test/planted/planted.test.ts",
   "test/coverage/catalogue.test.ts",
   "test/coverage/command.test.ts",
