@@ -19,10 +19,9 @@ const openingBalance = 100;
 test.skipIf(findNatsServer() === undefined)(
   `16 clients transfer between 10 accounts while leaders and clients are killed: each snapshot, backup and mirror has the sum`,
   async () => {
-    const cluster = await ProcessCluster.form(["n1", "n2", "n3"]);
+    const cluster = await ProcessCluster.start();
     onTestFinished(() => cluster.stop());
     const client = await cluster.client(60_000);
-    await client.admin.createEnsemble("demo", { members: cluster.nodes });
     const store = client.ensemble<number>("demo");
     await retried(() => accounts.reduce((commit, key) => commit.put(key, openingBalance), store.atomic()).commit());
 
