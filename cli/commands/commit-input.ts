@@ -67,11 +67,14 @@ function parse(text: string): unknown {
   } catch (error) {
     throw new UsageError(describeError(error).message);
   }
-  checkUniqueFields(text);
   try {
+    checkUniqueFields(text);
     return parseValue(text);
   } catch (error) {
-    throw error instanceof RangeError ? new UsageError("a value of the commit is nested too deeply") : error;
+    // Millions of escape sequences in one string overflow the stack of a regular expression, as deep nesting does that of a reviver.
+    throw error instanceof RangeError
+      ? new UsageError("a value of the commit is too long or nested too deeply")
+      : error;
   }
 }
 

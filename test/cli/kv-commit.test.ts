@@ -134,6 +134,7 @@ it.each([
   ["writes[0] needs either", '{"writes":[{"key":"a","delete":"false"}]}'],
   ['"ttlMs" of writes[0]', '{"writes":[{"key":"a","value":1,"ttlMs":"5s"}]}'],
   ["would be stored as Infinity", '{"writes":[{"key":"a","value":1e999}]}'],
+  ["too long", `{"writes":[{"key":"a","value":"${"\\n".repeat(8e6)}"}]}`],
   ["nested too deeply", `{"writes":[{"key":"a","value":${"[".repeat(1e5)}12345678901234567890${"]".repeat(1e5)}}]}`],
 ])("a usage error names its cause: %s", async (cause, input) => {
   const error = await (async () => parseCommitInput(Buffer.from(input)))().catch((thrown) => thrown);
