@@ -80,6 +80,31 @@ it("the CommonJS build finds the files beside the modules: a node runs in a thre
   expect(await node(withoutModules, "--eval", program)).toBe("stored");
 });
 
+it("the CommonJS build runs a test cluster, also after jest.resetModules(), and leaves no handle", async () => {
+  const program = `const { startTestCluster } = require("quorate/testing");
+    const resetModules = () => Object.keys(require.cache).forEach((path) => delete require.cache[path]);
+    (async () => {
+      const cluster = await startTestCluster();
+      resetModules();
+      const client = await require("quorate/client").connect({ ...cluster.clientOptions, timeoutMs: 300000 });
+      const store = client.ensemble("test");
+      await store.put("k", "stored", { guard: await store.acquire("held") });
+      await store.mirror();
+      await cluster.kill("n1");
+      await cluster.restart("n1");
+      const { value } = await store.get("k");
+      await cluster.stop();
+      console.log(value, process.getActiveResourcesInfo());
+    })();`;
+  expect(await node(withoutModules, "--eval", program)).toBe("stored []");
+});
+
+it("quorate/testing refuses to start on timers that were fake when it was loaded", async () => {
+  const program = `require("node:test").mock.timers.enable();
+    require("quorate/testing").startTestCluster().catch(({ code }) => console.log(code));`;
+  expect(await node(withoutModules, "--no-warnings", "--eval", program)).toBe("CONFIG");
+});
+
 it("a CommonJS project has the types of every entry", async () => {
   const imports = entries.map((entry, n) => `export * as entry${n} from "${entry}";`);
   const wrong = 'import { connect } from "quorate";\n// @ts-expect-error\nvoid connect({ cluster: 1 });';

@@ -10,15 +10,19 @@ interface HeldLock {
   readonly id: string;
 }
 
-const held = new WeakMap<Lock, HeldLock>();
+/**
+ * The claim is a hidden property of the lock, and not an entry in a map of this module. Locks are loaded on first use, so after
+ * `jest.resetModules()` they and their client use two copies of this module.
+ */
+const claimKey = Symbol.for("quorate.lockClaim");
 
 export function registerLock(lock: Lock, claim: HeldLock): void {
-  held.set(lock, claim);
+  Object.defineProperty(lock, claimKey, { value: claim, configurable: true });
 }
 
 /** @throws QuorateError INVALID_ARGUMENT, LOCK_LOST (the write is not sent). */
 export function guardOf(lock: Lock, ensemble: EnsembleName): HeldLock {
-  const claim = held.get(lock);
+  const claim = (lock as { readonly [claimKey]?: HeldLock } | null)?.[claimKey];
   if (claim?.ensemble !== ensemble) throw invalid("guard takes a lock of the same ensemble, as acquire() returned it");
   if (!lock.isHeld)
     throw new QuorateError("LOCK_LOST", `the lock ${lock.name} is not held any more: nothing was written`);
