@@ -16,7 +16,7 @@ interface Timer {
 /**
  * Real time, in which frames and disk writes take precedence over timers. After a stall of the process (a busy machine, a breakpoint, slow code
  * under test), heartbeats and their timeouts are all overdue. They fire in the order of their due times, and the work that one causes ends before
- * the next fires. So a stall causes no election, and no timeout of a request in flight.
+ * the next fires. So a stall causes no election, and fails no quorum round. Only a stall that outlasts the timeout of a call can fail that call.
  */
 export class ClusterClock implements Clock {
   readonly now = realClock.now;

@@ -64,7 +64,8 @@ export class InProcessCluster {
     await Promise.all(nodes.map((node) => node.whenJoined(wait)));
     const creator = this.node(await this.#leader(rootEnsemble, formTimeoutMs));
     await Promise.all(ensembles.map((ensemble) => creator.createEnsemble(ensemble, { members }, wait)));
-    await Promise.all(ensembles.flatMap((ensemble) => nodes.map((node) => node.ready(ensemble, wait))));
+    // A node evaluates all its pending waits after each change, so waiting for all ensembles at once would take quadratic time.
+    for (const ensemble of ensembles) await Promise.all(nodes.map((node) => node.ready(ensemble, wait)));
   }
 
   /** @param surplus the arguments of the public call, which takes none. Ignoring a `user` would test the wrong rights. */
@@ -158,10 +159,9 @@ export class InProcessCluster {
       const statuses = running.map(({ process }) => process.node.status());
       const leader = findLeader(statuses, ensemble, this.#canReach);
       if (leader !== undefined) return leader;
-      const isUnknown =
-        running.length === this.#nodes.size &&
-        statuses.every(({ membership: { id, ensembles } }) => id !== null && !ensembles.includes(ensemble));
-      if (isUnknown && ensemble !== rootEnsemble)
+      // Without a leader of the root ensemble, the only nodes that know the ensemble may be down.
+      const isListed = statuses.some(({ membership }) => membership.ensembles.includes(ensemble));
+      if (!isListed && findLeader(statuses, rootEnsemble, this.#canReach) !== undefined)
         throw new QuorateError("NO_SUCH_ENSEMBLE", `the test cluster has no ensemble ${ensemble}`);
       if (this.#clock.now() >= deadlineMs) {
         const cause = "a majority of its members must run, and reach each other";

@@ -75,8 +75,14 @@ export class NodeProcess {
     return !this.#storage.isKilled && !this.#isStopping;
   }
 
-  start(): Promise<void> {
-    return this.#untilKilled(() => this.#running.start());
+  /** @throws QuorateError NOT_A_MEMBER (the node was removed), CLOSED (it was killed meanwhile). The node is down then. */
+  async start(): Promise<void> {
+    try {
+      await this.#untilKilled(() => this.#running.start());
+    } catch (error) {
+      this.kill();
+      throw error;
+    }
   }
 
   /** Takes effect at once: the node sends nothing more, and its commits that are not durable yet are lost. */

@@ -78,6 +78,16 @@ it("quorate/coverage loads no package but xstate: no NATS, no LevelDB", () => {
   expect(loaded.filter((url) => /\/dist\/(?!coverage\/)/.test(url) && !url.includes("/node_modules/"))).toEqual([]);
 });
 
+it("quorate/testing loads neither NATS nor LevelDB, and quorate loads no part of it", () => {
+  const loaded = (entry: string) => loadedByNode("--input-type=module", "--eval", `import "${entry}"`);
+  const testing = loaded("quorate/testing");
+  expect(packagesOf(testing)).toEqual(["msgpackr", "xstate"]);
+  expect(testing.filter((url) => /\/dist\/.*(level|nats-bus|simulation\/)/.test(url))).toEqual([]);
+  expect(loaded("quorate").filter((url) => /\/dist\/.*(test-cluster\/|memory-|services\/node\/)/.test(url))).toEqual(
+    [],
+  );
+});
+
 it("the command quorate coverage needs no NATS and no LevelDB either", () => {
   const loaded = loadedBy("coverage", "test/coverage/kinds/session.mjs");
   expect(packagesOf(loaded)).toEqual(["commander", "xstate"]);

@@ -4,18 +4,7 @@ import { connect } from "#api/client";
 import { connect as connectFromMain } from "#api/quorate";
 import { startTestCluster } from "#api/testing";
 import { ownVersions } from "#machines/protocol/features";
-
-const codeOf = async (call: () => unknown): Promise<unknown> => {
-  try {
-    await call();
-    return "ok";
-  } catch (error) {
-    return (error as { code?: string }).code ?? error;
-  }
-};
-
-/** With this timeout, no call fails because the machine is slow. */
-const settings = { requestTimeoutMs: 300_000 };
+import { codeOf, patience, settings } from "#test/support/test-cluster";
 
 describe.concurrent("a test cluster", () => {
   it("is a managed cluster with every feature", async ({ expect, onTestFinished }) => {
@@ -40,8 +29,8 @@ describe.concurrent("a test cluster", () => {
     await client.admin.setAccess("any", { write: ["*"] });
     await client.admin.setAccess("reader", { read: ["b/*"] });
     const reader = (await connect({ ...cluster.clientOptions, user: "reader" })).ensemble("b");
-    await vi.waitUntil(async () => (await codeOf(() => reader.get("k"))) === "ok", { timeout: 300_000 });
-    await vi.waitUntil(async () => (await codeOf(() => reader.put("k", 3))) === "FORBIDDEN", { timeout: 300_000 });
+    await vi.waitUntil(async () => (await codeOf(() => reader.get("k"))) === "ok", patience);
+    await vi.waitUntil(async () => (await codeOf(() => reader.put("k", 3))) === "FORBIDDEN", patience);
   });
 
   it("fails over after a kill, and keeps durable data when all nodes restart", async ({ expect, onTestFinished }) => {
@@ -59,6 +48,7 @@ describe.concurrent("a test cluster", () => {
     expect(await Promise.all([pending, ...afterKill])).toEqual(["CLOSED", "CLOSED", "CLOSED", "CLOSED", "ok"]);
     await store.put("after", 2);
     expect(await cluster.leader("test")).not.toBe(first);
+    expect(await codeOf(cluster.leader("other"))).toBe("NO_SUCH_ENSEMBLE");
 
     await Promise.all(["n1", "n2", "n3"].map(cluster.restart));
     expect((await store.list().toArray()).map(({ key }) => key)).toEqual(["after", "before"]);
@@ -124,7 +114,10 @@ describe.concurrent("a test cluster", () => {
   });
 
   it("rejects bad arguments, and every call after its stop", async ({ expect }) => {
-    const [cluster, other] = await Promise.all([startTestCluster({ nodes: 1 }), startTestCluster({ ensembles: [] })]);
+    const [cluster, other] = await Promise.all([
+      startTestCluster({ nodes: 1, settings }),
+      startTestCluster({ ensembles: [] }),
+    ]);
     const [client, foreign] = await Promise.all([cluster.connect(), other.connect()]);
     const expected: [string, () => unknown][] = [
       ["NOT_IN_CLUSTER", () => cluster.node("n2")],
@@ -144,7 +137,7 @@ describe.concurrent("a test cluster", () => {
     ];
     expect(await Promise.all(expected.map(([, call]) => codeOf(call)))).toEqual(expected.map(([code]) => code));
     // A refused `isolate` has cut nothing off.
-    await client.ensemble("test").put("k", 1, { timeoutMs: 300_000 });
+    await client.ensemble("test").put("k", 1);
 
     const connecting = codeOf(cluster.connect);
     await Promise.all([cluster.stop(), cluster[Symbol.asyncDispose](), other.stop()]);
@@ -165,6 +158,22 @@ describe.concurrent("a test cluster", () => {
   ])("rejects the options %j", async (options, { expect }) => {
     expect(await codeOf(() => startTestCluster(options as never))).toBe("CONFIG");
   });
+});
+
+it("a stall of the process causes no election, and fails no request", async ({ expect, onTestFinished }) => {
+  const short = { tickMs: 25, leaseMs: 50, followerTimeoutMs: 100, quorumTimeoutMs: 75 };
+  const cluster = await startTestCluster({ settings: { ...settings, ...short } });
+  onTestFinished(cluster.stop);
+  const client = await cluster.connect();
+  const before = await client.pingQuorum("test");
+  // The stall comes one turn later each time, so it meets every step of the write.
+  for (let turns = 0; turns < 6; turns += 1) {
+    const put = client.ensemble("test").put("k", turns);
+    for (let turn = 0; turn < turns; turn += 1) await new Promise(setImmediate);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2 * short.followerTimeoutMs);
+    await put;
+  }
+  expect(await client.pingQuorum("test")).toEqual(before);
 });
 
 it("a test cluster runs under fake timers, and is found through NATS_URL", async ({ expect, onTestFinished }) => {

@@ -1,0 +1,34 @@
+/** `quorate/testing` for tests of features that need neither virtual time nor seeded faults. */
+import { afterAll, beforeAll } from "vitest";
+import { startTestCluster, type TestCluster } from "#api/testing";
+import { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleClient } from "#machines/protocol/public-types";
+
+/** With this timeout, no call fails because the machine is slow. It is also the option for `vi.waitUntil`. */
+export const patience = { timeout: 300_000 };
+export const settings = { requestTimeoutMs: patience.timeout };
+
+/** Starts one cluster for all tests of a file, because a start waits half a second for its elections. @returns its getter. */
+export function useTestCluster(...ensembles: string[]): () => TestCluster {
+  let cluster: TestCluster;
+  beforeAll(async () => {
+    cluster = await startTestCluster({ ensembles, settings });
+  });
+  afterAll(() => cluster.stop());
+  return () => cluster;
+}
+
+/** Returns the ensemble through a new client. */
+export async function storeOf<T = unknown>(cluster: TestCluster, ensemble: string): Promise<EnsembleClient<T>> {
+  return (await cluster.connect()).ensemble<T>(ensemble);
+}
+
+/** Returns "ok", or the code with which a promise rejects or a function fails. */
+export async function codeOf(call: Promise<unknown> | (() => unknown)): Promise<string> {
+  try {
+    await (typeof call === "function" ? call() : call);
+    return "ok";
+  } catch (error) {
+    return error instanceof QuorateError ? error.code : String(error);
+  }
+}
