@@ -2,25 +2,16 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import session from "express-session";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { SessionStore } from "#api/express-session";
 import type { EnsembleClient } from "#machines/protocol/public-types";
-import { letTimePass } from "#test/support/running-clock";
-import { clientOf, serving } from "../locks/clients.ts";
+import { storeOf, useTestCluster } from "#test/support/test-cluster";
 
-let stores: EnsembleClient[];
-let stop: () => Promise<void>;
-let servers: Server[];
+const cluster = useTestCluster("visits", "expiring");
+const servers: Server[] = [];
 
-beforeEach(async () => {
-  const cluster = await serving();
-  stores = ["a", "b"].map((name) => clientOf(cluster, name).store);
-  stop = letTimePass(cluster);
-  servers = [];
-});
-afterEach(async () => {
-  for (const server of servers) server.close().closeAllConnections();
-  await stop();
+afterEach(() => {
+  for (const server of servers.splice(0)) server.close().closeAllConnections();
 });
 
 /** Counts the visits of each session. */
@@ -47,7 +38,8 @@ async function serve(ensemble: EnsembleClient, maxAge?: number): Promise<string>
 }
 
 test("a session goes on at another instance, until it is destroyed", async () => {
-  const [one, two] = (await Promise.all(stores.map((store) => serve(store)))) as [string, string];
+  const one = await serve(await storeOf(cluster(), "visits"));
+  const two = await serve(await storeOf(cluster(), "visits"));
   const first = await fetch(one);
   const headers = { cookie: first.headers.get("set-cookie")?.split(";")[0] ?? "" };
   const visit = async (url: string): Promise<string> => (await fetch(url, { headers })).text();
@@ -58,7 +50,7 @@ test("a session goes on at another instance, until it is destroyed", async () =>
 });
 
 test("a session expires in the ensemble with its cookie; counting, listing and clearing work", async () => {
-  const [ensemble] = stores as [EnsembleClient];
+  const ensemble = await storeOf(cluster(), "expiring");
   const url = await serve(ensemble, 3_600_000);
   for (let visit = 0; visit < 3; visit += 1) await (await fetch(url)).text();
   const [entry] = await ensemble.list({ prefix: "session/" }).toArray();

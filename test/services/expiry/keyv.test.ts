@@ -4,18 +4,15 @@ import Keyv from "keyv";
 import * as vitest from "vitest";
 import { KeyvQuorate } from "#api/keyv";
 import type { EnsembleClient } from "#machines/protocol/public-types";
-import { letTimePass } from "#test/support/running-clock";
+import { storeOf, useTestCluster } from "#test/support/test-cluster";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 
+const shared = useTestCluster("cache");
 let store: EnsembleClient;
-let stop: () => Promise<void>;
 
 vitest.beforeAll(async () => {
-  const cluster = await serving();
-  store = clientOf(cluster, "a").store;
-  stop = letTimePass(cluster);
+  store = await storeOf(shared(), "cache");
 });
-vitest.afterAll(() => stop());
 
 const made = (): KeyvQuorate => new KeyvQuorate(store);
 

@@ -2,14 +2,13 @@
 import { createRequire } from "node:module";
 import { createHarness } from "tape";
 import { expect, it } from "vitest";
-import type { EnsembleClient } from "#machines/protocol/public-types";
-import { letTimePass } from "#test/support/running-clock";
 import { QuorateLevel } from "#test/suites/quorate-level";
 import { isFull, sized } from "#test/support/short-run";
-import { clientOf, serving } from "../locks/clients.ts";
+import { storeOf, useTestCluster } from "#test/support/test-cluster";
 
 const require = createRequire(import.meta.url);
 const suite = require("abstract-level/test");
+const cluster = useTestCluster("level");
 
 interface Row {
   readonly type: string;
@@ -20,9 +19,7 @@ interface Row {
 }
 
 it("passes the test suite of abstract-level", { timeout: 600_000 }, async () => {
-  const cluster = await serving();
-  const stop = letTimePass(cluster);
-  const store = clientOf(cluster, "a").store as EnsembleClient<Uint8Array>;
+  const store = await storeOf<Uint8Array>(cluster(), "level");
   let made = 0;
   const factory = (options?: object): QuorateLevel => {
     made += 1;
@@ -48,7 +45,6 @@ it("passes the test suite of abstract-level", { timeout: 600_000 }, async () => 
   if (isFull) suite({ test, factory });
   else require("abstract-level/test/iterator-range-test").all(test, suite.common({ test, factory }));
   await ended;
-  await stop();
   expect(failed).toEqual([]);
   expect(tests).toBeGreaterThan(sized(50, 1000));
 });

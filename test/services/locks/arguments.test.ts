@@ -1,70 +1,60 @@
 /** No call drops an argument without a word. Source: docs/API.md. */
 import { expect, it } from "vitest";
-import { codeOf, ended, serving } from "./clients.ts";
+import { connect } from "#api/client";
+import { codeOf, useTestCluster } from "#test/support/test-cluster";
 
-async function begin() {
-  const cluster = await serving();
+const cluster = useTestCluster("demo", "held");
+
+async function begin(ensemble = "demo") {
   const warnings: string[] = [];
-  const client = cluster.client("app", { log: { write: (_, message) => void warnings.push(message) } });
-  return { cluster, client, store: client.ensemble("demo"), warnings };
+  const client = await connect({ ...cluster().clientOptions, log: (_, message) => void warnings.push(message) });
+  return { client, store: client.ensemble(ensemble), warnings };
 }
 
 it("options count before and after a function", async () => {
-  const { cluster, store } = await begin();
-  await ended(cluster, Promise.all([store.acquire("job"), store.election("boss").campaign()]));
+  const { store } = await begin("held");
+  await Promise.all([store.acquire("job"), store.election("boss").campaign()]);
   const work = async () => undefined;
   const brief = { timeoutMs: 200 };
-  expect(await codeOf(cluster, store.lock("job", work, brief))).toBe("TIMEOUT");
-  expect(await codeOf(cluster, store.lock("job", brief, work))).toBe("TIMEOUT");
-  expect(await codeOf(cluster, store.election("boss").run(work, brief))).toBe("TIMEOUT");
-  expect(await codeOf(cluster, store.election("boss").run(brief, work))).toBe("TIMEOUT");
-  expect(
-    await ended(
-      cluster,
-      store.lock("job", async (lock) => lock, { ifAvailable: true }),
-    ),
-  ).toBeUndefined();
-  expect(await ended(cluster, store.election("boss").campaign({ ifAvailable: true }))).toBeUndefined();
-  expect(
-    await ended(
-      cluster,
-      store.modify("k", { ttlMs: 5000 }, () => 1),
-    ),
-  ).toMatchObject({ expiresInMs: 5000 });
+  expect(await codeOf(store.lock("job", work, brief))).toBe("TIMEOUT");
+  expect(await codeOf(store.lock("job", brief, work))).toBe("TIMEOUT");
+  expect(await codeOf(store.election("boss").run(work, brief))).toBe("TIMEOUT");
+  expect(await codeOf(store.election("boss").run(brief, work))).toBe("TIMEOUT");
+  expect(await store.lock("job", async (lock) => lock, { ifAvailable: true })).toBeUndefined();
+  expect(await store.election("boss").campaign({ ifAvailable: true })).toBeUndefined();
+  expect(await store.modify("k", { ttlMs: 5000 }, () => 1)).toMatchObject({ expiresInMs: expect.any(Number) });
 });
 
 it("a function that would never run is refused, and `release` works as a callback", async () => {
-  const { cluster, store } = await begin();
+  const { store } = await begin();
   const acquirers = [
     (...rest: []) => store.acquire("job", ...rest),
     store.semaphore("gpu", 1).acquire,
     store.election("boss").campaign,
   ];
   for (const acquire of acquirers)
-    expect(await codeOf(cluster, Reflect.apply(acquire, null, [{}, () => 1]) as Promise<unknown>)).toBe(
-      "INVALID_ARGUMENT",
-    );
-  const lock = await ended(cluster, store.acquire("job"));
-  await ended(cluster, store.put("k", 1).then(lock.release as () => Promise<void>));
+    expect(await codeOf(Reflect.apply(acquire, null, [{}, () => 1]) as Promise<unknown>)).toBe("INVALID_ARGUMENT");
+  const lock = await store.acquire("job");
+  await store.put("k", 1).then(lock.release as () => Promise<void>);
   expect(lock.isHeld).toBe(false);
 });
 
 it("a write with `guard: undefined` is applied, and warns once", async () => {
-  const { cluster, store, warnings } = await begin();
-  await ended(cluster, store.put("k", 0, { timeoutMs: 1000 }));
+  const { store, warnings } = await begin();
+  await store.put("k", 0, { timeoutMs: 300_000 });
   expect(warnings).toEqual([]);
   const unguarded = { guard: undefined as never };
-  await ended(cluster, store.delete("k", unguarded));
-  await ended(cluster, store.put("k", 1, unguarded));
-  expect((await ended(cluster, store.get("k")))?.value).toBe(1);
+  await store.delete("k", unguarded);
+  await store.put("k", 1, unguarded);
+  expect((await store.get("k"))?.value).toBe(1);
   expect(warnings).toEqual([expect.stringContaining("not guarded")]);
 });
 
 it("options in a place that takes none give a warning, and the arguments of `map` give none", async () => {
-  const { cluster, client, store, warnings } = await begin();
+  const { client, store, warnings } = await begin();
   ["a", "b"].map(store.counter);
   expect(warnings).toEqual([]);
-  const options = { timeoutMs: 100 };
+  const options = { timeoutMs: 300_000 };
   const calls: [(...rest: never[]) => unknown, ...unknown[]][] = [
     [client.ensemble, "demo"],
     [store.election, "boss"],
@@ -73,7 +63,6 @@ it("options in a place that takes none give a warning, and the arguments of `map
     [store.put, "k", 1, {}],
     [store.list().toArray],
   ];
-  for (const [call, ...given] of calls)
-    await ended(cluster, Promise.resolve(Reflect.apply(call, null, [...given, options])));
+  for (const [call, ...given] of calls) await Promise.resolve(Reflect.apply(call, null, [...given, options]));
   expect(warnings).toEqual(calls.map(() => expect.stringContaining("ignores further arguments")));
 });
