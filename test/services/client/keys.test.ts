@@ -18,7 +18,7 @@ it("keys that look like internal ones are entries beside the locks and counters 
   const store = await storeOf(cluster(), "beside");
   const mirror = await store.mirror();
   const narrow = await store.mirror({ prefix: "\0~" });
-  const guard = await store.acquire("job");
+  const guard = await store.acquire("job", { session: await store.session({ ttlMs: patience.timeout }) });
   await store.counter("c").add(7);
   await store.counter("\0c").add(8);
   await store.counter("__proto__").add(9);
@@ -42,8 +42,9 @@ it("keys that look like internal ones are entries beside the locks and counters 
 
 it("selectors, directions and cursors treat U+0000 as the lowest character", async () => {
   const store = await storeOf(cluster(), "selected");
+  const session = await store.session({ ttlMs: patience.timeout });
   // Enough locks that pages of a snapshot end among them.
-  await Promise.all(Array.from({ length: 1200 }, (_, n) => store.acquire(`held${n}`)));
+  await Promise.all(Array.from({ length: 1200 }, (_, n) => store.acquire(`held${n}`, { session })));
   await Promise.all(keys.map((key) => store.put(key, 1)));
   expect(keysOf((await store.snapshot()).entries)).toEqual(keys);
   const cases: [Selector, (key: string) => boolean][] = [
