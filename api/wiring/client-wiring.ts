@@ -5,8 +5,6 @@ import type { MakeBus } from "./assemble-client.ts";
 import { type Environment, natsTarget } from "./nats-target.ts";
 import { systemClock, systemRandom } from "./system-ports.ts";
 
-export { assembleClient, type MakeBus } from "./assemble-client.ts";
-
 /** @throws QuorateError CONFIG */
 export function natsBus(options: ConnectionOptions & { readonly cluster: string }, env?: Environment): MakeBus {
   const { servers, credentials, user: ownUser } = natsTarget(options, env);

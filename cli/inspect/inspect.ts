@@ -16,7 +16,8 @@ import { maxDocumentBytes, openInput, readInput, textOf } from "#api/wiring/inpu
 import { makeLog } from "#api/wiring/log";
 import { makeId, systemClock, systemRandom } from "#api/wiring/system-ports";
 import { findTarget } from "../target.ts";
-import { assembleClient, type MakeBus, natsBus } from "#api/wiring/client-wiring";
+import { assembleClient, type MakeBus } from "#api/wiring/assemble-client";
+import { natsBus } from "#api/wiring/client-wiring";
 
 /** @throws QuorateError CONFIG, UNAVAILABLE with what to do. */
 export async function inspect(options: InspectOptions, terminal: Terminal): Promise<void> {
