@@ -1,7 +1,7 @@
 /** Every state of one key under the rule of trust, within bounds: the ensembles that it is explored in, and what was found, for people. */
 import { DataModel } from "./data-model.ts";
 import type { DataOptions, DataFault } from "./data-rules.ts";
-import { describeViolation, verdictOf } from "./report.ts";
+import { describeSearch } from "./report.ts";
 import { search, type SearchOptions, type SearchResult } from "./search.ts";
 
 /** Who the members are, and what they become. */
@@ -38,14 +38,6 @@ export function describeData(options: DataOptions, result: SearchResult<DataFaul
   const { views, epochs, writes, losses, damages, slowCopies, without } = options;
   const names = views.map((view) => [0, 1, 2, 3, 4].filter((n) => ((view >> n) & 1) === 1).map((n) => `n${n + 1}`));
   const faults = `${losses} lost disks, ${damages} damaged objects, ${slowCopies} slow copies`;
-  const lines = [
-    `bounds       members ${names.join(", then ")}; epochs to ${epochs}, ${writes} writes or deletions, ${faults}`,
-    ...(without.length === 0 ? [] : [`without      ${without.join(", ")}`]),
-    `states       ${result.states}`,
-    `transitions  ${result.transitions}`,
-    `depth        ${result.depth}`,
-    `cost         ${seconds.toFixed(1)} s, ${Math.round(result.bytes / 2 ** 20)} MiB of states`,
-    `result       ${verdictOf(result)}`,
-  ];
-  return result.violation === null ? lines.join("\n") : [...lines, "", describeViolation(result.violation)].join("\n");
+  const bounds = `members ${names.join(", then ")}; epochs to ${epochs}, ${writes} writes or deletions, ${faults}`;
+  return describeSearch(bounds, without, result, seconds);
 }

@@ -2,6 +2,8 @@
  * The exploration as a script: `node dist/simulation/explore/main.js --help`. Progress goes to stderr, what was found to
  * stdout.
  */
+import { commitParts, type CommitOptions, type CommitPart } from "./commit-rules.ts";
+import { defaultCommits, describeCommits, exploreCommits } from "./commits.ts";
 import { defaultData, describeData, ensembles, exploreData } from "./data.ts";
 import { parts, type DataOptions, type RulePart } from "./data-rules.ts";
 import { allRules, rules, type Rule } from "./rules.ts";
@@ -24,6 +26,7 @@ const help = `Explores every world of three peers that run the real peer chart, 
   --help
 
 "main.js data" explores the data of one key instead, while disks, members and leaders change: see "main.js data --help".
+"main.js commits" explores transactions on two keys: see "main.js commits --help".
 
 Ends with 0 when nothing was violated (it says whether everything within the bounds was seen), 1 when something was, with
 the shortest way there, 2 when an option is wrong.
@@ -47,6 +50,20 @@ const dataHelp = `Explores every state of one key under the rule of trust (docs/
 Parts of the rules:
 ${Object.entries(parts)
   .map(([part, what]) => `  ${part.padEnd(12)}${what}`)
+  .join("\n")}
+`;
+
+const commitsHelp = `Explores every state of two keys and the commit record (docs/decisions/0028-transactions.md), breadth first.
+
+  --commits N      commits of the two keys, 1 to 3 (${defaultCommits.commits})
+  --writes N       single-key puts, deletes and expirations, 0 to 3 (${defaultCommits.writes})
+  --disk-faults    any number of objects are lost or damaged
+  --without A,B    leave out these parts of the design
+  --max-states N   stop at this number of states (${defaultCommits.maxStates})
+
+Parts of the design, with the numbers of their steps:
+${Object.entries(commitParts)
+  .map(([part, what]) => `  ${part.padEnd(10)}${what}`)
   .join("\n")}
 `;
 
@@ -128,6 +145,22 @@ function parseData(args: readonly string[]): DataOptions & SearchOptions {
   return options;
 }
 
+function parseCommits(args: readonly string[]): CommitOptions & SearchOptions {
+  let options = defaultCommits;
+  for (let at = 0; at < args.length; at += 1) {
+    const name = args[at] ?? "";
+    const value = name === "--disk-faults" ? "" : (args[(at += 1)] ?? "");
+    if (name === "--disk-faults") options = { ...options, hasDiskFaults: true };
+    else if (name === "--commits") options = { ...options, commits: numberOf(name, value, 1, 3) };
+    else if (name === "--writes") options = { ...options, writes: numberOf(name, value, 0, 3) };
+    else if (name === "--max-states") options = { ...options, maxStates: numberOf(name, value, 1, 2 ** 30) };
+    else if (name === "--without" && value.split(",").every((part) => Object.hasOwn(commitParts, part)))
+      options = { ...options, without: value.split(",") as CommitPart[] };
+    else throw new ArgumentError(`no option ${name} ${value}; commits --help lists them`);
+  }
+  return options;
+}
+
 /** Seconds between two lines of progress. */
 const progressEveryS = 5;
 
@@ -150,6 +183,12 @@ function run(args: readonly string[]): number {
     const options = parseData(args.slice(1));
     const result = exploreData({ ...options, onProgress });
     return end(describeData(options, result, process.uptime() - start), result.violation === null);
+  }
+  if (args[0] === "commits") {
+    if (args.includes("--help")) return end(commitsHelp, true);
+    const options = parseCommits(args.slice(1));
+    const result = exploreCommits({ ...options, onProgress });
+    return end(describeCommits(options, result, process.uptime() - start), result.violation === null);
   }
   const options = parseOptions(args);
   if (options === "help") return end(help, true);

@@ -41,3 +41,22 @@ export function describeViolation({ rule, what, trace }: SearchViolation): strin
   }
   return lines.join("\n");
 }
+
+/** Formats the result of a search of the data model or the commit model. */
+export function describeSearch(
+  bounds: string,
+  without: readonly string[],
+  result: SearchResult<string>,
+  seconds: number,
+): string {
+  const lines = [
+    `bounds       ${bounds}`,
+    ...(without.length === 0 ? [] : [`without      ${without.join(", ")}`]),
+    `states       ${result.states}`,
+    `transitions  ${result.transitions}`,
+    `depth        ${result.depth}`,
+    `cost         ${seconds.toFixed(1)} s, ${Math.round(result.bytes / 2 ** 20)} MiB of states`,
+    `result       ${verdictOf(result)}`,
+  ];
+  return result.violation === null ? lines.join("\n") : [...lines, "", describeViolation(result.violation)].join("\n");
+}
