@@ -17,6 +17,7 @@ export interface SeedFlags {
   /** The initial number of members of the ensemble. */
   readonly members?: number;
   readonly sharers?: number;
+  readonly tellers?: number;
   /** If set, the cluster's membership does not change during the run. */
   readonly fixed?: true;
   /** The name of the workload profile for all seeds. By default, each seed picks its own. */
@@ -41,6 +42,8 @@ const recodeEvery = 4;
 /** One in this many seeds has slow disks, unless the flags select a profile, faults or sharers. */
 const slowDisksEvery = 25;
 const slowFsyncMs = [100, 1000] as const;
+/** Consecutive seeds cycle through these numbers of tellers, unless the flags select faults, sharers or slow disks. */
+const tellersBySeed = [0, 3, 0, 2, 0];
 
 /** Encodes and decodes a batch, and returns what a receiver on NATS would get. */
 export function recode(batch: Batch): Batch {
@@ -74,11 +77,14 @@ export function optionsOf(seed: Seed, flags: SeedFlags): SimulateOptions {
   const isRecoded = Number.isInteger(Number(seed)) && Number(seed) % recodeEvery === 0;
   const isSlow = (flags.theme ?? nemesis ?? sharers) === undefined && Number(seed) % slowDisksEvery === 0;
   const fsyncMs = flags.fsyncMs ?? (isSlow ? slowFsyncMs : undefined);
+  const tellers =
+    flags.tellers ?? ((nemesis ?? sharers ?? fsyncMs) === undefined ? pickBySeed(seed, tellersBySeed) : 0);
   return {
     seed,
     minutes: minutesOf(seed, flags),
     nodes,
     ...(sharers === undefined ? {} : { sharers }),
+    ...(tellers === undefined || tellers === 0 ? {} : { tellers }),
     ...(members === undefined ? {} : { members: Math.min(members, nodes) }),
     ...(fixed === undefined ? {} : { fixed }),
     ...(nemesis === undefined ? {} : { nemesis }),

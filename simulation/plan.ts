@@ -29,6 +29,8 @@ export interface Setup {
   readonly clients: number;
   /** How many more take locks, list keys and watch them; none unless given. */
   readonly sharers?: number;
+  /** The number of clients that move money in transactions. The default is none. */
+  readonly tellers?: number;
   /** Until then a node that starts may be of the version before; 0 unless given: none is. */
   readonly upgradedAtMs?: number;
   /** All keys that are ever asked for. */
@@ -69,6 +71,8 @@ export interface RunPlanOptions {
   readonly operationsPerSecond?: number;
   /** Clients that take locks, list keys and watch them; some in every fourth seed unless given. */
   readonly sharers?: number;
+  /** The number of clients that move money in transactions, beside one that audits them. The default is none. */
+  readonly tellers?: number;
   /** What the seed is after; drawn from it unless given. */
   readonly theme?: Profile;
   /** Which faults may happen; those of the profile unless given. */
@@ -144,7 +148,9 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
   const firstMembers = names.slice(0, random.pick([3, nodes]));
   const sharers =
     options.sharers ?? (isSized(options) || (options.nemesis ?? options.fsyncMs) !== undefined ? 0 : drawSharers(seed));
-  const isUpgraded = options.fixed !== true && sharers > 0 && streamOf(seed, "versions").chance(0.5);
+  const { tellers = 0 } = options;
+  const upgradeChance = sharers > 0 ? 0.5 : tellers > 0 ? 0.1 : 0;
+  const isUpgraded = options.fixed !== true && streamOf(seed, "versions").chance(upgradeChance);
   const upgradedAtMs = isUpgraded ? endMs >> 1 : 0;
   const setup = {
     nodes,
@@ -152,6 +158,7 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
     members,
     clients,
     sharers,
+    ...(tellers === 0 ? {} : { tellers }),
     upgradedAtMs,
     keys,
     endMs,

@@ -3,6 +3,8 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Batch } from "#machines/protocol/ports";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { loadLocks } from "#services/features/locks/client/calls";
+import { loadTransactions } from "#services/features/transactions/client/calls";
+import { Bank } from "./bank/bank.ts";
 import { Cluster, ensembleName, spareEnsemble, type LogLine } from "./cluster.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
 import { explainFault, checkHistory, type LinearizabilityFault } from "./checkers/linearizability.ts";
@@ -47,7 +49,9 @@ export interface SimulationStats {
   readonly changes: Readonly<Record<string, number>>;
   /** How often clients got the lock, read pages of lists, and heard of changes. */
   readonly sharing: Readonly<Record<string, number>>;
-  /** The number of keys whose history was too complex for the linearizability checker to decide. */
+  /** How often each kind of call of the bank workload has had each outcome. */
+  readonly bank: Readonly<Record<string, number>>;
+  /** The number of keys whose history was too complex for a checker to decide. The keys of the bank count as one. */
   readonly undecidedKeys: number;
   /** The longest time that an ensemble with a quorum had no leader that served. */
   readonly longestOutageMs: number;
@@ -98,12 +102,14 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   for (const [name, settings] of Object.entries(setup.nodeSettings)) cluster.host(name).settings = settings;
   const nemesis = new Nemesis(cluster, setup.network, setup.disk, options.seed);
   const workload = new Workload(cluster, setup.clients);
-  const { sharers: count = 0, keys, fsyncMs = {} } = setup;
+  const { sharers: count = 0, tellers = 0, keys, fsyncMs = {} } = setup;
   const withinMs = progressWithinMs + progressFsyncs * Math.max(0, ...Object.values(fsyncMs));
   // Loading takes time that is not virtual.
   if (count > 0) await loadLocks();
+  if (tellers > 0) await loadTransactions();
   const sharing = { seed: options.seed, count, keys, withinMs };
   const coordination = count > 0 ? new CoordinationWorkload(cluster, workload, sharing) : null;
+  const bank = tellers > 0 ? new Bank(cluster, { seed: options.seed, tellers, untilMs: setup.endMs, withinMs }) : null;
   if (options.fixed === true) for (const name of cluster.nodeNames) cluster.start(name);
   else {
     await nemesis.operator.form({ [ensembleName]: setup.members, [spareEnsemble]: setup.members });
@@ -116,6 +122,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   nemesis.begin();
   for (const [name, ms] of Object.entries(fsyncMs)) cluster.host(name).disk.fsyncUs = ms * 1000;
   coordination?.begin();
+  bank?.begin();
   const service = watchService(cluster, nemesis, withinMs);
   const isOver = (): boolean => options.stopAtFirst === true && cluster.violations.length > 0;
   await cluster.runUntil(setup.endMs, isOver);
@@ -131,9 +138,10 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
     if (!isOver()) await judgeProgress(cluster, nemesis, workload, setup.keys, 2, withinMs);
     if (!isOver()) await nemesis.operator.endUpgrade();
     if (!isOver()) await coordination?.check();
+    if (!isOver()) await bank?.checkProgress();
   }
   const history = workload.history();
-  let undecidedKeys = 0;
+  let undecidedKeys = bank?.checkHistory() === false ? 1 : 0;
   for (const fault of checkHistory(history, () => (undecidedKeys += 1)))
     cluster.violate({ judge: "linearizability", what: explainFault(fault), atMs: lastAnswerMs(fault, cluster.nowMs) });
   return {
@@ -143,6 +151,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
     stats: {
       ...statsOf(cluster, nemesis, workload),
       sharing: coordination?.counts ?? { turns: 0, pages: 0, changes: 0, expired: 0 },
+      bank: bank?.counts ?? {},
       undecidedKeys,
       recoveredAfterMs,
       longestOutageMs: service.longestMs,
@@ -261,7 +270,7 @@ function statsOf(
   cluster: Cluster,
   nemesis: Nemesis,
   workload: Workload,
-): Omit<SimulationStats, "sharing" | "undecidedKeys" | "recoveredAfterMs" | "longestOutageMs"> {
+): Omit<SimulationStats, "sharing" | "bank" | "undecidedKeys" | "recoveredAfterMs" | "longestOutageMs"> {
   const disk: Record<string, number> = {};
   for (const name of cluster.nodeNames) {
     for (const [what, count] of Object.entries(cluster.host(name).disk.counts)) disk[what] = (disk[what] ?? 0) + count;

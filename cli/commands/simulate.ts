@@ -54,6 +54,7 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
     .option("--nodes <list>", "nodes of the cluster; of a list, seeds take turns", nodeCounts, [5])
     .option("--members <n>", "how many nodes hold a member of the ensemble at first", wholeNumber(1, 9))
     .option("--sharers <n>", "how many clients use locks, lists, watches and expiry", wholeNumber(0, 9))
+    .option("--tellers <n>", "how many clients move money in transactions", wholeNumber(0, 9))
     .option("--fixed", "nobody changes the cluster: such seeds take half the time")
     .addOption(new Option("--theme <name>", "what all seeds are about").choices(profiles.map(({ name }) => name)))
     .addOption(
@@ -148,12 +149,14 @@ async function runMany(options: SimulateFlags, terminal: Terminal, version: stri
   return progress.failed;
 }
 
-function flagsOf({ minutes, nodes, members, sharers, fixed, theme, nemesis, fsyncMs }: SimulateFlags): SeedFlags {
+function flagsOf(flags: SimulateFlags): SeedFlags {
+  const { minutes, nodes, members, sharers, tellers, fixed, theme, nemesis, fsyncMs } = flags;
   return {
     minutes,
     nodes,
     ...(members === undefined ? {} : { members }),
     ...(sharers === undefined ? {} : { sharers }),
+    ...(tellers === undefined ? {} : { tellers }),
     ...(fixed === undefined ? {} : { fixed }),
     ...(theme === undefined ? {} : { theme }),
     ...(nemesis === undefined ? {} : { nemesis }),
@@ -170,8 +173,8 @@ async function reportFailure(
   const { seed, violations } = failing;
   const print = (text: string): void => terminal.err(`${text}\n`);
   for (const { judge, what, atMs } of violations) print(`seed ${seed}: ${judge} at ${atMs.toFixed(3)} ms: ${what}`);
-  const { members, sharers, fixed, theme, nemesis, fsyncMs } = options;
-  const about = `${members === undefined ? "" : ` --members ${members}`}${sharers === undefined ? "" : ` --sharers ${sharers}`}${fixed === true ? " --fixed" : ""}${theme === undefined ? "" : ` --theme ${theme}`}`;
+  const { members, sharers, tellers, fixed, theme, nemesis, fsyncMs } = options;
+  const about = `${members === undefined ? "" : ` --members ${members}`}${sharers === undefined ? "" : ` --sharers ${sharers}`}${tellers === undefined ? "" : ` --tellers ${tellers}`}${fixed === true ? " --fixed" : ""}${theme === undefined ? "" : ` --theme ${theme}`}`;
   const disks = fsyncMs === undefined ? "" : ` --fsync-ms ${fsyncMs.join(",")}`;
   const faults = `${about}${disks}${nemesis === undefined ? "" : ` --nemesis ${nemesis.join(",")}`}`;
   print(

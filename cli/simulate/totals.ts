@@ -41,6 +41,7 @@ export class Tally {
       disk: stats.disk,
       operator: stats.operator,
       "sharing clients": stats.sharing,
+      bank: stats.bank,
     };
     for (const [group, counts] of Object.entries(groups)) {
       const sums = (this.#fired[group] ??= {});

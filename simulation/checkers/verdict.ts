@@ -3,6 +3,8 @@ export interface Violation {
   /** The check that failed. */
   readonly judge:
     | "linearizability"
+    | "serializability"
+    | "bank"
     | "oneLeader"
     | "oneProposal"
     | "factsRise"

@@ -10,6 +10,7 @@ import { members } from "./plants/members.ts";
 import { reaping } from "./plants/reaping.ts";
 import { sharing } from "./plants/sharing.ts";
 import { syncs } from "./plants/syncs.ts";
+import { transactions } from "./plants/transactions.ts";
 
 export const plants: readonly Plant[] = [
   ...elections,
@@ -22,4 +23,5 @@ export const plants: readonly Plant[] = [
   ...reaping,
   ...integrity,
   ...sharing,
+  ...transactions,
 ];

@@ -1,0 +1,76 @@
+/** The keys and values of the bank workload, and the history that its clients record. */
+import { QuorateError } from "#machines/protocol/errors";
+import type { Entry } from "#machines/protocol/public-types";
+import type { KeyValues, SerialOperation } from "../checkers/serializability.ts";
+import type { Violation } from "../checkers/verdict.ts";
+import type { Cluster, SimulatedClient } from "../cluster.ts";
+
+export const bankPrefix = "b/";
+/** An absent account has the balance 0, and a balance may be negative. So the sum of all balances is 0 in every state, the empty one included. */
+export const accounts = ["b/a0", "b/a1", "b/a2", "b/a3", "b/a4", "b/a5"];
+/** Notes hold no money, so they can expire, and be written blindly. */
+export const notes = ["b/n0", "b/n1"];
+export const bankKeys = [...accounts, ...notes];
+
+/** A value is a balance and the id of its write. All values of one commit have the same id, and no other write has it. */
+export const valueOf = (balance: number, id: string): string => `${balance}@${id}`;
+export const balanceIn = (value: string | null | undefined): number => Number(value?.split("@")[0] ?? 0);
+export const idIn = (value: string): string => value.split("@")[1] ?? "";
+
+export const noValues: KeyValues = new Map();
+
+/** Returns the value of each of `keys` among the entries, or null. */
+export function valuesOf(entries: Iterable<Entry<string> | undefined>, keys: readonly string[] = bankKeys): KeyValues {
+  const values = new Map<string, string | null>(keys.map((key) => [key, null]));
+  for (const entry of entries) if (entry !== undefined && values.has(entry.key)) values.set(entry.key, entry.value);
+  return values;
+}
+
+export class Books {
+  readonly history: SerialOperation[] = [];
+  /** How often each kind of call has had each outcome. */
+  readonly counts: Record<string, number> = {};
+  readonly #cluster: Cluster;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  get nowMs(): number {
+    return this.#cluster.nowMs;
+  }
+
+  count(what: string): void {
+    this.counts[what] = (this.counts[what] ?? 0) + 1;
+  }
+
+  /** Records a read that returns now. If it includes all accounts, their sum is checked at once. */
+  read(name: string, invokedAt: number, reads: KeyValues, more: Partial<SerialOperation> = {}): void {
+    this.history.push({ name, invokedAt, returnedAt: this.nowMs, reads, writes: noValues, ...more });
+    if (!accounts.every((key) => reads.has(key))) return;
+    const sum = accounts.reduce((total, key) => total + balanceIn(reads.get(key)), 0);
+    if (sum !== 0) this.found("bank", `${name} shows the sum ${sum}, not 0: ${JSON.stringify([...reads])}`);
+  }
+
+  found(judge: Violation["judge"], what: string): void {
+    this.#cluster.violate({ judge, what, atMs: this.nowMs });
+  }
+
+  /** Runs a client's task in its process. An exception is a violation. */
+  run(client: SimulatedClient, task: () => Promise<void>): void {
+    const threw = (error: unknown): void =>
+      this.found("crash", `${client.name}: ${error instanceof Error ? error.stack : String(error)}`);
+    client.clock.enter(() => void task().catch(threw));
+  }
+}
+
+/** Returns the code of an error that faults or an unfinished upgrade can cause, and throws any other error. */
+export function codeOf(error: unknown): string {
+  if (error instanceof QuorateError && error.code !== "INVALID_ARGUMENT") return error.code;
+  if (error instanceof QuorateError && error.message.includes("cluster finalize")) return "not finalized";
+  throw error;
+}
+
+export function pause({ clock }: SimulatedClient, ms: number): Promise<void> {
+  return new Promise((resolve) => void clock.setTimer(resolve, ms));
+}
