@@ -10,6 +10,7 @@ import { findTestCluster } from "./wiring/test-clusters.ts";
 import { checkClientOptions } from "./wiring/validate.ts";
 
 export { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+export type { LeaderChange } from "#machines/protocol/leader-change";
 export { atom } from "#machines/protocol/ring-key";
 export type {
   AccessRules,

@@ -61,6 +61,7 @@ import { maxPartitions } from "#machines/protocol/ring";
 import type { Versions } from "#machines/protocol/features";
 import type { ViewChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
+import { type LeaderChange, maxCauseLength } from "#machines/protocol/leader-change";
 import * as f from "./fields.ts";
 import { ringShapes } from "./ring-fields.ts";
 import { traceRecord } from "./trace-field.ts";
@@ -100,6 +101,17 @@ const peerStatus = f.tuple<PeerStatus>({
   trusted: f.bool,
   serving: f.bool,
   views: f.views,
+});
+
+const leaderChange = f.tuple<LeaderChange>({
+  ensemble: f.name,
+  leader: f.name,
+  epoch: f.uint,
+  previous: f.nameOrEmpty,
+  cause: f.text(maxCauseLength),
+  lostAtMs: f.orNull(f.uint),
+  electedAtMs: f.uint,
+  seenBy: f.name,
 });
 
 const names = f.list(f.name, maxNames);
@@ -231,6 +243,7 @@ const shapes = {
     ),
     versions: f.since(f.orNull(versions), null),
     requestTimeoutMs: f.since(f.uint, 0),
+    leaderChanges: f.since(f.list(leaderChange, maxListed), []),
   } satisfies f.MessageFields<Located>,
   admin: {
     id: f.uint,

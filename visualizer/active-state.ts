@@ -3,8 +3,10 @@ import type { TraceRecord } from "#machines/protocol/trace";
 
 /** The machine name of trace records for key/value messages, which no statechart handles (see services/runtime/tracer). */
 export const messageMachine = "messages";
-/** The machine name of trace records whose context is a `LocksReport`, or is empty if the peer has nothing to report. */
+/** The machine name of trace records that report a status and have no chart. A peer's context is a `LocksReport`, or empty. */
 export const locksMachine = "locks";
+/** A status record of the actor `leaders:<node>` has that node's `LeaderChange`s in `context.changes`. */
+export const leaderChangesPrefix = "leaders:";
 
 /** Returns the distinct top-level states of these state paths: one, or one per region if the root is parallel. */
 export function boxesOf(paths: readonly string[]): readonly string[] {

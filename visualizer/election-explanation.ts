@@ -9,6 +9,8 @@ export interface ExplanationLine {
   readonly text: string;
   /** `end`: the end of the previous leadership. `way`: a state change of the candidate. `lead`: the candidate became leader. */
   readonly part: "end" | "way" | "lead";
+  /** How long the candidate was in the state that this line leaves. Absent if its previous move is not among the lines. */
+  readonly durationMs?: number;
 }
 
 export interface ElectionExplanation {
@@ -18,6 +20,8 @@ export interface ElectionExplanation {
   /** The node of the previous leader, or an empty string if it is unknown. */
   readonly old: string;
   readonly lines: readonly ExplanationLine[];
+  /** The time from the candidate's first move until it led. */
+  readonly durationMs: number;
 }
 
 /** Returns the elections of an ensemble, newest first. An empty `group` selects all ensembles. */
@@ -53,7 +57,12 @@ export function explainElection(
         : !isMessageRecord(entry),
     ),
   );
-  const old = previous?.record.node ?? previouslyFollowed(way[0], causes);
+  // Other elections may have happened since `previous`, while no page was open.
+  const followed = previouslyFollowed(way[0], causes);
+  const old =
+    followed !== "" && placeOf(way[0]?.record.before ?? []) === "following"
+      ? followed
+      : (previous?.record.node ?? followed);
   const ends =
     old === ""
       ? []
@@ -66,8 +75,12 @@ export function explainElection(
         );
   const lines: ExplanationLine[] = [
     ...ends.map((entry): ExplanationLine => ({ entry, part: "end", text: describeEnd(entry, find) })),
-    ...way.map((entry): ExplanationLine => ({ entry, part: "way", text: describeStep(entry, causes, find) })),
-    { entry: election, part: "lead", text: describeStep(election, causes, find) },
+    ...[...way, election].map((entry, at): ExplanationLine => ({
+      entry,
+      part: entry === election ? "lead" : "way",
+      text: describeStep(entry, causes, find),
+      ...(at > 0 && { durationMs: entry.record.at - (way[at - 1] as LogEntry).record.at }),
+    })),
   ];
   const { node, context } = election.record;
   const epoch = context["epoch"];
@@ -78,10 +91,11 @@ export function explainElection(
     old,
     title: `${node} leads ${group}${typeof epoch === "number" ? ` in epoch ${epoch}` : ""}${from}`,
     lines,
+    durationMs: election.record.at - (way[0] ?? election).record.at,
   };
 }
 
-/** Returns the leader that the candidate followed before its first move. It is used when the previous election was not observed. */
+/** Returns the leader that the candidate followed before its first move. */
 function previouslyFollowed(start: LogEntry | undefined, causes: Causes): string {
   const leader = start === undefined ? undefined : (causes.before(start) ?? start).record.context["leader"];
   return typeof leader === "string" ? (leader.split("#", 1)[0] ?? "") : "";

@@ -170,7 +170,8 @@ export class Hub {
       const entries = thin(this.#pending);
       this.#pending = [];
       const { serial } = live;
-      const text = JSON.stringify({ type: "delta", serial, first: live.retention.first, link: this.#link, entries });
+      const { first, firstTime } = live.retention;
+      const text = JSON.stringify({ type: "delta", serial, first, firstTime, link: this.#link, entries });
       for (const page of this.#pages) page.sendDelta(text, entries, () => this.snapshot());
     }, flushAfterMs);
   }

@@ -180,6 +180,8 @@ export interface Delta {
   readonly type: "delta";
   readonly serial: number;
   readonly first: number;
+  /** The time of the entry `first`. Recordings do not have it. */
+  readonly firstTime?: number;
   readonly link: LinkState;
   readonly entries: readonly StreamEntry[];
 }

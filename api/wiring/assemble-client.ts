@@ -1,4 +1,5 @@
 /** Assembles a client on the bus that the caller provides. It loads neither NATS, storage nor statecharts. */
+import { hostname } from "node:os";
 import process from "node:process";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Bus, Clock, Log } from "#machines/protocol/ports";
@@ -29,6 +30,7 @@ export async function assembleClient(
       bus,
       clock,
       random: systemRandom,
+      host: hostname(),
       timeoutMs,
       maxValueBytes,
       log,

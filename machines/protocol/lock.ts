@@ -48,6 +48,7 @@ export function nameOfLock(key: string): string {
 
 /** The number of permits of a lock. An exclusive holder takes all of them, and a shared holder takes one. */
 export const lockPermits = 2 ** 31 - 1;
+export const maxHostLength = 64;
 export const minSessionMs = 3000;
 export const maxSessionMs = 24 * 3600 * 1000;
 /**
@@ -149,6 +150,8 @@ export interface SessionRenewal {
   readonly knownGrants: readonly string[];
   /** The client gives up the claims that `Renewed.writable` does not cover. Older clients do not. */
   readonly checksRights?: boolean;
+  /** The name of the client's machine, which the inspector shows beside a holder. Older clients send none. */
+  readonly host?: string;
 }
 
 /** The response to a renewal. `granted` lists the waiting claims that have been granted. */
@@ -219,10 +222,15 @@ export function writeRenewal({ knownGrants, ...rest }: SessionRenewal): Uint8Arr
 
 export function readRenewal(bytes: Uint8Array | null): SessionRenewal | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { ttlMs, heard: knownGrants, checksRights } = found;
+  const { ttlMs, heard: knownGrants, checksRights, host } = found;
   const isValid = ttlMs === 0 || isCount(ttlMs, minSessionMs, maxSessionMs);
   return isValid && Array.isArray(knownGrants) && knownGrants.every(isName)
-    ? { ttlMs: ttlMs as number, knownGrants, checksRights: checksRights === true }
+    ? {
+        ttlMs: ttlMs as number,
+        knownGrants,
+        checksRights: checksRights === true,
+        ...(typeof host === "string" && { host: host.slice(0, maxHostLength) }),
+      }
     : null;
 }
 

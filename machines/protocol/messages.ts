@@ -19,6 +19,7 @@ import type { InnerPage, SegmentPage } from "./tree.ts";
 import type { Versions } from "./features.ts";
 import type { Change } from "./watch.ts";
 import type { ViewChange } from "./views.ts";
+import type { LeaderChange } from "./leader-change.ts";
 
 /** The common fields of messages between the peers of one ensemble. */
 interface PeerHeader {
@@ -319,6 +320,8 @@ export interface Located {
   readonly versions: Versions | null;
   /** The node's `requestTimeoutMs` setting, which clients adopt. 0 if the node is too old to send it. */
   readonly requestTimeoutMs: number;
+  /** The changes of leader that the node remembers. Empty unless the request was for all ensembles. */
+  readonly leaderChanges: readonly LeaderChange[];
 }
 
 /**

@@ -10,6 +10,7 @@ import type { PeerStatus } from "./messages.ts";
 import type { Settings } from "./settings.ts";
 import type { RingTerm } from "./ring-key.ts";
 import type { Versions } from "./features.ts";
+import type { LeaderChange } from "./leader-change.ts";
 
 /** The fixed membership of an ensemble that exists without a cluster. */
 export interface EnsembleConfig {
@@ -736,6 +737,8 @@ export interface ClusterStatus {
   readonly versions: Readonly<Record<NodeName, Versions | null>>;
   /** The features that some node supports, but the cluster does not use until `admin.finalize` is called. */
   readonly heldBack: readonly string[];
+  /** The last changes of leader that the responding nodes remember, newest first. Each node keeps 32, and forgets them when it restarts. */
+  readonly leaderChanges: readonly LeaderChange[];
 }
 
 /** The quorum sizes of ring requests. A vnode is the replica of one partition of the ring. */

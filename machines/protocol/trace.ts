@@ -60,6 +60,8 @@ export type LocksReport = {
     /** The first characters of each holder's session id. */
     readonly holders: readonly string[];
     readonly holding: number;
+    /** For each of the first `holders`: its client's host, and when the lock was granted. Empty and null if unknown. Older nodes send none. */
+    readonly details?: readonly { readonly host: string; readonly grantedAtMs: number | null }[];
     /** The first characters of each waiter's session id, next holder first. */
     readonly queue: readonly string[];
     readonly waiting: number;

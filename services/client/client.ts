@@ -49,6 +49,8 @@ export interface ClientPorts {
   readonly warnings?: Log;
   /** Observes each call to a leader, for traces and metrics. */
   readonly observe?: Observe;
+  /** The name of this machine, which the inspector shows beside the locks that this client holds. */
+  readonly host?: string;
 }
 
 /** @throws QuorateError INVALID_ARGUMENT when a name or the timeout is not usable. */
@@ -73,7 +75,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const metrics = new ClientMetrics(clock, observers, connection);
   const admin = new Admin(timeout.addTo({ bus, clock, deadlines, discovery }));
   const watch = new LeaderWatch({ clock, deadlines, discovery, log });
-  const locks = new LockAccess(timeout.addTo({ requests, clock, random, locator }));
+  const locks = new LockAccess(timeout.addTo({ requests, clock, random, locator, host: options.host ?? "" }));
   const watches = new OpenWatches(clock);
   const maxValueBytes = Math.min(options.maxValueBytes ?? Infinity, largestValueBytes);
   const warn = warnOnce(options.warnings ?? log);

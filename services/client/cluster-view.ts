@@ -5,6 +5,7 @@ import { membersOf } from "#machines/protocol/fact";
 import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
 import type { PeerStatus } from "#machines/protocol/messages";
 import type { CallOptions, ClusterStatus, EnsembleStatus } from "#machines/protocol/public-types";
+import { mergeLeaderChanges } from "#machines/protocol/leader-change";
 import {
   type SurveyReplies,
   membershipIn,
@@ -91,6 +92,7 @@ export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
   return {
     ...{ cluster, enabled, nodes: [...nodes].sort(), ensembles: Object.fromEntries(ensembles) },
     ...{ versions: Object.fromEntries(versions), heldBack },
+    leaderChanges: mergeLeaderChanges([...replies.values()].flatMap(({ leaderChanges }) => leaderChanges)),
   };
 }
 

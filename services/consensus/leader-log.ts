@@ -1,11 +1,15 @@
-/** Logs an ensemble's leader, the reason why it has lost its leader, and its members. */
+/** Logs an ensemble's leader, the reason why it has lost its leader, and its members, and reports each change of leader. */
 import type { PeerEvent } from "#machines/peer/types";
-import type { PeerId } from "#machines/protocol/identifiers";
-import type { Log } from "#machines/protocol/ports";
+import { nodeOf, type PeerId } from "#machines/protocol/identifiers";
+import { type LeaderChange, maxCauseLength } from "#machines/protocol/leader-change";
+import type { Clock, Log } from "#machines/protocol/ports";
 import type { PeerHost } from "./peer-host.ts";
 
 /** @returns the function to call after each change of a peer's state. It logs only differences. */
-export function leaderLog(log: Log): (peer: PeerHost) => void {
+export function leaderLog(log: Log, clock: Clock, onChange: (change: LeaderChange) => void): (peer: PeerHost) => void {
+  /** The last leadership that this peer has known. */
+  let known: { readonly leader: PeerId; readonly epoch: number } | null = null;
+  let loss: { readonly cause: string; readonly atMs: number } | null = null;
   let last: PeerId | "" = "";
   let lastMembers = "";
   return ({ ensemble, self, committed, cause, gate: { serving, replicating, leader, epoch, state } }) => {
@@ -13,6 +17,30 @@ export function leaderLog(log: Log): (peer: PeerHost) => void {
     if (members !== lastMembers) log.write("info", `${ensemble} has the members ${members}`);
     lastMembers = members;
     const next = serving ? self : replicating ? leader : "";
+    if (next === last && (next === "" || epoch === known?.epoch)) return;
+    const nowMs = Math.max(0, Math.round(clock.wall()));
+    if (last !== "")
+      loss = {
+        cause: reasonOf(cause, last === self)
+          .slice(0, maxCauseLength)
+          .toWellFormed(),
+        atMs: nowMs,
+      };
+    // A peer that starts and finds a leader has seen no change. Nor has one that finds its leader again in the same epoch.
+    if (next !== "" && (known === null ? next === self : epoch !== known.epoch)) {
+      const previous = known === null ? "" : nodeOf(known.leader);
+      const times = { lostAtMs: loss?.atMs ?? null, electedAtMs: nowMs };
+      onChange({
+        ensemble,
+        leader: nodeOf(next),
+        epoch,
+        previous,
+        cause: loss?.cause ?? "",
+        ...times,
+        seenBy: nodeOf(self),
+      });
+    }
+    if (next !== "") known = { leader: next, epoch };
     if (next === last) return;
     if (next !== "") log.write("info", `${next} leads ${ensemble}`, { epoch });
     else if (state === "stopped") log.write("info", `${ensemble} does not run here any more`, { epoch });

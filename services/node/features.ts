@@ -103,6 +103,7 @@ function createFeatureSet(
     settings,
     maxReplyBytes,
     entriesOf: (session) => expiries.entriesOf(session),
+    readKeys: (...args) => index.readKeys(...args),
   });
   const expiries: Expiries = new Expiries({
     clock,

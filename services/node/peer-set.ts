@@ -6,6 +6,7 @@ import { recoveredRecord } from "#machines/protocol/recovery";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { Clock, Log, OpenReport, Random, Storage } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
+import { type LeaderChange, maxLeaderChanges } from "#machines/protocol/leader-change";
 import type { ModifierTable } from "../consensus/leader/modifiers.ts";
 import { rootModifiers } from "./user-modifiers.ts";
 import { settingsFor } from "./value-limit.ts";
@@ -67,6 +68,7 @@ export class PeerSet {
   readonly #budget: ByteBudget;
   readonly #createFeatures: PeerHostOptions["createFeatures"];
   readonly #elections: ElectionQueue;
+  #leaderChanges: readonly LeaderChange[] = [];
 
   constructor(options: PeerSetOptions) {
     this.#elections = new ElectionQueue(options.clock, options.random);
@@ -77,6 +79,11 @@ export class PeerSet {
 
   get(ensemble: EnsembleName): PeerHost | undefined {
     return this.#hosts.get(ensemble);
+  }
+
+  /** The last changes of leader that this node's peers have seen, oldest first. */
+  get leaderChanges(): readonly LeaderChange[] {
+    return this.#leaderChanges;
   }
 
   /** Returns the peers that are running now. */
@@ -210,7 +217,7 @@ export class PeerSet {
     const outbox = this.#options.outbox();
     if (outbox === null) throw new QuorateError("CLOSED", "the store is closed");
     const label = peerLabel(ensemble, self);
-    const logLeader = leaderLog(log);
+    const logLeader = leaderLog(log, clock, (change) => this.#remember(change));
     const host: PeerHost = new PeerHost({
       ensemble,
       self,
@@ -252,6 +259,13 @@ export class PeerSet {
     this.#hosts.set(ensemble, host);
     host.start();
     return host;
+  }
+
+  #remember(change: LeaderChange): void {
+    // Inspectors of all releases know that records of the machine `locks` have no chart.
+    if (this.#leaderChanges.length === 0)
+      this.#options.tracer.report(`leaders:${change.seenBy}`, "locks", () => ({ changes: this.#leaderChanges }));
+    this.#leaderChanges = [...this.#leaderChanges, change].slice(-maxLeaderChanges);
   }
 
   #distrustReasons(): Map<string, string> {

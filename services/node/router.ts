@@ -414,6 +414,7 @@ export class Router {
       membership,
       versions: this.#ports.versions,
       requestTimeoutMs: Math.min(Math.ceil(this.#ports.settings().requestTimeoutMs), maxTimeoutMs),
+      leaderChanges: message.ensemble === null ? peers.leaderChanges : [],
     });
   }
 

@@ -37,6 +37,7 @@ export const status: ClusterStatus = {
   },
   versions: { n1: ownVersions, n2: null },
   heldBack: ["expiry"],
+  leaderChanges: [],
 };
 
 export function fakeCluster(): FakeCluster {

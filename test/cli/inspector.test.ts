@@ -154,6 +154,7 @@ describe("faults on purpose", () => {
           membership: null,
           versions: null,
           requestTimeoutMs: 0,
+          leaderChanges: [],
         },
       ]);
       await clock.advance(1);

@@ -338,6 +338,19 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     ),
     versions: option(versions),
     requestTimeoutMs: count,
+    leaderChanges: fc.array(
+      record({
+        ensemble: name,
+        leader: name,
+        epoch: count,
+        previous: name,
+        cause: name,
+        lostAtMs: option(count),
+        electedAtMs: count,
+        seenBy: name,
+      }),
+      { maxLength: 3 },
+    ),
   }),
   admin: record({
     type: constant("admin"),

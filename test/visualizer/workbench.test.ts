@@ -1,7 +1,8 @@
-/** Trying a source file, and seeing what went wrong in an application, in a real browser. Source: docs/INSPECTOR.md. */
+/** Trying a source file, and seeing what went wrong in an application or a cluster, in a real browser. Source: docs/INSPECTOR.md. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { createWebSocketInspector, createWebSocketReceiver } from "@statelyai/inspect";
@@ -12,9 +13,10 @@ import { type AnyStateMachine, assign, createActor, createMachine, fromPromise, 
 import { inspectActor } from "#api/inspector";
 import { forApplications, startInspector } from "#visualizer/server";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
-import { eventually } from "#test/support/cluster";
+import { eventually, putSurely } from "#test/support/cluster";
 import { faultsOf } from "./faults.ts";
 import { startInspect } from "./inspect-process.ts";
+import { startInspectedCluster } from "./memory-cluster.ts";
 import { clock, random } from "./support.ts";
 
 const order = `import { assign, fromPromise, setup } from "xstate";
@@ -191,6 +193,56 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     );
     await press("Fit");
     await page.locator('.collapsed[data-state="s5"] .title').waitFor();
+  });
+
+  it("names the election that happened while no page was open, and the lock that outlived it; Pause stops the keys", async () => {
+    const { nodes, client, inspector, skip } = await startInspectedCluster();
+    const demo = client.ensemble("demo");
+    await demo.acquire("report", { session: await demo.session({ ttlMs: 3_600_000 }) });
+    const leaderOf = async () => (await client.status()).ensembles["demo"]?.leader ?? undefined;
+    const killed = await eventually("a leader", leaderOf);
+    await page.goto(inspector.url);
+    await page.locator(`[data-last-election="${killed}"]`).waitFor();
+    await page.goto("about:blank");
+    await eventually("the inspector has stopped watching", () => {
+      skip(60_000);
+      return fetch(inspector.url).then(async (response) => (await response.text()).includes('"actors":[]'));
+    });
+    skip(60_000);
+    nodes.get(killed)!.kill();
+    const change = await eventually("status has the change", async () =>
+      (await client.status()).leaderChanges.find(
+        ({ ensemble, previous }) => ensemble === "demo" && previous === killed,
+      ),
+    );
+    expect(change).toMatchObject({
+      leader: await eventually("a new leader", leaderOf),
+      cause: expect.stringMatching(/\w/),
+    });
+    expect(change.electedAtMs).toBeGreaterThanOrEqual(change.lostAtMs!);
+
+    await page.goto(inspector.url);
+    await page.locator("[data-last-election]", { hasText: `${change.leader} took over demo from ${killed}` }).waitFor();
+    await press("All steps");
+    await page.locator(`[data-remembered="${change.leader}"]`, { hasText: /after that was noticed/ }).waitFor();
+    await page.locator(".track-end").first().waitFor();
+    await press("Locks");
+    await page
+      .locator('[data-lock="report"] [data-holder]', { hasText: `on ${hostname().slice(0, 64)}, for ` })
+      .waitFor();
+
+    await putSurely(demo, "before", 1);
+    await press("Keys");
+    await page.locator('[data-key="before"]').waitFor();
+    await press("Pause");
+    await page.getByText("Paused: the list is not updated").waitFor();
+    await putSurely(demo, "after", 1);
+    await page.locator('input[name="key"]').fill("after");
+    await press("get");
+    await page.locator('[data-result="ok"]').waitFor();
+    expect(await page.locator("[data-key]").count()).toBe(1);
+    await press("Live");
+    await page.locator('[data-key="after"]').waitFor();
   });
 
   it("shows the actors of Stately's client, and says why a client without the token is refused", async () => {

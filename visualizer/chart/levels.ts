@@ -5,13 +5,16 @@ import { type ChartPart, overviewOf, partsOf, wholeView } from "./parts.ts";
 
 /** The tightest layouts leave about half of their area to arrows and margins. */
 const minAreaFactor = 2;
+/** Above this size, each further layout takes seconds. */
+const maxLiveTransitions = 60;
 
 /**
  * Lists views from the most detailed to the overview. Labels are given up before states are: each depth of nesting comes first with its
- * labels, then with event names only, then without text on arrows. A cluster's charts have only the two views that the build lays out.
+ * labels, then with event names only, then without text on arrows. A cluster's large charts have only the two views that the build lays out.
  */
 export function levelsOf(definition: ChartDefinition, hasTokens: boolean): ChartView[] {
-  if (hasTokens) return [{ ...wholeView, hasTokens }, overviewOf(definition, true)];
+  if (hasTokens && definition.transitions.length > maxLiveTransitions)
+    return [{ ...wholeView, hasTokens }, overviewOf(definition, true)];
   const depths = new Map([["", -1]]);
   for (const { path, parent } of definition.states) depths.set(path, (depths.get(parent) ?? -1) + 1);
   const levels: ChartView[] = [];

@@ -1,6 +1,9 @@
 /** Locks, elections and semaphores as the leader knows them: who holds each, and who waits for it. */
+import { calm, hello, isLive, shownTime } from "./model.ts";
+import { reads } from "./reads.ts";
 import { go } from "./route.ts";
 import { chosenLock, group, locks } from "./selection.ts";
+import { durationText } from "./text.ts";
 import { Badge } from "./widgets.tsx";
 
 export function LockList() {
@@ -34,6 +37,9 @@ export function LockList() {
             </button>
             <dl>
               <Sessions label={has} names={lock.holders} count={lock.holding} />
+              {lock.details?.map((holder, at) => (
+                <HolderDetail key={at} session={lock.holders[at] ?? ""} {...holder} />
+              ))}
               <Sessions label={waits} names={lock.queue} count={lock.waiting} />
             </dl>
           </div>
@@ -42,6 +48,24 @@ export function LockList() {
       {held > list.length && <p class="empty">{`${held - list.length} more are not listed.`}</p>}
       {list.length > 0 && <p class="empty">Each badge is the session of a client. The first in a queue is next.</p>}
     </section>
+  );
+}
+
+function HolderDetail({
+  session,
+  host,
+  grantedAtMs,
+}: Readonly<{ session: string; host: string; grantedAtMs: number | null }>) {
+  reads(calm.value);
+  const age =
+    grantedAtMs === null
+      ? ""
+      : `, for ${durationText((isLive.value && hello.value.mode === "live" ? Date.now() : shownTime.value) - grantedAtMs)}`;
+  return (
+    <>
+      <dt>{session}</dt>
+      <dd data-holder={session}>{`on ${host || "an unknown host"}${age}`}</dd>
+    </>
   );
 }
 

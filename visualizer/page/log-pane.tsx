@@ -5,7 +5,7 @@ import { filterFields, parseFilter } from "../filter.ts";
 import { groupOfRecord, isMove, nameOf } from "../active-state.ts";
 import { annotationOf, isIgnored } from "../step-outcome.ts";
 import type { StreamEntry, LogEntry } from "../stream.ts";
-import { cursor, isLive, look, missed, moves, news, slowStretch } from "./model.ts";
+import { cursor, hello, isLive, look, missed, moves, news, slowStretch } from "./model.ts";
 import { chart, group, isProgram } from "./selection.ts";
 import { memo } from "./memo.ts";
 import { go, route } from "./route.ts";
@@ -14,6 +14,7 @@ import { Author, Checkbox } from "./widgets.tsx";
 import { Windowed } from "./windowed.tsx";
 
 const rowHeight = 28;
+const maxSkewMs = 2000;
 
 const isEveryStepShown = signal(false);
 
@@ -37,8 +38,17 @@ const matching = computed<readonly StreamEntry[]>(() => {
   const from = here[0]?.serial ?? 0;
   const older = isEveryStepShown.value ? [] : moves.value.filter(({ serial }) => serial < from);
   const newer = isLive.value ? [] : moves.value.filter(({ serial }) => serial > (here.at(-1)?.serial ?? 0));
-  return [older, here, newer].flatMap((part: readonly StreamEntry[]) => part.filter(isWanted));
+  const wanted = [older, here, newer].flatMap((part: readonly StreamEntry[]) => part.filter(isWanted));
+  // Nodes send their records in batches, so the order of arrival is not the order of events. The simulator skews its clocks on purpose.
+  return isProgram.value || hello.value.mode === "recording"
+    ? wanted
+    : wanted.sort((a, b) => sortTime(a) - sortTime(b));
 });
+
+/** A node's own time orders its records, unless its clock is so far off that their arrival is the better guide. */
+function sortTime(entry: StreamEntry): number {
+  return entry.what === "record" && Math.abs(entry.record.at - entry.time) < maxSkewMs ? entry.record.at : entry.time;
+}
 
 /** For stepping: the lines as they are listed, oldest first. */
 export function listed(): readonly StreamEntry[] {

@@ -329,7 +329,8 @@ function apply(frames: readonly ServerFrame[]): void {
     else if (frame.type === "snapshot") takeSnapshot(frame);
     else if (frame.type === "delta") {
       link.value = frame.link;
-      if (frame.first !== first.peek().serial) first.value = { ...first.peek(), serial: frame.first };
+      if (frame.first !== first.peek().serial)
+        first.value = { serial: frame.first, time: frame.firstTime ?? first.peek().time };
       for (const entry of frame.entries) takeEntry(entry);
     }
   }

@@ -4,12 +4,13 @@ import { grouped } from "../chart/boxes.ts";
 import { groupOf, isElection, viewsOf } from "../active-state.ts";
 import { explainElection } from "../election-explanation.ts";
 import { entryOf } from "../world.ts";
+import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
 import { steady } from "./memo.ts";
 import { cursor, marks, moves, nodes, slowMaterial } from "./model.ts";
 import { reads } from "./reads.ts";
 import { go } from "./route.ts";
 import { actors, ensembles, findTransition, group, leaders } from "./selection.ts";
-import { cell, timeText } from "./text.ts";
+import { cell, clockText } from "./text.ts";
 import { Badge } from "./widgets.tsx";
 
 const maxNamed = 3;
@@ -122,22 +123,64 @@ const lostNode = steady(() => {
   return { node: gone.node.node, time: gone.time };
 });
 
+interface ShownChange {
+  readonly ensemble: string;
+  readonly leader: string;
+  readonly previous: string;
+  readonly epoch: number;
+  readonly time: number;
+  readonly why: string;
+}
+
+/** The newest change, whether the inspector observed it or the nodes remember it. One that a later epoch has replaced is never shown. */
+const lastChange = steady<ShownChange | null>(() => {
+  const candidates = leaderChanges.value.map((change): ShownChange => ({
+    ...change,
+    time: change.electedAtMs,
+    why: changeCause(change),
+  }));
+  if (explanation.value !== null) {
+    const { old, lines, group: ensemble, election } = explanation.value;
+    const { node: leader, at: time, context } = election.record;
+    const why = `${lines[0]?.text ?? ""} Then a majority elected ${leader}.`;
+    candidates.unshift({ ensemble, leader, previous: old, epoch: Number(context["epoch"]), time, why });
+  }
+  const current = candidates.filter(({ ensemble, epoch }) => {
+    const epochs = [
+      leaders.value.get(ensemble)?.context["epoch"],
+      ...candidates.map((other) => other.ensemble === ensemble && other.epoch),
+    ];
+    return !epochs.some((other) => Number(other) > epoch);
+  });
+  const recent = current.filter(({ time }) => current.every((other) => other.time - time < sameCauseMs));
+  return recent.find(({ ensemble }) => ensemble === group.value) ?? recent[0] ?? null;
+});
+
 function LastChange() {
-  if (lostNode.value !== null)
+  const [change, lost] = [lastChange.value, lostNode.value];
+  // A node that went down while no page was open is marked as gone only when the next page opens, after the election that it caused.
+  if (
+    lost !== null &&
+    !(
+      change?.previous === lost.node &&
+      change.leader !== lost.node &&
+      change.time !== explanation.value?.election.record.at
+    )
+  )
     return (
       <section class="pane card" aria-label="Last change">
         <h2>
-          Last change <span class="count">{timeText(lostNode.value.time).slice(0, 8)}</span>
+          Last change <span class="count">{clockText(lost.time)}</span>
         </h2>
-        <p class="verdict" role="status">{`${lostNode.value.node} is gone`}</p>
+        <p class="verdict" role="status">{`${lost.node} is gone`}</p>
         <p>It was stopped, killed or cut off. No leader has been elected since.</p>
       </section>
     );
-  if (explanation.value === null)
+  if (change === null)
     return (
       <section class="pane card" aria-label="Last change">
         <h2>Last change</h2>
-        <p class="verdict">No election seen yet</p>
+        <p class="verdict">The last election is not known</p>
         <p>
           To see one, stop a leader under{" "}
           <button type="button" class="link" onClick={() => go({ view: "controls" })}>
@@ -147,27 +190,17 @@ function LastChange() {
         </p>
       </section>
     );
-  const {
-    old,
-    lines,
-    group: ensemble,
-    election: { record },
-  } = explanation.value;
-  const cause = lines[0]?.text ?? "";
-  const isHandedOver = old !== "" && old !== record.node;
   return (
-    <section class="pane card" aria-label="Last change" data-last-election={record.node}>
+    <section class="pane card" aria-label="Last change" data-last-election={change.leader}>
       <h2>
-        Last change <span class="count">{timeText(record.at).slice(0, 8)}</span>
+        Last change <span class="count">{clockText(change.time)}</span>
       </h2>
       <p class="verdict" role="status">
-        {isHandedOver
-          ? `${record.node} took over ${ensemble} from ${old}`
-          : `${record.node} was elected to lead ${ensemble}`}
+        {changeTitle(change)}
       </p>
       <p>
-        <strong>Why:</strong> {`${cause} Then a majority elected ${record.node}. `}
-        <button type="button" class="link" onClick={() => go({ view: "why", group: ensemble })}>
+        <strong>Why:</strong> {`${change.why} `}
+        <button type="button" class="link" onClick={() => go({ view: "why", group: change.ensemble })}>
           All steps
         </button>
       </p>

@@ -15,6 +15,21 @@ export function timeText(time: number): string {
   return `${pad(at.getHours(), 2)}:${pad(at.getMinutes(), 2)}:${pad(at.getSeconds(), 2)}.${pad(at.getMilliseconds(), 3)}`;
 }
 
+/** `340 ms`, `2.5 s`, `12 min` or `3.0 h`. */
+export function durationText(duration: number): string {
+  const ms = Math.max(0, duration);
+  if (ms < 1000) return `${Math.round(ms)} ms`;
+  if (ms < 120_000) return `${(ms / 1000).toFixed(ms < 10_000 ? 1 : 0)} s`;
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`;
+}
+
+/** `14:45:45`, preceded by the date unless that is today. */
+export function clockText(time: number): string {
+  const at = new Date(time);
+  const date = `${at.getFullYear()}-${pad(at.getMonth() + 1, 2)}-${pad(at.getDate(), 2)} `;
+  return `${at.toDateString() === new Date().toDateString() ? "" : date}${timeText(time).slice(0, 8)}`;
+}
+
 export function cell(value: unknown): string {
   if (value === undefined || value === null || value === "") return "–";
   if (value === true) return "yes";

@@ -17,6 +17,7 @@ import {
   selected,
   shownTime,
   calm,
+  tailEntries,
 } from "./model.ts";
 import { listed } from "./log-pane.tsx";
 import { timeText } from "./text.ts";
@@ -26,7 +27,11 @@ const maxShown = 160;
 
 const bounds = computed(() => {
   reads(calm.value);
-  return { from: first.value.serial, to: Math.max(lastSerial.peek(), first.value.serial + 1) };
+  const times = {
+    fromTime: first.value.time || (tailEntries()[0]?.time ?? 0),
+    toTime: tailEntries().at(-1)?.time ?? 0,
+  };
+  return { from: first.value.serial, to: Math.max(lastSerial.peek(), first.value.serial + 1), ...times };
 });
 
 /** Those that matter most stay when there are too many. */
@@ -69,6 +74,7 @@ export function Timeline() {
           </button>
         )}
       </div>
+      <TrackEnd time={bounds.value.fromTime} />
       <div class="track">
         <input
           type="range"
@@ -96,9 +102,15 @@ export function Timeline() {
           ))}
         </div>
       </div>
+      <TrackEnd time={bounds.value.toTime} />
       <MarkList list={shownMarks.value} />
     </section>
   );
+}
+
+/** The time at one end of the track. */
+function TrackEnd({ time }: { readonly time: number }) {
+  return time === 0 ? null : <time class="hint track-end">{timeText(time).slice(0, 8)}</time>;
 }
 
 /** The same marks for the keyboard and for readers. */
@@ -127,8 +139,14 @@ function MarkList({ list }: { readonly list: readonly TimelineMark[] }) {
 function stepBy(direction: 1 | -1): void {
   const entries = listed();
   const at = cursor.peek() ?? Infinity;
+  const index = entries.findIndex(({ serial }) => serial === at);
+  // Lines are ordered by time, which is not always the order of their serials.
   const next =
-    direction === 1 ? entries.find(({ serial }) => serial > at) : entries.findLast(({ serial }) => serial < at);
+    index !== -1
+      ? entries[index + direction]
+      : direction === 1
+        ? entries.find(({ serial }) => serial > at)
+        : entries.findLast(({ serial }) => serial < at);
   if (next !== undefined) look(next);
   else if (direction === 1) lookNow();
 }

@@ -1,11 +1,13 @@
 /** Why the leader changed, told step by step; each step is a link to its moment. */
 import { computed } from "@preact/signals";
+import type { LeaderChange } from "#machines/protocol/leader-change";
 import { elections, type ElectionExplanation, explainElection } from "../election-explanation.ts";
+import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
 import { cursor, isLive, look, news, slowMaterial } from "./model.ts";
 import { ensembles, findTransition, group } from "./selection.ts";
 import { reads } from "./reads.ts";
 import { go, route } from "./route.ts";
-import { timeText } from "./text.ts";
+import { clockText, durationText, timeText } from "./text.ts";
 import { Choice } from "./widgets.tsx";
 
 /** Elections told in full. */
@@ -23,7 +25,15 @@ const stories = computed(() => {
 });
 
 export function WhyPane() {
-  const found = stories.value;
+  const observed = stories.value.map((story) => ({
+    epoch: Number(story.election.record.context["epoch"]),
+    story,
+    change: undefined,
+  }));
+  const remembered = leaderChanges.value
+    .filter(({ ensemble, epoch }) => ensemble === owner.value && !observed.some((one) => one.epoch === epoch))
+    .map((change) => ({ epoch: change.epoch, story: undefined, change }));
+  const found = [...observed, ...remembered].sort((a, b) => b.epoch - a.epoch);
   return (
     <section class="pane why" aria-label="Why the leader changed">
       <div class="buttons">
@@ -31,19 +41,34 @@ export function WhyPane() {
         <Choice label="Ensemble" names={ensembles.value} chosen={owner.value} choose={(name) => go({ group: name })} />
       </div>
       {found.length === 0 && (
-        <p class="empty">No leader was elected since the inspector began to watch. Stop one under Controls.</p>
+        <p class="empty">The nodes remember no election of this ensemble. Stop a leader under Controls.</p>
       )}
-      {found.map((story, index) => (
-        <StoryOf key={story.election.serial} story={story} isOpen={index === 0} />
-      ))}
+      {found.map(({ story, change }, index) =>
+        story === undefined ? (
+          <RememberedChange key={`epoch ${change.epoch}`} change={change} isOpen={index === 0} />
+        ) : (
+          <StoryOf key={story.election.serial} story={story} isOpen={index === 0} />
+        ),
+      )}
     </section>
+  );
+}
+
+/** An election that the inspector did not observe has no steps, only the summary that the nodes keep. */
+function RememberedChange({ change, isOpen }: { readonly change: LeaderChange; readonly isOpen: boolean }) {
+  return (
+    <details class="story" open={isOpen} data-remembered={change.leader}>
+      <summary>{`${clockText(change.electedAtMs)} ${changeTitle(change)}, in epoch ${change.epoch}`}</summary>
+      <p>{changeCause(change)}</p>
+      <p class="hint">No page was open, so the single steps are not known.</p>
+    </details>
   );
 }
 
 function StoryOf({ story, isOpen }: { readonly story: ElectionExplanation; readonly isOpen: boolean }) {
   return (
     <details class="story" open={isOpen} data-story={story.election.record.node}>
-      <summary>{`${timeText(story.election.record.at)} ${story.title}`}</summary>
+      <summary>{`${timeText(story.election.record.at)} ${story.title}, elected in ${durationText(story.durationMs)}`}</summary>
       <ol>
         {story.lines.map((line) => (
           <li key={line.entry.serial} class={line.part}>
@@ -54,6 +79,9 @@ function StoryOf({ story, isOpen }: { readonly story: ElectionExplanation; reado
               onClick={() => look(line.entry)}
             >
               {line.text}
+              {line.durationMs !== undefined && (
+                <span class="hint" data-duration>{` after ${durationText(line.durationMs)}`}</span>
+              )}
             </button>
           </li>
         ))}

@@ -5,7 +5,7 @@
  * range of keys. It builds the checksums from its tree after a start, and updates them with each write.
  */
 import type { Ballot } from "#machines/protocol/ballot";
-import { afterAllKeys, compareKeys, keyAfter } from "#machines/protocol/key-order";
+import { afterAllKeys, compareKeys, isBetween, keyAfter } from "#machines/protocol/key-order";
 import { maxKeysPerTurn, type SpanSum } from "#machines/protocol/list";
 import type { LeafEntry } from "#machines/protocol/object";
 import type { Clock, LeafResult, ScannedKey } from "#machines/protocol/ports";
@@ -146,6 +146,16 @@ export class KeyIndex {
       return done(this.#open(start, end).fill(leaf.kind === "found" ? [scannedKeyOf(leaf.entry)] : []));
     };
     if (this.#reads.push(run) === 1) run();
+  }
+
+  /** Reads the first live keys of a span for a background task. `use` gets null while the index is being built, or if the tree is damaged. */
+  readKeys(start: string, end: string, limit: number, use: (keys: readonly string[] | null) => void): void {
+    if (this.#ranges === null) return use(null);
+    const take = (slice: KeySlice): void => {
+      this.release(slice);
+      use(slice.keys().flatMap(({ key, isDeleted }) => (isDeleted || !isBetween(key, start, end) ? [] : key)));
+    };
+    return this.read({ ...scanInBackground, start, end, limit }, take, () => use(null));
   }
 
   release(slice: KeySlice): void {

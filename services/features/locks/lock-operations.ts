@@ -27,6 +27,7 @@ import { addTo, countIn } from "./counter.ts";
 import type { Operation, Precondition } from "../../consensus/leader/operation.ts";
 import { Locks } from "./locks.ts";
 import { SessionRights } from "./session-rights.ts";
+import { type ReadKeys, storedLockLoader } from "./stored-locks.ts";
 
 export interface LockOperationsPorts {
   readonly clock: Clock;
@@ -36,6 +37,7 @@ export interface LockOperationsPorts {
   maxReplyBytes(): number;
   /** Returns the keys of the entries that expire with this session. */
   entriesOf(session: string): Iterable<string>;
+  readonly readKeys: ReadKeys;
 }
 
 const malformed = refusal("INVALID_ARGUMENT", "the command about a lock is malformed");
@@ -47,9 +49,11 @@ export class LockOperations {
   readonly #sweeping = new Set<string>();
   readonly #sinceMs: number;
   readonly #rights: SessionRights;
+  readonly #loadStored: () => void;
 
   constructor(ports: LockOperationsPorts) {
     this.#ports = ports;
+    this.#loadStored = storedLockLoader(ports.readKeys, ports.leader.submit);
     this.#sinceMs = ports.clock.now();
     this.#rights = new SessionRights({ ...ports, claimedBy: (session) => this.#locks.claimedBy(session) });
   }
@@ -58,8 +62,9 @@ export class LockOperations {
     this.#lazyLocks?.close();
   }
 
-  /** Describes the locks for the inspector; undefined while no client has used a lock in this epoch. */
+  /** Describes the locks for the inspector; undefined if there are none. The first call also loads the stored locks, for later reports. */
   report(): LocksReport | undefined {
+    this.#loadStored();
     return this.#lazyLocks?.report();
   }
 

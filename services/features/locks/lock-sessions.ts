@@ -28,6 +28,8 @@ export interface Waiter {
 export interface LockSession {
   /** The user who has opened the session. */
   readonly user: string;
+  /** The name of the client's machine; empty if it sends none. */
+  readonly host: string;
   ttlMs: number;
   /** The time of the last renewal, on the session clock (`#elapsedMs`). */
   renewedMs: number;
@@ -118,7 +120,7 @@ export class LockSessions {
   /** Opens or renews a session; a `ttlMs` of 0 closes it. @returns null if its user has too many sessions. */
   renew(
     name: string,
-    { ttlMs, knownGrants }: SessionRenewal,
+    { ttlMs, knownGrants, host = "" }: SessionRenewal,
     notify: LockSession["notify"],
     user: string,
     writable = (): Prefixes => allKeys,
@@ -130,7 +132,7 @@ export class LockSessions {
     if (session === undefined) {
       if (!this.#perUser.acquire(user)) return null;
       const claims = { places: new Map(), closed: new Set<string>(), granted: new Map() };
-      session = { user, ttlMs, renewedMs: 0, ...claims, notify, writable };
+      session = { user, host, ttlMs, renewedMs: 0, ...claims, notify, writable };
       this.#sessions.set(name, session);
     }
     session.ttlMs = ttlMs;

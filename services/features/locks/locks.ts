@@ -35,6 +35,8 @@ interface Holder {
   readonly weight: number;
   readonly token: Token;
   readonly value: string;
+  /** The wall-clock time of the grant, for the inspector only. Older versions do not store it. */
+  readonly at?: number;
 }
 
 /** The stored value of a lock. */
@@ -74,7 +76,7 @@ function publicHolder({ token, weight, value }: Holder): HolderInfo {
 }
 
 /** The limits of a report for the inspector, which has to fit into one trace record. */
-const reported = { locks: 50, claims: 12, nameLength: 100, sessionLength: 6 };
+const reported = { locks: 50, claims: 12, details: 4, nameLength: 100, sessionLength: 6 };
 
 function sizeOf(holders: readonly { readonly value: string }[]): number {
   return holders.reduce((sum, { value }) => sum + holderBytes + value.length, 0);
@@ -202,6 +204,9 @@ export class Locks {
       return {
         ...{ kind: kindOfLock(key) ?? "", name: nameOfLock(key).slice(0, reported.nameLength) },
         ...{ holders: named(holders), holding: holders.length, queue: named(queue), waiting: queue.length },
+        details: holders
+          .slice(0, reported.details)
+          .map(({ session, at }) => ({ host: this.#sessions.get(session)?.host ?? "", grantedAtMs: at ?? null })),
       };
     });
     return { sessions: this.#sessions.size, held: this.#records.size, locks };
@@ -354,7 +359,10 @@ export class Locks {
     const token: Token = [ballot.epoch, ballot.seq];
     const isCaller = first === caller;
     const outcome: LockOutcome = isCaller ? { state: "granted", token } : otherwise;
-    const granted = { permits, holders: [...holders, { session, id, ttlMs, weight, value, token }] };
+    const granted = {
+      permits,
+      holders: [...holders, { session, id, ttlMs, weight, value, token, at: Math.round(this.#ports.clock.wall()) }],
+    };
     const decision = this.#write(key, granted, outcome);
     return {
       ...decision,

@@ -28,6 +28,7 @@ describe("status, ensembles, leader", () => {
       },
       versions: { n1: null, n2: null },
       heldBack: [],
+      leaderChanges: [],
     });
   });
 

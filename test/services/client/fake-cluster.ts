@@ -166,6 +166,7 @@ export class FakeCluster {
           membership: null,
           versions: null,
           requestTimeoutMs: 0,
+          leaderChanges: [],
         },
       ]);
     }

@@ -51,7 +51,7 @@ beforeEach(() => {
 const located: Message = {
   type: "located",
   ...{ id: 1, node: "a", nodeTime: 0 },
-  ...{ peers: [], membership: null, versions: null, requestTimeoutMs: 0 },
+  ...{ peers: [], membership: null, versions: null, requestTimeoutMs: 0, leaderChanges: [] },
 };
 
 describe("the outbox", () => {

@@ -36,6 +36,8 @@ export interface SessionPorts extends WaitPorts {
   readonly random: Random;
   /** The client's default timeout. */
   readonly timeoutMs: number;
+  /** The name of this machine. */
+  readonly host?: string;
 }
 
 /** The callbacks through which a session notifies one of its claims. */
@@ -210,7 +212,7 @@ export class OpenSession implements Session {
     knownGrants: readonly string[],
     options: CallOptions,
   ): Promise<{ readonly epoch: number; readonly renewed: Renewed }> {
-    const value = writeRenewal({ ttlMs, knownGrants, checksRights: true });
+    const value = writeRenewal({ ttlMs, knownGrants, checksRights: true, host: this.#ports.host ?? "" });
     const command = commandOf(this.ensemble, "renew", lockKey("session", this.id), { value });
     return this.#ports.requests.call(command, options, (response) => {
       if (response.code === "FORBIDDEN") this.#revoke(new QuorateError("FORBIDDEN", response.message));

@@ -1,0 +1,30 @@
+/** Finds the locks in a leader's store, so that the inspector also shows those that no client has asked this leader about. */
+import { isHoldable, lockKey } from "#machines/protocol/lock";
+import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
+
+/** Calls `use` with the first live keys from `start` to the exclusive `end`, or with null if they cannot be read now. */
+export type ReadKeys = (
+  start: string,
+  end: string,
+  limit: number,
+  use: (keys: readonly string[] | null) => void,
+) => void;
+
+/** Each lock costs a read, and in a new epoch a write. */
+const maxLoaded = 1000;
+
+/** @returns a function that makes the leader read its stored locks. It does nothing while it runs, and once it has succeeded. */
+export function storedLockLoader(readKeys: ReadKeys, submit: LeaderContext["submit"]): () => void {
+  let isNeeded = true;
+  // Elections sort first among the kinds that have holders, and semaphores last. "0" is the character after "/".
+  const [start, end] = [lockKey("election", ""), lockKey("semaphore", "").replace("/", "0")];
+  return () => {
+    if (!isNeeded) return;
+    isNeeded = false;
+    readKeys(start, end, maxLoaded, (keys) => {
+      if (keys === null) isNeeded = true;
+      for (const key of keys?.filter(isHoldable).slice(0, maxLoaded) ?? [])
+        submit({ key, op: "holders" }, ({ code }) => void (isNeeded ||= code !== "ok"));
+    });
+  };
+}
