@@ -30,9 +30,9 @@ describe.skipIf(natsServer === null)("README.md", () => {
           error === null ? resolve(stdout) : reject(error as Error),
         );
       });
-      expect(out).toMatch(/^10 \S+\nPRECONDITION_FAILED\n12\nundefined\n$/);
+      expect(out).toBe("alice 70\nbob 130\n");
       const client = await connect({ cluster: cluster.name, servers: cluster.url });
-      expect(await client.ensemble("demo").get("alice")).toBeUndefined();
+      expect((await client.ensemble("demo").get("bob"))?.value).toEqual({ balance: 130 });
       await client.close();
     } finally {
       await cluster.stop();
