@@ -454,12 +454,6 @@ export interface WriteOptions extends CallOptions {
   readonly guard?: Lock;
 }
 
-/**
- * The calls for the data of one ensemble. Reads and writes are linearizable for each key.
- *
- * A key has 1 to 1,024 bytes of UTF-8. An encoded value has at most 512 KiB by default. In addition to the errors listed at `CallOptions`, every
- * request can fail with NO_SUCH_ENSEMBLE and CORRUPT.
- */
 /** The options of a commit. With `guard`, the commit is refused with LOCK_LOST unless that lock is still held. */
 export interface CommitOptions extends CallOptions {
   readonly guard?: Lock;
@@ -527,6 +521,12 @@ export interface Transactions<T = unknown> {
   transaction<R>(work: (tx: Transaction<T>) => R | Promise<R>, options?: CommitOptions): Promise<R>;
 }
 
+/**
+ * The calls for the data of one ensemble. Reads and writes are linearizable for each key.
+ *
+ * A key has 1 to 1,024 bytes of UTF-8. An encoded value has at most 512 KiB by default. In addition to the errors listed at `CallOptions`, every
+ * request can fail with NO_SUCH_ENSEMBLE and CORRUPT.
+ */
 export interface EnsembleClient<T = unknown> extends Transactions<T> {
   readonly name: EnsembleName;
   /**
