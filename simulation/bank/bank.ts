@@ -58,11 +58,13 @@ export class Bank {
   /** Runs after healing: all tellers must get a transaction through at the same time (X7), and the mirror must reach the final state. */
   async checkProgress(): Promise<void> {
     const { withinMs } = this.#options;
+    // The timeout grows with the bound, because a commit waits for several fsyncs of a slow disk.
+    const timeoutMs = withinMs / 10;
     const waiting = new Set(this.#tellers.map(({ client }) => client.name));
     for (const { client, teller } of this.#tellers)
       this.#books.run(client, async () => {
         await this.#shifts.get(teller);
-        while (!(await teller.transact({ timeoutMs: 1000 }))) await pause(client, 100);
+        while (!(await teller.transact({ timeoutMs }))) await pause(client, 100);
         waiting.delete(client.name);
       });
     await this.#cluster.runUntil(this.#cluster.nowMs + withinMs, () => waiting.size === 0);
@@ -73,7 +75,7 @@ export class Bank {
     this.#books.run(this.#auditorClient, async () => {
       // The keys are read again each time, because a note may expire.
       for (; !isMirrored; await pause(this.#auditorClient, 200)) {
-        const values = (latest = await this.#auditor.readAll(1000).catch(codeOf));
+        const values = (latest = await this.#auditor.readAll(timeoutMs).catch(codeOf));
         const { mirrored } = this.#auditor;
         isMirrored = typeof values !== "string" && bankKeys.every((key) => mirrored?.get(key) === values.get(key));
       }
