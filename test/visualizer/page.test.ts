@@ -167,9 +167,16 @@ describe.skipIf(chromium === undefined)(
       await page.locator('.edge.last[data-edge="election->prepare"]').waitFor({ state: "attached" });
       expect(await marked.count()).toBe(1);
       n2.step("|prepare|1", ["prefollow"]);
-      n3.step("|prepare|1", ["prefollow"]);
+      // This record arrives last, but happened before the election.
+      const late = n3.record({
+        event: "prepare",
+        transitions: ["|prepare|1"],
+        after: ["prefollow"],
+        at: Date.now() - 1,
+      });
       n1.step("prepare|quorumMet|0", ["prelead"]);
       n1.step("prelead|quorumMet|0", leading);
+      n3.send([late]);
       await page.locator('[data-token="n1"][data-at="leading"]').waitFor();
       await page.locator('[data-leader="n1"]').waitFor();
       await page.locator("[data-log]").nth(5).waitFor();

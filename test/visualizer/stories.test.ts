@@ -200,6 +200,17 @@ describe("the story of a leader change", () => {
     expect(explainElection(election!, script.entries, find).title).toBe("n2 leads demo in epoch 5 after n1");
   });
 
+  it("names the leader that was followed, not an older one whose successor's election was missed, and has durations", () => {
+    script.move("n3", "prelead", "leading");
+    script.record("n2", { before: ["following"], after: ["following"], context: { leader: "n1" } });
+    elect("n2");
+    const [election] = elections(script.entries, "demo");
+    const { old, lines, durationMs } = explainElection(election!, script.entries, find);
+    expect(old).toBe("n1");
+    expect(durationMs).toBeGreaterThan(0);
+    expect(lines.reduce((sum, line) => sum + (line.durationMs ?? 0), 0)).toBe(durationMs);
+  });
+
   it("is the same for who knows what was long ago by its marks only", () => {
     script.move("n1", "prelead", "leading", { context: { epoch: 4 } });
     script.note("n1 was killed");

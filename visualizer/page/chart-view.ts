@@ -18,12 +18,14 @@ export interface Drawn {
   readonly drawing: Drawing;
   /** The view that `drawing` shows. */
   readonly view: ChartView;
+  /** The version of the workbench's chart that `drawing` shows. */
+  readonly revision: string;
   /** `pending`: a better one is being made. `failed`: none was found in time. */
   readonly layout: "final" | "pending" | "failed";
 }
 
-/** How long the page waits for the server before it shows the quick drawing: with an empty pane, and with an earlier drawing. */
-const layoutTimeoutMs = { empty: 500, drawn: 3000 };
+/** How long the page waits for the server before it shows the quick drawing: with an empty pane, with another view of the chart, and after an edit. */
+const layoutTimeoutMs = { empty: 500, drawn: 3000, edited: 500 };
 
 const machine = computed(() => chart.value?.name);
 export const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
@@ -82,7 +84,14 @@ effect(() => {
   if (drawn.peek()?.place !== place.value) [drawn.value, requestedState.value] = [null, null];
   let isWanted = true;
   const show = (drawing: Drawing, layout: Drawn["layout"], shown = wanted): void => {
-    if (isWanted) drawn.value = { place: place.peek(), drawing, layout, view: shown };
+    if (isWanted)
+      drawn.value = {
+        place: place.peek(),
+        drawing,
+        layout,
+        view: shown,
+        revision: drawing === drawn.peek()?.drawing ? (drawn.peek()?.revision ?? "") : revision.peek(),
+      };
   };
   if (name === undefined) return undefined;
   if (revision.value === "" && given?.machine === name && JSON.stringify(given.view) === JSON.stringify(wanted))
@@ -91,11 +100,15 @@ effect(() => {
   if (quick === null) return undefined;
   if (quick.isFinal) return show(quick.drawing, "final");
   const earlier = drawn.peek();
+  const isEdited = earlier?.revision !== revision.peek();
   // Only the charts of a cluster were laid out beforehand.
   if (earlier === null && !wanted.hasTokens) show(quick.drawing, "pending");
   if (phase.value !== "open") return undefined;
   if (earlier !== null) show(earlier.drawing, "pending", earlier.view);
-  const timer = setTimeout(() => show(quick.drawing, "pending"), layoutTimeoutMs[earlier === null ? "empty" : "drawn"]);
+  const timer = setTimeout(
+    () => show(quick.drawing, "pending"),
+    layoutTimeoutMs[earlier === null ? "empty" : isEdited ? "edited" : "drawn"],
+  );
   void askLayout(name, wanted).then((drawing) => {
     clearTimeout(timer);
     show(drawing ?? quick.drawing, drawing === null ? "failed" : "final");
