@@ -51,7 +51,7 @@ export function checkName(what: string, value: unknown): asserts value is string
 export function checkKey(key: unknown): asserts key is string {
   if (typeof key !== "string") throw invalid(`the key must be a string, not ${formatArgument(key)}`);
   if (key.length === 0) throw invalid("the key is empty: use a string of at least one character");
-  // A UTF-16 code unit takes at most three bytes, so short keys need no count.
+  // A UTF-16 code unit takes at most three bytes of UTF-8, so a short key cannot exceed the limit and its bytes need not be counted.
   if (key.length * 3 > maxKeyBytes) {
     const bytes = key.length > maxKeyBytes ? key.length : Buffer.byteLength(key);
     if (bytes > maxKeyBytes)

@@ -36,7 +36,10 @@ import { isWriteOp, operations } from "#machines/protocol/operations";
 import { ignoredByKeyReads, ignoredByKeyWrites } from "./shared-options.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 
-/** The maximum number of requests in flight. Further ones wait in order. A leader reads a burst in one turn, and sends no heartbeat meanwhile. */
+/**
+ * The maximum number of requests in flight. Further requests wait in order. The limit exists because a leader handles a burst of requests in one
+ * turn, and sends no heartbeat during that turn.
+ */
 export const maxInFlight = 1024;
 /** The maximum age of the leader's timestamp that a request carries. Nodes ignore a write whose timestamp is older than `clientMemoryMs` (30,000 ms). */
 const maxNodeTimeAgeMs = 10_000;
@@ -44,13 +47,16 @@ const maxNodeTimeAgeMs = 10_000;
 const minSilenceMs = 300;
 /** How long a write still waits for the old leader's response after a newer leader was found. */
 const supersededGraceMs = 100;
-/** A node's clock may run this much faster than a client's, at the largest `clockDrift` that the settings allow. */
+/** The largest factor by which a node's clock may run faster than a client's. It follows from the largest `clockDrift` that the settings allow. */
 const maxClockRatio = 1.5;
 /** The maximum size of a request in a frame, without its strings and its value. */
 const requestOverheadBytes = 128;
 /** Frames are filled only to this fraction of their limit, because request sizes are estimates. */
 const frameFill = 0.9;
-/** Sockets are read 64 KiB at a time. The NATS client copies a frame several times if it needs many reads. */
+/**
+ * The size limit of a batch of requests. It is below the 64 KiB of one socket read, because the NATS client copies a frame several times if the frame
+ * spans many reads.
+ */
 const maxBatchBytes = 48_000;
 
 export interface RequestPorts {
@@ -62,7 +68,7 @@ export interface RequestPorts {
   readonly timeoutMs: number;
   /** The channel of the node to which requests are sent. Default: `client`. */
   readonly inbox?: "client" | "admin";
-  /** The nodes' setting of this name, if the caller knows it. */
+  /** Returns the nodes' setting `clientMemoryMs`: how long they remember a write in order to drop duplicates. Omitted if it is not known. */
   clientMemoryMs?(): number;
   /** Returns the error with which new calls must fail at once, or null if they may be sent. */
   refusal?(): QuorateError | null;
@@ -74,7 +80,7 @@ interface RequestBatch {
   readonly requests: ClientRequest[];
   readonly operations: ClientOperation[];
   readonly leaders: KnownLeader[];
-  /** Each request's share of the byte window. */
+  /** The bytes that each request counts against the client's limit of in-flight bytes for the node (sending/byte-window.ts). */
   readonly charges: number[];
   readonly sentAt: Instant;
   bytes: number;
@@ -92,7 +98,7 @@ export class Requests {
   readonly #operations = new InFlight<ClientOperation, true>();
   readonly #window = new ByteWindow();
   #flushScheduled = false;
-  /** The last flush sent one request while no other was in flight. That indicates a single caller that awaits each response. */
+  /** Whether the last flush sent exactly one request while no other was in flight. That indicates a single caller that awaits each response. */
   #isSequential = false;
   #nextId = 1;
   /** All requests with a lower id have ended, so nodes may drop their deduplication records. */
@@ -156,7 +162,7 @@ export class Requests {
     });
   }
 
-  /** Moves the deadline of calls that began with an earlier default timeout. */
+  /** Shifts the deadlines of the pending calls that use the default timeout, after that default has changed by `byMs`. */
   moveDefaultDeadlines(byMs: number): void {
     const { deadlines } = this.#ports;
     for (const operation of this.#operations.keys()) {
@@ -240,8 +246,8 @@ export class Requests {
   }
 
   /**
-   * Adds the operation to its leader's batch, or makes it wait for a leader or for the byte window.
-   * @param isAdmitted the byte window has already admitted the operation.
+   * Adds the operation to its leader's batch. The operation waits instead if no leader is known, or if too many bytes are in flight to that node.
+   * @param isAdmitted the operation has already waited for the limit of in-flight bytes, and is not checked against it again.
    */
   #send(batches: Map<NodeName, RequestBatch>, operation: ClientOperation, now: Instant, isAdmitted: boolean): void {
     operation.queued = false;
@@ -256,7 +262,10 @@ export class Requests {
     else this.#addToBatch(batches, operation, leader, now);
   }
 
-  /** The cached leader may have been upgraded since, so the call fails only after a new search. */
+  /**
+   * Handles a leader whose node lacks the feature that the operation needs. The node may have been upgraded since it was cached, so the call fails
+   * only if a new search finds the same node, still without the feature.
+   */
   #refuseOlderLeader(operation: ClientOperation, leader: KnownLeader, feature: string): void {
     const reason = `node ${leader.node} runs a version without ${feature}: upgrade every node, and then call: quorate cluster finalize`;
     if (operation.lastRefusal === reason) this.#fail(operation, invalid(reason));
@@ -295,7 +304,7 @@ export class Requests {
     invariant(!operation.isWrite || operation.open.length === 0, "a write is sent once");
     const id = this.#nextId;
     this.#nextId += 1;
-    // Reserve the id now, so that the floor and `maxInFlight` count it. `#publish` replaces the placeholder.
+    // Reserve the id now, so that `#floor` cannot pass it and it counts towards `maxInFlight`. `#publish` replaces the placeholder.
     this.#open.set(id, unsent);
     const { ensemble, op, key, value, version, readRepair } = operation.command;
     batch.bytes += bytes;
@@ -418,7 +427,7 @@ export class Requests {
   }
 
   #onNoSuchEnsemble(operation: ClientOperation, error: QuorateError): void {
-    // A request that is in flight may still get a response.
+    // Fail only if no request of the operation is in flight, because such a request may still get a response.
     if (operation.open.length === 0) this.#fail(operation, error);
     else this.#armSilenceTimer(operation);
   }
@@ -466,8 +475,9 @@ export class Requests {
   }
 
   /**
-   * Classifies a response from a node that has restarted. Only the boot that a request names can have executed it (HAZARDS P20). If the request was
-   * sent after the new boot took over, the old boot never received it, and it is safe to send it again.
+   * Classifies a response from a node that has restarted. A request names a boot of the node, and only that boot can have executed it (HAZARDS P20).
+   * The response carries the uptime of the new boot. If the request is younger than that uptime, the old boot never received it, so it is safe to
+   * send it again. Otherwise its outcome is unknown.
    */
   #codeOfOtherBoot({ frames }: RequestAttempt, { code, value }: ClientResponse): "redirect" | "UNKNOWN_OUTCOME" {
     const uptimeMs = code === "UNKNOWN_OUTCOME" && value !== null ? Number(new TextDecoder().decode(value)) : 0;
@@ -572,7 +582,10 @@ export class Requests {
     this.#connected = connected;
   }
 
-  /** Fails the calls after the NATS server has denied a permission. A write in flight is spared, because it may have been sent before the denial. */
+  /**
+   * Fails the pending calls after the NATS server has denied a permission. A write in flight keeps waiting, because it may have been delivered before
+   * the denial.
+   */
   refused(error: QuorateError): void {
     for (const operation of [...this.#operations.keys()])
       if (!operation.isWrite || operation.open.length === 0) this.#fail(operation, error);

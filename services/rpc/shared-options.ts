@@ -1,15 +1,18 @@
 /**
- * One object of options can serve several calls. These lists name the options of other calls that a call ignores, because ignoring them cannot
- * mislead. Any other option that a call does not take is refused.
+ * An application may pass the same options object to different calls. These lists name the options that a call ignores although they belong to other
+ * calls, because ignoring them cannot surprise the caller. Any other unknown option fails with INVALID_ARGUMENT.
  */
 
 /** These options choose how an ensemble or the ring reaches its replicas. Every call accepts them. */
 export const ignoredByAll: readonly string[] = ["readRepair", "n", "r", "w", "pr", "pw", "resolve"];
 
-/** These options put a condition or a lifetime on a change. A call that changes something and ignored one would break the caller's expectation. */
+/** These options set a condition or a lifetime for a write. Only reads may ignore them: a write that did so would not do what its caller expects. */
 const changeOptions = ["guard", "ttlMs", "session", "mode", "ifAvailable", "weight", "value", "once"];
 
-/** These options narrow what a call returns. They mean nothing for a single key, but `clear` must not ignore a `limit`. */
+/**
+ * These options narrow what a call returns. Calls on a single key ignore them. A range write such as `clear` must not, because ignoring `limit` would
+ * delete too much.
+ */
 const rangeOptions = ["limit", "reverse", "cursor", "values", "from", "changes"];
 
 export const ignoredByRangeReads: readonly string[] = [...ignoredByAll, ...changeOptions];

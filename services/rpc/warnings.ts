@@ -1,4 +1,4 @@
-/** Warnings about calls that work, but probably not as their caller intends. Refusing them would break programs that run. */
+/** Warnings about calls that work, but probably not as their caller intends. Rejecting such calls would break working programs. */
 import type { Log } from "#machines/protocol/ports";
 
 /** Reports each distinct message once. */
@@ -13,7 +13,10 @@ export function warnOnce(log: Log | undefined): Warn {
   };
 }
 
-/** Warns if a call received options or a function where it takes no argument. The index and the array that `map` passes cause no warning. */
+/**
+ * Warns if a call received an options object or a function where it takes no argument. The index and the array that `Array.prototype.map` passes to
+ * its callback cause no warning.
+ */
 export function warnOfSurplus(warn: Warn, call: string, surplus: readonly unknown[], advice: string): void {
   const isIntentional = (argument: unknown): boolean =>
     typeof argument === "function" || Object.prototype.toString.call(argument) === "[object Object]";

@@ -24,7 +24,7 @@ interface Survey {
   readonly ensemble: EnsembleName | null;
   readonly replies: Map<NodeName, Located>;
   readonly end: () => void;
-  /** Extends the survey's window by `ms` beyond its initial length, up to its maximum. */
+  /** Sets the survey's duration to its initial duration plus `ms`, but to no more than its maximum. */
   readonly extend: (ms: number) => void;
 }
 
@@ -50,8 +50,8 @@ export class Discovery {
   }
 
   /**
-   * Runs one survey, whose result may be empty. It ends when all expected nodes have replied, or after `windowMs`. Large replies extend it up to
-   * `maxMs`.
+   * Runs one survey, whose result may be empty. The survey ends when all expected nodes have replied, or after `windowMs`. A reply that lists more
+   * than 100 peers extends the wait, up to a total of `maxMs`.
    */
   surveyOnce(ensemble: EnsembleName | null, windowMs: number, maxMs = windowMs): Promise<SurveyReplies> {
     const { bus, clock, deadlines } = this.#ports;

@@ -54,7 +54,7 @@ export interface NodeTime {
   receivedAt: Instant;
 }
 
-/** Waits for the leader of an ensemble. The locator calls one of the methods once, and then removes the waiter. */
+/** A caller that waits for the leader of an ensemble. The locator removes the waiter, and then calls one of its two methods once. */
 export interface LeaderWaiter {
   found(leader: KnownLeader): void;
   noSuchEnsemble(error: QuorateError): void;
@@ -63,7 +63,7 @@ export interface LeaderWaiter {
 interface EnsembleEntry {
   readonly ensemble: EnsembleName;
   leader: KnownLeader | undefined;
-  /** A node has mentioned this ensemble. It therefore exists, even if a node that has just started does not know it. */
+  /** Whether any node has mentioned this ensemble. If so, the ensemble exists, even if a node that has just started does not know it. */
   isKnownToExist: boolean;
   readonly waiters: Set<LeaderWaiter>;
   search: LeaderSearch | undefined;
@@ -136,8 +136,8 @@ export class Locator {
   }
 
   /**
-   * Caches the leader that a redirect from `from` names, if its epoch is newer. A running search takes precedence, because it yields a leader that
-   * is known to serve. A wrong hint is invalidated like any other leader.
+   * Caches the leader that a redirect from `from` names, if its epoch is newer. The redirect is ignored while a search runs, because a search yields
+   * a leader that is known to serve. If the named node turns out not to lead, it is invalidated like any other cached leader.
    * @returns whether a newer leader than `from` is cached.
    */
   followRedirect(ensemble: EnsembleName, from: KnownLeader, node: NodeName, epoch: number): boolean {
@@ -263,7 +263,7 @@ export class Locator {
 
   #retry(entry: EnsembleEntry, search: LeaderSearch): void {
     const waitedMs = this.#ports.clock.now() - search.firstReplyAtMs;
-    // A node whose store has failed may be the only one that knows the ensemble.
+    // Do not report NO_SUCH_ENSEMBLE while a node has a failed store, because that node may be the only one that knows the ensemble.
     const isUnknown = !entry.isKnownToExist && this.#ports.failures.describe() === null;
     if (isUnknown && search.repliedIds.size >= unknownAfterRounds && waitedMs >= unknownAfterMs) {
       const nodes = [...search.peerStates.keys()].join(", ");

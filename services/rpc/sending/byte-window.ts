@@ -1,19 +1,19 @@
 /**
- * Limits the bytes that a client has in flight to each node. A leader's heartbeats share its connection with the values, so a burst of large
- * values would delay them until its followers elect another leader.
+ * Limits the bytes that a client has in flight to each node. A leader's heartbeats share one NATS connection with the values, so a burst of large
+ * values would delay the heartbeats until the followers elect another leader.
  *
- * Small requests, such as the renewal of a session, pass the waiting ones, unless one of those has the same key.
+ * A small request, such as the renewal of a session, overtakes the waiting requests, unless one of them has the same key.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import { operations } from "#machines/protocol/operations";
 import type { ClientOperation } from "./operation.ts";
 
-/** A request is sent while fewer bytes than this are in flight, so a value of any size fits. */
+/** A request is sent if fewer bytes than this are already in flight. Its own size is not checked, so even a larger value can be sent. */
 export const maxInFlightBytes = 4 * 1024 * 1024;
-/** Smaller requests are limited by their number alone. */
+/** Requests of up to this size do not count against `maxInFlightBytes`. Only `maxInFlight` (requests.ts) limits them. */
 export const smallBytes = 1024;
 
-/** The size that the next read is expected to return. It follows a large response at once, and small ones gradually. */
+/** Estimates the size of the next read's response. The estimate rises to a larger response at once, and decays by 1/8 with each smaller one. */
 export function nextReadBytes(expectedBytes: number, receivedBytes: number): number {
   return Math.max(receivedBytes, Math.floor((7 * expectedBytes) / 8));
 }
@@ -49,7 +49,10 @@ export class ByteWindow {
     return true;
   }
 
-  /** Yields waiting operations in order while they fit. The caller charges each one before it takes the next. */
+  /**
+   * Yields each node's waiting operations in order while the node is below its limit. The caller must call `charge` for each operation before it
+   * takes the next.
+   */
   *takeAdmitted(): Generator<ClientOperation> {
     for (const window of this.#nodes.values()) {
       for (const operation of window.waiting) {
@@ -64,7 +67,7 @@ export class ByteWindow {
     }
   }
 
-  /** Counts a request that is being sent. @returns the bytes to pass to `release` when the request has ended. */
+  /** Adds a request that is being sent to the node's in-flight bytes. @returns the bytes to pass to `release` when the request has ended. */
   charge(node: NodeName, operation: ClientOperation): number {
     const bytes = this.#costOf(node, operation);
     if (bytes > 0) this.#windowOf(node).inFlightBytes += bytes;

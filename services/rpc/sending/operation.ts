@@ -15,13 +15,16 @@ export interface RequestAttempt {
   readonly operation: ClientOperation;
   readonly leader: KnownLeader;
   readonly frames: PublishedRequests;
-  /** The bytes that this request counts against the byte window. */
+  /** The bytes that this request counts against the client's limit of in-flight bytes for the node (byte-window.ts). */
   readonly bytes: number;
   /** The response has arrived, or the operation has stopped waiting for it. */
   ended: boolean;
 }
 
-/** The requests of one publish. It maps an undelivered frame to the requests that were lost with it. */
+/**
+ * The requests of one `publish` call, which were sent in `count` frames numbered from `first`. It is not recorded which frame holds which request, so
+ * the requests are sent again only if NATS reports all of these frames as undelivered.
+ */
 export interface PublishedRequests {
   readonly node: NodeName;
   readonly first: number;
@@ -45,7 +48,7 @@ export class ClientOperation implements LeaderWaiter {
   readonly command: Command;
   readonly isWrite: boolean;
   deadlineMs: number;
-  /** The caller gave no timeout, so the deadline moves when the client learns the nodes' setting. */
+  /** Whether the caller gave no timeout. If so, the deadline moves when the client learns the nodes' setting `requestTimeoutMs`. */
   hasDefaultTimeout = false;
   /** Settles the call's promise. Exactly one of `onResponse` and `onError` is called, once. */
   readonly onResponse: (response: ClientResponse, leader: KnownLeader) => void;
@@ -58,7 +61,7 @@ export class ClientOperation implements LeaderWaiter {
   observer: RequestObserver | undefined = undefined;
   /** The attempts in flight. A write has at most one, and a repeated read may have several. */
   readonly open: RequestAttempt[] = [];
-  /** The operation is in the send queue, or waits for the byte window. */
+  /** Whether the operation is in the send queue, or waits because too many bytes are in flight to its node (byte-window.ts). */
   queued = false;
   /** The number of refusals so far, which determines the backoff. */
   refusals = 0;

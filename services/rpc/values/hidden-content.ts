@@ -14,7 +14,7 @@ export function hiddenContent(object: object, fieldCount: number): string | null
   const prototype = Object.getPrototypeOf(object) as object | null;
   const traits = prototype === null || prototype === Object.prototype ? null : traitsOf(prototype);
   if (fieldCount === 0) {
-    // Built-in classes have a tag, and keep their state in internal slots.
+    // Built-in classes have their own `Object.prototype.toString` tag, and keep their state in internal slots that a copy would lose.
     const isTagged = Object.prototype.toString.call(object) !== "[object Object]";
     const isOpaque = traits?.isClass === true && (traits.hasContent || Reflect.ownKeys(object).length > 0);
     if (isTagged || isOpaque) return "no content in enumerable fields";
@@ -25,7 +25,7 @@ export function hiddenContent(object: object, fieldCount: number): string | null
 
 /** The properties of a prototype chain that indicate hidden content in its instances. */
 interface Traits {
-  /** False for the Object.prototype of any realm. */
+  /** Whether the prototype belongs to a class. It is false for the Object.prototype of any realm. */
   readonly isClass: boolean;
   readonly hasPrivateFields: boolean;
   /** The chain has getters, data or a `toJSON`, so an instance without fields is not simply empty. */
@@ -56,7 +56,7 @@ function traitsOf(prototype: object): Traits {
 }
 
 const commentOrString = /\/\/.*|\/\*[^]*?\*\/|"(?:\\[^]|[^"\\\n])*"|'(?:\\[^]|[^'\\\n])*'|`(?:\\[^]|[^`\\])*`/g;
-/** The declaration of an instance field. Private methods and static fields are no content of an instance. */
+/** Matches the declaration of a private instance field. It skips private methods and static fields, which hold no data of an instance. */
 const privateField = /[{};\n]\s*#[\p{ID_Continue}$]+\s*[=;}\n]/u;
 /** Matches the code that TypeScript, esbuild, Babel and SWC emit for a private field if the target is older than ES2022. */
 const compiledPrivateField = /\b_\w+\.set\(this,|(?:__privateAdd|PrivateFieldInitSpec|_private_field_init)\(this,/;

@@ -1,6 +1,6 @@
 /**
- * The stored format of values: MessagePack with the extensions below. All but the one for maps are those of the library msgpackr with
- * `moreTypes`. Clients of every release read this format, so nothing may be added to it without a feature.
+ * The stored format of values: MessagePack with the extensions below. Except for `map`, they are the extensions that msgpackr uses with its option
+ * `moreTypes`. Clients of every release must be able to read this format, so any addition needs a feature gate (machines/protocol/features.ts).
  */
 
 /** The maximum nesting depth. A Set takes two levels, and a Map three. */

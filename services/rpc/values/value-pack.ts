@@ -12,7 +12,7 @@ export class PackedMap {
   }
 }
 
-/** Stands in for a Set. msgpackr keeps one only with `moreTypes`, which also changes how it writes bytes. */
+/** Stands in for a Set. msgpackr preserves a Set only with its option `moreTypes`, which would also change the encoding of byte arrays. */
 export class PackedSet {
   readonly items: unknown[];
 
@@ -65,11 +65,11 @@ export function packValue(packable: unknown): Uint8Array {
   return packr.pack(packable);
 }
 
-/** The result shares no memory with `bytes`. @throws Error that says what is wrong with the bytes. */
+/** Validates and decodes a packed value. The result shares no memory with `bytes`. @throws Error that says what is wrong with the bytes. */
 export function unpackValue(bytes: Uint8Array): unknown {
   const bomStrings = scanValue(bytes);
   const source = bomStrings.length === 0 ? bytes : withSpareBoms(bytes, bomStrings);
-  // msgpackr returns Buffers only if it is given one.
+  // msgpackr decodes binary fields as Buffers only if its input is a Buffer.
   const buffer = Buffer.from(source.buffer, source.byteOffset, source.length);
   try {
     return packr.unpack(buffer);
@@ -79,7 +79,10 @@ export function unpackValue(bytes: Uint8Array): unknown {
   }
 }
 
-/** Decodes without assigning fields. msgpackr's assignment throws for a name such as `toString` if the application has frozen Object.prototype. */
+/**
+ * Decodes objects as Maps, and converts them with `Object.fromEntries`, which defines fields instead of assigning them. msgpackr's own assignment
+ * throws for a field name such as `toString` if the application has frozen Object.prototype.
+ */
 function unpackByDefinition(buffer: Uint8Array): unknown {
   keepsMapsPacked = true;
   try {

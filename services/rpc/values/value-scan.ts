@@ -5,7 +5,7 @@
 import { type BomString, losesBom } from "#machines/protocol/msgpack";
 import { extensions, maxBigIntBytes, maxDepth } from "./value-format.ts";
 
-/** Clients of 0.1.0 let the members of an innermost Set or Map exceed `maxDepth`. */
+/** Reads accept two more levels than writes, because clients of 0.1.0 let the members of an innermost Set or Map exceed `maxDepth`. */
 const maxReadDepth = maxDepth + 2;
 
 /** The bytes of "__proto__". Quorate's clients never write a field of this name, and a decoder would have to rename it. */

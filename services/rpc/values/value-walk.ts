@@ -8,9 +8,9 @@ import { hasSymbolField, hiddenContent } from "./hidden-content.ts";
 import { arrayBufferCode, dataViewCode, maxBigIntBytes, maxDepth, typedArrays } from "./value-format.ts";
 import { PackedMap, PackedSet, PackedView } from "./value-pack.ts";
 
-/** A part of the value cannot be stored. The message follows the path of that part in a sentence. */
+/** A part of the value cannot be stored. The message is a predicate, such as "is undefined", that forms a sentence when it is appended to `path`. */
 export class Unstorable extends Error {
-  /** Each container adds its step while the error passes through it, so a value that is accepted pays nothing for paths. */
+  /** The path of the part, such as `.items[3]`. Each container prepends its segment as the error propagates, so a valid value builds no paths. */
   path = "";
 
   /**
@@ -72,13 +72,16 @@ export class ValueWalk {
     return this.#value(value, 1);
   }
 
-  /** Charges the size budget. Each part costs at least one byte, so the budget also bounds the time for a value with many shared references. */
+  /**
+   * Subtracts `bytes` from the size budget. Each part costs at least one byte, so the budget also bounds the time for a value with many shared
+   * references.
+   */
   #spend(bytes: number): void {
     this.#bytesLeft -= bytes;
     if (this.#bytesLeft < 0) throw new TooLarge();
   }
 
-  /** Copies one part of the value. Its container has already charged the part's first byte. */
+  /** Copies one part of the value. The part's container has already subtracted the part's first byte from the size budget. */
   #value(value: unknown, depth: number): unknown {
     if (depth > maxDepth) throw tooDeep();
     if (typeof value === "string") return this.#string(value, "holds");
@@ -150,7 +153,7 @@ export class ValueWalk {
   /** Takes the result of `toJSON` in place of an object that would otherwise lose content. */
   #converted(object: object, hidden: string, depth: number): unknown {
     const { toJSON, constructor } = object as { readonly toJSON?: unknown; readonly constructor?: unknown };
-    // `Date.prototype.toJSON` would drop the additional fields too.
+    // A Date with additional fields is refused despite its `toJSON`, because `Date.prototype.toJSON` would drop those fields too.
     if (typeof toJSON !== "function" || tagOf(object) === "Date") {
       const kind =
         typeof constructor === "function" ? `an instance of ${formatArgument(constructor.name)}` : "an object";
@@ -246,7 +249,8 @@ function tooDeep(): Unstorable {
 /** Finds an enumerable field of an array that is not an element, such as `index` of a RegExp match. Returns its name, formatted for a message. */
 function namedFieldOf(items: readonly unknown[]): string | undefined {
   if (hasSymbolField(items)) return "of a symbol";
-  // Counting is much faster than listing the indices as strings. Holes could make up for named fields in the count.
+  // Fast path: an array with as many values as elements has no named field, and counting is much faster than listing the indices as strings. This
+  // holds only without holes, because a hole and a named field would cancel out in the count.
   if (Object.values(items).length === items.length && !items.includes(undefined)) return undefined;
   const last = Object.keys(items).at(-1);
   return last === undefined || (String(Number(last) >>> 0) === last && Number(last) < items.length)

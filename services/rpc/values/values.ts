@@ -42,7 +42,8 @@ function tooLarge(maxBytes: number): QuorateError {
 export function decodeValue(bytes: Uint8Array, key: string, mayShare = false): unknown {
   const head = bufferHeadBytes(bytes, 0, bytes.length);
   if (head > 0) {
-    // Only a large value shares memory: a frame holds at most one of this size. The value must not keep a much larger buffer alive.
+    // A value that shares memory keeps the whole underlying buffer alive. So share only if the value fills more than 1/8 of that buffer, and is so
+    // large that a frame holds at most one such value.
     const isShared = mayShare && bytes.length > 40_000 && 8 * bytes.length > bytes.buffer.byteLength;
     return isShared
       ? Buffer.from(bytes.buffer, bytes.byteOffset + head, bytes.length - head)
