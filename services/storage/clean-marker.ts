@@ -1,13 +1,12 @@
 /**
- * The clean marker is written when a store closes. It states that the stored inner tree pages match the last turn, and
- * holds the top hash and sum of each tree. An open that finds it can skip the scan of all segments, and durably deletes
- * it before any other write.
+ * The clean marker is a LevelDB record that is written when a store closes. It states that the stored inner tree pages match the last turn, and holds
+ * the top hash and the checksum (`Sum` in tree/hashes.ts) of each tree. If the store finds the marker when it opens, it skips the scan of all
+ * segments, and durably deletes the marker before any other write.
  *
- * The marker is valid only for the turn that it records, because an old marker can reappear when LevelDB loses later
- * writes.
+ * The marker is valid only for the turn that it records, because an old marker can reappear when LevelDB loses later writes.
  *
- * Layout: CRC-32, format, turn (double), chain, number of trees (32 bits), then for each tree: length of the ensemble's
- * name, name, top hash, sum.
+ * Layout: CRC-32, format, turn (double), chain value (commit-chain.ts), number of trees (32 bits), then for each tree: length of the ensemble's name,
+ * name, top hash, sum.
  */
 import { crc32 } from "node:zlib";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -55,7 +54,10 @@ function decodeMarker(record: Buffer, last: ChainPosition): TreeStates | undefin
   return at === record.length ? trees : undefined;
 }
 
-/** `present` is true if there is a marker to delete. `trees` is undefined if the store was not closed cleanly. */
+/**
+ * Reads the clean marker. `present` is true if there is a marker to delete, valid or not. `trees` is undefined unless the marker is valid for the
+ * turn `last`.
+ */
 export async function readMarker(
   db: Db,
   last: ChainPosition,

@@ -1,20 +1,19 @@
 /**
- * The commit chain detects writes that LevelDB has lost. Each storage commit that changes objects has a number, its
- * turn, and writes a chained record in the same LevelDB batch. LevelDB silently drops unreadable parts of its log. A
- * turn lost from the middle then leaves a gap, a turn lost from the end leaves the chain below the high-water mark, and
- * a different store has another chain value than the mark.
+ * The commit chain detects writes that LevelDB has lost: LevelDB silently drops unreadable parts of its log. Each storage commit that changes objects
+ * has a number, its turn, and adds a chain record to its LevelDB batch. The record has a checksum, the chain value, that also covers the previous
+ * record's chain value. A turn lost from the middle then leaves a gap, and a turn lost from the end leaves the last turn below the high-water mark
+ * (high-water.ts). If the LevelDB was replaced by another one, its chain value differs from the mark's.
  *
- * The records are stored in a ring of `ringTurns` slots. The log that LevelDB replays at a start holds at most two
- * write buffers (8 MiB), and a turn takes more than 128 bytes, so the ring covers the whole log.
+ * The records are stored in a ring buffer of `ringTurns` slots. The log that LevelDB replays at a start holds at most two write buffers (8 MiB), and
+ * a turn takes more than 128 bytes, so the ring buffer covers the whole log.
  *
- * A record also carries the running sums (`Sum` in tree/hashes.ts) of the trees that its turn changed. The first record
- * of a chain and every `fullEvery`th record carry the sums of all trees. A tree that is rebuilt from the store is
- * compared with these sums, because LevelDB can also lose data that was written long ago.
+ * A record also carries the sum of each tree that its turn changed: a checksum over all the tree's segments (`Sum` in tree/hashes.ts). The first
+ * record of a chain and every `fullEvery`th record carry the sums of all trees. A tree that is rebuilt from the store is compared with these sums,
+ * because LevelDB can also lose data that was written long ago.
  *
- * Layout: CRC-32 (also covers the record's key), flags (1: starts a chain, 2: has all trees), turn (double), seal,
- * chain, number of sums (16 bits), then for each sum: length of the ensemble's name, name, sum. The seal is a checksum
- * over the turn's segment records and removed keys. The chain value is a checksum over the previous chain value, turn,
- * seal and sums.
+ * Layout: CRC-32 (also covers the record's key), flags (1: starts a chain, 2: has all trees), turn (double), seal, chain value, number of sums (16
+ * bits), then for each sum: length of the ensemble's name, name, sum. The seal is a checksum over the turn's segment records and removed keys. The
+ * chain value is a checksum over the previous chain value, turn, seal and sums.
  */
 import { crc32 } from "node:zlib";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -62,8 +61,8 @@ export function isFull(turn: number): boolean {
 
 /**
  * Encodes the record that follows `before`, and returns the new chain position as `after`.
- * @param start begins a new chain.
- * @param sums those of the changed trees, or of all trees if `start` or `isFull` is true.
+ * @param start whether the record begins a new chain.
+ * @param sums the sums of the changed trees, or of all trees if `start` or `isFull` is true.
  */
 export function encodeChainRecord(
   before: ChainPosition,
@@ -98,7 +97,7 @@ function encodeSums(sums: Sums): Buffer {
   return Buffer.concat(parts);
 }
 
-/** The caller has verified the record's checksum. */
+/** Decodes the tree sums in a chain record. The caller has verified the record's checksum. */
 function decodeSums(record: Buffer): Map<EnsembleName, Uint8Array> {
   const sums = new Map<EnsembleName, Uint8Array>();
   let at = minRecordBytes;
@@ -216,7 +215,7 @@ function compareMark(
   if (mark === undefined) return undefined;
   if (last < mark.turn) return `the object store ends at turn ${last}, but turn ${mark.turn} was written`;
   const record = at(mark.turn);
-  // If the ring has no record for the mark's turn, the mark is too old to compare.
+  // If the ring buffer has no record for the mark's turn, the mark is too old to compare.
   if (record !== undefined && record.readUInt32BE(chainAt) !== mark.chain) {
     return `turn ${mark.turn} is not the one that was written: the object store is another's, or a copy`;
   }

@@ -56,7 +56,7 @@ export function hasContentHash(key: string, version: string, value: Uint8Array |
   return true;
 }
 
-/** Whether the hash belongs to a tombstone. This lets a caller recognize one without reading the object. */
+/** Whether the content hash belongs to a tombstone. A caller can thus recognize a tombstone without reading the object. */
 export function isTombstoneHash(hashed: Uint8Array): boolean {
   return ((hashed[0] as number) & kindBit) === 0;
 }

@@ -1,11 +1,10 @@
 /**
- * The high-water mark records the last turn of LevelDB and the last generation of the metadata file. LevelDB silently
- * drops a damaged or truncated end of its log. A mark that is ahead of the store reveals that loss.
+ * The high-water mark is a small file that records the last turn written to LevelDB, and the last generation (save count) of the metadata file.
+ * LevelDB silently drops a damaged or truncated end of its log. A mark that is ahead of the store reveals that loss.
  *
- * The mark is written after each commit and before the commit resolves, but is not synced. The write takes a few
- * microseconds and reaches the page cache, so a killed process leaves no acknowledged commit above its mark. A power
- * loss may leave an older mark, which detects less but never raises a false alarm. Two slots are written alternately,
- * so a torn write leaves the previous mark intact.
+ * The mark is written after each commit and before the commit resolves, but is not synced. The write takes a few microseconds and reaches the page
+ * cache, so the mark covers every acknowledged commit even if the process is killed. A power loss may leave an older mark, which detects less but
+ * never raises a false alarm. The file's two slots are written alternately, so a torn write leaves the previous mark intact.
  */
 import { crc32 } from "node:zlib";
 import { QuorateError } from "#machines/protocol/errors";
@@ -102,7 +101,7 @@ export class HighWater {
     return new HighWater(file, onFailure);
   }
 
-  /** Writes the mark synchronously, so that a killed process leaves no acknowledged commit above its mark. */
+  /** Writes the mark synchronously, so that it covers every acknowledged commit even if the process is killed. */
   write(mark: Mark): void {
     try {
       this.#file.writeSync(encodeMark(mark), this.#slot * slotBytes);

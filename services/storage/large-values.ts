@@ -12,14 +12,17 @@ import type { ValueLog, ValuePlace } from "./value-log.ts";
 const minValueBytes = 8192;
 /** If a batch has fewer bytes of large values, the second fsync costs more than the value log saves. */
 const minBatchBytes = 32 * 1024;
-/** A compaction moves about this many bytes between two commits. */
+/** A compaction moves values in steps of about this many bytes, so that commits can run between the steps. */
 const movedBytes = 2 ** 20;
 /**
- * A compaction reads all object records. It starts only when there is this much garbage per record, which keeps its
- * cost a small share of the total work.
+ * A compaction scans all object records. It starts only when the value log has this many bytes of garbage per record, so that the scan stays a small
+ * share of the total work.
  */
 const minGarbagePerRecord = 2048;
-/** The estimated garbage per write of a small value. It is low, because a small value rarely replaces a large one. */
+/**
+ * The bytes of garbage that each write is assumed to leave in the value log, in case it replaces a large value. The estimate is low, because a small
+ * value rarely replaces a large one.
+ */
 const garbageOfSmallValue = 128;
 
 /** This LevelDB key exists if the store has ever used its value log. */
@@ -41,7 +44,7 @@ export function hasLargeValues(objects: Objects): boolean {
 export interface LargeValuePorts {
   readonly db: Db;
   readonly log: ValueLog;
-  /** Runs `write` between two commits. If it fails, the whole store fails. */
+  /** Runs `write` between two commits. If `write` fails, all later commits fail too. */
   serialize<T>(write: () => Promise<T>): Promise<T>;
   compactionFailed(error: unknown): void;
 }
@@ -61,7 +64,7 @@ export class LargeValues {
     this.#ports = ports;
   }
 
-  /** Verifies every value in the log. A start calls this, just as it verifies every LevelDB table. */
+  /** Verifies every referenced value in the log. The store calls this when it opens, just as it verifies every LevelDB table. */
   async check(): Promise<void> {
     const { db, log } = this.#ports;
     const files = await log.sealed();
@@ -115,10 +118,11 @@ export class LargeValues {
     return this.#ports.log.close();
   }
 
-  /** Moves the live values out of each file that is less than half full, then deletes the file. */
+  /** Moves the live values out of each file in which they take less than half of `fileBytes`, then deletes the file. */
   async #compact(): Promise<void> {
     const { log, serialize } = this.#ports;
-    // List the files between two commits, when LevelDB has every record that refers to them.
+    // List the files while no commit is running. Otherwise a file could hold values whose records are not in LevelDB yet, and the scan below would
+    // count these values as garbage.
     const sealed = await serialize(() => log.sealed());
     const used = new Map<number, number>();
     for await (const [, , { file, length }] of this.#references()) used.set(file, (used.get(file) ?? 0) + length);

@@ -73,10 +73,10 @@ export function classifyOpenError(error: unknown): {
 }
 
 /**
- * Opens the store at `path`. If a `known` store is missing or damaged, it is moved to `<path>.damaged` (replacing an
- * older one), and a new store is built from the records that verify. The caller must then check that store. Table files
- * are verified before LevelDB reads them, because a damaged table can hide keys or crash the process. The caller holds
- * the lock of the data directory.
+ * Opens the LevelDB at `path`. `known` means that the store must already exist. If such a store is missing or damaged, it is moved to
+ * `<path>.damaged` (replacing an older one), and a new store is built from the records that verify. The caller must then check the new store for lost
+ * records. Table files are verified before LevelDB reads them, because a damaged table can hide keys or crash the process. The caller holds the lock
+ * of the data directory.
  * @throws QuorateError LOCKED, or CONFIG on an operating system error.
  */
 export async function openDb(
@@ -107,7 +107,10 @@ export async function openDb(
   }
 }
 
-/** The name of an empty marker file in a salvaged store. The marker keeps a crash from hiding the damage. */
+/**
+ * The name of an empty marker file in a salvaged store. If the node crashes before it has acted on the damage, the marker makes the next start report
+ * the damage again.
+ */
 const markerName = (isBlockDamage: boolean): string => (isBlockDamage ? "SALVAGED" : "INCOMPLETE");
 
 /** Marks the closed store at `path`, so that each open reports damage until `clearDamageMarker` is called. */
@@ -123,7 +126,7 @@ export async function readDamageMarker(files: Files, path: string): Promise<Dama
   return { what: "an earlier start has found the object store damaged", isBlockDamage };
 }
 
-/** Removes the damage marker. Call this after the consequences of `OpenedDb.lost` are durable. */
+/** Removes the damage marker. Call this only after the reaction to `OpenedDb.lost`, such as revoking the peers' trust, is durable. */
 export async function clearDamageMarker(files: Files, path: string): Promise<void> {
   for (const isBlockDamage of [true, false]) await files.remove(`${path}/${markerName(isBlockDamage)}`);
   await files.syncDirectory(path);
@@ -169,7 +172,7 @@ export async function salvageInto(files: Files, path: string, salvaged: string):
   const copyRecords = async (): Promise<void> => {
     let batch = db.batch();
     await salvage(files, path, {
-      // A deletion has no checksum of its own. If it is wrong, the trees reveal the missing record.
+      // A deletion has no checksum of its own, so it is always accepted. If it removes the wrong record, the hash trees reveal the loss.
       accepts: (key, value) => value === null || hasOwnChecksum(key, value),
       put: (key, value) => void batch.put(key, value),
       del: (key) => void batch.del(key),

@@ -61,8 +61,8 @@ export async function scanObjects(
       const shouldContinue = records.every(([key, record]) => visit(scannedKey(key.slice(prefix.length), key, record)));
       records = await next;
       if (shouldContinue) continue;
-      // Even a closed iterator retains its last records until V8 collects it. An empty read frees them, and "~" sorts
-      // after all object keys.
+      // Even a closed iterator retains its last records until V8 collects it. A read that returns nothing frees them, so seek outside the range ("~"
+      // sorts after all object keys) and read once more.
       iterator.seek("~");
       records = await iterator.nextv(1);
     }

@@ -3,21 +3,22 @@
  * LevelDB.
  *
  * A commit takes these steps:
- * 1. The trees and the overlay make it visible to reads at once.
+ * 1. Reads see the commit at once: it is applied to the trees, and its objects are held in memory (overlay.ts).
  * 2. Peer records are written to the metadata file.
  * 3. Large values are appended to the value log.
- * 4. One synced LevelDB batch writes the objects, their segments, and the turn's commit chain record.
- * 5. The high-water mark is written, and the commit resolves.
+ * 4. One synced LevelDB batch writes the objects, their segments, and the turn's record in the commit chain (commit-chain.ts).
+ * 5. The high-water mark (high-water.ts) is written, and the commit resolves.
  *
  * A crash between steps 2 and 4 leaves newer promises and facts without the turn's objects. These objects were never
- * acknowledged, so this affects only trust: a peer that they made trusted counts as trusted only if they were stored
- * (`trustedFromTurn`).
+ * acknowledged, so losing them is safe, unless the same commit marked a peer as trusted because of them. The next start
+ * revokes that trust if the turn is missing (`trustedFromTurn` in record-codec.ts).
  *
  * The data directory:
  *   facts.a, facts.b   the metadata file; a directory that has them is "known"
  *   objects/           LevelDB; key prefixes: o objects, s segments, n inner pages, t commit chain, c clean marker
  *   objects.damaged/   a damaged LevelDB that was moved aside
  *   values/            the value log, for large values
+ *   ring/              a second LevelDB, for the ring's vnodes (vnode-level.ts)
  *   scratch            blocks for lists; unlinked as soon as it is open
  *   format-2/          the directory's content before its migration (format-2/migrate.ts)
  *   high-water         the last turn and metadata generation that were written
@@ -109,10 +110,7 @@ export interface LevelStorageOptions extends StorageOptions {
   readonly processId: number;
   /** The directory lock shared with the rest of the node. By default the store creates its own. */
   readonly lock?: DirectoryLock | undefined;
-  /**
-   * For a migration: the maximum duration of a lease that a peer may have granted. Defaults to that of the default
-   * settings.
-   */
+  /** For a migration: the maximum duration of a lease that a peer may have granted. The default is derived from the default settings. */
   readonly restartWaitMs?: number | undefined;
   /** The size of a value log file. Defaults to 16 MiB. */
   readonly valueFileBytes?: number;
@@ -132,10 +130,11 @@ export class LevelStorage implements Storage {
   #tail: Promise<unknown> = Promise.resolve();
   #failure: { readonly error: unknown } | undefined;
   #preloading: Promise<void> = Promise.resolve();
-  /** LevelDB keys that damage has left without a reference. The next commit deletes them. */
+  /** The keys of LevelDB records that are malformed or that no tree refers to, as a result of damage. The next commit deletes them. */
   #unreferencedKeys: Buffer[] = [];
   /**
-   * The keys of objects in damaged segments, by ensemble and segment. They are deleted when their segment is dropped.
+   * The LevelDB keys of objects in damaged segments, by ensemble and segment. A commit that drops a segment (`WriteBatch.dropped`) deletes these
+   * objects.
    */
   readonly #orphans = new Map<EnsembleName, ReadonlyMap<number, readonly Buffer[]>>();
 
@@ -310,7 +309,7 @@ export class LevelStorage implements Storage {
   // ---------------------------------------------------------------------------------------------------------- writing
 
   /**
-   * Writes the inner pages and the clean marker, after all commits have finished. Without the marker, the next open
+   * Writes the inner tree pages and the marker of a clean stop (clean-marker.ts), after all commits have finished. Without the marker, the next open
    * scans all segments.
    */
   async #writeCleanMarker({ db, forest }: Opened): Promise<void> {
@@ -323,9 +322,8 @@ export class LevelStorage implements Storage {
   }
 
   /**
-   * Builds the LevelDB batch of a commit, and advances the trees and the commit chain. `writes` is undefined if no
-   * object changes.
-   * @param isLarge skips the objects, which `LargeValues.write` adds later.
+   * Builds the LevelDB batch of a commit, and advances the trees and the commit chain. `writes` is undefined if no object changes.
+   * @param isLarge leaves the object records out of the batch, because `LargeValues.write` adds them later.
    */
   #encode(
     { db, forest }: Opened,
@@ -363,9 +361,7 @@ export class LevelStorage implements Storage {
     return { writes, applied };
   }
 
-  /**
-   * Caches a written object only if the cache already has an entry for its segment, which means it was read recently.
-   */
+  /** Caches a written object only if the cache already holds an object of its segment, which means that the segment was read recently. */
   #cacheIfRead(ensemble: EnsembleName, object: StoredObject, record: Buffer): void {
     if (this.#cache.isEmpty) return;
     const segment = segmentOf(object.key);
@@ -394,7 +390,8 @@ export class LevelStorage implements Storage {
     const mark = await readMark(files, `${dir}/high-water`);
     const chainReport = await checkChain(db, mark);
     const marker = await readMarker(db, chainReport);
-    // If the commit chain is intact up to the high-water mark, its sums show whether the trees are complete.
+    // Damage within blocks need not cost the peers their trust: if the commit chain is intact up to the high-water mark, its tree sums show whether
+    // each tree is complete.
     const isSalvaged = isBlockDamage && mark !== undefined && chainReport.problem === undefined;
     const problem = known && !isSalvaged ? (lost ?? chainReport.problem) : undefined;
     if (isSalvaged) onEvent?.({ type: "salvaged", what: `${lost}; its other records were saved` });
@@ -489,7 +486,7 @@ export class LevelStorage implements Storage {
     for (const [label, what] of distrusted) this.#options.onEvent?.({ type: "distrusted", what: `${label}: ${what}` });
     if (fresh || problem !== undefined || trees.hasSumMismatch) {
       if (!fresh) await metadataFile.save(this.#peers.encode());
-      // Start a new chain, above every turn that was ever written, with the current sums of the trees.
+      // Start a new commit chain with the current sums of the trees. Its first turn is higher than every turn that was ever written.
       const before = { turn: Math.max(chainReport.turn, mark?.turn ?? -1, this.#peers.highestTurn()), chain: 0 };
       const start = encodeChainRecord(before, 0, true, trees.forest.sums());
       const batch = startBatch(db);
@@ -497,7 +494,7 @@ export class LevelStorage implements Storage {
       batch.put(start.key, start.record);
       await batch.write({ sync: true });
       this.#turn = start.after;
-      // Write the metadata file last, because its existence marks the directory as known.
+      // Write the metadata file last. Once it exists, a start treats an empty object store as data loss.
       if (fresh) await metadataFile.save(this.#peers.encode());
     } else if (distrusted.size > 0) await metadataFile.save(this.#peers.encode());
     return distrusted;

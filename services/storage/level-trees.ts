@@ -30,7 +30,7 @@ export interface OpenedTrees {
   /** A problem that affects all trees. `problems` has those of single trees. */
   readonly problem: string | undefined;
   readonly problems: ReadonlyMap<EnsembleName, string>;
-  /** The ensembles whose damaged segments were rebuilt from their objects, and proved complete by the sum. */
+  /** The ensembles whose damaged segments were rebuilt from their objects, and whose tree then had the sum that the commit chain records. */
   readonly restored: ReadonlyMap<EnsembleName, string>;
   /** Whether the sum of any tree differs from its sum in the commit chain. */
   readonly hasSumMismatch: boolean;
@@ -39,9 +39,8 @@ export interface OpenedTrees {
 }
 
 /**
- * Opens all trees. After a clean stop they resume from `trees`, and pages are read on demand. Otherwise all segments
- * are scanned, the inner pages are rebuilt in memory, and each tree's sum is compared with `expected`, if that is
- * given.
+ * Opens all trees. After a clean stop, `trees` holds their saved states, and pages are read on demand. Otherwise all segments are scanned, the inner
+ * pages are rebuilt in memory, and each tree's sum is compared with `expected`, the sums from the commit chain, if they are given.
  */
 export async function openTrees(
   db: Db,
@@ -175,7 +174,7 @@ export interface EnsembleCheck {
   readonly report: DamageReport;
   /** The keys of object records that are malformed or that have no tree entry. */
   readonly unreferenced: readonly Buffer[];
-  /** The keys of objects in damaged segments, by segment. They are deleted when their segment is dropped. */
+  /** The LevelDB keys of objects in damaged segments, by segment. A commit that drops a segment (`WriteBatch.dropped`) deletes these objects. */
   readonly orphans: ReadonlyMap<number, readonly Buffer[]>;
 }
 

@@ -44,7 +44,7 @@ export interface EnsembleData {
   /** The encoded object records, by key. */
   readonly objects: Map<string, Buffer>;
   readonly pages: MemoryPages;
-  /** The tree's sum as of the last commit. */
+  /** The checksum over the tree's segments (`Sum` in tree/hashes.ts), as of the last commit. */
   sum: Uint8Array;
 }
 
@@ -54,7 +54,10 @@ export class MemoryDisk {
   saved: Uint8Array | undefined;
   /** The tree states saved by a clean close. Undefined while the store is open, and after a crash. */
   clean: Map<EnsembleName, TreeState> | undefined;
-  /** If set, the next open distrusts all peers for this reason. Tests use it to simulate a lost log tail. */
+  /**
+   * If set, the next open revokes the trust of all peers, with this text as the reason. Tests use it to simulate the loss of the end of LevelDB's
+   * log.
+   */
   problem: string | undefined;
   /** The store that has this disk open. Commits of any other store are rejected. */
   user: object | undefined;

@@ -7,13 +7,13 @@ import type { StoredObject } from "#machines/protocol/object";
 import { segmentCount } from "#machines/protocol/tree";
 import { LruCache } from "./tree/lru-cache.ts";
 
-/** The size of one generation of the LRU cache. */
+/** The size in bytes of each of the LRU cache's two generations (tree/lru-cache.ts). */
 const cacheBytes = 16 * 2 ** 20;
-/** The minimum weight of an object. It limits the number of small objects, which would load the garbage collector. */
+/** Each object counts as at least this many bytes. That limits the number of small objects, which would slow down the garbage collector. */
 const minWeight = 2048;
 
 export class ObjectCache {
-  /** Keyed by one number for ensemble and segment. If several keys share a segment, only the last one is cached. */
+  /** The cache key is one number that combines ensemble and segment. If several keys share a segment, only the last one is cached. */
   readonly #objects = new LruCache<number, StoredObject>(cacheBytes);
   readonly #keyBases = new Map<EnsembleName, number>();
 

@@ -130,8 +130,8 @@ export function placeIn(recordKeyBytes: Buffer | string, record: Buffer): ValueP
 }
 
 /**
- * Returns the object with its value and hash as views of `record`. The original views may keep a large network buffer
- * alive.
+ * Returns the object with its value and hash as views of its encoded `record`. The object's own value and hash may be views of a large network
+ * buffer, which caching them would keep alive.
  */
 export function inRecord(object: StoredObject, record: Buffer): StoredObject {
   const { value } = object;

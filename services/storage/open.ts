@@ -17,7 +17,7 @@ export interface OpenStorageOptions extends StorageOptions {
   readonly files?: Files;
   /** For `level`: the lock of `dir`, if other parts of the node use the directory too. */
   readonly lock?: DirectoryLock;
-  /** For `level`: `restartWaitMs` of the node's settings, which a migration writes into the records of its peers. */
+  /** For `level`: how long a restarted peer waits for a lease that it may have granted. A migration writes this into each peer's record. */
   readonly restartWaitMs?: number;
   /** For `memory`: the disk that lets the store be reopened, and the function that delays a commit. */
   readonly memory?: { readonly disk?: MemoryDisk; readonly defer?: (callback: () => void) => void };

@@ -1,4 +1,4 @@
-/** Holds the writes that were passed to `Storage.commit` but are not durable yet. Reads check the overlay first. */
+/** The overlay holds, in memory, the writes that were passed to `Storage.commit` but are not durable yet. Reads check it before the disk. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/object";
 import type { WriteBatch, WritesByKey } from "#machines/protocol/ports";

@@ -1,6 +1,6 @@
 /**
- * The in-memory form of the metadata: the node's name, its peers' records, and the turn on which each peer's trust
- * depends. Both stores use it.
+ * The content of the metadata file in memory: the node's name, its peers' records, and for each trusted peer the turn that stored the last objects it
+ * needed (`trustedFromTurn`). The on-disk store and the in-memory store both use it.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
@@ -49,7 +49,10 @@ export class PeerRecords {
     return batch.records.size > 0 || batch.manager !== undefined;
   }
 
-  /** @param turn the turn of the objects committed together with `records`, or 0 if there are none. */
+  /**
+   * Stores peer records. A peer that becomes trusted gets `turn` as its `trustedFromTurn`.
+   * @param turn the turn of the objects committed together with `records`, or 0 if there are none.
+   */
   set(records: ReadonlyMap<string, PeerRecord>, turn: number): void {
     for (const [label, record] of records) {
       const before = this.#peers.get(label);

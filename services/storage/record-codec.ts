@@ -15,8 +15,8 @@ import type { Decoded } from "./object-codec.ts";
 export interface PeerMetadata {
   readonly record: PeerRecord;
   /**
-   * The turn whose objects made this peer trusted. Records become durable before the objects of their turn, and a crash
-   * can fall in between. So the trust is valid only if the object store has reached this turn.
+   * The turn whose objects completed this peer's data, and so made it trusted. A peer's record becomes durable before the objects of the same turn,
+   * and the node can crash in between. So the trust is valid only if the object store has reached this turn.
    */
   readonly trustedFromTurn: number;
 }
@@ -35,7 +35,7 @@ export interface Metadata {
  */
 export const formats = { previous: 2, current: 3, swapping: 0x8203 } as const;
 
-/** The whole blob of a directory of the format `swapping`. */
+/** The whole content of the metadata file while the directory has the format `swapping`: only the format number. */
 export const swappingBlob: Uint8Array = Uint8Array.of(formats.swapping >> 8, formats.swapping & 255);
 
 // ------------------------------------------------------------------------------------------------------------- writing
@@ -234,8 +234,8 @@ class Reader {
   previousRecord(): PeerRecord {
     const flag = this.count(1);
     if (flag > 2) this.failed = true;
-    // Flag 2 marks an untrusted peer, and is followed by the first epoch whose objects count. Skip that epoch: in
-    // format 3, no object of an untrusted peer counts.
+    // Flag 2 marks an untrusted peer, and is followed by the epoch from which format 2 still relied on the peer's objects. Skip that epoch, because
+    // format 3 relies on no object of an untrusted peer.
     if (flag === 2) this.number();
     const promised: Promised = { epoch: this.number(), candidate: this.text() };
     const head = { ...this.ballot(), leader: this.text(), views: this.views() };

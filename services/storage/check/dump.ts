@@ -1,4 +1,4 @@
-/** One item in the dump of a stopped node's data directory. Dumping does not change the directory. */
+/** Reads the ensembles, entries and counters from a stopped node's data directory, for a dump. Does not change the directory. */
 import { QuorateError } from "#machines/protocol/errors";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#machines/protocol/commit";
@@ -73,7 +73,7 @@ export async function mayHaveLostKeys(dir: string): Promise<boolean> {
 async function* readAll({ peers }: Metadata, db: ReadCopy["db"], isPreviousFormat: boolean): AsyncGenerator<DumpItem> {
   for (const [label, { record }] of peers) {
     const ensemble = label.slice(0, label.indexOf("/"));
-    // The root ensemble describes this cluster only. A new cluster creates its own.
+    // Skip the root ensemble. It holds the state of this cluster, and the cluster that loads the dump creates its own.
     if (ensemble === rootEnsemble) continue;
     const { promised, fact } = record;
     yield {
@@ -86,8 +86,9 @@ async function* readAll({ peers }: Metadata, db: ReadCopy["db"], isPreviousForma
 }
 
 /**
- * Yields the data of one ensemble. The node may have stopped between a commit's record and its keys, so the recorded writes are applied here, as the
- * next leader would (decision 0028). The record's key sorts before all users' keys.
+ * Yields the data of one ensemble. The node may have stopped after it stored a transaction's commit record, but before it stored the keys that the
+ * record lists. So the record's writes are applied here, as the next leader would apply them (decision 0028). One pass is enough, because the commit
+ * record's key sorts before all users' keys.
  */
 async function* readEnsemble(
   ensemble: string,
@@ -100,7 +101,7 @@ async function* readEnsemble(
     const found = decodeVerified(stored, recordKey, bytes, db.readValue);
     if (!found.ok) {
       yield { damaged: `${ensemble}, key ${JSON.stringify(stored)}: ${found.what}` };
-      // The damaged object may be newer than the recorded write.
+      // Drop the commit record's write of this key, because the damaged object may be newer than that write.
       recorded.delete(stored);
       continue;
     }

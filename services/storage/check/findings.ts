@@ -6,7 +6,7 @@ export type StorePart = (typeof parts)[number];
 
 export interface Finding {
   readonly part: StorePart;
-  /** `damage`: the bytes differ from those that were written. `report`: informational only. */
+  /** `damage`: the bytes differ from those that were written. `note`: informational only. */
   readonly severity: "damage" | "note";
   /** The location in human-readable form: a file, a position in a tree, or a key. */
   readonly where: string;
@@ -17,7 +17,7 @@ export interface CheckedPeer {
   /** The ensemble and node, such as `demo/n1`. */
   readonly label: string;
   readonly promised: number;
-  /** The stored trust flag. The next start may clear it because of the findings. */
+  /** Whether the metadata file marks the peer as trusted. The next start may revoke the trust because of the findings. */
   readonly trusted: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The result of checking both metadata files and the high-water mark. */
+/** The offline check of the metadata file, which holds the promises, and of the high-water mark. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "../files.ts";
 import { higherOf, type Mark, readMarks } from "../high-water.ts";

@@ -1,8 +1,7 @@
 /**
- * A LevelDB opened on a copy of a store that must not change. Opening the original would compact its log into tables,
- * start a new manifest and delete files. In the copy, the immutable table files are symbolic links to the originals,
- * and only the other files (a few megabytes) are copied. A damaged store needs space for all its data, because its
- * salvageable records are copied.
+ * Opens a LevelDB on a temporary copy of a store that must not change. Opening the original would compact its log into tables, start a new manifest
+ * and delete files. In the copy, the immutable table files are symbolic links to the originals, and only the other files (a few megabytes) are
+ * copied. A damaged store needs space for all its data, because its salvageable records are copied.
  *
  * The caller holds the directory's lock meanwhile, so that no node writes to the files being read.
  */

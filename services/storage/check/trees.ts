@@ -35,7 +35,7 @@ export async function checkTrees(
 ): Promise<CheckedTrees> {
   const damage = (where: string, what: string): void => report({ part: "tree", severity: "damage", where, what });
   const marker = await readMarker(db, chainReport);
-  // Read all segments, even if a clean marker would let the next start skip them.
+  // Read all segments, even if the marker of a clean stop (clean-marker.ts) would let the next start skip them.
   const scanned = await openTrees(db, undefined, chainReport.problem === undefined ? chainReport.sums : undefined);
   if (scanned.problem !== undefined) damage("all segments", scanned.problem);
   for (const [ensemble, what] of [...scanned.problems, ...scanned.restored]) damage(ensemble, what);
@@ -54,7 +54,7 @@ export async function checkTrees(
   return { closedCleanly: isClean, ensembles: names.length, ...counts };
 }
 
-/** Verifies the inner pages of a tree, whether stored by a clean stop or rebuilt, and all its segments. */
+/** Verifies all segments and inner pages of a tree. The inner pages are those that a clean stop stored, or else were rebuilt from the segments. */
 async function checkTree(
   forest: LevelForest,
   ensemble: EnsembleName,

@@ -10,9 +10,9 @@ import { storedKey } from "#machines/protocol/stored-key";
 import { contentHash } from "../content-hash.ts";
 
 /**
- * The features that a migrated cluster enables at once. It has no node of an earlier version to wait for, and it may
- * hold keys that need `nul-keys`. This list must never change, because it becomes part of the root ensemble's object.
- * Later features need `finalize`.
+ * The features that are enabled as soon as a cluster is migrated. A migrated cluster has no node of an earlier version to wait for, and may already
+ * hold keys that need `nul-keys`. This list must never change: it is written into the root ensemble's object, which must be identical on all nodes.
+ * Later features are enabled by `quorate cluster finalize`.
  */
 const features = ["exact-copies", "expiry", "nul-keys", "parts", "value-log"];
 
@@ -26,9 +26,9 @@ export function convertObject(ensemble: EnsembleName, object: StoredObject): Sto
 }
 
 /**
- * Returns a placeholder for a damaged object: a record that matches the tree entry but fails its content hash. The
- * damage thus stays detectable, and the peer fetches the object. Returns undefined if the migration changes the
- * object's content, because no node would then have an object with the entry's hash.
+ * Returns a placeholder for a damaged object: a record that matches the tree entry but fails its content hash. The damage thus stays detectable, and
+ * the peer fetches the object from another member. Returns undefined if the migration changes the object's key or value. The intact copies then get a
+ * new hash, so no member would have an object that matches the entry.
  */
 export function damagedObject(ensemble: EnsembleName, entry: LeafEntry): StoredObject | undefined {
   return changesContent(ensemble, entry.key) ? undefined : { ...entry, version: "", value: new Uint8Array(0) };

@@ -31,7 +31,8 @@ export interface Copied {
 export const ensembleIn = (label: string): EnsembleName => label.slice(0, label.indexOf("/"));
 
 /**
- * @param restartWaitMs the assumed duration of a lease that each peer may have granted. Format 2 does not record it.
+ * Copies the objects, the peer records and the manager's state. A peer whose objects may be incomplete loses its trust.
+ * @param restartWaitMs the assumed duration of a lease that each peer may have granted. Format 2 does not record this duration.
  */
 export async function copyStore(
   source: PreviousStore,

@@ -55,8 +55,8 @@ export async function migrate(migration: Migration): Promise<ReadonlyMap<string,
   }
   if (format === formats.previous || format === formats.swapping) await withMigrationError(dir, () => swap(migration));
   if (format !== undefined && (await files.list(dir)).includes(stagingName)) {
-    // One copy of the metadata may still say `swapping`, and would need the staging directory. Loading repairs that
-    // copy.
+    // One copy of the metadata may still have the format `swapping`, which needs the staging directory. Loading the metadata file repairs that copy,
+    // so load it before the staging directory is removed.
     await withMetadataFile(files, dir, async () => undefined);
     await files.remove(`${dir}/${stagingName}`);
   }
@@ -69,8 +69,7 @@ export async function migrate(migration: Migration): Promise<ReadonlyMap<string,
 async function prepare(migration: Migration, metadata: Metadata, mark: Mark | undefined): Promise<Copied> {
   const { dir, files, onEvent } = migration;
   const staging = `${dir}/${stagingName}`;
-  // A format 2 node respects only LevelDB's lock. Take it, because that node's writes during the migration would be
-  // lost.
+  // Take LevelDB's lock, the only lock that a format 2 node respects. If such a node ran during the migration, its writes would be lost.
   const unlock = await lockLevel(dir);
   try {
     onEvent?.({ type: "migration", what: `migrating ${dir} from format 2 to format 3` });
@@ -133,7 +132,8 @@ async function openSource(
         ? (found ?? (await readDamageMarker(files, objects)))
         : { what: refused, isBlockDamage: false };
     const chainReport = await checkChain(db, mark);
-    // If the commit chain is intact up to the high-water mark, its sums show whether the trees are complete.
+    // Damage within blocks need not cost the peers their trust: if the commit chain is intact up to the high-water mark, its tree sums show whether
+    // each tree is complete.
     const isSalvaged = damage?.isBlockDamage === true && mark !== undefined && chainReport.problem === undefined;
     const lost = damage === undefined ? undefined : `the object store is damaged (${damage.what})`;
     if (isSalvaged) onEvent?.({ type: "salvaged", what: `${lost}; its other records were saved` });
@@ -179,8 +179,8 @@ async function swap({ dir, files, onEvent }: Migration): Promise<void> {
   await withMetadataFile(files, dir, async (metadataFile) => {
     if (await has(fresh, "objects")) {
       for (const name of ["objects", "objects.saved", "objects.damaged"]) {
-        // If `old/` already has this name, an earlier version ran in between and created an empty store before it
-        // refused the directory.
+        // If `old/` already has this name, the original was moved before an interruption. What is in `dir` is then an empty store, which an earlier
+        // version of Quorate created before it refused the directory's format.
         if (await has(old, name)) await files.remove(`${dir}/${name}`);
         else await move(dir, name, old);
       }
@@ -192,7 +192,8 @@ async function swap({ dir, files, onEvent }: Migration): Promise<void> {
     for (let n = 2; names.includes(archive); n += 1) archive = `${archiveName}.${n}`;
     const isMoving = await has(staging, "old");
     await move(staging, "old", dir, archive);
-    // Save repeatedly, because the generation must reach that of the new high-water mark.
+    // Each save raises the generation by one. Save until it reaches the generation in the new high-water mark, or the next start would take the
+    // metadata file for an outdated copy.
     do await metadataFile.save(newest.blob);
     while (metadataFile.generation < newest.generation);
     const where = `${dir}/${isMoving ? archive : archiveName}`;

@@ -19,13 +19,13 @@ import { verifyObject, objectKeyOf, objectRange, placeName, decodeVerified, user
 import type { ChainReport } from "../commit-chain.ts";
 
 const entriesAt = 20;
-/** The bytes of an entry that follow its key. */
+/** The size of the fields that follow the key in a segment's entry. */
 const entryTailBytes = 16 + hashBytes;
 /** Bounds memory use. If more objects than this lack a tree entry, the rebuilt tree cannot be proved complete. */
 const maxRebuiltEntries = 100_000;
 
 export interface TreeSurvey {
-  /** The sum of the segments that verify. */
+  /** The checksum (`Sum`) over the segments that verify. */
   readonly sum: Sum;
   segments: number;
   entries: number;
@@ -39,7 +39,8 @@ export type TreeItem =
   /** The tree has an entry for an object that is missing or does not verify. */
   | { readonly kind: "damagedObject"; readonly entry: LeafEntry; readonly what: string }
   /**
-   * `isRestored`: the damaged segments were rebuilt from their objects, and the tree's sum proves the result complete.
+   * The tree has damaged or missing segments. `isRestored` is true if they were rebuilt from their objects, and the tree's sum proves the result
+   * complete.
    */
   | { readonly kind: "damagedTree"; readonly what: string; readonly isRestored: boolean };
 
@@ -116,7 +117,7 @@ async function* unlistedObjects(db: Db, ensemble: EnsembleName): AsyncGenerator<
   }
 }
 
-/** The sum that the tree would have with these entries in its segments. */
+/** Returns the sum that the tree would have if the entries `added` were inserted into its segments. */
 function sumWith(db: Db, ensemble: EnsembleName, before: Sum, added: readonly LeafEntry[]): Sum {
   const bySegment = new Map<number, LeafEntry[]>();
   for (const entry of added) {
@@ -143,7 +144,7 @@ function segmentAt(db: Db, ensemble: EnsembleName, index: number): Segment | und
   return record === undefined ? undefined : decodeSegment(key, record);
 }
 
-/** Undefined unless the record verifies. */
+/** Decodes a segment's record. Returns undefined if the record does not verify. */
 function decodeSegment(key: Buffer, record: Buffer): Segment | undefined {
   const read = decodeRecord(key, record);
   const content = read.ok ? read.bytes : undefined;

@@ -29,14 +29,15 @@ export function hasDamagedBatch(file: Uint8Array): boolean {
 }
 
 /**
- * Yields the writes of valid batches that follow the last reachable record. They show that a damaged header is not just
- * a torn end of the log. They must not be applied, because a user's value can look like a batch.
+ * Yields the writes of valid batches that lie behind the last valid record that a sequential read reaches. Such batches prove that a bad record
+ * header is damage in the middle of the log, and not a torn write at its end. The writes must not be applied: they are found by trying every offset,
+ * and a user's value can look like a batch.
  */
 export function* unreachableWrites(file: Uint8Array): Generator<LevelEntry> {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
   const reached = [...records(bytes)].findLast((one) => one?.isUnverified === false)?.content;
   const from = reached === undefined ? 0 : reached.byteOffset - bytes.byteOffset + reached.length;
-  // Search only two blocks. Each later block starts with a header, so its records are reachable.
+  // Search only two blocks. Each later block starts with a record header, so a sequential read finds its records.
   const limit = Math.min(bytes.length, from + 2 * blockBytes);
   for (let at = from; at + headerBytes <= limit; at += 1) {
     if (bytes[at + 6] !== full) continue;

@@ -64,7 +64,7 @@ export interface Damage {
 
 /**
  * Checks the tables and logs of a store. A torn end of a log does not count as damage.
- * @param isCommit whether a key is written only by a commit.
+ * @param isCommit whether a key is written only by `Storage.commit`. A damaged log header counts only if a write of such a key follows it.
  */
 export async function findDamage(
   files: Files,

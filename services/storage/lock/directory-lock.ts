@@ -62,7 +62,10 @@ export class DirectoryLock {
 }
 
 export interface ReadLock {
-  /** False if the directory is read-only for this process. An owner in another container would then go undetected. */
+  /**
+   * False if no lock file could be locked, for example because the directory is read-only for this process. An owner in another container would then
+   * go undetected.
+   */
   readonly isComplete: boolean;
   readonly release: Release;
 }
@@ -132,14 +135,18 @@ class Locks {
 
   async takeHostLock(): Promise<void> {
     await this.#addHeld(await lockOnHost(this.#real));
-    // An earlier version of the package in this process takes no host lock, and trying its file lock would release that
-    // lock. So look for its descriptors instead, but only if the owner file names this process: child processes inherit
-    // LevelDB's descriptors.
+    // An earlier version of this package takes no host lock. If it runs in this process, trying its file lock would release that lock, because fcntl
+    // locks belong to the process. So check instead whether this process has a lock file open. Do that only if the owner file names this process,
+    // because a child process inherits LevelDB's descriptors without holding the lock.
     if ((await readOwner(this.#real)) !== String(process.pid)) return;
     if ([lockName, levelLockName].some((name) => isOpenInProcess(join(this.#real, name)))) await this.#addHeld("busy");
   }
 
-  /** @returns true if the lock was taken, false if it is unsupported. @throws QuorateError LOCKED if it is busy. */
+  /**
+   * Locks the file `name`.
+   * @returns true if the lock was taken, false if this file cannot be locked.
+   * @throws QuorateError LOCKED if the lock has another holder.
+   */
   async takeFile(name: string, fallbackDir?: string): Promise<boolean> {
     return this.#addHeld(await lockFile(join(this.#real, name), fallbackDir));
   }

@@ -13,8 +13,8 @@ import { createServer } from "node:net";
 export type Release = () => Promise<void>;
 
 /**
- * The result of trying a lock. `busy`: it has another holder. `unsupported`: the system or the process's permissions do
- * not allow this kind of lock.
+ * The result of trying a lock. `busy`: the lock has another holder. `unsupported`: the system or the process's permissions do not allow this kind of
+ * lock.
  */
 export type Attempt = Release | "busy" | "unsupported";
 
@@ -34,7 +34,7 @@ export async function lockOnHost(dir: string): Promise<Attempt> {
 }
 
 async function lockBySocket(dir: string): Promise<Attempt> {
-  // The open descriptor prevents reuse of the inode number if the directory is removed.
+  // Keep the directory open while it is locked. Otherwise, if it were removed, a new directory could get its inode number and appear locked.
   const descriptor = openSync(dir, constants.O_RDONLY | constants.O_DIRECTORY);
   const { dev, ino } = fstatSync(descriptor, { bigint: true });
   const path = `\0quorate-directory-${dev}-${ino}-`.padEnd(socketNameLength, "-");

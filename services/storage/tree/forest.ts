@@ -1,4 +1,4 @@
-/** Holds the trees of a node, one for each ensemble, and applies write batches to them. Both stores use it. */
+/** Holds the trees of a node, one for each ensemble, and applies write batches to them. The on-disk store and the in-memory store both use it. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { WriteBatch } from "#machines/protocol/ports";
 import type { SegmentWrite, TreePages } from "./pages.ts";
@@ -31,7 +31,7 @@ export class Forest<P extends TreePages = TreePages> {
     return this.#get(ensemble).pages;
   }
 
-  /** Installs an opened tree. It must read from pages equivalent to those that `makePages` creates. */
+  /** Adds or replaces an ensemble's tree. The tree must read the same stored records as the `TreePages` that `makePages` returns for the ensemble. */
   install(ensemble: EnsembleName, tree: Tree): void {
     this.#trees.set(ensemble, { tree, pages: this.#makePages(ensemble) });
   }
@@ -40,7 +40,7 @@ export class Forest<P extends TreePages = TreePages> {
     return [...this.#trees.keys()];
   }
 
-  /** The running sums of all trees. */
+  /** Returns each tree's checksum over its segments (`Sum` in hashes.ts). */
   sums(): Map<EnsembleName, Uint8Array> {
     return new Map([...this.#trees].map(([ensemble, { tree }]) => [ensemble, tree.sum]));
   }

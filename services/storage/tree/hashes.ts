@@ -1,4 +1,4 @@
-/** The hashes of the tree's pages and segments, and the running sum over them. */
+/** The hashes of the tree's pages and segments, and the tree's sum: an incremental checksum over all segment hashes. */
 import { hash } from "node:crypto";
 import { hashBytes } from "#machines/protocol/object";
 

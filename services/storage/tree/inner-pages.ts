@@ -1,7 +1,7 @@
 /**
- * The inner pages of a tree that are in memory. Each has `treeWidth` hashes. They are allocated in slabs, so a full
- * tree (69,905 pages) takes about 25 MB. A page in memory is authoritative, whatever is on disk. A changed page's hash
- * reaches its parent when `refresh` is called.
+ * Holds the loaded inner pages of a tree. Each page has `treeWidth` hashes. Pages are cut from larger buffers (slabs), so a full tree (69,905 pages)
+ * takes about 25 MB. A page in memory is authoritative, whatever is on disk. The hash of a changed page is written to its parent page only when
+ * `refresh` is called.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import { hashBytes } from "#machines/protocol/object";
@@ -74,7 +74,7 @@ export class InnerPages {
     (this.#stale[treeHeight - 1] as Set<number>).add(index);
   }
 
-  /** Recomputes all outdated hashes, and returns the top hash. The result is not a copy. */
+  /** Recomputes all outdated hashes, and returns the top hash. The result is not a copy, so the caller must not change it. */
   refresh(): Uint8Array {
     if (this.#stale[treeHeight - 1]?.size === 0) return this.#top;
     for (let level = treeHeight - 1; level >= 0; level--) {
@@ -137,7 +137,7 @@ export class InnerPages {
   }
 }
 
-/** The hash of an empty page is zero. */
+/** Writes the page's hash into `target` at offset `at`. The hash of an empty page is zero. */
 function hashPage(page: Buffer, target: Uint8Array, at: number): void {
   if (page.equals(emptyPage)) target.fill(0, at, at + hashBytes);
   else hashInto(page, target, at);
@@ -178,10 +178,10 @@ export function verifyPage(read: PageRead, bytes: Uint8Array, at: number): Buffe
 }
 
 /**
- * Loads all inner pages in one scan, which costs less than half as much as single reads. A page that does not verify is
- * skipped with its descendants, and a later read of it reports the damage. Pages already in memory are newer, and are
- * kept.
- * @param inner called for each batch of pages, because the tree may be rebuilt during the scan. Null ends the scan.
+ * Loads all inner pages in one scan, which costs less than half as much as single reads. A page that does not verify is skipped with its descendants,
+ * and a later read of it reports the damage. Pages already in memory are newer, and are kept.
+ * @param inner returns the `InnerPages` to load into, or null to end the scan. It is called for each batch of pages, because the tree may be rebuilt
+ * during the scan.
  */
 export async function loadPages(pages: TreePages, inner: () => InnerPages | null): Promise<void> {
   try {

@@ -1,4 +1,4 @@
-/** Reads a tree's records from LevelDB, and adds its writes to the batch of the committing caller. */
+/** Reads a tree's records from LevelDB, and adds the tree's writes to a LevelDB batch that the caller commits. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { segmentCount } from "#machines/protocol/tree";
 import { type Db, isCorruption } from "../level-db.ts";
@@ -32,7 +32,7 @@ export interface LevelBatch {
   del(key: Buffer): unknown;
 }
 
-/** The size of one generation of the segment cache, which all trees of a store share. */
+/** The size in bytes of each of the segment cache's two generations (lru-cache.ts). All trees of a store share this cache. */
 const cacheBytes = 4 * 2 ** 20;
 /** The estimated bytes of a cache entry, in addition to the segment's content. */
 const cacheEntryOverhead = 200;
@@ -130,7 +130,8 @@ export class LevelPages implements TreePages {
   }
 
   /**
-   * Adds a segment write to the batch. Returns the record, or the key of a deletion, for the seal in the commit chain.
+   * Adds a segment write to the batch. Returns the encoded record, or the key if the segment is deleted. The caller includes these bytes in the
+   * turn's checksum (the seal in commit-chain.ts).
    */
   addSegment(batch: LevelBatch, { index, content }: SegmentWrite): Buffer {
     const key = segmentKey(this.#segmentPrefix, index);

@@ -45,7 +45,7 @@ export interface TreePages {
   pause(): Promise<void>;
 }
 
-/** `content` is undefined if the segment's record is deleted. */
+/** A write of one segment. `content` is undefined if the segment's record is deleted. */
 export interface SegmentWrite {
   readonly index: number;
   readonly content: Uint8Array | undefined;

@@ -1,17 +1,16 @@
 /**
- * The Merkle tree over the objects of one peer. It detects objects that the store has lost or changed, and lets two
- * peers find their differences without listing all keys. Source: riak_ensemble "Peer trees", `synctree`.
+ * The Merkle tree over the objects of one peer. It detects objects that the store has lost or changed, and lets two peers find their differences
+ * without listing all keys. Source: riak_ensemble "Peer trees", `synctree`.
  *
- * Reads and changes are synchronous, and do no I/O except reads of single pages. Every access verifies its path. An
- * inner page is verified once, when it is loaded, and then stays in memory. A segment, even a cached one, is checked
- * against the hash in its parent page on each read. So a key is reported as absent only if the tree proves that.
+ * Reads and changes are synchronous, and do no I/O except reads of single pages. Every access verifies the hashes from the top of the tree down to
+ * the segment. An inner page is verified once, when it is loaded, and then stays in memory. A segment, even a cached one, is checked against the hash
+ * in its parent page on each read. So a key is reported as absent only if the tree proves that.
  *
- * A changed segment stays in memory until its batch is durable (`takeSegmentWrites`, `markDurable`). Its hash is
- * written to its parent page at once, and higher pages are updated on demand (`topHash`, `readPages`). Inner pages are
- * written to the store when it closes (`takeNodeWrites`).
+ * A changed segment stays in memory until its batch is durable (`takeSegmentWrites`, `markDurable`). Its hash is written to its parent page at once,
+ * and higher pages are updated on demand (`topHash`, `readPages`). Inner pages are written when the store closes (`takeNodeWrites`).
  *
- * Unverified data is never built upon. A change to a damaged segment gives the segment up: it is stored as a
- * zero-length record, and stays damaged until `drop` clears it.
+ * A change is never applied to a damaged segment, because the new hash would make the damage look valid. The segment is "given up" instead: it is
+ * stored as a zero-length record, and stays damaged until `drop` clears it.
  */
 import { invariant } from "#machines/protocol/errors";
 import { hashBytes, type LeafEntry } from "#machines/protocol/object";
@@ -55,7 +54,7 @@ interface PendingSegment {
   readonly token: number;
 }
 
-/** The stored content of a segment that was given up. No valid segment is empty. */
+/** The record that replaces a damaged segment when a write to it is attempted. It stays recognizable as damage, because no valid segment is empty. */
 const givenUp = Buffer.alloc(0);
 const absent: Lookup = { kind: "absent" };
 /** A long walk yields to the event loop after this many segments or pages. */
@@ -78,7 +77,10 @@ export class Tree {
   readonly #taken = new Map<number, readonly number[]>();
   #changed = new Set<number>();
   #token = 1;
-  /** During a rebuild: the segments that were not durable at its start, or have changed since. */
+  /**
+   * During a rebuild of the inner pages: the segments that were not durable at its start, or have changed since. The rebuild's scan may miss their
+   * current content, so `endRehash` adds them again.
+   */
   #journal: Set<number> | null = null;
   #rehashing: Promise<TreeDamage[]> | null = null;
   #loading: Promise<void> | null = null;
@@ -103,8 +105,8 @@ export class Tree {
   }
 
   /**
-   * Whether the tree has exactly this entry, whose key belongs to `segment`. False if the path is damaged, which `get`
-   * reports.
+   * Whether the tree has exactly this entry, whose key belongs to `segment`. False if the segment or a page above it is damaged; `get` reports such
+   * damage.
    */
   contains(segment: number, entry: LeafEntry): boolean {
     const content = this.#content(segment);
@@ -165,7 +167,7 @@ export class Tree {
     this.#put(segment, undefined);
   }
 
-  /** What the sum of the tree would be if these segments held exactly these entries. */
+  /** Returns the sum that the tree would have if these segments held exactly these entries. Does not change the tree. */
   sumWith(segments: Iterable<readonly [segment: number, entries: readonly LeafEntry[]]>): Uint8Array {
     const sum = Sum.from(this.sum);
     for (const [segment, entries] of segments) {
@@ -238,7 +240,7 @@ export class Tree {
    * @param isCancelled polled during the load. Returning true cancels it.
    */
   loadUpper(isCancelled: () => boolean = () => false): Promise<void> {
-    // Load only once, because pages stay in memory. A rebuilt tree has all its pages already.
+    // Load the pages only once, because they stay in memory. A rebuilt tree has all its pages already.
     this.#loading ??= loadPages(this.#pages, () => (this.#isRebuilt || isCancelled() ? null : this.#inner)).catch(
       (error: unknown) => {
         this.#loading = null;
@@ -355,7 +357,7 @@ export class Tree {
 
   /**
    * Returns a segment's verified content, undefined if the segment is empty, or its damage.
-   * @param purpose `check` bypasses the cache. Only reads for a `key` fill the cache.
+   * @param purpose `key` reads and fills the cache, `scan` only reads it, and `check` bypasses it.
    */
   #content(index: number, purpose: "key" | "scan" | "check" = "key"): Found<Buffer> {
     const pending = this.#pending.get(index);
@@ -390,7 +392,7 @@ export class Tree {
   #put(index: number, content: Buffer | undefined): void {
     this.#setPending(index, { content, isGivenUp: false, token: this.#token });
     const parentPage = this.#page(treeHeight - 1, parentOf(index));
-    // The segment was dropped below a damaged page. `rehash` updates the hashes later.
+    // Only `drop` gets here with a damaged page above the segment. That page cannot be updated, so a later `rehash` recomputes the hashes.
     if (isDamage(parentPage)) return;
     if (parentPage === undefined && content === undefined) return;
     const page = parentPage ?? this.#inner.make(treeHeight - 1, parentOf(index));
@@ -405,7 +407,7 @@ export class Tree {
     this.#inner.touch(parentOf(index));
   }
 
-  /** Gives up a damaged segment. Its parent page keeps the old hash, so the segment stays damaged. */
+  /** Replaces a damaged segment with the empty record `givenUp`. Its parent page keeps the old hash, so the segment stays damaged. */
   #giveUp(index: number): void {
     this.#setPending(index, { content: undefined, isGivenUp: true, token: this.#token });
   }
