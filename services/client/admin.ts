@@ -126,7 +126,10 @@ export class Admin {
     this.#pending.rejectAll(error, (call) => call.node === channel.node && call.frame === frame);
   }
 
-  /** The NATS server has dropped a command without naming it. The outcome is definite only if the last command sent is the only pending one. */
+  /**
+   * Fails the pending commands after the NATS server has denied the permission to send one. The denial does not say which command was dropped. So the
+   * call gets the definite `error` only if the last command sent is the only pending one. Otherwise all calls get UNKNOWN_OUTCOME.
+   */
   refused(error: QuorateError): void {
     const pending = this.#pending;
     const isDefinite = pending.size === 1 && pending.get(pending.lastId) !== undefined;
@@ -152,7 +155,8 @@ export class Admin {
   ): Promise<string> {
     const { clock, discovery } = this.#ports;
     const beganMs = clock.now();
-    // A survey of all ensembles lists every peer, which is expensive. Only a removal needs it, to wait for nodes outside the root ensemble.
+    // A survey of all ensembles lists every peer, which is expensive. Only `remove` needs it, because only that survey also waits for the replies of
+    // nodes that have no peer of the root ensemble.
     const replies = await discovery.survey(parts.command, except === "" ? rootEnsemble : null, options);
     // Read the timeout only now, because the replies may have changed its default.
     const deadline = beganMs + this.#timeout(options);

@@ -32,9 +32,9 @@ import { warnOfSurplus, warnOnce } from "../rpc/warnings.ts";
 
 export interface ClientPorts {
   readonly cluster: string;
-  /** The bus's sender name. It must be unique among clients, because the ring's write timestamps contain it. */
+  /** The client's sender name on the bus. It must be unique among clients, because the ring's write timestamps contain it. */
   readonly id: string;
-  /** The bus's boot id. */
+  /** The boot id that the bus puts into this client's frames. */
   readonly boot: string;
   /** The client owns the bus, and `close` closes it. */
   readonly bus: Bus;
@@ -187,7 +187,7 @@ function dispatch(
   }
 }
 
-/** Adjusts pending calls to a new default timeout. A client's first calls start before any node has announced it. */
+/** Adjusts the deadlines of pending calls to a new default timeout. A client's first calls start before any node has announced its timeout. */
 function moveDeadlines(byMs: number, requests: Requests, ringRequests: RingRequests): void {
   if (byMs === 0) return;
   requests.moveDefaultDeadlines(byMs);

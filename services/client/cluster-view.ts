@@ -73,7 +73,8 @@ function ensembleNamesIn(replies: SurveyReplies): EnsembleName[] {
 
 export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
   const membership = membershipIn(all);
-  // Ignore nodes that still report a cluster but are not its members, such as removed ones. Keep nodes without a cluster: they hold fixed ensembles.
+  // Ignore nodes that still report a cluster but are not its members, such as removed ones. Keep nodes without a cluster, because they may hold
+  // ensembles with fixed members.
   const replies: SurveyReplies = new Map(
     [...all].filter(([node, own]) => membership === null || own.membership === null || membership.nodes.includes(node)),
   );

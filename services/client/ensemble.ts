@@ -53,7 +53,7 @@ export interface EnsemblePorts {
 export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): EnsembleClient<T> {
   const { requests, maxValueBytes, warn } = ports;
 
-  // Every method is async, so that a refused argument rejects like any other failure.
+  // Every method is async, so that an invalid argument rejects the promise instead of throwing synchronously.
   const write = async (
     op: Guarded["op"],
     key: string,
@@ -163,7 +163,10 @@ function checkDeleted(response: ClientResponse, command: Command): void {
   if (response.code !== "absent") throwFailure(response, command);
 }
 
-/** Source: riak_ensemble `kmodify`, as a compare-and-swap loop in the client. */
+/**
+ * Implements `modify` as a compare-and-swap loop: it reads the key, applies the caller's function, and writes only if the version is unchanged.
+ * Source: riak_ensemble `kmodify`.
+ */
 async function modify<T>(
   ensemble: EnsembleClient<T>,
   ports: EnsemblePorts,
@@ -207,7 +210,7 @@ async function modify<T>(
   }
 }
 
-/** Uses the clock directly, because the client's `Deadlines` would never fire after the client was closed. */
+/** Waits for `delayMs`. It sets a timer on the clock, because the client's `Deadlines` never fire once the client is closed. */
 function pause(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => void clock.setTimer(resolve, delayMs));
 }

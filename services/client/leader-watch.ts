@@ -130,7 +130,7 @@ export class LeaderWatch {
     this.#notify(watched);
   }
 
-  /** Each listener receives each state once. */
+  /** Passes the current state to each listener that has not received it yet. */
   #notify(watched: WatchedEnsemble): void {
     const { state } = watched;
     if (state === undefined) return;

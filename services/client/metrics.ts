@@ -38,7 +38,7 @@ export class ClientMetrics {
     };
   }
 
-  /** Returns the metrics as text. Measuring starts with the first call, so a client that never reads its metrics pays nothing. */
+  /** Returns the metrics as text. Measuring starts with the first call of this method, so a client that never reads its metrics has no overhead. */
   format(): string {
     if (!this.#isMeasuring) this.#observers.add((command) => this.#observe(command));
     this.#isMeasuring = true;

@@ -42,7 +42,7 @@ export function multiKeyCalls<T>(
         throw invalid("a field of the selector is undefined: for an open range, leave it out");
       let count = 0;
       const keys: string[] = [];
-      // All deletes of a batch end before an error is thrown, so none of them starts afterwards.
+      // Wait for all deletes of a batch before throwing an error, so that no delete is sent after `clear` has rejected.
       const removeKeys = async (): Promise<void> => {
         const results = await Promise.allSettled(keys.splice(0).map((key) => remove(key, options)));
         const errors = results.flatMap((result) =>

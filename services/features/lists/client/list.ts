@@ -66,7 +66,7 @@ async function requestPage(
 
 /**
  * Creates a listing, which sends no request until it is read.
- * @param purpose extra fields for each page request. `clear` uses them to have its right to write checked.
+ * @param purpose extra fields for each page request. `clear` sets `clears`, so that the node checks the right to write before any key is deleted.
  */
 export function listingOf<T>(
   { requests, clock, warn }: { readonly requests: Requests; readonly clock: Clock; readonly warn: Warn },
@@ -108,7 +108,7 @@ export function listingOf<T>(
       // Let the turn end, so that the request is sent. The leader then reads the next page while this one is decoded.
       if (ahead !== undefined) await new Promise<void>((resolve) => clock.defer(resolve));
       yield page;
-      // At the limit, the cursor stays at the last entry, although `page.next` may point further, past deleted keys.
+      // If `limit` was reached, leave the cursor at the last returned entry, although `page.next` may point further, past deleted keys.
       if (page.next === "" || remaining <= 0) return;
       after = page.next;
     }

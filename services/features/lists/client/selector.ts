@@ -13,7 +13,7 @@ export interface Range {
 
 /** @throws QuorateError INVALID_ARGUMENT */
 export function rangeOf(selector: Selector = {}): Range {
-  // An array or a promise has no fields, and would select all keys.
+  // Accept only plain objects. A promise or an empty array has no fields, so it would be taken for `{}` and select all keys.
   if (Object.prototype.toString.call(selector) !== "[object Object]")
     throw invalid(`the selector must be an object, not ${formatArgument(selector)}`);
   const {
@@ -40,7 +40,10 @@ export function rangeOf(selector: Selector = {}): Range {
   return { prefix: storedKey(prefix), start: storedKey(start), end: storedKey(end) };
 }
 
-/** Returns the `start` to send in a request. Without a `start`, a leader omits escaped keys, because clients of 0.1.0 would misread them. */
+/**
+ * Returns the `start` to send in a request. If a request has no `start`, the leader omits escaped keys (machines/protocol/stored-key.ts), because
+ * clients of 0.1.0 would misread them. So a range that may contain such keys always gets an explicit `start`.
+ */
 export function startOf({ prefix, start }: Range): string {
   return start === "" && (prefix === "" || isEscapedKey(prefix)) ? firstUserKey : start;
 }

@@ -1,8 +1,9 @@
 /**
  * `ensemble.snapshot`: reads all entries as of one point in time, without blocking writers.
  *
- * The pages of a list show different points in time. The client therefore starts a watch before the first page, and asks for the watch's change count
- * after the last page. Applying exactly those changes to the pages gives the state at the time of that last response.
+ * The pages of a list show different points in time. The client therefore starts a watch before it reads the first page. After the last page, it asks
+ * the leader how many changes it has sent to that watch. Applying exactly those changes to the pages gives the state at the time of that last
+ * response.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import { expiryIn } from "#machines/protocol/expiry";
@@ -35,7 +36,7 @@ interface WatchProgress {
   readonly count: number;
 }
 
-/** How long to wait for a change that the leader has counted. After that, the change is considered lost. */
+/** How long to wait for a change that the leader reports as sent. After that, the change is considered lost. */
 const maxChangeDelayMs = 2000;
 /** The interval between renewals of the watch. The leader drops a watch only after a much longer silence. */
 const renewMs = 2000;
@@ -89,7 +90,7 @@ class SnapshotAttempt {
   readonly #ensemble: EnsembleName;
   readonly #ports: SnapshotPorts;
   readonly #call: CallOptions;
-  /** The changes received, keyed by their count, because a message can arrive twice. */
+  /** The received changes, keyed by their sequence number (`count`), so that a duplicate message is stored only once. */
   readonly #changes = new Map<number, Change>();
   #error: Error | null = null;
   #wake: () => void = () => undefined;

@@ -1,11 +1,12 @@
 /**
- * Orders the calls of one semaphore object around its resizes. A claim states the number of permits, so the leader would refuse a claim that a resize
- * has overtaken, or that was sent before the resize ended. Claims do not wait for each other.
+ * Orders the claims and resizes of one semaphore object. A claim states the semaphore's number of permits, and the leader refuses the claim if that
+ * number is outdated. So a resize waits until all earlier claims have reached the leader's queue, and later claims wait until the resize has ended.
+ * Claims do not wait for each other.
  */
 export interface CallTurn {
   /** Resolves when the call may be sent. */
   readonly ready: Promise<unknown>;
-  /** Allows later calls to be sent. A claim calls it as soon as it has a place in the leader's queue. */
+  /** Allows later calls to be sent. For a claim, call it as soon as the claim is in the leader's queue. */
   end(): void;
 }
 

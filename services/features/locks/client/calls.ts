@@ -35,7 +35,9 @@ type Work<R> = (lock: Lock | undefined) => Promise<R>;
 
 let loaded: Promise<typeof import("./locks.ts")> | undefined;
 
-/** Loads the implementation, once per process. The simulator calls it in advance, because an import takes real time. */
+/**
+ * Loads the implementation, once per process. The simulator calls this function before its virtual time starts, because an import takes real time.
+ */
 export function loadLocks(): Promise<typeof import("./locks.ts")> {
   loaded ??= import("./locks.ts");
   return loaded;
@@ -101,7 +103,10 @@ export function lockCalls(ensemble: EnsembleName, locks: LockAccess, warn: Warn)
   };
 }
 
-/** Rejects a function as an argument, because it would never run and the lock would never be released. @throws QuorateError INVALID_ARGUMENT */
+/**
+ * Throws if an argument is a function. A call such as `acquire` would never run that function, and the caller would never release the lock.
+ * @throws QuorateError INVALID_ARGUMENT
+ */
 function refuseWork(call: string, args: readonly unknown[], advice: string): void {
   if (args.some((argument) => typeof argument === "function")) throw invalid(`${call} runs no function: ${advice}`);
 }
@@ -195,7 +200,7 @@ function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, lock
     available: async (options) => {
       const expected = permits;
       const { holders, permits: set } = await (await locks.get()).holders(ensemble, "semaphore", name, options);
-      // This object may have resized the semaphore meanwhile.
+      // A `resize` through this object may have ended during the request, so accept both the old and the new number of permits.
       if (![0, expected, permits].includes(set)) throw invalid(permitsMismatch(set, permits));
       return Math.max(0, (set || permits) - holders.reduce((sum, { weight }) => sum + weight, 0));
     },

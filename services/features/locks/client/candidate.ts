@@ -47,7 +47,7 @@ export async function runCandidate(
     try {
       await work(term);
     } catch (error) {
-      // An exception is not a failure if the work was asked to stop, or has lost its term.
+      // An exception from `work` does not fail `run` if the work was asked to stop, or if the term was lost.
       const wasStopped = term.signal.aborted && !claimOf(term).isReleasedByHolder;
       if (!wasStopped && !(error instanceof QuorateError && error.code === "LOCK_LOST")) fail(error);
     }

@@ -40,8 +40,8 @@ export class ClientClaim {
   readonly #actor: Actor<typeof lockMachine>;
   readonly #stepWaiters = new Set<() => void>();
   /**
-   * Aborts the holder's work. It also cancels pending acquire requests: one that was sent after the release would take the lock again, with no
-   * holder.
+   * Aborts the holder's work. It also cancels pending acquire requests, because a request that is sent after the release would take the lock again,
+   * and nobody would release it.
    */
   readonly #controller = new AbortController();
   #ticket = 0;
@@ -147,7 +147,7 @@ export class ClientClaim {
     if (outcome?.state !== "granted") throw new QuorateError("LOCK_LOST", "the term has ended: nothing was announced");
   }
 
-  /** Gives up the claim after its right was revoked. A waiting claim is released too, because a grant may be in flight. */
+  /** Gives up the claim after the user's right to the lock was revoked. A waiting claim is released too, because a grant may be in flight. */
   #revoke(cause: QuorateError, graceMs: number): void {
     if (this.state !== "claiming" && this.state !== "held") return;
     this.#refusal = cause;
@@ -183,7 +183,7 @@ export class ClientClaim {
             return this.#send({ type: "granted", token: outcome.token });
           case "waiting":
             this.#ticket = outcome.ticket;
-            // The session may already know a newer leader, whose queue does not contain this claim.
+            // If the session already knows a newer leader, that leader's queue does not contain this claim, so the request must be repeated.
             return this.#send({ type: outcome.epoch < this.session.epoch ? "failed" : "queued" });
           case "taken":
             return this.#send({ type: "taken" });

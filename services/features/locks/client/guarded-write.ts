@@ -11,8 +11,8 @@ interface HeldLock {
 }
 
 /**
- * The claim is a hidden property of the lock, and not an entry in a map of this module. Locks are loaded on first use, so after
- * `jest.resetModules()` they and their client use two copies of this module.
+ * The claim is stored in a hidden property of the lock, under a global symbol. A map in this module would not work after `jest.resetModules()`: the
+ * lock code is loaded on first use, so it would then import another copy of this module than the client has.
  */
 const claimKey = Symbol.for("quorate.lockClaim");
 

@@ -31,12 +31,12 @@ import { OpenSession, Sessions, type SessionPorts } from "./session.ts";
 import { optionsIn, Wait } from "./waits.ts";
 
 const defaultSessionMs = 10_000;
-/** The pause after a session could not be opened. */
+/** The pause before the next attempt to open the shared session, after an attempt has failed. */
 const reopenMs = 100;
 
 type Size = Pick<LockRequest, "permits" | "weight">;
 
-/** A semaphore's size can change, so it is read only when the claim's turn has come. */
+/** The size of a semaphore claim. A resize can change the number of permits, so `read` is called only after `turn` is ready (call-order.ts). */
 interface SizeInTurn {
   readonly turn: CallTurn;
   read(): Size;
@@ -70,12 +70,14 @@ export class ClientLocks {
     value: unknown = null,
   ): Promise<Term | undefined> {
     const { ifAvailable = false, session: given } = options;
-    // Without `timeoutMs`, a claim waits indefinitely. With `ifAvailable` it does not queue, so the client's default timeout applies.
+    // Without `timeoutMs`, a claim waits in the lock's queue indefinitely. With `ifAvailable` it does not queue, so the client's default timeout
+    // applies.
     const limits = { ...(ifAvailable && { timeoutMs: this.#ports.timeoutMs }), ...callOptionsOf(options) };
     const wait = new Wait(this.#ports, ensemble, name, limits);
     const fixed = { key: keyOf(kind, name), waits: !ifAvailable, value: encodePublished(value) };
     if ("turn" in size) await wait.until(size.turn.ready);
-    // The shared session can expire while no leader responds. A waiting caller has lost nothing then, and retries with a new session.
+    // The shared session can expire while no leader responds. A caller that is still waiting holds no lock yet, so this loop retries with a new
+    // session.
     for (;;) {
       wait.throwIfOver();
       const lockRequest: LockRequest = { ...fixed, ...("turn" in size ? size.read() : size) };
@@ -84,7 +86,7 @@ export class ClientLocks {
       const claim = new ClientClaim(session, lockRequest, this.#ports);
       if ("turn" in size) void claim.placed().then(() => size.turn.end());
       const state = await this.#awaitClaim(claim, wait);
-      // The process may have been paused since the lock was granted.
+      // The process may have been paused since the lock was granted, so check that the session has not expired.
       session.endIfOver();
       if (claim.isHeld) return this.#lockOf(claim, name, value);
       if (claim.refusal !== null) throw claim.refusal;
@@ -140,7 +142,7 @@ export class ClientLocks {
         ? options
         : { ...callOptionsOf(options), timeoutMs: Math.max(1, deadlineMs - this.#ports.clock.now()) };
     return this.#ports.requests.call(command, rest, (response) => {
-      // The arguments were checked here, so only a leader that does not know the command calls it malformed.
+      // The client has validated the arguments, so a "malformed" response can only come from a leader that does not know `resize`.
       if (response.code === "INVALID_ARGUMENT" && response.message.includes("malformed"))
         throw invalid(`the leader of ensemble ${ensemble} is too old to resize a semaphore: upgrade its nodes`);
       throwFailure(response);
@@ -166,8 +168,8 @@ export class ClientLocks {
   }
 
   /**
-   * Returns the client's shared session, or null if the caller has to try again. Other calls may wait for the same session, so it keeps opening after
-   * this caller has given up.
+   * Returns the client's shared session, or null if the caller has to try again. If this caller gives up, the attempt to open the session continues,
+   * because other calls may be waiting for it.
    */
   async #sharedSession(ensemble: EnsembleName, wait: Wait): Promise<OpenSession | null> {
     const opening = this.sessions.shared(ensemble, defaultSessionMs).catch((error: unknown) => {
@@ -197,7 +199,8 @@ export class ClientLocks {
     const wait = new Wait(this.#ports, claim.session.ensemble, `the release of ${name}`, limits);
     await wait.until(claim.release()).catch((error: unknown) => {
       if (!isRetryable(error)) throw error;
-      // A release in a `finally` must not hide the result of the work. So only the caller's own timeout is an error.
+      // `release` often runs in a `finally` block, where an error would hide the result of the work. So an unconfirmed release is an error only if
+      // the caller passed its own `timeoutMs`.
       if (given.timeoutMs === undefined) return;
       const why = `the release of ${name} was not confirmed in time: the client goes on trying`;
       throw new QuorateError("TIMEOUT", why, { cause: error });

@@ -98,20 +98,25 @@ export class OpenSession implements Session {
     return this.#refusal;
   }
 
-  /** Whether the session's chart has finished. A revoked session aborts its signal earlier, and finishes after a grace period. */
+  /**
+   * Whether the session's chart has finished. A session whose rights were revoked aborts its signal first, and finishes only after a grace period.
+   */
   get isOver(): boolean {
     return this.#actor.getSnapshot().status !== "active";
   }
 
-  /** Whether the session is still valid. This reads the clocks and not a timer, so it is correct in the first turn after a pause of the process. */
+  /**
+   * Whether the session is still valid. The getter reads the clocks instead of relying on the expiry timer, so it is correct right after a pause of
+   * the process, before timers have run.
+   */
   get isAlive(): boolean {
     if (this.signal.aborted || this.#renewedAt === null) return false;
     return elapsedMs(this.#ports.clock, this.#renewedAt) < countedLeaseMs(this.ttlMs, defaultSettings.clockDrift);
   }
 
   /**
-   * Ends the session if either clock shows that it has expired. After a suspend of the machine, the expiry timer fires much too late, and claims
-   * would keep using a session that is alive only at the leader.
+   * Ends the session if the monotonic clock or the wall clock shows that it has expired. After a suspend of the machine, the expiry timer fires much
+   * too late. Until then, claims would keep using a session that the client can no longer rely on.
    */
   endIfOver(): void {
     if (this.#renewedAt !== null && !this.signal.aborted && !this.isAlive) void this.end();
@@ -148,7 +153,8 @@ export class OpenSession implements Session {
     const knownGrants = [...this.#knownGrants];
     // The response also reports grants and a new leader, so the timeout is short even for a session with a long lifetime.
     const call = { timeoutMs: 3 * renewIntervalMs, ...options };
-    // Check only the claims that exist now against the response's rights. A later claim may rely on a right that was granted later.
+    // The response lists the user's rights. Check only the claims that exist now against that list, because a later claim may rely on a right that
+    // was granted after the response was made.
     const claims = [...this.#claims.values()];
     const { epoch, renewed } = await this.#sendRenewal(this.ttlMs, knownGrants, call);
     // If the session has expired while the request was in flight, the response must not revive it.
@@ -267,7 +273,10 @@ export class Sessions {
     return session;
   }
 
-  /** Returns the ensemble's shared session, and opens it if necessary. Many calls can wait for it, so it ignores their timeouts and signals. */
+  /**
+   * Returns the ensemble's shared session, and opens it if necessary. Many calls can wait for the same opening, so their timeouts and signals do not
+   * apply to it.
+   */
   shared(ensemble: EnsembleName, ttlMs: number): Promise<OpenSession> {
     const known = this.#shared.get(ensemble);
     if (known !== undefined) return known;

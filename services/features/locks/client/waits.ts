@@ -88,7 +88,8 @@ export class Wait {
 }
 
 /**
- * Returns the options of a method that programs also pass as a callback, such as `release`. An event or a result in their place is ignored.
+ * Returns the options of a method that applications may also pass as a callback, such as `release`. If the argument is something else, such as an
+ * event or a promise's result, it is ignored.
  * @throws QuorateError INVALID_ARGUMENT
  */
 export function optionsIn(argument: unknown): CallOptions {

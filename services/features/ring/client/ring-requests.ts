@@ -19,13 +19,13 @@ import { PendingCalls } from "../../../rpc/pending-calls.ts";
 const locateEveryMs = 100;
 /** The interval at which the list of nodes is refreshed while requests are made, so that restarted nodes are used again. */
 const refreshEveryMs = 10_000;
-/** After this fraction of its timeout, a request probes a silent node. The node then has `probeTimeoutMs` to reply. */
+/** If a node has been silent for this fraction of a request's timeout, the client probes it with `locate`. It has `probeTimeoutMs` to reply. */
 const silenceFraction = 0.2;
 const probeTimeoutMs = 250;
 /** The coordinator's timeout is this much shorter than the caller's, so that its response with the partial results arrives in time. */
 const responseMarginMs = 250;
 const requestOverheadBytes = 256;
-/** A node passes each value on to this many replicas, so the window is that much smaller (byte-window.ts). */
+/** The coordinating node forwards each value to about this many replicas, so the limit of in-flight bytes (`maxInFlightBytes`) is divided by it. */
 const usualReplicas = 3;
 
 export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs">;
@@ -72,7 +72,7 @@ export class RingRequests {
   readonly #nodes = new Map<NodeName, number>();
   #ready: number[] = [];
   #inFlightBytes = 0;
-  /** The size that the next read is expected to return. A first burst of reads is sent in parts, because their size is unknown. */
+  /** The size that the next read is expected to return. The initial guess is large enough to throttle a first burst of reads of unknown size. */
   #readBytes = 16 * 1024;
   #scheduled = false;
   #nextLocate: Deadline | undefined;
@@ -261,7 +261,10 @@ export class RingRequests {
     if (batch.length > 0) this.#publish(node, batch);
   }
 
-  /** Charges a large request to the window, unless that is full. A request that is sent again keeps its charge. */
+  /**
+   * Counts a large request against the limit of in-flight bytes. A request that is sent again is not counted twice.
+   * @returns false if the limit is reached, so that the request must wait.
+   */
   #admit(call: PendingRingCall): boolean {
     const { op, value } = call.command;
     const bytes = op === "get" ? this.#readBytes : (value?.length ?? 0);

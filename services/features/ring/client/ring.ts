@@ -28,7 +28,7 @@ export interface RingPorts {
 
 /** Source: riak_core's default n_val. */
 const defaultReplicas = 3;
-/** A write that is rejected as stale is retried with a newer timestamp. It needs more attempts than this only under constant contention. */
+/** The maximum number of attempts of a write that vnodes reject as stale. Each has a newer timestamp, so only constant contention uses them up. */
 const maxAttempts = 8;
 
 interface QuorumCounts {

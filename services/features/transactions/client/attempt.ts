@@ -20,7 +20,7 @@ export class Attempt<T> {
   readonly #callOptions: () => CallOptions;
   #isOver = false;
 
-  /** The caller's view. Its functions need no `this`, so they can be destructured. */
+  /** The object that the transaction's function receives. Its methods do not use `this`, so they can be destructured. */
   readonly tx: Transaction<T> = {
     get: (key) => this.#get(key),
     getMany: async (keys) => {
@@ -63,7 +63,7 @@ export class Attempt<T> {
     const command = commandOf(this.#ensemble, "get", key);
     read = this.#ports.requests.call(command, this.#callOptions(), (response) => {
       if (response.code !== "absent") throwFailure(response, command);
-      // A read that the function has not awaited cannot have influenced it.
+      // A read that ends after the attempt cannot have influenced the transaction's function, so it needs no check.
       if (!this.#isOver) this.checks.push({ key, version: response.version });
       return response;
     });

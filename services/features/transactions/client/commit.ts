@@ -1,4 +1,4 @@
-/** Builds and sends one commit. `atomic()` is this alone; `transaction()` repeats it. */
+/** Builds and sends one commit. `atomic()` sends a single commit, and `transaction()` sends one for each attempt. */
 import {
   type Commit,
   type CommitCheck,
@@ -76,7 +76,7 @@ export async function sendCommit(
   });
 }
 
-/** The error for a commit whose checks have failed. Its `keys` lists them. */
+/** Creates the error for a commit whose checks have failed. The error's field `keys` lists the keys of those checks. */
 export function conflictError(
   message: string,
   checks: readonly CommitCheck[],
@@ -95,7 +95,7 @@ export class AtomicCommit<T> implements Atomic<T> {
   readonly #ports: TransactionPorts;
   readonly #checks: CommitCheck[] = [];
   readonly #writes = new Map<string, CommitWrite>();
-  /** The first refused argument. `commit` rejects with it, so a commit is never sent without one of its parts. */
+  /** The error for the first invalid argument of a builder method. `commit` rejects with it, so that an incomplete commit is never sent. */
   #refusal: { readonly error: unknown } | null = null;
 
   constructor(ensemble: EnsembleName, ports: TransactionPorts) {

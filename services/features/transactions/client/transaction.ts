@@ -58,7 +58,8 @@ export class TransactionCall<T, R> {
       const ended = (): void => resolve(actor.getSnapshot().value);
       const actor = makeChart(chart, { id: `transaction:${this.#id}`, clock, ended, crashed: reject });
       this.#send = (type) => void (actor.getSnapshot().status === "active" && actor.send({ type }));
-      // A request in flight ends by itself at the same deadline and signal, and knows whether it may have been applied.
+      // The chart ignores `interrupted` while it waits for a commit request. That request has the same deadline and signal, and its own error says
+      // whether the commit may have been applied.
       const interrupt = (): void => {
         if (actor.getSnapshot().can({ type: "interrupted" })) this.#interrupt();
       };
@@ -73,7 +74,7 @@ export class TransactionCall<T, R> {
     return this.#result as R;
   }
 
-  /** The default timeout can change during the first read, when the client learns the nodes' setting. */
+  /** Returns the time until the deadline. It is not cached, because the default timeout can change when the client learns the nodes' setting. */
   #leftMs(): number {
     return this.#beganMs + (this.#options.timeoutMs ?? this.#ports.timeoutMs) - this.#ports.clock.now();
   }
@@ -115,7 +116,7 @@ export class TransactionCall<T, R> {
     } catch (thrown) {
       [end, error] = ["threw", thrown];
     }
-    // A commit that is sent without time to spare would end with an unknown outcome.
+    // Do not send the commit after the deadline or an abort: it could end with an unknown outcome, whereas now nothing has been written.
     if (this.#isInterrupted) return this.#interrupt();
     this.#error = error;
     return this.#send(end);

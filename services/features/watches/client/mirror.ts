@@ -7,8 +7,8 @@ import type { Entry, Mirror, WatchEvent } from "#machines/protocol/public-types"
 import type { OpenWatch } from "./watch.ts";
 
 /**
- * Builds a mirror from the events of `watch`, and resolves when the copy is complete. Events take effect together, at the moments when the watch is
- * consistent, so the mirror never shows half a commit (X5).
+ * Builds a mirror from the events of `watch`, and resolves when the copy is complete. Events are buffered, and applied together whenever they add up
+ * to a state that the ensemble has had. So the mirror never shows only some of a commit's writes (X5).
  */
 export async function mirrorOf<T>(
   watch: OpenWatch<T>,
@@ -83,7 +83,7 @@ export async function mirrorOf<T>(
 /** A key with its new entry, or undefined if it was deleted. */
 type MirrorChange<T> = readonly [key: string, entry: Entry<T> | undefined];
 
-/** Applies events in which each `reset` is followed by its `synced`. @returns the changes, in their order. */
+/** Applies `events` to `entries`. Each `reset` in `events` must be followed by its `synced`. @returns the changes, in their order. */
 function applyEvents<T>(entries: Map<string, Entry<T>>, events: readonly WatchEvent<T>[]): MirrorChange<T>[] {
   const changes: MirrorChange<T>[] = [];
   /** The keys that the watch has not delivered again since a `reset`. Those that remain at `synced` are deleted. */

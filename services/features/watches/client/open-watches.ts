@@ -27,14 +27,17 @@ interface Link {
 /** The watches of one id. */
 interface Group {
   readonly all: Set<Watcher>;
-  /** The watches that have no backlog. */
+  /** The watches that have received every change, and so do not wait for the pacer. */
   upToDate: Set<Watcher>;
   last: Link | null;
   /** The latest link of each key, among the recent changes that arrived without a gap. */
   readonly lastByKey: Map<string, Link>;
 }
 
-/** If more watches than this share an id, a pacer delivers their changes, so that the application's other work can run in between. */
+/**
+ * If more watches than this share an id, their changes are delivered through a rate limiter (`Pacer`), so that the application's other work can run
+ * in between.
+ */
 const maxUnpacedWatches = 4;
 const pace = { perMs: 2, maxBurst: 64, maxTokens: 1000 };
 /** `lastByKey` is cleared after this many changes, because its links keep all later changes in memory. */
@@ -105,8 +108,8 @@ export class OpenWatches {
   }
 
   /**
-   * How long the leader may batch changes: a tenth of the time that the pacer needs for all watches of this id, or the maximum if all readers are
-   * behind.
+   * Returns how long the leader may delay changes in order to batch them: a tenth of the time that the pacer needs to serve all watches of this id,
+   * or the maximum if the readers of all these watches are behind.
    */
   lingerMs(id: string): number {
     const all = this.#byId.get(id)?.all ?? new Set();
@@ -118,7 +121,7 @@ export class OpenWatches {
     return this.#backlogs.has(watch);
   }
 
-  /** Delivers a watch's backlog now. */
+  /** Delivers the changes that a watch has not received yet, without waiting for the pacer. */
   deliver(watch: Watcher): void {
     const first = this.#backlogs.get(watch);
     if (first === undefined) return;

@@ -26,7 +26,7 @@ interface Span {
 }
 
 const forward = { after: "", reverse: false, limit: maxKeysPerTurn };
-/** The average number of keys in a span, for each step. */
+/** The average number of keys in a span, for each of the two checksum steps. */
 const spanSizes = [16 * keysPerRange, keysPerRange];
 /** The maximum total length of the span bounds in one request. In JSON, a character can take six bytes. */
 const maxCharacters = 5000;
@@ -147,7 +147,10 @@ async function* comparePages(
   } while (after !== "");
 }
 
-/** Chooses the keys of the next page. The leader reads whole ranges, so a full page ends at its last boundary key, unless that leaves few keys. */
+/**
+ * Chooses the keys of the next page. The leader reads whole ranges of its key index, so a full page is cut at the last key that ends a range, unless
+ * that would leave fewer than `keysPerRange` keys.
+ */
 function firstPageOf(keys: readonly string[]): readonly string[] {
   const count = keys.findLastIndex((key) => isBoundary(key)) + 1;
   return keys.length < maxKeysPerTurn || count < keysPerRange ? keys : keys.slice(0, count);

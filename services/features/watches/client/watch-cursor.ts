@@ -1,4 +1,7 @@
-/** Encodes the cursors of a watch. A cursor is a position in a leader's history, with a checksum that also covers the ensemble and the key range. */
+/**
+ * Encodes the cursors of a watch. A cursor is a position in a leader's history (its log of recent changes), with a checksum that also covers the
+ * ensemble and the key range.
+ */
 import { crc32 } from "node:zlib";
 import { invalid } from "../../../rpc/arguments.ts";
 

@@ -22,8 +22,9 @@ interface QueueLink extends QueuedEvent {
 }
 
 /**
- * Events stay in the order of the leader's history: a change that replaces a queued one moves to the end. Therefore no event is newer than the
- * cursors that follow it, and a change that a cursor skips has a successor after that cursor.
+ * The queue keeps events in the order of the leader's history: a change that replaces a queued change of the same key moves to the end. This makes it
+ * safe to resume at any event's cursor. The reader has seen no change newer than that cursor, and if an older change was replaced, its replacement
+ * comes after the cursor.
  */
 export class WatchQueue {
   #first: QueueLink | null = null;
@@ -32,11 +33,11 @@ export class WatchQueue {
   #added = 0;
   /** The number of the event that was read last. */
   #read = 0;
-  /** The sequence numbers of the last `synced`, and of the last change that has a history position. */
+  /** The sequence numbers of the last `synced` event, and of the last change that has a history position. */
   #synced = 0;
   #placed = 0;
   /**
-   * The queued change of each key. It is dropped whenever the queue is empty, because a long-lived map that changes often slows the garbage
+   * The queued change of each key. The map is discarded whenever the queue is empty, because a long-lived map that changes often slows the garbage
    * collector.
    */
   #byKey: Map<string, QueueLink> | null = null;
@@ -58,7 +59,8 @@ export class WatchQueue {
   add(what: QueuedEvent["what"], place: HistoryPlace | null): void {
     const replaced = typeof what === "string" ? undefined : this.#replaceable(what.key);
     if (replaced !== undefined && this.#last !== null && replaced.number < this.#synced) {
-      // An initial entry is updated in place, so it stays before `synced`. The cursor of `synced` then covers the change.
+      // The replaced event is an initial entry (one that precedes `synced`). Update it in place, so that it stays before `synced`, and advance the
+      // cursor of `synced` to cover this change.
       [replaced.what, this.#last.place] = [what, place];
       return;
     }
@@ -97,7 +99,8 @@ export class WatchQueue {
     // delivered.
     if (waiting === undefined || waiting.firstNumber <= this.#read) return undefined;
     if (waiting.number > this.#synced) return waiting;
-    // The reader's copy must be complete at `synced`, so an initial entry cannot move. It can be updated in place only if no other cursor follows it.
+    // The reader's copy must be complete at `synced`, so an entry that precedes `synced` cannot move to the end. It can be updated in place only if
+    // `synced` is the last event and no change between them has a history position.
     return this.#added === this.#synced && this.#placed < waiting.number ? waiting : undefined;
   }
 

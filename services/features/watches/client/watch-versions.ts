@@ -4,8 +4,8 @@ import type { ListPage } from "#machines/protocol/list";
 export class KnownVersions {
   readonly byKey = new Map<string, string>();
   /**
-   * A watch that resumes at a cursor does not know the versions that its reader has. It lists them in the background, and records the keys that
-   * change meanwhile. Null when the versions are complete.
+   * The state of the background listing, or null once `byKey` is complete. A watch that resumes at a cursor does not know which versions its reader
+   * has. So it lists the versions in the background, and records the keys that change meanwhile.
    */
   #listing: { readonly versions: Map<string, string>; readonly changed: Set<string>; next: string | null } | null;
 

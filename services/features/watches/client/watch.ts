@@ -1,6 +1,7 @@
 /**
- * `ensemble.watch`. The leader pushes each change to the watch, with a consecutive count. After a gap, the watch replays the leader's history. If the
- * history lacks the missed changes, the watch compares its keys with the leader's. docs/decisions/0023-watches.md gives the reasons.
+ * `ensemble.watch`. The leader pushes each change to the watch, with a consecutive sequence number (`count`). After a gap in these numbers, the watch
+ * catches up: it replays the leader's history, which is a log of recent changes. If the history lacks the missed changes, the watch compares its keys
+ * with the leader's instead. The reader is the application code that iterates over the watch. docs/decisions/0023-watches.md gives the reasons.
  */
 import { compareBallots, zeroBallot } from "#machines/protocol/ballot";
 import { QuorateError } from "#machines/protocol/errors";
@@ -44,7 +45,7 @@ export interface ClientWatchPorts {
 
 /** The interval at which a watch renews itself and checks for missed changes. */
 const renewMs = 1000;
-/** How long to wait for changes that the leader has counted but that have not arrived. */
+/** How long to wait for changes that the leader reports as sent, but that have not arrived. */
 const maxChangeDelayMs = 100;
 /** A watch waits a random time below this before a comparison, so that not all watches compare at once after a failure. */
 const maxJitterMs = 500;
@@ -74,9 +75,9 @@ export class OpenWatch<T> implements Watch<T> {
   readonly #queue: WatchQueue;
   /** Buffers the changes that arrive while the watch has to catch up. Null while the watch is up to date. */
   #buffered: Change[] | null = [];
-  /** A change was missed since the current or the last catch-up began. */
+  /** Whether a change was missed since the latest catch-up began. */
   #hasGap = false;
-  /** `synced` is queued or delivered, so the reader will know all entries once it has read the queue. */
+  /** Whether the event `synced` is queued or delivered. If so, the reader will know all entries once it has read the queue. */
   #isSynced = false;
   /** True for `from: "now"` until `synced`: existing entries are recorded, but not delivered. */
   #skipsInitialEntries: boolean;
@@ -86,7 +87,10 @@ export class OpenWatch<T> implements Watch<T> {
   /** The leader's epoch, and the count of the last change that was received or covered by a catch-up. */
   #epoch = -1;
   #count = 0;
-  /** `#count` at the last renewal. If it has not grown since, the watch processes its backlog without waiting for the pacer. */
+  /**
+   * The value of `#count` at the last renewal. If `#count` has not grown since, the watch takes its undelivered changes without waiting for the rate
+   * limiter in open-watches.ts.
+   */
   #countAtCheck = 0;
   /** The id of the history of the leader of `#epoch`. */
   #history: string | undefined;
@@ -100,16 +104,25 @@ export class OpenWatch<T> implements Watch<T> {
   readonly #cursors: WatchCursors;
   /** The history position up to which all changes were queued. Null if it is unknown, as during a comparison. */
   #place: HistoryPlace | null = null;
-  /** A comparison may have delivered changes up to this position. Resuming at an earlier position would deliver older values again. */
+  /**
+   * A comparison may have delivered changes up to this history position. Cursors get no earlier position, because a watch that resumed there would
+   * deliver older values after newer ones.
+   */
   #comparedUpTo = 0;
-  /** The ballots up to which the watch has all changes, from which the next leader can continue. Null if they are unknown. */
+  /**
+   * The ballots up to which the watch has all changes. After a change of leader, the watch asks the new leader for the changes after them. Null if
+   * they are unknown.
+   */
   #progress: Progress | null = null;
   /** The ballot of the newest change that was applied. */
   #newest = zeroBallot;
-  /** A write that failed under an earlier leader may have taken effect since. No history contains it, so only a comparison finds it. */
+  /**
+   * Whether the watch may have missed a write of an earlier epoch. A write with an unknown outcome can take effect under a later leader. No history
+   * contains such a write, so only a comparison finds it.
+   */
   #mayLackOldWrites = false;
   #endPause: () => void = () => undefined;
-  /** Until `#count` reaches this number, the events so far may include half a commit. */
+  /** Until `#count` reaches this number, the events so far may include only some of a commit's writes. */
   #wholeAtCount = 0;
   /** Called whenever the reader has taken all events, and they add up to a state that the ensemble has had. A mirror sets it. */
   onConsistent: (() => void) | null = null;
@@ -154,7 +167,8 @@ export class OpenWatch<T> implements Watch<T> {
       for (;;) {
         const first = this.#queue.shift();
         if (first !== undefined) {
-          // The cursor of the last event also covers later changes of keys outside the selection.
+          // The last queued event gets the watch's current position, which may be ahead of the event's own because keys outside the selection have
+          // changed.
           const cursor = this.#queue.size === 0 ? this.#nextCursor() : this.#cursors.at(first.place);
           const event = this.#decode(first, cursor);
           this.#cursor = event.cursor;
@@ -197,9 +211,9 @@ export class OpenWatch<T> implements Watch<T> {
     if (isKnownEpoch) this.#count = count;
     if (isKnownEpoch && change.key === burstKey)
       this.#wholeAtCount = Math.max(this.#wholeAtCount, count + Number(change.version));
-    // The last change of a burst may be one that the reader knows already, and that adds no event.
+    // Wake the reader at the last change of a commit, so that `onConsistent` is called even if this change is known already and adds no event.
     if (count === this.#wholeAtCount) this.#notify();
-    // Skip a change that would only replace a queued event, and then be replaced itself in this turn.
+    // Skip this change if its key already has a queued event, and a newer change of the key follows in this turn.
     if (isReplaced && this.#buffered === null && this.#queue.size < maxQueued / 2 && this.#queue.replaces(change.key))
       return;
     if ((epoch - this.#newestArrived.epoch || change.position - this.#newestArrived.position) > 0)
@@ -256,12 +270,12 @@ export class OpenWatch<T> implements Watch<T> {
     }
   }
 
-  /** Catches up if the leader has counted changes that have not arrived. */
+  /** Catches up if the renewal shows that the leader has sent changes that have not arrived. */
   async #check(renewal: Renewal): Promise<void> {
     const { watches } = this.#ports;
     const { epoch, count, position = 0 } = renewal;
     const isLive = this.#buffered === null && epoch === this.#epoch && renewal.history === this.#history;
-    // Changes are arriving, and the pacer is delivering them. `receive` will detect any gap between them.
+    // No catch-up is needed while changes keep arriving and only wait for the rate limiter. `receive` will detect any gap between them.
     if (isLive && this.#known.isComplete && this.#count > this.#countAtCheck && watches.hasBacklog(this)) {
       this.#countAtCheck = this.#count;
       return;
@@ -306,8 +320,9 @@ export class OpenWatch<T> implements Watch<T> {
   }
 
   /**
-   * A catch-up reads pages from different moments, and each can end inside a commit. A later renewal counts every change that they have shown, so the
-   * state is consistent once the live stream has reached that count.
+   * Finds the `count` at which the state is consistent again. A catch-up reads pages at different moments, and a page may show only some of a
+   * commit's writes. The `count` of a later renewal includes every change that those pages have shown, so the state is consistent once the pushed
+   * changes have reached it.
    */
   async #findConsistentCount(): Promise<void> {
     const { epoch, count } = await this.#renew();
@@ -324,7 +339,10 @@ export class OpenWatch<T> implements Watch<T> {
     this.#progress = progress ?? null;
   }
 
-  /** Requests the last changes of the previous epoch from a new leader. If it has them all, the watch continues at the start of its history. */
+  /**
+   * Requests the last changes of the previous epoch from a new leader. If the leader has them all, the watch continues at the start of that leader's
+   * history.
+   */
   async #inherit({ epoch, history }: Renewal): Promise<void> {
     while (this.#progress !== null && this.#progress.epoch < epoch && this.#known.isComplete && history !== undefined) {
       this.#place = null;
@@ -367,7 +385,10 @@ export class OpenWatch<T> implements Watch<T> {
     return true;
   }
 
-  /** Queues the puts and deletes of earlier epochs that have taken effect late. @returns false if it has to be repeated. */
+  /**
+   * Finds and queues the puts and deletes of earlier epochs that took effect only under a later leader.
+   * @returns false if the search is incomplete and must be repeated.
+   */
   async #findOldWrites(): Promise<boolean> {
     await this.#waitJitter();
     const isOld = (version: string): boolean => ballotOf(version).epoch < this.#epoch;
@@ -381,7 +402,7 @@ export class OpenWatch<T> implements Watch<T> {
     if (this.#isSynced) await this.#pause(this.#ports.random.below(maxJitterMs));
   }
 
-  /** Starts over, because another ensemble has taken the name. It reuses the same counts and versions for different writes. */
+  /** Starts over, because the ensemble was deleted and created again. The new ensemble reuses the same counts and versions for different writes. */
   #resetForNewEnsemble(): void {
     [this.#epoch, this.#place, this.#progress, this.#buffered] = [-1, null, null, []];
     [this.#newestArrived, this.#newest] = [{ epoch: 0, position: 0 }, zeroBallot];
@@ -426,7 +447,8 @@ export class OpenWatch<T> implements Watch<T> {
     )) {
       for (const { key, version, value } of changed) {
         if (!isWanted(version)) continue;
-        // After `cluster recover` the leader's version can be the older one.
+        // After `cluster recover`, the leader's version can be older than the known one. Forget the known version, so that the entry is not skipped
+        // as a duplicate.
         if (compareVersions(version, this.#known.byKey.get(key) ?? "") < 0) this.#known.set(key, "");
         if (skipsEntries) this.#known.set(key, version);
         else if (!this.#apply({ key, version, value: value && new Uint8Array(value), isDeleted: false, position: 0 }))
@@ -482,7 +504,7 @@ export class OpenWatch<T> implements Watch<T> {
       return true;
     }
     if (position > 0 && position <= (this.#place?.position ?? 0)) return true;
-    // The reader is too slow. The change is fetched again when the queue has room.
+    // The queue is full because the reader is too slow. Drop the change: a catch-up fetches it again when the queue has room.
     if (this.#queue.size >= maxQueued && !this.#queue.replaces(key)) {
       this.#markGap();
       return false;
