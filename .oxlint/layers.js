@@ -89,7 +89,7 @@ export const layerTable = [
     name: "coverage",
     path: /^coverage\//,
     layers: ["#machines/protocol/trace"],
-    packages: ["xstate", "node:assert", "node:module", "node:path", ...files],
+    packages: ["xstate", "node:assert", "node:inspector", "node:util", "node:module", "node:path", ...files],
   },
   {
     name: "simulation",

@@ -38,16 +38,21 @@ export interface GuardOutcome {
   /** The operand of `and`, `or` or `not` that was evaluated, or an empty string for the whole guard. */
   readonly condition: string;
   readonly value: boolean;
+  /** If true, `condition` is an arm whose result decided the guard, or a comparison at its limit. */
+  readonly isDecisive?: true;
 }
 
-/**
- * Overrides guards during payload inference. Only the transition `forced` is enabled, and `isDeciding` is true while a guard or delay
- * runs.
- */
-export interface GuardProbe {
-  readonly forced: string;
-  isDeciding: boolean;
+/** Hooks into the evaluation of a guard. */
+interface Evaluation {
+  /** Receives the result of each operand of `and`, `or` and `not`, and returns the result to use. */
+  readonly note?: (condition: string, value: boolean) => boolean;
+  /** Calls a guard function in place of a direct call. */
+  readonly call?: (guard: (...args: unknown[]) => unknown, args: GuardArgs, params: unknown) => unknown;
+  readonly decisions?: Decisions;
 }
+
+/** Evaluates a guard again with the same context and event. */
+export type GuardRun = (evaluation: Evaluation) => boolean;
 
 /** Stubbed results of guards that depend on something outside the machine, keyed by guard name or transition id. */
 export type Decisions = Readonly<Record<string, boolean>>;
@@ -56,10 +61,12 @@ export interface Chart {
   readonly machine: AnyStateMachine;
   /** The guard results that replace real evaluation in the current step. */
   decisions: Decisions;
-  /** The guard override of payload inference, or null when guards run normally. */
-  probe: GuardProbe | null;
-  /** Whether a guard is being evaluated. */
-  isInGuard: boolean;
+  /** @deprecated This field has no effect. It remains because released types expose it. */
+  probe: { readonly forced: string; isDeciding: boolean } | null;
+  /** @deprecated This field is always false. It remains because released types expose it. */
+  isAsking: boolean;
+  /** Called after each evaluation of a guard. `value` is undefined if the guard threw. */
+  observeGuard?: (id: string, run: GuardRun, value: boolean | undefined) => void;
   readonly states: readonly StateInfo[];
   readonly transitions: readonly TransitionInfo[];
   readonly byId: ReadonlyMap<string, TransitionInfo>;
@@ -72,6 +79,8 @@ export interface Chart {
   readonly actors: ReadonlyMap<string, string>;
   /** Guards append their results to this buffer. The stepper clears it for each step. */
   readonly outcomes: GuardOutcome[];
+  /** Everything that a label can stub: the names of guards, and the ids of guarded transitions. Longer names come first. */
+  readonly stubNames: readonly string[];
   /** The ids of transitions whose guard has thrown. */
   readonly thrown: Set<string>;
   /** The paths of the initial states, before any eventless transition is taken. */
@@ -82,8 +91,7 @@ export type EditNodes = (nodes: readonly AnyStateNode[], machine: AnyStateMachin
 
 /** Creates the instrumented copy of a machine. Mutation testing passes `edit` to change the copy before it is instrumented. */
 export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
-  const deciding: { chart: Chart | null } = { chart: null };
-  const copy = machine.provide({ delays: instrumentDelays(machine, deciding) as never }) as AnyStateMachine;
+  const copy = machine.provide({}) as AnyStateMachine;
   const { implementations } = copy as unknown as { readonly implementations: Record<string, object> };
   // Actors and delays that the application supplies later through `provide` get default implementations.
   implementations["actors"] = withDefault(implementations["actors"] ?? {}, idleActor);
@@ -95,7 +103,6 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
     for (const definition of definitionsOf(node)) ids.set(definition, nameTransition(definition));
   edit?.(nodes, copy);
   const regions = new Map(nodes.map((node) => [pathOf(node), regionOf(node)]));
-  const outcomes: GuardOutcome[] = [];
   const guards = new Map<string, unknown>();
   const transitions: TransitionInfo[] = [];
   for (const node of nodes) {
@@ -103,14 +110,13 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
       const id = ids.get(definition) ?? nameTransition(definition);
       transitions.push(readTransition(id, definition, copy));
       guards.set(id, definition.guard);
-      if (definition.guard !== undefined) instrumentGuard(id, definition, outcomes, deciding);
     }
   }
   const chart: Chart = {
     machine: copy,
-    probe: null,
-    isInGuard: false,
     decisions: {},
+    probe: null,
+    isAsking: false,
     states: nodes
       .filter((node) => node.parent !== undefined)
       .map((node) => ({ path: pathOf(node), type: node.type, node })),
@@ -120,11 +126,14 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
     guardOf: (id) => guards.get(id),
     regionOf: (path) => regions.get(path) ?? "",
     actors: actorNames(nodes),
-    outcomes,
+    outcomes: [],
+    stubNames: transitions
+      .flatMap(({ id, guarded }) => (guarded ? [id, ...guardNamesIn(guards.get(id), copy)] : []))
+      .sort((a, b) => b.length - a.length),
     thrown: new Set(),
     initial: initialPaths(copy.root as AnyStateNode),
   };
-  deciding.chart = chart;
+  for (const { id, guarded, definition } of transitions) if (guarded) instrumentGuard(chart, id, definition);
   return chart;
 }
 
@@ -135,34 +144,6 @@ function withDefault(given: object, missing: unknown): object {
   return new Proxy(given, {
     get: (target, name) => (name in target ? (Reflect.get(target, name) as unknown) : missing),
   });
-}
-
-/** Wraps the machine's delay functions so that `GuardProbe.isDeciding` is true while they run. */
-function instrumentDelays(
-  machine: AnyStateMachine,
-  deciding: { readonly chart: Chart | null },
-): Record<string, unknown> {
-  const delays = machine.implementations.delays as Readonly<Record<string, unknown>>;
-  return Object.fromEntries(
-    Object.entries(delays).map(([name, delay]) => [
-      name,
-      typeof delay !== "function"
-        ? delay
-        : (...args: unknown[]): unknown => decide(deciding.chart, () => delay(...args) as unknown),
-    ]),
-  );
-}
-
-function decide<T>(chart: Chart | null, run: () => T): T {
-  const probe = chart?.probe ?? null;
-  if (probe === null) return run();
-  const before = probe.isDeciding;
-  probe.isDeciding = true;
-  try {
-    return run();
-  } finally {
-    probe.isDeciding = before;
-  }
 }
 
 function actorNames(nodes: readonly AnyStateNode[]): Map<string, string> {
@@ -256,6 +237,11 @@ export function activePaths(value: unknown, above = ""): string[] {
   ]);
 }
 
+/** Returns a state's path after the paths of its ancestors: `a.b` gives `a` and `a.b`. */
+export function withAncestors(path: string): string[] {
+  return path.split(".").map((_, at, keys) => keys.slice(0, at + 1).join("."));
+}
+
 /** Returns the paths of the active leaf states, such as `["leading.tree.ready", "leading.commit.idle"]`. */
 export function leafPaths(value: unknown, above = ""): string[] {
   if (typeof value === "string") return [join(above, value)];
@@ -282,18 +268,24 @@ type GuardFunction = ((args: GuardArgs, params: unknown) => boolean) & {
   readonly stateValue?: unknown;
 };
 
-function guardName(guard: unknown): string {
+export function guardName(guard: unknown): string {
   if (typeof guard === "string") return guard;
   if (typeof guard === "object" && guard !== null && "type" in guard) return String(guard.type);
   return "";
 }
 
-function resolveGuard(guard: unknown, machine: AnyStateMachine): GuardFunction | undefined {
+export function resolveGuard(guard: unknown, machine: AnyStateMachine): GuardFunction | undefined {
   if (typeof guard === "function") return guard as GuardFunction;
   const found: unknown = (machine.implementations.guards as Readonly<Record<string, unknown>>)[guardName(guard)];
   return found === undefined || typeof found === "function"
     ? (found as GuardFunction | undefined)
     : resolveGuard(found, machine);
+}
+
+/** Lists the names of a guard and of the operands of its `and`, `or` and `not`. */
+export function guardNamesIn(guard: unknown, machine: AnyStateMachine): string[] {
+  const inner = resolveGuard(guard, machine)?.guards?.flatMap((operand) => guardNamesIn(operand, machine)) ?? [];
+  return [guardName(guard), ...inner].filter((name) => name !== "");
 }
 
 function isComposite(
@@ -324,86 +316,93 @@ function guardText(guard: unknown, machine: AnyStateMachine): string {
 }
 
 /** Replaces a transition's guard with a wrapper that returns the same result and appends it to `outcomes`. */
-function instrumentGuard(
-  id: string,
-  definition: AnyTransitionDefinition,
-  outcomes: GuardOutcome[],
-  deciding: { readonly chart: Chart | null },
-): void {
+function instrumentGuard(chart: Chart, id: string, definition: AnyTransitionDefinition): void {
   const original: unknown = definition.guard;
   const watched = (): boolean => false;
   watched.check = (snapshot: AnyMachineSnapshot, args: GuardArgs): boolean => {
-    const note = (condition: string, value: boolean): void => void outcomes.push({ transition: id, condition, value });
-    const { chart } = deciding;
-    if (chart !== null && chart.probe !== null) {
-      decide(chart, () => runEach(original, snapshot, args));
-      return chart.probe.forced === id;
-    }
-    const { decisions = {} } = chart ?? {};
-    if (chart !== null) chart.isInGuard = true;
-    try {
-      const value = decisions[id] ?? evaluate(original, snapshot, args, "", note, decisions);
-      note("", value);
+    const note = (condition: string, value: boolean): boolean => {
+      chart.outcomes.push({ transition: id, condition, value });
       return value;
-    } catch (error) {
-      chart?.thrown.add(id);
-      throw error;
+    };
+    const { decisions } = chart;
+    const run: GuardRun = (evaluation) =>
+      decisions[id] ?? evaluate(original, snapshot, args, "", { ...evaluation, decisions });
+    let value: boolean | undefined;
+    try {
+      value = note("", run({ note }));
+      return value;
     } finally {
-      if (chart !== null) chart.isInGuard = false;
+      if (value === undefined) chart.thrown.add(id);
+      chart.observeGuard?.(id, run, value);
     }
   };
   // If a guard has a `check` method, XState calls that method and passes the whole snapshot.
   (definition as { guard: unknown }).guard = watched;
 }
 
-/** Evaluates every operand of a guard without short-circuiting, so that payload inference records the reads of all operands. */
-function runEach(guard: unknown, snapshot: AnyMachineSnapshot, args: GuardArgs): void {
-  const resolved = resolveGuard(guard, snapshot.machine as unknown as AnyStateMachine);
-  if (isComposite(resolved)) return resolved.guards.forEach((inner) => runEach(inner, snapshot, args));
-  try {
-    evaluate(guard, snapshot, args, "", () => undefined);
-  } catch {
-    // The reads before the exception are already recorded.
-  }
-  return undefined;
+/** Returns a function for each guard function inside a guard, which calls it with its parameters. */
+export function operandsOf(guard: unknown, machine: AnyStateMachine): ((args: GuardArgs) => unknown)[] {
+  const resolved = resolveGuard(guard, machine);
+  if (isComposite(resolved)) return resolved.guards.flatMap((inner) => operandsOf(inner, machine));
+  return [(args) => (resolved ?? Boolean)(args, paramsOf(guard, args))];
 }
 
-/** Evaluates a guard as XState does, and passes the result of each operand of `and`, `or` and `not` to `note`. */
-export function evaluate(
+/** Evaluates a guard as XState does. `place` is its position inside `and`, `or` and `not`, or an empty string at the top. */
+function evaluate(
   guard: unknown,
   snapshot: AnyMachineSnapshot,
   args: GuardArgs,
   place: string,
-  note: (condition: string, value: boolean) => void,
-  decisions: Decisions = {},
+  evaluation: Evaluation,
 ): boolean {
-  const decided = decisions[guardName(guard)];
-  if (decided !== undefined) return decided;
+  const { note, call = (run, ...all) => run(...all), decisions = {} } = evaluation;
   const machine = snapshot.machine as unknown as AnyStateMachine;
   const resolved = resolveGuard(guard, machine);
-  // The application supplies this guard later through `provide`. It is false unless a test stubs its result.
-  if (resolved === undefined || isStub(resolved)) return false;
-  if (isComposite(resolved)) {
-    const inner = (at: number): boolean =>
-      evaluate(resolved.guards[at], snapshot, args, `${place}${resolved.name}.${at}.`, note, decisions);
-    const places = resolved.guards.map((_, at) => at);
-    if (resolved.name === "and") return places.every(inner);
-    if (resolved.name === "or") return places.some(inner);
-    if (resolved.name === "not") return !inner(0);
+  let value = Object.hasOwn(decisions, guardName(guard)) ? decisions[guardName(guard)] : undefined;
+  if (value === undefined && isComposite(resolved)) {
+    const inner = (operand: unknown, at: number): boolean =>
+      evaluate(operand, snapshot, args, `${place}${resolved.name}.${at}.`, evaluation);
+    if (resolved.name === "and") return resolved.guards.every(inner);
+    if (resolved.name === "or") return resolved.guards.some(inner);
+    if (resolved.name === "not") return !inner(resolved.guards[0], 0);
   }
-  const params = paramsOf(guard, args);
-  const value = Boolean(
-    resolved.check === undefined ? resolved(args, params) : resolved.check(snapshot, args, resolved),
-  );
-  if (place !== "") note(`${place}${guardText(guard, machine)}`, value);
-  return value;
+  // The application supplies this guard later through `provide`. It is false unless a test stubs its result.
+  if (resolved === undefined || isStub(resolved)) value ??= false;
+  else
+    value ??= Boolean(
+      resolved.check?.(snapshot, args, resolved) ?? call(resolved as never, args, paramsOf(guard, args)),
+    );
+  return place === "" || note === undefined ? value : note(`${place}${guardText(guard, machine)}`, value);
+}
+
+/** Formats stubbed guard results as a label suffix, such as ` unless isFull if isOpen`. */
+export function formatStubs(guards: Decisions = {}): string {
+  return Object.entries(guards)
+    .map(([name, value]) => ` ${value ? "if" : "unless"} ${name}`)
+    .join("");
+}
+
+/** Splits a label into its input and the results of the stubbed guards `names`. The names may contain any text. */
+export function parseStubs(
+  label: string,
+  names: readonly string[] = [],
+): { readonly base: string; readonly guards?: Decisions } {
+  for (const name of / (if|unless) /.test(label) ? names : []) {
+    for (const value of [true, false]) {
+      const suffix = formatStubs({ [name]: value });
+      if (!label.endsWith(suffix)) continue;
+      const { base, guards } = parseStubs(label.slice(0, -suffix.length), names);
+      return { base, guards: { ...guards, [name]: value } };
+    }
+  }
+  return { base: label };
 }
 
 const stubs = new WeakMap<object, boolean>();
 
 /** Whether a guard is a placeholder that only throws, such as `() => { throw new Error("not implemented") }`. */
-function isStub(guard: GuardFunction): boolean {
-  const known = stubs.get(guard) ?? /^[^{]*\{\s*throw\b/.test(String(guard));
+export function isStub(guard: object): boolean {
+  const known = stubs.get(guard) ?? /^[^{]*\{\s*throw\b/.test(Function.prototype.toString.call(guard));
   stubs.set(guard, known);
   return known;
 }

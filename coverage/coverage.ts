@@ -36,8 +36,9 @@ export {
 export type { StepFailure } from "./run/shorten.ts";
 export { emit, emitModel, type EmitOptions, type Source } from "./emit/emit.ts";
 export { readKept } from "./emit/read-test-file.ts";
-export { startChart, type Seen, type TestChart } from "./run/test-chart.ts";
+export { startChart, startChartWith, type Checks, type Seen, type TestChart } from "./run/test-chart.ts";
 export { machineIn } from "./infer/machine-factories.ts";
+export { seeded } from "./freeze.ts";
 export { anything } from "./values.ts";
 export {
   mutate,

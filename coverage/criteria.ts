@@ -1,5 +1,14 @@
 /** The names of the coverage criteria. */
-export const criteria = ["states", "transitions", "guards", "cases", "forbidden", "effects", "pairs"] as const;
+export const criteria = [
+  "states",
+  "transitions",
+  "guards",
+  "cases",
+  "forbidden",
+  "effects",
+  "pairs",
+  "conditions",
+] as const;
 /**
  * A coverage criterion:
  * - `states`: every state was active.
@@ -10,8 +19,9 @@ export const criteria = ["states", "transitions", "guards", "cases", "forbidden"
  * - `forbidden`: every event was sent in every configuration that has no transition for it, and changed nothing.
  * - `effects`: every transition was taken with each distinct combination of effects and changed context fields.
  * - `pairs`: every transition was taken after every transition that can precede it.
+ * - `conditions`: every arm of `&&`, `||`, `and` and `or` decided its guard, once as true and once as false.
  */
 export type Criterion = (typeof criteria)[number];
 
-/** The default criteria. They exclude `effects` and `pairs`, which have many items and which most charts do not need. */
+/** The default criteria. They exclude `effects` and `pairs`, which have many items, and `conditions`, which traces the guards. */
 export const usualCriteria: readonly Criterion[] = ["states", "transitions", "guards", "cases", "forbidden"];

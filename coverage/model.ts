@@ -70,7 +70,7 @@ export interface ModelOptions<M extends AnyStateMachine> {
   /** Guards whose results the tests stub, by name or by transition id. Use it for guards that depend on something outside the machine. */
   readonly outsideGuards?: readonly string[];
   readonly limits?: Limits;
-  /** The criteria to cover if `PlanOptions.cover` is absent. Default: all except `effects` and `pairs`. */
+  /** The criteria to cover if `PlanOptions.cover` is absent. Default: `usualCriteria`. */
   readonly cover?: readonly Criterion[];
   /** Reasons why items cannot be covered, keyed by item id. A trailing `*` is a wildcard. Covering such an item is an error. */
   readonly unreachable?: Readonly<Record<string, string>>;

@@ -27,9 +27,3 @@ export class RepeatableRandom {
     return mixed;
   }
 }
-
-/** Picks up to `count` evenly spaced elements of a list. */
-export function spread<T>(all: readonly T[], count: number): T[] {
-  if (all.length <= count) return [...all];
-  return Array.from({ length: count }, (_, at) => all[Math.floor((at * (all.length - 1)) / (count - 1))] as T);
-}

@@ -187,6 +187,17 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && tagOf(value) === "Object" && !isActorRef(value);
 }
 
+/** Whether a value can be printed as a literal. Functions, symbols, actor references and cycles cannot. */
+export function isWritable(value: unknown): boolean {
+  let isWhole = true;
+  try {
+    keyOf(value, { opaque: "name", notice: () => void (isWhole = false) });
+  } catch {
+    return false;
+  }
+  return isWhole;
+}
+
 /** An array or object with more entries is not printed in a test. */
 const maxWritten = 200;
 
@@ -309,10 +320,24 @@ export function bodyLiteral(value: object, indent: string, options: LiteralOptio
     .filter((name) => record[name] !== undefined && (typeof record[name] !== "function" || texts.has(record[name])))
     .map((name) => {
       const text = literal(record[name], inner, options, name);
-      if (text === name && plainName.test(name)) return name;
-      return `${plainName.test(name) ? name : JSON.stringify(name)}: ${text}`;
+      if (text === name && isVariableName(name)) return name;
+      return `${keyLiteral(name)}: ${text}`;
     });
   return wrap("{ ", parts, " }", indent);
+}
+
+const reserved = new RegExp(
+  "^(await|break|case|catch|class|const|continue|debugger|default|delete|do|else|enum|export|extends|false|finally|for|function|if|" +
+    "implements|import|in|instanceof|interface|let|new|null|package|private|protected|public|return|static|super|switch|this|throw|true|" +
+    "try|typeof|var|void|while|with|yield|arguments|eval|undefined|NaN|Infinity|Array|Date|Error|Map|Object|Set|__proto__)$",
+);
+
+/** Whether generated code can declare a constant with this name. */
+export const isVariableName = (name: string): boolean => plainName.test(name) && !reserved.test(name);
+
+/** Prints a property name. A literal `__proto__` key would set the prototype, so that name is printed as a computed key. */
+export function keyLiteral(name: string): string {
+  return name === "__proto__" ? '["__proto__"]' : plainName.test(name) ? name : JSON.stringify(name);
 }
 
 function scalarLiteral(value: unknown): string {
@@ -332,7 +357,8 @@ function scalarLiteral(value: unknown): string {
   }
 }
 
-function wrap(open: string, parts: readonly string[], close: string, indent: string): string {
+/** Joins the parts of a literal on one line if they fit, or else puts each on its own line. */
+export function wrap(open: string, parts: readonly string[], close: string, indent: string): string {
   if (parts.length === 0) return `${open.trimEnd()}${close.trimStart()}`;
   const flat = `${open}${parts.join(", ")}${close}`;
   if (indent.length + flat.length <= width && !flat.includes("\n")) return flat;

@@ -14,7 +14,7 @@ import {
   type InspectionEvent,
 } from "xstate";
 import { freeze } from "./freeze.ts";
-import { activePaths, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";
+import { activePaths, parseStubs, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";
 import type { AnyModel, Outcome, Reaction } from "./model.ts";
 import { copyPlain, isActorRef, isEqual } from "./values.ts";
 
@@ -145,7 +145,8 @@ export class Stepper {
     };
   }
 
-  start(input: unknown): Step {
+  /** Starts the machine. The `name` of an entry of `inputs` can stub guards, as in `default if isOnline`. */
+  start(input: unknown, name = ""): Step {
     const draft: WorldDraft = {
       snapshot: undefined as never,
       nowMs: 0,
@@ -156,9 +157,9 @@ export class Stepper {
       ...emptyRecord(),
     };
     for (const path of this.chart.initial) draft.visited.add(path);
-    return this.#run(draft, null, () => {
-      this.#macrostep(draft, () => this.chart.machine.getInitialSnapshot(this.#scope as never, input));
-    });
+    const initial = (): AnyMachineSnapshot => this.chart.machine.getInitialSnapshot(this.#scope as never, input);
+    const { guards } = parseStubs(name, this.#model.outsideGuards);
+    return this.decided(guards, () => this.#run(draft, null, () => this.#macrostep(draft, initial)));
   }
 
   send(world: World, event: AnyEvent): Step {

@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import type { AnyStateMachine } from "xstate";
 import { placeOfPath, type Source } from "#coverage/emit/emit";
+import { seeded } from "#coverage/freeze";
 import { callWithGuesses, machinesMade, madeIn } from "#coverage/infer/machine-factories";
 import { defineModel, isMachine, isModel, type Model } from "#coverage/model";
 import { QuorateError } from "#machines/protocol/errors";
@@ -36,6 +37,8 @@ export interface LoadOptions {
 type Exports = Readonly<Record<string, unknown>>;
 type FoundModel = Pick<LoadedModel, "model" | "from">;
 
+/** The files that have read the clock or random numbers while loading. Node.js runs a module only once, so the set outlives a load. */
+const seededFiles = new Set<string>();
 const javascript = new Set([".js", ".mjs", ".cjs", ".jsx"]);
 const typescript = new Set([".ts", ".mts", ".cts", ".tsx"]);
 const browserNames =
@@ -84,8 +87,9 @@ async function loadWith(target: string, given: LoadOptions, select: typeof pickA
   if (needsBrowser) await import("#coverage/browser");
   // XState reports an invalid chart from many frames below the user's line.
   Error.stackTraceLimit = Math.max(Error.stackTraceLimit, 100);
+  const onSeed = (name: string): void => void seededFiles.add(name).add(path);
   const load = (): ReturnType<typeof machinesMade> =>
-    machinesMade(() => importFile(path, file, options, needsBrowser), path);
+    machinesMade(() => seeded(() => importFile(path, file, options, needsBrowser), onSeed), path);
   const { machines, result } = await load().catch(async (error: unknown) => {
     if (needsBrowser || !new RegExp(`(${browserNames}) is not defined`).test(String(error))) throw error;
     needsBrowser = true;
@@ -93,7 +97,9 @@ async function loadWith(target: string, given: LoadOptions, select: typeof pickA
     return load();
   });
   const found = await select(result as Exports, madeIn(path, machines), path, file, wanted);
-  return found.map(({ model, from }) => ({ model, path, text, from: needsBrowser ? { ...from, needsBrowser } : from }));
+  const needsSeed = seededFiles.has(path) || [...options.files].some((one) => seededFiles.has(basename(one)));
+  const needs = { ...(needsBrowser ? { needsBrowser } : {}), ...(needsSeed ? { needsSeed } : {}) };
+  return found.map(({ model, from }) => ({ model, path, text, from: { ...from, ...needs } }));
 }
 
 /** Returns the existing files that a file imports by a relative path. */

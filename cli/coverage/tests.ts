@@ -1,13 +1,15 @@
 /** `quorate coverage --report recording`: the planned tests and what they cover, for `quorate inspect --recording`. */
 import type { Plan, Report } from "#coverage/coverage";
 import { playedTests } from "#coverage/emit/playback";
+import { withNames } from "#coverage/emit/transition-names";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { boxesOf } from "#visualizer/active-state";
 import { type Definitions, type HelloFrame, type PlannedTest, streamVersion } from "#visualizer/stream";
 
-export function testRecording(plan: Plan, { taken, visited, uncovered }: Report): string {
+export function testRecording(plan: Plan, { taken, visited, uncovered, names }: Report): string {
   const { name, machine } = plan.model;
   const definition = chartDefinition(machine);
+  const named = withNames(names);
   const list = playedTests(plan);
   const hello: HelloFrame = {
     type: "hello",
@@ -25,7 +27,7 @@ export function testRecording(plan: Plan, { taken, visited, uncovered }: Report)
     tests: {
       list,
       counts: { transitions: taken, states: visited, cells: cellsOf(list) },
-      missing: uncovered.map(({ id, reason }) => ({ id, reason })),
+      missing: uncovered.map(({ id, reason }) => ({ id, reason: named(reason) })),
     },
   };
   return `${JSON.stringify(hello)}\n${JSON.stringify(definitions)}\n`;

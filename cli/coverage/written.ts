@@ -116,14 +116,29 @@ function resultOf(path: string, { code, output }: Ended): WrittenResult {
     const message = "this Node.js cannot load TypeScript: use --runner vitest, or Node.js 22.18";
     return { path, passed: false, tests: 0, message, config: "" };
   }
-  const errorLines = lines
-    .filter((line) => /not ok|error|message|fail|cannot|no test/i.test(line))
-    .map((line) => line.trim());
-  return {
-    path,
-    passed: false,
-    tests: passed,
-    message: (errorLines.length > 0 ? errorLines : lines).slice(0, 6).join(" | ") || `exit code ${code}`,
-    config: "",
-  };
+  return { path, passed: false, tests: passed, message: explainFailure(output, code), config: "" };
+}
+
+/** Turns the TAP output of a failed run into a sentence: which test failed first and why, or why the file did not load. */
+function explainFailure(output: string, code: number | null): string {
+  const failures = output
+    .split(/^(?=\s*(?:not )?ok \d+ - )/m)
+    .filter(
+      (block) =>
+        /^\s*not ok/.test(block) && !/^\s*(type: 'suite'|failureType: 'subtestsFailed'|exitCode:)/m.test(block),
+    )
+    .map((block) => {
+      const title = /not ok \d+ - (?:.* > )?(.*?)(?: # time=.*)?$/m.exec(block)?.[1] ?? "";
+      const message = /^\s*(?:message|error): (?:[|>]-?\n\s*)?(.+)$/m.exec(block)?.[1] ?? "";
+      return { title, message: message.replace(/^(["'`])(.*?)\1?$/, "$2").replaceAll('\\"', '"') };
+    });
+  const [first] = failures;
+  if (first !== undefined && first.message !== "" && !/\.test\.[cm]?[jt]s$/.test(first.title)) {
+    const others = failures.length === 1 ? "" : ` (${failures.length} tests fail)`;
+    return `the test "${first.title}" fails ${first.message.replace(/^(?!after |at the start)/, "with: ")}${others}`;
+  }
+  const thrown = first?.message || /^[#\s]*(\w*Error\b.*: .*)$/m.exec(output)?.[1];
+  return thrown === undefined
+    ? `the test runner ended with exit code ${code} and named no cause`
+    : `it does not load: ${thrown}`;
 }

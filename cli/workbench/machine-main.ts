@@ -32,11 +32,14 @@ async function load(options: WorkbenchOptions, wanted: string): Promise<Result> 
   return { chart: { name, names, definition: chartDefinition(loaded.model.machine) } };
 }
 
+/** The user waits for the proposals, so the search gets a part of the usual budget. */
+const proposalEffort = 0.25;
+
 /** Proposes payloads with the search of `quorate coverage`. If the search cannot start the machine, the user supplies the input. */
 function modelOf(loaded: LoadedModel): LoadedModel["model"] {
   const { machine, name } = loaded.model;
   try {
-    return loaded.from.isModel ? loaded.model : { ...searchModel(loaded, null, false).found.model, name };
+    return loaded.from.isModel ? loaded.model : searchModel(loaded, { effort: proposalEffort }).model;
   } catch {
     return defineModel(machine, { name });
   }

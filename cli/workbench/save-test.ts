@@ -1,12 +1,12 @@
 /** Writes the path of a simulation as a test file, in the form that `quorate coverage` generates. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { leafPaths } from "#coverage/chart";
+import { formatStubs, leafPaths } from "#coverage/chart";
 import { emit, type Runner } from "#coverage/emit/emit";
 import type { AnyModel } from "#coverage/model";
 import { coverageOf } from "#coverage/plan/cover";
 import { Graph, startsOf } from "#coverage/plan/explore";
-import { formatStubs, defaultCase } from "#coverage/plan/inputs";
+import { defaultCase } from "#coverage/plan/inputs";
 import { type Plan, repeatTests } from "#coverage/plan/plan";
 import { steadyPlan } from "#coverage/run/run";
 import type { World } from "#coverage/world";

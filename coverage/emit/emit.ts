@@ -2,13 +2,27 @@
  * Writes a plan as a test file. The same plan always gives the same bytes. When a file is regenerated, its existing tests are reused
  * (read-test-file.ts), so that a small edit of the chart changes few lines.
  */
+import { formatStubs } from "../chart.ts";
+import { fieldsOf, isNoise } from "../run/known-behaviour.ts";
+import type { Effect } from "../world.ts";
 import { startsOf } from "../plan/explore.ts";
 import { defaultCase } from "../plan/inputs.ts";
 import type { AnyModel } from "../model.ts";
 import type { Expectation, Plan, PlanStep, PlanTest } from "../plan/plan.ts";
 import { describeEffect } from "../run/test-chart.ts";
+import { printable } from "./report.ts";
 import { titlesOf } from "./titles.ts";
-import { bodyLiteral, keyOf, literal, loosened, type LiteralOptions } from "../values.ts";
+import {
+  bodyLiteral,
+  isVariableName,
+  isWritable,
+  keyLiteral,
+  keyOf,
+  literal,
+  loosened,
+  wrap,
+  type LiteralOptions,
+} from "../values.ts";
 
 export type Runner = "vitest" | "node:test";
 
@@ -25,6 +39,8 @@ export interface Source {
   readonly made?: string;
   /** If true, the generated file imports the browser stubs before the machine. */
   readonly needsBrowser?: boolean;
+  /** If true, the generated file imports the machine through `seeded`, because its module reads the clock or random numbers. */
+  readonly needsSeed?: boolean;
 }
 
 export interface EmitOptions {
@@ -34,6 +50,8 @@ export interface EmitOptions {
   readonly command?: string;
   /** An extra comment line for the file's header. */
   readonly remark?: string;
+  /** If true, the tests also check anonymous actions, and fail when the context gains a field. Default false. */
+  readonly strict?: boolean;
 }
 
 /** The placeholder for the import specifier in `Source.made`. */
@@ -46,7 +64,8 @@ const longValue = 60;
 const maxTestLines = 38;
 /** A value with more lines becomes a constant above the tests. */
 const maxLines = 6;
-const plainName = /^[A-Za-z_$][\w$]*$/;
+/** The names that a generated file declares or imports for itself. */
+const ownNames = "model chart anything describe it startChart startChartWith defineModel machineIn seeded".split(" ");
 
 /** Returns the source text of a test file. @throws Error if the model has reactions. Such a plan must be run with `runPlan`. */
 export function emit(plan: Plan, options: EmitOptions): string {
@@ -60,32 +79,45 @@ export function emit(plan: Plan, options: EmitOptions): string {
 
 /** Returns the source text of a model file, which the user can correct and extend. */
 export function emitModel(model: AnyModel, from: Source): string {
-  const name = from.as ?? from.name;
+  const name = localName(from);
   return [
     "// @ts-nocheck: found by `quorate coverage --init`. Names and values are guesses: correct them.",
-    ...importsOf(from, 'import { defineModel@HIDDEN@ } from "quorate/coverage";'),
+    ...importsOf(from, name, ["defineModel"]),
     "",
     `export const ${name}Model = ${modelCode(name, model)};`,
     "",
   ].join("\n");
 }
 
-function importsOf({ path, name, as, made, needsBrowser }: Source, runtime: string): string[] {
-  const imported =
-    name === "default"
-      ? made === undefined
-        ? (as ?? "machine")
-        : "make"
-      : as === undefined || made !== undefined
-        ? `{ ${name} }`
-        : `{ ${name} as ${as} }`;
+/** Returns the name of the machine's constant in a generated file. */
+function localName({ name, as, made }: Source): string {
+  const wanted = as ?? name;
+  const isFree = isVariableName(wanted) && !ownNames.includes(wanted) && (made === undefined || wanted !== name);
+  return isFree ? wanted : name === "machine" ? "ownMachine" : "machine";
+}
+
+/** Prints the imports of a file, and the statement that binds the machine or model to `local`. */
+function importsOf(from: Source, local: string, runtime: readonly string[], others: readonly string[] = []): string[] {
+  const { name, made, needsBrowser, needsSeed = false } = from;
+  const path = JSON.stringify(from.path);
+  const bound = made === undefined ? local : name === "default" ? "make" : name;
+  const pair = (separator: string): string =>
+    `{ ${bound === name ? name : `${keyLiteral(name)}${separator}${bound}`} }`;
+  const used = [
+    ...runtime,
+    ...(made?.includes("machineIn") === true ? ["machineIn"] : []),
+    ...(needsSeed ? ["seeded"] : []),
+  ];
+  const dynamic = needsSeed ? `seeded(() => import(${path}))` : `import(${path})`;
+  const load = needsSeed
+    ? `\nconst ${pair(": ")} = await ${dynamic};`
+    : `import ${name === "default" ? bound : pair(" as ")} from ${path};`;
   return [
     ...(needsBrowser === true ? ['import "quorate/coverage/browser";'] : []),
-    runtime.replace("@HIDDEN@", made?.includes("machineIn") === true ? ", machineIn" : ""),
-    ...(made?.includes(placeOfPath) === true ? [] : [`import ${imported} from ${JSON.stringify(path)};`]),
-    ...(made === undefined
-      ? []
-      : ["", `const ${as ?? "machine"} = ${made.replace(placeOfPath, JSON.stringify(path))};`]),
+    `import { ${used.sort().join(", ")} } from "quorate/coverage";`,
+    ...others,
+    ...(made?.includes(placeOfPath) === true ? [] : [load]),
+    ...(made === undefined ? [] : ["", `const ${local} = ${made.replace(`import(${placeOfPath})`, () => dynamic)};`]),
   ];
 }
 
@@ -104,7 +136,7 @@ function modelCode(machine: string, model: AnyModel): string {
 function usedParts(plan: Plan): AnyModel {
   const { model, tests, graph } = plan;
   const steps = tests.flatMap((test) => test.steps);
-  const labels = new Set(steps.map(({ label }) => label.replace(/ (if|unless) .*$/s, "")));
+  const labels = new Set(steps.map(({ label, guards }) => label.slice(0, label.length - formatStubs(guards).length)));
   const stubbed = new Set(steps.flatMap(({ guards = {} }) => Object.keys(guards)));
   const ended = new Set(
     [...labels].flatMap((label) => {
@@ -124,7 +156,9 @@ function usedParts(plan: Plan): AnyModel {
     ...model,
     events: pick(model.events, (type, name) => labels.has(name === defaultCase ? type : `${type}:${name}`)),
     outcomes: pick(model.outcomes, (actor, name) => ended.has(`${actor}=${name}`)),
-    outsideGuards: model.outsideGuards?.filter((name) => stubbed.has(name)),
+    outsideGuards: model.outsideGuards?.filter(
+      (name) => stubbed.has(name) || startsOf(model).some(([start]) => start.includes(name)),
+    ),
     waits: undefined,
     abstract: undefined,
     cover: undefined,
@@ -165,7 +199,7 @@ class TestWriter {
   }
 
   text(): string {
-    const { runner, from, command, remark = "" } = this.#options;
+    const { runner, from, command, remark = "", strict = false } = this.#options;
     const { model } = this.#plan;
     const parts = this.#parts();
     const titles = titlesOf(parts);
@@ -176,30 +210,50 @@ class TestWriter {
       .filter((test) => test !== "")
       .join("\n\n");
     const constants = this.#constants();
-    const name = from.isModel ? "model" : (from.as ?? (from.name === "default" ? "machine" : from.name));
-    const source = from.isModel && from.name !== "model" ? { ...from, as: "model" } : from;
-    const used = ["anything", ...(from.isModel ? [] : ["defineModel"]), "startChart"].filter(
-      (one) => one !== "anything" || /\banything\b/.test(`${constants.join("\n")}${body}`),
-    );
-    return [
-      `// @ts-nocheck: written by ${command === undefined ? "quorate coverage" : `\`${command}\``}`,
-      "// A failing test says that the chart has changed, not that the change is wrong.",
-      ...(remark === "" ? [] : [`// ${remark}`]),
-      ...importsOf(source, `import { ${used.join(", ")}@HIDDEN@ } from "quorate/coverage";`),
-      ...(from.made === undefined && (!from.isModel || constants.length > 0) ? [""] : []),
+    const name = from.isModel ? "model" : localName(from);
+    const used = [
+      ...(/\banything\b/.test(`${constants.join("\n")}${body}`) ? ["anything"] : []),
+      ...(from.isModel ? [] : ["defineModel"]),
+      strict ? "startChart" : "startChartWith",
+    ];
+    const declarations = [
       ...(from.isModel ? [] : [`const model = ${modelCode(name, usedParts(this.#plan))};`]),
+      ...(strict
+        ? []
+        : ["// The tests ignore anonymous actions, and context fields that are added later.", this.#checks()]),
       ...constants,
+    ];
+    return [
+      printable(`// @ts-nocheck: written by ${command === undefined ? "quorate coverage" : `\`${command}\``}`),
+      "// A failing test says that the chart has changed, not that the change is wrong.",
+      ...(remark === "" ? [] : [printable(`// ${remark}`)]),
+      ...importsOf(from, name, used, [`import { describe, it } from "${runner}";`]),
+      ...(from.made === undefined && declarations.length > 0 ? [""] : []),
+      ...declarations,
       "",
       `describe(${JSON.stringify(model.name)}, () => {`,
       body,
       "});",
       "",
-    ]
-      .join("\n")
-      .replace(
-        /^import .* from "quorate\/coverage";$/m,
-        (line) => `${line}\nimport { describe, it } from "${runner}";`,
-      );
+    ].join("\n");
+  }
+
+  #checks(): string {
+    const { graph, tests } = this.#plan;
+    const initial = graph.starts.flatMap(({ step }) => fieldsOf(step.world.snapshot.context));
+    const changed = tests
+      .flatMap(({ first, steps }) => [first, ...steps.map(({ expect }) => expect)])
+      .flatMap(({ changes }) => Object.keys(changes));
+    const fields = [...new Set([...initial, ...changed])].sort().map((field) => JSON.stringify(field));
+    return formatCall("const startChart = startChartWith({ knownContext: [", fields, "] });", "");
+  }
+
+  /** Converts the effects that the tests check to their form in `does`. */
+  #does(effects: readonly Effect[]): unknown[] {
+    const { actors, machine } = this.#plan.graph.chart;
+    return effects
+      .filter((effect) => this.#options.strict === true || !isNoise(effect, machine))
+      .map((effect) => describeEffect(effect, actors));
   }
 
   /** Lists each test with its title and all its steps, including the replayed prefix. */
@@ -225,15 +279,12 @@ class TestWriter {
     if (first === undefined) return "";
     return [
       `  it(${JSON.stringify(startTitle(start))}, () => {`,
-      this.#is({ ...first, changes: {} }, first.changes).replace("    chart.", `    ${startCode(start)}.`),
+      this.#is({ ...first, changes: {} }, first.changes).replace("    chart.", () => `    ${startCode(start)}.`),
       "  });",
     ].join("\n");
   }
 
-  /**
-   * Splits the plan into `it` blocks. Steps that an earlier test has asserted become an unchecked prefix, and a long path is split
-   * into several tests.
-   */
+  /** Splits the plan into short `it` blocks. Steps that an earlier test has asserted become an unchecked prefix. */
   #parts(): EmittedTest[] {
     const known = new Set<string>();
     const parts: EmittedTest[] = [];
@@ -285,12 +336,12 @@ class TestWriter {
   /** Formats a step as an argument of `TestChart.after`. */
   #formatStep(step: PlanStep): string {
     if (step.kind === "send") return step.label;
-    if (step.kind === "advance") return [`${step.ms} ms`, guardIn(step.label)].join(" ").trim();
+    if (step.kind === "advance") return `${step.ms} ms${formatStubs(step.guards)}`;
     return `${this.#plan.graph.chart.actors.get(step.child) ?? step.child}${step.label.slice(step.child.length)}`;
   }
 
   #step(step: PlanStep): string {
-    const guard = guardIn(step.label);
+    const guard = formatStubs(step.guards).slice(1);
     if (step.kind === "advance")
       return `    chart.advance(${step.ms}${guard === "" ? "" : `, ${JSON.stringify(guard)}`});`;
     if (step.kind === "send") return `    chart.send(${JSON.stringify(step.label)});`;
@@ -298,12 +349,13 @@ class TestWriter {
     return `    chart.settle(${JSON.stringify(this.#plan.graph.chart.actors.get(step.child) ?? step.child)}, ${JSON.stringify(outcome)});`;
   }
 
-  #is({ states, status, effects, changes }: Expectation, context?: object): string {
+  #is({ states, status, effects, changes, output }: Expectation, context?: object): string {
     const names = states.map((path) => this.#states.get(path) ?? path);
     const place = names.length === 1 ? JSON.stringify(names[0]) : literal(names, "    ");
-    const does = effects.map((effect) => describeEffect(effect, this.#plan.graph.chart.actors));
+    const does = this.#does(effects);
     const parts = [
       ...(status === "active" ? [] : [`status: ${JSON.stringify(status)}`]),
+      ...(output === undefined ? [] : [`output: ${this.#write(output, "      ")}`]),
       ...(does.length === 0 ? [] : [`does: ${this.#write(does, "      ")}`]),
       ...(Object.keys(changes).length === 0 ? [] : [`now: ${this.#changes(changes)}`]),
       ...(context === undefined || Object.keys(context).length === 0
@@ -319,11 +371,11 @@ class TestWriter {
   /** Prints context changes as an object literal. A removed field is printed as `undefined`. */
   #changes(changes: Readonly<Record<string, unknown>>): string {
     const texts = Object.entries(changes).map(([name, value]) => {
-      const key = plainName.test(name) ? name : JSON.stringify(name);
+      const key = keyLiteral(name);
       const text = value === undefined ? "undefined" : this.#write(value, "        ", name);
-      return text === key && plainName.test(key) ? key : `${key}: ${text}`;
+      return text === key && isVariableName(key) ? key : `${key}: ${text}`;
     });
-    return wrapped("{ ", texts, " }", "      ");
+    return wrap("{ ", texts, " }", "      ");
   }
 
   #write(value: unknown, indent: string, key = ""): string {
@@ -359,7 +411,7 @@ class TestWriter {
         : [];
       const depth = 1 + Math.max(0, ...inner);
       const text = literal(value);
-      if (text.length <= longValue || !plainName.test(key)) return depth;
+      if (text.length <= longValue || !isVariableName(key)) return depth;
       const id = keyOf(value, { opaque: "name" });
       const known = found.get(id);
       if (known === undefined) found.set(id, { value, key, depth, times: 1 });
@@ -368,23 +420,12 @@ class TestWriter {
     };
     const collect = ({ changes, effects }: Expectation): void => {
       for (const [name, value] of Object.entries(changes)) visit(loosened(value, isWritable), name);
-      for (const effect of effects) {
-        const described = describeEffect(effect, this.#plan.graph.chart.actors);
-        if (Array.isArray(described)) visit(loosened(described[1], isWritable), effect.type);
-      }
+      for (const described of this.#does(effects))
+        if (Array.isArray(described))
+          visit(loosened(described[1], isWritable), String(described[0]).replace(/^start .*/s, "input"));
     };
     for (const { steps } of this.#plan.tests) for (const { expect } of steps) collect(expect);
-    const names = new Set([
-      "model",
-      "chart",
-      "anything",
-      "describe",
-      "it",
-      "startChart",
-      "defineModel",
-      this.#options.from.name,
-      this.#options.from.as,
-    ]);
+    const names = new Set([...ownNames, "make", this.#options.from.name, localName(this.#options.from)]);
     for (const [id, { value, key, depth, times }] of found) {
       if (times < 2 && literal(value).split("\n").length <= maxLines) continue;
       let name = key;
@@ -395,14 +436,9 @@ class TestWriter {
   }
 }
 
-/** Extracts the stubbed guard results from a step label: `advance if isOnline` gives `if isOnline`. */
-function guardIn(label: string): string {
-  return /(?<= )(?:if|unless) .*$/s.exec(label)?.[0] ?? "";
-}
-
 /** Formats a call with as many arguments on each line as fit. */
-function formatCall(open: string, texts: readonly string[]): string {
-  const flat = `${open}${texts.join(", ")});`;
+function formatCall(open: string, texts: readonly string[], close = ");", indent = "    "): string {
+  const flat = `${open}${texts.join(", ")}${close}`;
   if (flat.length <= width) return flat;
   const lines = [""];
   for (const text of texts) {
@@ -410,7 +446,7 @@ function formatCall(open: string, texts: readonly string[]): string {
     if (line.length + 6 <= width) lines[lines.length - 1] = line;
     else lines.push(`${text},`);
   }
-  return `${open}\n${lines.map((line) => `      ${line}\n`).join("")}    );`;
+  return `${open}\n${lines.map((line) => `${indent}  ${line}\n`).join("")}${indent}${close}`;
 }
 
 function shortNames(paths: readonly string[]): Map<string, string> {
@@ -430,21 +466,4 @@ function startTitle(start: string): string {
 
 function startCode(start: string): string {
   return start === "" ? "startChart(model)" : `startChart(model, ${JSON.stringify(start)})`;
-}
-
-function wrapped(open: string, parts: readonly string[], close: string, indent = "    "): string {
-  const flat = `${open}${parts.join(", ")}${close}`;
-  if (indent.length + flat.length <= width && !flat.includes("\n")) return flat;
-  return `${open.trimEnd()}\n${parts.map((part) => `${indent}  ${part},\n`).join("")}${indent}${close.trimStart()}`;
-}
-
-/** Whether a value can be printed as a literal. Functions, symbols, actor references and cycles cannot. */
-function isWritable(value: unknown): boolean {
-  let isWhole = true;
-  try {
-    keyOf(value, { opaque: "name", notice: () => void (isWhole = false) });
-  } catch {
-    return false;
-  }
-  return isWhole;
 }

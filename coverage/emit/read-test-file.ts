@@ -10,21 +10,22 @@ export function isStandalone(text: string): boolean {
 export function readKept(text: string): KeptTest[] {
   if (isStandalone(text)) return readStandalone(text);
   const quoted = /"(?:[^"\\]|\\.)*"/g;
+  const begin =
+    /^ {4}const chart = startChart\(model(, "(?:[^"\\]|\\.)*")?\)(?:\.after\(((?:"(?:[^"\\]|\\.)*"|[^")])*)\))?;$/m;
   const textsIn = (code: string): string[] => [...code.matchAll(quoted)].map(([one]) => JSON.parse(one) as string);
   const kept = text
     .split(/^ {2}it\(/m)
     .slice(1)
     .map((body) => {
-      const begun = /^ {4}const chart = startChart\(model(.*?)\);$/ms.exec(body)?.[1] ?? "";
-      const [inputs = "", way = ""] = begun.split(".after(");
+      const [, inputs = "", way = ""] = begin.exec(body) ?? [];
       const [start = ""] = textsIn(inputs);
-      const before = textsIn(way).map((text) => text.replace(/^(\d+) ms/, "wait $1"));
+      const before = textsIn(way).map((text) => text.replace(/^([\d.]+) ms/, "wait $1"));
       const steps = [
         ...body.matchAll(/^ {4}chart\.(send|ignore|settle|advance)\(((?:"(?:[^"\\]|\\.)*"|[^")])*)\);$/gm),
       ];
       const labels = steps.flatMap(([, kind, code = ""]) =>
         kind === "advance"
-          ? [[`wait ${Number.parseInt(code, 10)}`, ...textsIn(code)].join(" ")]
+          ? [[`wait ${Number.parseFloat(code)}`, ...textsIn(code)].join(" ")]
           : kind === "settle"
             ? [textsIn(code).join("=")]
             : textsIn(code),

@@ -1,8 +1,9 @@
 /** Builds the coverage report, and formats it as text, HTML or JUnit XML. */
+import { withAncestors } from "../chart.ts";
 import type { CoverageItem, CriterionCoverage } from "../plan/cover.ts";
-import type { Criterion } from "../criteria.ts";
 import type { MutationReport } from "../mutate/mutate.ts";
 import type { Plan } from "../plan/plan.ts";
+import { describeTransition, withNames } from "./transition-names.ts";
 import type { RunResult } from "../run/run.ts";
 
 /** The result of running a generated test file. */
@@ -22,6 +23,8 @@ export interface Report {
   readonly steps: number;
   /** The number of transitions in the chart. */
   readonly transitions: number;
+  /** The display name of each transition by its id, with its file and line if they are known. */
+  readonly names?: Readonly<Record<string, string>>;
   readonly explored: { readonly states: number; readonly steps: number; readonly complete: boolean };
   readonly criteria: readonly CriterionCoverage[];
   /** The uncovered items, each with its reason. */
@@ -46,19 +49,31 @@ export interface Report {
   readonly written: WrittenResult | null;
 }
 
+/** @param parts `places` has the `file:line` of transitions, by their ids. */
 export function report(
   plan: Plan,
-  parts: { readonly run?: RunResult; readonly mutation?: MutationReport } = {},
+  parts: {
+    readonly run?: RunResult;
+    readonly mutation?: MutationReport;
+    readonly places?: ReadonlyMap<string, string>;
+  } = {},
 ): Report {
   const { coverage, graph, model, tests, steps } = plan;
-  const { run, mutation } = parts;
+  const { run, mutation, places } = parts;
+  const names = graph.chart.transitions.map((transition) => {
+    const place = places?.get(transition.id);
+    return [
+      transition.id,
+      `${describeTransition(graph.chart, transition)}${place === undefined ? "" : ` (${place})`}`,
+    ] as const;
+  });
   const taken = new Map<string, number>(graph.chart.transitions.map(({ id }) => [id, 0]));
   const visited = new Map<string, number>(graph.chart.states.map(({ path }) => [path, 0]));
   const count = (counts: Map<string, number>, key: string): void => void counts.set(key, (counts.get(key) ?? 0) + 1);
   for (const test of tests) {
     for (const step of test.steps) for (const id of step.taken) count(taken, id);
     for (const { states } of [test.first, ...test.steps.map(({ expect }) => expect)]) {
-      for (const path of new Set(states.flatMap(pathsTo))) count(visited, path);
+      for (const path of new Set(states.flatMap(withAncestors))) count(visited, path);
     }
     // A transient state is in no step's final configuration, but it is covered too.
     for (const id of test.covers) {
@@ -71,6 +86,7 @@ export function report(
     tests: tests.length,
     steps,
     transitions: graph.chart.transitions.length,
+    names: Object.fromEntries(names),
     explored: {
       states: [...graph.nodes.values()].filter(({ edges }) => edges !== undefined).length,
       steps: graph.stepper.count,
@@ -93,16 +109,6 @@ export function report(
   };
 }
 
-function pathsTo(leaf: string): string[] {
-  const keys = leaf.split(".");
-  return keys.map((_, at) => keys.slice(0, at + 1).join("."));
-}
-
-/** Lists the criteria whose ratio is below `threshold` (0 to 1). */
-export function below(found: Report, threshold: number): Criterion[] {
-  return found.criteria.filter(({ ratio }) => ratio < threshold).map(({ criterion }) => criterion);
-}
-
 // --------------------------------------------------------------------------------------------------------------- text
 
 const maxListed = 40;
@@ -117,28 +123,51 @@ export function toText(found: Report): string {
     ),
     ...sections(
       "unreachable",
-      found.uncovered.filter(({ unreachable }) => unreachable).map(({ id, reason }) => `${id}: ${reason}`),
+      listed(found, true).map((line) => line.join(": ")),
     ),
     ...sections(
       "not covered",
-      found.uncovered.filter(({ unreachable }) => !unreachable).map(({ id, reason }) => `${id}: ${reason}`),
+      listed(found, false).map((line) => line.join(": ")),
     ),
     ...sections("limits met", found.cuts),
     ...sections("notes", found.notices),
     ...sections("look at the chart", found.lint),
     ...sections("the model is wrong", found.wrongClaims),
-    ...sections("what threw", thrownLines(found.failures)),
+    ...sections("what threw (the payload may be at fault)", thrownLines(found.failures)),
     ...(found.run === null
       ? []
       : [`run: ${found.run.tests - found.run.failed} of ${found.run.tests} tests passed, ${found.run.steps} steps`]),
     ...(found.written === null
       ? []
       : [
-          `${found.written.path}: ${found.written.tests} tests ${found.written.passed ? "passed" : `FAILED: ${found.written.message}`}`,
+          `${found.written.path}: ${found.written.passed ? `${found.written.tests} tests passed` : `FAILED: ${found.written.message}`}`,
         ]),
     ...(found.mutation === null ? [] : mutationLines(found.mutation)),
   ];
-  return `${lines.join("\n")}\n`;
+  return `${lines.map(withNames(found.names)).map(printable).join("\n")}\n`;
+}
+
+/** Escapes control characters, so that a name cannot move the terminal's cursor or forge a line. */
+export function printable(text: string): string {
+  return text.replaceAll(/[\p{Cc}\u2028\u2029]/gu, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/**
+ * Lists the uncovered items with their reasons, beginning with those that the user can act on. The guard results of an uncovered
+ * transition are omitted, because they have the same cause.
+ */
+function listed({ uncovered }: Report, isUnreachable: boolean): (readonly [string, string])[] {
+  const missing = uncovered.flatMap(({ id, criterion }) =>
+    criterion === "transitions" ? [id.slice("transition".length)] : [],
+  );
+  const isImplied = (id: string): boolean =>
+    missing.some((one) => id.startsWith(`guard${one} `) || id.startsWith(`condition${one} `));
+  const rank = ({ criterion, reason }: Report["uncovered"][number]): number =>
+    criterion === "transitions" && !reason.startsWith("its state") ? 0 : 1;
+  return uncovered
+    .filter(({ id, unreachable }) => unreachable === isUnreachable && !isImplied(id))
+    .sort((a, b) => rank(a) - rank(b))
+    .map(({ id, reason }) => [id, reason]);
 }
 
 function sections(title: string, lines: readonly string[]): string[] {
@@ -208,12 +237,15 @@ function oneLine(text: string): string {
 export function toJUnit(reports: readonly Report[], coverageOf: (found: Report) => readonly CoverageItem[]): string {
   const suites = reports.map((found) => {
     const items = coverageOf(found);
+    const named = withNames(found.names);
     const failures = items.filter(({ covered, unreachable }) => !covered && !unreachable).length;
     const skipped = items.filter(({ unreachable }) => unreachable).length;
     const cases = items.map(({ id, criterion, covered, unreachable, reason }) => {
       const open = `    <testcase classname="${escape(`${found.machine}.${criterion}`)}" name="${escape(id)}"`;
       if (covered) return `${open}/>`;
-      const inside = unreachable ? `<skipped message="${escape(reason)}"/>` : `<failure message="${escape(reason)}"/>`;
+      const inside = unreachable
+        ? `<skipped message="${escape(named(reason))}"/>`
+        : `<failure message="${escape(named(reason))}"/>`;
       return `${open}>${inside}</testcase>`;
     });
     return [
@@ -252,10 +284,11 @@ export function toHtml(found: Report, picture = ""): string {
       `<tr><td>${criterion}</td><td class="n">${percent(ratio)}</td><td><span class="bar"><i style="width:${(ratio * 100).toFixed(1)}%"></i></span></td>` +
       `<td class="n">${covered} of ${total}</td><td class="n">${unreachable}</td></tr>`,
   );
+  const named = withNames(found.names);
   const list = (title: string, lines: readonly (readonly [string, string])[]): string =>
     lines.length === 0
       ? ""
-      : `<h2>${title}</h2><table>${lines.map(([name, why]) => `<tr><td><code>${escape(name)}</code></td><td>${escape(why)}</td></tr>`).join("")}</table>`;
+      : `<h2>${title}</h2><table>${lines.map(([name, why]) => `<tr><td><code>${escape(named(name))}</code></td><td>${escape(named(why))}</td></tr>`).join("")}</table>`;
   return [
     `<!doctype html><html lang="en"><meta charset="utf-8"><title>${escape(found.machine)}: coverage</title><style>${style}</style>`,
     `<h1>${escape(found.machine)}</h1>`,
@@ -263,14 +296,8 @@ export function toHtml(found: Report, picture = ""): string {
       `${found.explored.states} states explored in ${found.explored.steps} steps.</p>`,
     `<table><tr><th>criterion</th><th class="n">covered</th><th></th><th class="n">items</th><th class="n">unreachable</th></tr>${rows.join("")}</table>`,
     picture === "" ? "" : `<div class="picture">${picture}</div>`,
-    list(
-      "Not covered",
-      found.uncovered.filter(({ unreachable }) => !unreachable).map(({ id, reason }) => [id, reason]),
-    ),
-    list(
-      "Unreachable",
-      found.uncovered.filter(({ unreachable }) => unreachable).map(({ id, reason }) => [id, reason]),
-    ),
+    list("Not covered", listed(found, false)),
+    list("Unreachable", listed(found, true)),
     list(
       "Limits and notes",
       [...found.cuts, ...found.notices, ...found.wrongClaims].map((line) => ["", line]),
@@ -279,7 +306,7 @@ export function toHtml(found: Report, picture = ""): string {
       "What threw",
       found.failures.map(({ configuration, input, message }) => [`${input} in ${configuration}`, message]),
     ),
-    found.mutation === null ? "" : mutationHtml(found.mutation),
+    found.mutation === null ? "" : mutationHtml(found.mutation, named),
     "</html>",
     "",
   ]
@@ -287,7 +314,7 @@ export function toHtml(found: Report, picture = ""): string {
     .join("\n");
 }
 
-function mutationHtml(found: MutationReport): string {
+function mutationHtml(found: MutationReport, named: (text: string) => string): string {
   const operators = found.operators.map(
     ({ operator, mutants, killed, equivalent }) =>
       `<tr><td>${operator}</td><td class="n">${killed} of ${mutants}</td><td>${equivalent === 0 ? "" : `equivalent: ${equivalent}`}</td></tr>`,
@@ -299,11 +326,11 @@ function mutationHtml(found: MutationReport): string {
   );
   const survivors = found.survivors.map(
     ({ operator, text, isLike }) =>
-      `<tr><td>${operator}</td><td><code>${escape(text)}</code></td><td>${isLike ? "no explored step differs" : ""}</td></tr>`,
+      `<tr><td>${operator}</td><td><code>${escape(named(text))}</code></td><td>${isLike ? "no explored step differs" : ""}</td></tr>`,
   );
   const equivalent = found.equivalent.map(
     ({ operator, text, why }) =>
-      `<tr><td>${operator}</td><td><code>${escape(text)}</code></td><td>${escape(why)}</td></tr>`,
+      `<tr><td>${operator}</td><td><code>${escape(named(text))}</code></td><td>${escape(why)}</td></tr>`,
   );
   return (
     `<h2>Mutants</h2><p>${scoreText(found)}.</p><table>${operators.join("")}</table>` +

@@ -1,18 +1,17 @@
 /** Extracts the functions of a machine's definition, and analyses their source text. Actors and custom actions are never run. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { definitionsOf, nodesBelow, type Chart } from "../chart.ts";
+import { definitionsOf, guardNamesIn, isStub, nodesBelow, resolveGuard, type Chart } from "../chart.ts";
 import { isPlain } from "./recording-proxy.ts";
 
 export type AnyFunction = (...args: unknown[]) => unknown;
 
-interface Assigning {
+/** The properties in which XState's `assign` and `sendTo` store their arguments. */
+interface Builtin {
+  readonly to?: unknown;
   readonly assignment?: AnyFunction | Readonly<Record<string, unknown>>;
 }
 
-/**
- * Returns the parameter functions of an action. XState's built-in actions store their arguments as properties; custom actions have
- * none.
- */
+/** Returns the parameter functions of an action. XState's built-in actions store them as properties; custom actions have none. */
 export function functionsOfAction(action: unknown, machine: AnyStateMachine): AnyFunction[] {
   if (typeof action === "string") return functionsOfAction(named(machine, action), machine);
   if (typeof action === "object" && action !== null) {
@@ -30,12 +29,17 @@ function named(machine: AnyStateMachine, name: string): unknown {
   return typeof found === "string" ? undefined : found;
 }
 
-/** Returns the argument of an `assign` action: a function that returns fields, or an object with a function or value per field. */
-export function assignmentOf(action: unknown, machine: AnyStateMachine): Assigning["assignment"] {
-  if (typeof action === "string") return assignmentOf(named(machine, action), machine);
+/** Resolves an action by its name. Returns undefined unless it is a function. */
+export function builtinOf(action: unknown, machine: AnyStateMachine): Builtin | undefined {
+  if (typeof action === "string") return builtinOf(named(machine, action), machine);
   if (typeof action === "object" && action !== null)
-    return assignmentOf(named(machine, String((action as { type?: unknown }).type)), machine);
-  return typeof action === "function" ? (action as Assigning).assignment : undefined;
+    return builtinOf(named(machine, String((action as { type?: unknown }).type)), machine);
+  return typeof action === "function" ? (action as Builtin) : undefined;
+}
+
+/** Returns the argument of an `assign` action: a function that returns fields, or an object with a function or value per field. */
+export function assignmentOf(action: unknown, machine: AnyStateMachine): Builtin["assignment"] {
+  return builtinOf(action, machine)?.assignment;
 }
 
 function functionsIn(value: unknown): AnyFunction[] {
@@ -90,7 +94,7 @@ const builtinNames = new Set(
     "if for while switch return typeof function catch new await async void delete in of instanceof super"
   ).split(" "),
 );
-const outsideValues = /\bthrow\b|\b(this|window|document|navigator|location|process|globalThis)\??\./;
+const outsideValues = /\bthrow\b|\bgetSnapshot\b|\b(this|window|document|navigator|location|process|globalThis)\??\./;
 /** Matches methods that guards call on constant lists and regular expressions. Such calls are not external dependencies. */
 const constantMethods =
   /\.(includes|has|test|some|every|find|indexOf|match|filter|map|exec|get|at|startsWith|endsWith)$/;
@@ -126,11 +130,6 @@ function writtenInPlace(source: string): string[] {
   return written.flatMap((pattern) => [...source.matchAll(pattern)].map(([, name = ""]) => name));
 }
 
-/** Whether source text reads the current time. */
-export function readsClock(source: string): boolean {
-  return /\bDate\.now\b|\bnew Date\(\)|\bperformance\.now\b/.test(source);
-}
-
 /** Returns the source text of a machine's guards, actions and input functions. Its literals become candidate values. */
 export function sourcesOf(machine: AnyStateMachine): string {
   const { guards, actions } = machine.implementations as unknown as Readonly<
@@ -153,20 +152,34 @@ export function sourcesOf(machine: AnyStateMachine): string {
     .join("\n");
 }
 
-/** Lists the uncovered guards that no payload controls. A guard without a name is identified by its transition's id. */
-export function outsideGuards(chart: Chart, text: string, isOpen: (id: string) => boolean): string[] {
-  const { transitions, machine, guardOf, thrown } = chart;
+/** Lists the named guard functions in a guard, without the names of combinations. */
+function namesIn(guard: unknown, machine: AnyStateMachine): string[] {
+  return guardNamesIn(guard, machine).filter((name) => resolveGuard(name, machine)?.check === undefined);
+}
+
+const constantFunction = /^[\w\s]*(\([^()]*\))?\s*(=>)?\s*(\{\s*return\s+)?(true|false)[\s;}]*$/;
+
+/** Lists the named guards that the application supplies later. They are missing, only throw, or return a constant. */
+export function placeholderGuards({ transitions, machine, guardOf }: Chart): string[] {
+  return [...new Set(transitions.flatMap(({ id }) => namesIn(guardOf(id), machine)))].filter((name) => {
+    const guard = resolveGuard(name, machine);
+    return guard === undefined || isStub(guard) || constantFunction.test(String(guard));
+  });
+}
+
+/**
+ * Lists the guards of the transitions `ids` that no payload controls, because they depend on something outside the machine. A guard
+ * without a name is identified by its transition's id.
+ */
+export function outsideGuards({ machine, guardOf, thrown }: Chart, text: string, ids: readonly string[]): string[] {
   const written = writtenInPlace(`${sourcesOf(machine)}\n${text}`);
-  const isOutside = (id: string): boolean => {
-    if (!isOpen(id)) return false;
-    if (thrown.has(id)) return true;
-    const source = sourceOfGuard(guardOf(id), machine);
+  const isOutside = (guard: unknown): boolean => {
+    const source = sourceOfGuard(guard, machine);
     return callsExternalCode(source) || written.some((name) => source.includes(`.${name}`));
   };
-  const names = transitions
-    .filter(({ id, guarded }) => guarded && isOutside(id))
-    .map(({ id, guardText, conditions }) =>
-      conditions.length === 0 && typeof guardOf(id) !== "function" ? guardText : id,
-    );
+  const names = ids.flatMap((id) => {
+    const own = namesIn(guardOf(id), machine).filter((name) => thrown.has(id) || isOutside(name));
+    return own.length === 0 && (thrown.has(id) || isOutside(guardOf(id))) ? [id] : own;
+  });
   return [...new Set(names)];
 }

@@ -1,32 +1,37 @@
 /**
  * Infers a model from a machine alone: event payloads, actor outputs, the input, and the context fields that affect behaviour. The
- * search works like a coverage-guided fuzzer: it keeps each state that adds coverage, and continues from there.
+ * search works like a coverage-guided fuzzer. It expands the states that add coverage, records the comparisons that each step makes,
+ * and feeds their operands back into the payloads that led to the step. Its budget is counted in steps, so the result is deterministic.
  */
 import type { AnyStateMachine } from "xstate";
-import { readChart, type Chart, type Decisions } from "../chart.ts";
-import { readsClock, outsideGuards, sourceOfGuard } from "./functions.ts";
-import { stubCombinations, formatStubs, usesGuard } from "../plan/inputs.ts";
-import { Cases, type Case } from "./inferred-cases.ts";
-import { declaredFor } from "../plan/declared.ts";
-import { configurationOf, criterionOf, isIn, item, itemsOf } from "../plan/items.ts";
-import { UsageAnalysis, type SearchMove } from "./analyze-usage.ts";
+import { formatStubs, guardNamesIn, type Decisions } from "../chart.ts";
 import { defineModel, type Model, type ModelOptions } from "../model.ts";
-import { attempt, recordingProxy, spy, useAt } from "./recording-proxy.ts";
+import { sendable } from "../plan/inputs.ts";
+import { configurationOf, item, itemsOf } from "../plan/items.ts";
 import type { KeptTest } from "../plan/plan.ts";
-import { RepeatableRandom, spread } from "../random.ts";
-import { project, relevantPaths } from "./relevant-context.ts";
-import { primitivePaths, type Samples } from "./samples.ts";
+import { Proofs } from "../plan/proofs.ts";
+import { RepeatableRandom } from "../random.ts";
 import { keyOf } from "../values.ts";
-import { ContextTargets, type ContextTarget } from "./context-targets.ts";
-import { liveChildren, nextDueMs, outcomeEvent, Stepper, type AnyEvent, type Step, type World } from "../world.ts";
+import { startMove, type SearchMove } from "./analyze-usage.ts";
+import { Executor, routeTo, type Reached } from "./executor.ts";
+import { outsideGuards, placeholderGuards } from "./functions.ts";
+import type { Action, Case } from "./inferred-cases.ts";
+import { project, relevantPaths } from "./relevant-context.ts";
+import { primitivePaths, valueAt, type Sample } from "./samples.ts";
+import { replacements } from "./solve.ts";
+import type { Comparison } from "./tracer.ts";
 
 export interface FindOptions {
-  /** The source text of the machine's file. Constants that are declared outside the machine's functions become candidate values too. */
+  /** The source text of the machine's file. Its literals become candidate values too. */
   readonly source?: string;
   /** Polled during the search. If it returns true, the search stops and returns what it has found. */
   readonly isOver?: () => boolean;
-  /** The maximum number of steps to try. Default 25,000. */
+  /** The maximum number of steps to try. Default: 100,000 times `effort`. */
   readonly steps?: number;
+  /** A factor on the step budgets of the search and of the inferred model's limits. Default 1. */
+  readonly effort?: number;
+  /** Called regularly during the search, with the steps tried and the transitions taken so far. */
+  readonly onProgress?: (progress: { readonly steps: number; readonly taken: number; readonly total: number }) => void;
 }
 
 export interface Found {
@@ -37,490 +42,386 @@ export interface Found {
   readonly routes: readonly KeptTest[];
 }
 
-interface RouteStep {
-  readonly move: SearchMove;
-  readonly one: Case | null;
-  readonly guards?: Decisions | undefined;
+/** A step whose comparisons the search tries to flip, or whose exception it tries to avoid. */
+interface Task {
+  readonly reached: Reached;
+  readonly comparisons: readonly Comparison[];
 }
 
-/** A state that the search has reached, with the inputs that lead to it. */
-interface ReachedState {
-  readonly world: World;
-  readonly start: Case;
-  readonly route: readonly RouteStep[];
-}
-
-const maxSteps = 25_000;
-/** A phase of the search ends after this many steps without new coverage. */
-const idleSteps = { narrow: 500, target: 200, wide: 4000 };
+const maxSteps = 100_000;
+/** The search ends after this many steps without new coverage: a base amount, plus an amount per transition. */
+const idleSteps = { base: 2000, perTransition: 60 };
 const perConfiguration = 40;
-const maxTries = 160;
-const entriesTriedAgain = 4;
-const maxRounds = 4;
-const maxWalks = 80;
-const maxPasses = 4;
-/** A wait of one year, which outlasts the expiry times that guards check. */
-const yearMs = 31_536_000_000;
-const searchesPerGoal = 4;
-const maxRoute = 40;
+const maxRoute = 250;
+/** How many tasks one comparison gets, and how many replacements each task tries for it. */
+const maxTasks = 8;
+const maxReplacements = 30;
+const maxWriters = 8;
+const maxStubs = 5;
 
-/** @throws MachineFailure when the machine does not start with any input that was tried. */
 export function findModel(machine: AnyStateMachine, options: FindOptions = {}): Found {
-  return new ModelInference(machine, options).find();
+  return new Search(machine, options).run();
 }
 
-class ModelInference {
+class Search {
   readonly #machine: AnyStateMachine;
   readonly #options: FindOptions;
-  readonly #chart: Chart;
-  readonly #stepper: Stepper;
-  readonly #usage: UsageAnalysis;
-  readonly #cases: Cases;
+  readonly #effort: number;
+  readonly #executor: Executor;
   readonly #random = new RepeatableRandom(1);
   readonly #covered = new Set<string>();
-  readonly #goals: readonly string[];
-  readonly #routes: ReachedState[] = [];
-  /** The queue of states that added coverage. They are expanded before the states in `#queue`. */
-  readonly #priorityQueue: ReachedState[] = [];
-  readonly #queue: ReachedState[] = [];
-  readonly #seen = new Set<string>();
+  /** The uncovered items of each transition, by the transition's id. */
+  readonly #goals = new Map<string, readonly string[]>();
+  /** The states that added coverage. */
+  readonly #routes: Reached[] = [];
+  /** The work queues, in order of priority: new coverage, comparisons, new context values, and new combinations of values. */
+  readonly #gains: Reached[] = [];
+  readonly #tasks: Task[] = [];
+  readonly #novel: Reached[] = [];
+  readonly #others: Reached[] = [];
+  readonly #known: Reached[] = [];
+  /** Recent steps that evaluated each guard, by the transition's id. */
+  readonly #frontier = new Map<string, Reached[]>();
+  /** The smallest difference between the operands of each numeric comparison that has had only one result. */
+  readonly #distances = new Map<string, number>();
+  /** Actions that were seen to change each context field, by the field's name and then by the value that they assigned. */
+  readonly #writers = new Map<string, Map<string, Action>>();
   readonly #counts = new Map<string, number>();
-  /** A sample of the reached states of each configuration. */
-  readonly #known = new Map<string, ReachedState[]>();
-  readonly #searches = new Map<string, number>();
-  readonly #targets: ContextTargets;
-  readonly #waits: readonly number[];
-  /** The guards to stub: they depend on something outside the machine, and no payload gave both results. */
-  #outside: readonly string[] = [];
-  /**
-   * The search phase. `narrow` tries the literals of guards, `target` tries payloads that set context values, and `wide` tries all
-   * literals.
-   */
-  #phase: keyof typeof idleSteps = "narrow";
+  #stubs: readonly string[];
   #lastGain = 0;
-  /** How many fields of the last payload were read in total (`#reads`), and how many of them by guards (`#guardReads`). */
-  #reads = 0;
-  #guardReads = 0;
-  #paths: readonly string[] = [];
-  #decidingSize = -1;
+  #paths = { count: -1, list: [] as readonly string[] };
 
   constructor(machine: AnyStateMachine, options: FindOptions) {
     this.#machine = machine;
     this.#options = options;
-    this.#chart = readChart(machine);
-    const input = recordingProxy(new Map());
-    this.#stepper = new Stepper(this.#chart, { ...defineModel(machine), input } as never);
-    this.#usage = new UsageAnalysis(this.#chart, this.#stepper, options.source ?? "");
-    this.#cases = new Cases(this.#usage);
-    this.#targets = new ContextTargets(this.#chart, this.#usage, this.#cases, this.#random);
-    const { transitions, guardOf } = this.#chart;
-    const isTimed = transitions.some(({ id }) => readsClock(sourceOfGuard(guardOf(id), machine)));
-    this.#waits = isTimed ? [yearMs] : [];
-    this.#goals = this.#chart.transitions.flatMap(({ id, guarded }) => [
-      item.transition(id),
-      ...(guarded ? [item.guard(id, "", true), item.guard(id, "", false)] : []),
-    ]);
-  }
-
-  find(): Found {
-    this.#start();
-    this.#expandQueued();
-    this.#phase = "target";
-    this.#reachAllTargets();
-    this.#phase = "wide";
-    for (const entries of this.#known.values()) this.#priorityQueue.push(...entries.slice(0, entriesTriedAgain));
-    this.#expandQueued();
-    this.#reachAllTargets();
-    if (this.#randomWalks()) this.#expandQueued();
-    while (this.#stubExternalGuards()) {
-      for (const entry of [...this.#known.values()].flat()) this.#expand(entry);
-      this.#expandQueued();
+    this.#effort = options.effort ?? 1;
+    this.#executor = new Executor(machine, options.source ?? "");
+    const { chart, tracer } = this.#executor;
+    const proofs = new Proofs(chart);
+    this.#stubs = placeholderGuards(chart);
+    for (const { id, guarded } of chart.transitions.filter((one) => proofs.neverTaken(one) === undefined)) {
+      const results = (value: boolean): string[] => [
+        item.guard(id, "", value),
+        ...tracer.armsOf(id).map((arm) => item.condition(id, arm, value)),
+      ];
+      this.#goals.set(id, [item.transition(id), ...(guarded ? [true, false].flatMap(results) : [])]);
     }
-    return this.#found();
   }
 
-  /** Expands queued states until the queues are empty or coverage has stopped rising. */
-  #expandQueued(): void {
-    this.#lastGain = this.#stepper.count;
-    while (!this.#isOver()) {
-      const entry = this.#priorityQueue.shift() ?? this.#queue.shift();
-      if (entry === undefined) break;
-      this.#expand(entry);
+  run(): Found {
+    this.#take(null, { move: startMove, one: this.#executor.cases.usual(startMove.key) });
+    do this.#search();
+    while (this.#stubExternalGuards());
+    return this.#result();
+  }
+
+  #search(): void {
+    this.#lastGain = this.#executor.steps;
+    for (let turn = 0; !this.#isOver(); turn += 1) {
+      const open = [...this.#goals.keys()].filter((id) => this.#isOpen(id));
+      const taken = [...this.#goals.keys()].filter((id) => this.#covered.has(item.transition(id))).length;
+      this.#options.onProgress?.({ steps: this.#executor.steps, taken, total: this.#goals.size });
+      const gain = this.#gains.shift();
+      // Tasks and expansions take turns, so that neither can use up the idle budget alone.
+      const task = gain === undefined && (turn % 2 === 0 || open.length === 0) ? this.#tasks.shift() : undefined;
+      const next =
+        gain ?? (task ? undefined : (this.#novel.shift() ?? (turn % 4 === 1 ? this.#others.shift() : undefined)));
+      if (task !== undefined) this.#solve(task);
+      else if (open.length === 0 && gain === undefined) return;
+      else if (next !== undefined) this.#expand(next);
+      else this.#mutateAtRandom(open);
     }
-    this.#lastGain = this.#stepper.count;
-  }
-
-  /** Takes random walks with random payloads, to reach items that need a long sequence of steps. Returns whether coverage rose. */
-  #randomWalks(): boolean {
-    const starts = [...this.#known.values()].flatMap((entries) => entries.slice(0, 1));
-    const { literals } = this.#usage;
-    const before = this.#covered.size;
-    for (let walk = 0; walk < maxWalks && starts.length > 0 && !this.#isDone(); walk += 1) {
-      let at = this.#random.pick(starts);
-      for (let tries = 0; tries < maxRoute && at.route.length < maxRoute; tries += 1) {
-        const moves = this.#movesAt(at.world);
-        if (moves.length === 0) break;
-        const move = this.#random.pick(moves);
-        let one: Case | null = null;
-        if (move.kind !== "advance") {
-          const template = this.#usage.templateOf(move.key);
-          const place = template.places.length === 0 ? undefined : this.#random.pick(template.places);
-          const samples = place === undefined ? [] : template.samplesFor(place, literals, []).slice(0, 24);
-          one =
-            place === undefined || samples.length === 0 || this.#random.below(3) === 0
-              ? this.#random.pick(this.#cases.of(move.key))
-              : this.#cases.draft(new Map([[place.path, this.#random.pick(samples)]]));
-        }
-        const step = this.#take(at.world, move, one);
-        if (step === null || step.error !== null) continue;
-        at = { world: step.world, start: at.start, route: [...at.route, { move, one }] };
-        if (!this.#addCoverage(itemsOf(this.#chart, null, null, step))) continue;
-        this.#add(at, true);
-      }
-    }
-    return this.#covered.size > before;
-  }
-
-  /** As a last resort, stubs the guards that no payload controls because they call a service or a store. Returns whether any were added. */
-  #stubExternalGuards(): boolean {
-    const isOpen = (id: string): boolean =>
-      [true, false].some((value) => !this.#covered.has(item.guard(id, "", value)));
-    const added = outsideGuards(this.#chart, this.#options.source ?? "", isOpen).filter(
-      (name) => !this.#outside.includes(name),
-    );
-    this.#outside = [...this.#outside, ...added];
-    return added.length > 0;
   }
 
   #isOver(): boolean {
-    const idle = this.#lastGain + idleSteps[this.#phase];
-    if (this.#stepper.count >= Math.min(this.#options.steps ?? maxSteps, idle)) return true;
-    return this.#isDone();
+    const idle = (idleSteps.base + idleSteps.perTransition * this.#goals.size) * this.#effort;
+    const limit = Math.min(this.#options.steps ?? maxSteps * this.#effort, this.#lastGain + idle);
+    return this.#executor.steps >= limit || (this.#options.isOver?.() ?? false);
   }
 
-  #isDone(): boolean {
-    return this.#goals.every((goal) => this.#covered.has(goal)) || (this.#options.isOver?.() ?? false);
+  #isOpen(id: string): boolean {
+    return this.#goals.get(id)?.some((goal) => !this.#covered.has(goal)) ?? false;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ starts
-
-  #start(): void {
-    const { context } = this.#machine.config as { readonly context?: unknown };
-    const key = "input";
-    if (typeof context === "function") {
-      const made = attempt(() =>
-        (context as (args: object) => unknown)({
-          input: recordingProxy(this.#usage.usesOf(key)),
-          spawn: () => ({}),
-          self: {},
-        }),
-      );
-      this.#usage.noteFlows(key, made);
-    }
-    const usual = this.#cases.usual(key);
-    const first = this.#begin(usual);
-    const template = this.#usage.templateOf(key);
-    if (template.isEmpty) return;
-    if (!first && this.#begin(this.#cases.draft(template.whole))) return;
-    const literals = this.#usage.literals.slice(0, 30);
-    for (const place of template.places) {
-      for (const sample of template.samplesFor(place, literals, []).slice(0, 24)) {
-        if (this.#begin(this.#cases.draft(new Map([[place.path, sample]])), first)) break;
-      }
-    }
+  /** Increments a named counter, and returns its previous value. */
+  #count(name: string): number {
+    const before = this.#counts.get(name) ?? 0;
+    this.#counts.set(name, before + 1);
+    return before;
   }
 
-  /** Starts the machine with an input case. Returns whether it started and, if `isNewOnly` is set, also added coverage. */
-  #begin(one: Case, isNewOnly = false): boolean {
-    const step = this.#stepper.start(this.#cases.payload("input", one, {}));
-    if (step.error !== null) return false;
-    const gained = this.#addCoverage(itemsOf(this.#chart, null, null, step));
-    if (!gained && isNewOnly) return false;
-    this.#usage.initialContext = step.world.snapshot.context;
-    this.#add({ world: step.world, start: one, route: [] }, gained);
+  /** As a last resort, stubs the guards that no payload controls. Returns whether any were added. */
+  #stubExternalGuards(): boolean {
+    const isOpen = (id: string): boolean =>
+      [true, false].some((value) => !this.#covered.has(item.guard(id, "", value)));
+    const isNew = (name: string): boolean => !this.#stubs.includes(name);
+    const tried = [...this.#frontier.keys()].filter(isOpen);
+    const added = outsideGuards(this.#executor.chart, this.#options.source ?? "", tried).filter(isNew);
+    this.#stubs = [...this.#stubs, ...added];
+    if (added.length === 0) return false;
+    for (const { parent, action } of tried.flatMap((id) => this.#frontier.get(id) ?? [])) this.#take(parent, action);
     return true;
   }
 
   // ------------------------------------------------------------------------------------------------------------- steps
 
-  #expand(entry: ReachedState): void {
-    const { world } = entry;
-    if (world.snapshot.status !== "active" || entry.route.length >= maxRoute) return;
-    for (const move of this.#movesAt(world)) {
-      if (this.#isOver()) return;
-      if (move.kind === "advance") {
-        this.#follow(entry, move, null);
-        continue;
-      }
-      const declared = declaredFor(this.#chart, world, move.type).map(({ id }) => id);
-      this.#usage.learn(world, move, declared);
-      for (const one of this.#cases.of(move.key)) this.#follow(entry, move, one);
-      const near = this.#chart.transitions.filter(({ id, event }) => event === "" || declared.includes(id));
-      const names = this.#outside.filter((guard) => near.some((transition) => usesGuard(transition, guard)));
-      for (const guards of stubCombinations(names)) this.#follow(entry, move, this.#cases.usual(move.key), guards);
-      this.#search(entry, move, declared);
+  #expand(from: Reached): void {
+    const { cases, usage } = this.#executor;
+    if (from.depth >= maxRoute) return;
+    for (const move of this.#executor.movesAt(from.world)) {
+      usage.learn(from.world, move);
+      for (const one of cases.of(move.key)) this.#take(from, { move, one });
     }
   }
 
-  #movesAt(world: World): SearchMove[] {
-    const types = new Set(this.#chart.transitions.map(({ event }) => event));
-    const moves: SearchMove[] = [];
-    for (const type of types) {
-      if (type === "" || type.startsWith("xstate.")) continue;
-      const sent = type === "*" ? "anything" : type.endsWith(".*") ? `${type.slice(0, -1)}anything` : type;
-      if (declaredFor(this.#chart, world, sent).length > 0)
-        moves.push({ kind: "send", key: sent, type: sent, child: "" });
+  /** Takes a step, and repeats it with the other results of the stubbed guards that it evaluated. Returns null if the step fails. */
+  #take(from: Reached | null, action: Action, withStubs = true): Reached | null {
+    const { chart } = this.#executor;
+    const result = this.#executor.run(from, action);
+    if (result === null) return null;
+    const { reached, step, comparisons, guards } = result;
+    const gained = itemsOf(chart, null, null, step).filter((id) => !this.#covered.has(id));
+    for (const id of gained) this.#covered.add(id);
+    if (gained.length > 0) this.#keep(reached);
+    for (const id of guards) this.#frontier.set(id, [reached, ...(this.#frontier.get(id) ?? []).slice(0, 7)]);
+    this.#addTask(reached, comparisons);
+    if (step.error === null) this.#enqueue(reached, gained.length > 0);
+    const fixed: Decisions = action.stubs ?? {};
+    const used =
+      this.#stubs.length === 0 ? [] : guards.flatMap((id) => [id, ...guardNamesIn(chart.guardOf(id), chart.machine)]);
+    const next = used.find((name) => this.#stubs.includes(name) && !Object.hasOwn(fixed, name));
+    if (withStubs && next !== undefined && Object.keys(fixed).length < maxStubs)
+      for (const value of [true, false]) this.#take(from, { ...action, stubs: { ...fixed, [next]: value } });
+    return step.error === null ? reached : null;
+  }
+
+  #keep(reached: Reached): void {
+    this.#lastGain = this.#executor.steps;
+    this.#routes.push(reached);
+    for (const { action } of routeTo(reached)) this.#executor.cases.keep(action.move.key, action.one);
+  }
+
+  /** Queues a state for expansion if its configuration has not been seen with these context values. */
+  #enqueue(reached: Reached, isGain: boolean): void {
+    const { world, parent } = reached;
+    const { usage } = this.#executor;
+    if (usage.deciding.size !== this.#paths.count)
+      this.#paths = { count: usage.deciding.size, list: relevantPaths(this.#machine, usage.deciding) };
+    const configuration = configurationOf(world);
+    const values = Object.entries(project(world.snapshot.context, this.#paths.list, usage.largest));
+    const lengths = this.#paths.list.map((path) => valueAt(world.snapshot.context, `${path.split(".*")[0]}.length`));
+    const facts = [
+      `${this.#executor.pendingOf(world)} ${lengths.join()}`,
+      ...values.map((entry) => keyOf(entry, { opaque: "name" })),
+    ];
+    if (parent !== null) this.#noteWrites(reached, parent, values);
+    const isNew = this.#count(`state ${configuration} ${facts.join()}`) === 0;
+    // A state that brought a counter closer to its limit is continued, even if its successors look alike.
+    const isCloser = parent?.isCloser === true && parent.world.snapshot.context !== world.snapshot.context;
+    if (!isGain && !isNew && !(isCloser && this.#count(`closer ${facts.join()} ${reached.depth}`) === 0)) return;
+    const isNovel = facts.filter((fact) => this.#count(`fact ${configuration} ${fact}`) === 0).length > 0;
+    const limit = perConfiguration * this.#effort;
+    if (isGain || isCloser) this.#gains.push(reached);
+    else if (isNovel && this.#count(`novel ${configuration}`) < limit) this.#novel.push(reached);
+    else if (this.#count(`other ${configuration}`) < limit) this.#others.push(reached);
+    else return;
+    this.#known.push(reached);
+  }
+
+  #noteWrites({ world, action }: Reached, parent: Reached, values: readonly (readonly [string, unknown])[]): void {
+    for (const [path, value] of values) {
+      const [field = ""] = path.split(".", 1);
+      if (valueAt(world.snapshot.context, field) === valueAt(parent.world.snapshot.context, field)) continue;
+      const writers = this.#writers.get(field) ?? new Map<string, Action>();
+      if (writers.size < maxWriters)
+        this.#writers.set(field, writers.set(`${action.move.key} ${keyOf(value)}`, action));
     }
-    for (const { id, src } of liveChildren(world)) {
-      const name = this.#chart.actors.get(id) ?? (src in this.#machine.implementations.actors ? src : id);
-      for (const kind of ["done", "error"] as const) {
-        const type = `xstate.${kind}.actor.${id}`;
-        if (declaredFor(this.#chart, world, type).length > 0)
-          moves.push({ kind, key: `${kind} ${name}`, type, child: id });
-      }
-      const type = `xstate.snapshot.${id}`;
-      if (types.has(type)) moves.push({ kind: "snapshot", key: `snapshot ${name}`, type, child: id });
+  }
+
+  // ------------------------------------------------------------------------------------------------------- comparisons
+
+  #addTask(reached: Reached, all: readonly Comparison[]): void {
+    const { error, action } = reached;
+    const keyFor = ({ owner, operator, site }: Comparison): string => `${owner} ${operator} ${site}`;
+    const isFresh = all.filter((one) => this.#count(`result ${keyFor(one)} ${classify(one)}`) === 0).length > 0;
+    const comparisons = all.filter((one) => {
+      const key = keyFor(one);
+      const isOneSided = !this.#counts.has(`result ${key} true`) || !this.#counts.has(`result ${key} false`);
+      if (isOneSided && one.owner !== "" && this.#measure(reached, key, one)) return true;
+      // A limit is solved once more after it has had both results, to find the values next to it.
+      const isWanted = one.owner === "" ? isOneSided : this.#isOpen(one.owner) || /^[<>]/.test(one.operator);
+      if (!isWanted || (!isFresh && (this.#counts.get(`task ${key}`) ?? 0) >= maxTasks * this.#effort)) return false;
+      const operands = keyOf(one.operands.map((operand) => project(operand, [""])));
+      const isRepeated =
+        this.#count(`operands ${key} ${operands} ${action.move.key} ${Math.min(reached.depth, 12)}`) > 0;
+      if (!isRepeated) this.#count(`task ${key}`);
+      return isFresh || (!isRepeated && one.owner !== "");
+    });
+    // A payload that takes a new branch in an assignment is worth trying in other states too.
+    if (isFresh && error === null && all.some(({ owner }) => owner === ""))
+      this.#executor.cases.keep(action.move.key, action.one);
+    const isNewError = error !== null && this.#count(`error ${action.move.key} ${error}`) < 3;
+    if (isFresh || isNewError) this.#tasks.unshift({ reached, comparisons });
+    else if (comparisons.length > 0) this.#tasks.push({ reached, comparisons });
+  }
+
+  /** Returns whether a step brought two compared numbers closer together than any earlier step, and then queues its states. */
+  #measure(reached: Reached, key: string, { operands: [left, right], operator }: Comparison): boolean {
+    if (typeof left !== "number" || typeof right !== "number" || operator === "call") return false;
+    const [distance, best] = [Math.abs(left - right), this.#distances.get(key)];
+    if (distance > maxRoute * 20 || (best !== undefined && !(distance < best))) return false;
+    this.#distances.set(key, distance);
+    if (best === undefined || reached.parent === null) return false;
+    this.#lastGain = this.#executor.steps;
+    // The counter may have changed in this step or in the one before it, and the step that changes it may come next.
+    for (const one of [reached.parent, reached].filter(({ isCloser }) => isCloser !== true)) {
+      one.isCloser = true;
+      if (one.error === null) this.#gains.push(one);
     }
-    if (nextDueMs(world) !== null) moves.push({ kind: "advance", key: "", type: "", child: "" });
-    else for (const ms of this.#waits) moves.push({ kind: "advance", key: "", type: "", child: "", ms });
-    return moves;
-  }
-
-  /** Takes one step from a reached state and queues the result. Returns whether the step added coverage. */
-  #follow(entry: ReachedState, move: SearchMove, one: Case | null, guards?: Decisions): boolean {
-    const step = this.#stepper.decided(guards, () => this.#take(entry.world, move, one));
-    if (step === null || step.error !== null) return false;
-    const gained = this.#addCoverage(itemsOf(this.#chart, null, null, step));
-    this.#add({ world: step.world, start: entry.start, route: [...entry.route, { move, one, guards }] }, gained);
-    return gained;
-  }
-
-  /** Takes one step. If `isWatched` is set, payload fields that the machine reads are added to the payload's template. */
-  #take(world: World, move: SearchMove, one: Case | null, isWatched = false): Step | null {
-    if (move.kind === "advance")
-      return move.ms === undefined ? this.#stepper.advance(world) : this.#stepper.wait(world, move.ms);
-    const { context } = world.snapshot;
-    const event =
-      move.kind === "send"
-        ? this.#cases.eventOf(move, one as Case, context)
-        : outcomeEvent(move.child, this.#cases.outcomeOf(move, one as Case, context));
-    if (event === undefined) return null;
-    const uses = this.#usage.usesOf(move.key);
-    const note = (path: string): void => {
-      this.#reads += 1;
-      if (this.#chart.isInGuard) this.#guardReads += 1;
-      if (!/^(type|actorId)$|\.(stack|cause)$/.test(path)) useAt(uses, path);
-    };
-    const sent = isWatched ? (spy(event, note) as AnyEvent) : event;
-    if (move.kind === "send") return this.#stepper.send(world, sent);
-    return this.#stepper.settled(world, move.child, sent, move.kind !== "snapshot");
-  }
-
-  #isTriedEnough(what: string, times: number): boolean {
-    const before = this.#searches.get(what) ?? 0;
-    this.#searches.set(what, before + 1);
-    return before >= times;
-  }
-
-  #addCoverage(items: readonly string[]): boolean {
-    const before = this.#covered.size;
-    for (const id of items) if (["states", "transitions", "guards"].includes(criterionOf(id))) this.#covered.add(id);
-    if (this.#covered.size === before) return false;
-    this.#lastGain = this.#stepper.count;
     return true;
   }
 
-  #add(entry: ReachedState, isNew: boolean): void {
-    const { world } = entry;
-    if (isNew) this.#routes.push(entry);
-    const configuration = configurationOf(world);
-    const key = `${configuration} ${this.#keyOf(world)}`;
-    if (this.#seen.has(key) && !isNew) return;
-    this.#seen.add(key);
-    const count = this.#counts.get(configuration) ?? 0;
-    if (count >= perConfiguration && !isNew) return;
-    this.#counts.set(configuration, count + 1);
-    this.#known.set(configuration, [...(this.#known.get(configuration) ?? []), entry]);
-    (isNew ? this.#priorityQueue : this.#queue).push(entry);
-  }
-
-  #keyOf(world: World): string {
-    const { deciding } = this.#usage;
-    if (deciding.size !== this.#decidingSize) {
-      this.#decidingSize = deciding.size;
-      this.#paths = relevantPaths(this.#machine, deciding);
-    }
-    const timers = [...world.timers].sort((a, b) => a.dueMs - b.dueMs).map(({ id }) => id);
-    const children = liveChildren(world).map(({ id }) => id);
-    const waited = this.#waits.filter((ms) => world.nowMs >= ms).length;
-    return keyOf(
-      [project(world.snapshot.context, this.#paths, this.#usage.largest), timers, children.slice(0, 4), waited],
-      {
-        opaque: "name",
-      },
-    );
-  }
-
-  // ---------------------------------------------------------------------------------------------------------- payloads
-
-  #openGoals(ids: readonly string[]): string[] {
-    return ids.filter((id) => {
-      const guarded = this.#chart.byId.get(id)?.guarded ?? false;
-      const goals = [item.transition(id), ...(guarded ? [item.guard(id, "", true), item.guard(id, "", false)] : [])];
-      return goals.some((goal) => !this.#covered.has(goal));
-    });
-  }
-
-  /** Tries other payloads for an event that has an untaken transition, or a guard with only one observed result. */
-  #search(entry: ReachedState, move: SearchMove, declared: readonly string[]): void {
-    const uses = this.#usage.usesOf(move.key);
-    for (let size = -1, rounds = 0; size !== uses.size && rounds < 4; rounds += 1) {
-      size = uses.size;
-      this.#searchOnce(entry, move, declared);
-    }
-  }
-
-  #searchOnce(entry: ReachedState, move: SearchMove, declared: readonly string[]): void {
-    const template = this.#usage.templateOf(move.key);
-    this.#guardReads = 0;
-    const usual = this.#take(entry.world, move, this.#cases.usual(move.key), true);
-    // Eventless transitions in the same step can depend on the payload too.
-    const next = (usual?.outcomes ?? []).map(({ transition }) => transition).filter((id) => !declared.includes(id));
-    // If no guard reads the payload, every payload selects the same transition.
-    const goals = [...new Set([...(usual === null || this.#guardReads > 0 ? declared : []), ...next])];
-    const open = this.#openGoals(goals);
-    if (template.isEmpty || open.length === 0) return;
-    const inContext = primitivePaths(entry.world.snapshot.context);
-    const goal = `${this.#phase} ${move.key} ${open.join(" ")} ${this.#usage.usesOf(move.key).size}`;
-    if (this.#isTriedEnough(goal, 12) || this.#isTriedEnough(`${goal} ${inContext.join(" ")}`, searchesPerGoal)) return;
-    const literals = this.#usage.literalsFor(open, this.#phase === "wide");
-    // Lists are varied last, because an empty list satisfies any `every` check but is useless for later steps.
-    const places = template.places.toSorted((a, b) => Number(a.kind === "list") - Number(b.kind === "list"));
-    const pools = places.map((place) => ({ place, samples: template.samplesFor(place, literals, inContext) }));
-    let best: Samples = new Map();
-    let maxReads = 0;
-    const tryOut = (samples: Samples): void => {
-      const draft = this.#cases.draft(samples);
-      this.#reads = 0;
-      const step = this.#take(entry.world, move, draft, true);
-      // A guard reads further fields once its earlier checks pass, so the payload with the most reads is the most promising.
-      if (this.#reads > maxReads) {
-        best = samples;
-        maxReads = this.#reads;
-      }
-      if (step === null || step.error !== null) return;
-      if (!this.#addCoverage(itemsOf(this.#chart, null, null, step))) return;
-      const one = this.#cases.keep(move.key, draft);
-      const again = this.#take(entry.world, move, one);
-      if (again === null || again.error !== null) return;
-      this.#add({ world: again.world, start: entry.start, route: [...entry.route, { move, one }] }, true);
-    };
-    const isOpen = (): boolean => !this.#isOver() && this.#openGoals(goals).length > 0;
-    for (let before = -1, passes = 0; before < maxReads && passes < maxPasses; passes += 1) {
-      before = maxReads;
-      const base = best;
-      for (const { place, samples } of pools)
-        for (const sample of samples) if (isOpen()) tryOut(new Map([...base, [place.path, sample]]));
-    }
-    const wide = pools.filter(({ samples }) => samples.length > 0);
-    for (let tries = 0; tries < maxTries && wide.length > 1 && isOpen(); tries += 1) {
-      // Mutate the most promising payload, or occasionally a payload that has added coverage.
-      const before = tries % 4 === 0 ? this.#random.pick(this.#cases.of(move.key)).samples : best;
-      const changed = Array.from({ length: 1 + this.#random.below(2) }, () => this.#random.pick(wide));
-      tryOut(
-        new Map([...before, ...changed.map(({ place, samples }) => [place.path, this.#random.pick(samples)] as const)]),
+  /** Replays the route to a step with payloads that are changed according to the step's comparisons. */
+  #solve({ reached, comparisons }: Task): void {
+    const route = routeTo(reached);
+    const { cases } = this.#executor;
+    const outdated = this.#executor.discoverFields(route);
+    if (outdated >= 0)
+      this.#replay(
+        route[outdated]!.parent,
+        route.slice(outdated).map(({ action }) => cases.renewed(action)),
       );
+    const fields = route.flatMap((step, at) => {
+      const payload = cases.payload(step.action.one, step.parent?.world.snapshot.context);
+      return step.action.one.template.places.map((slot) => ({ at, slot, value: valueAt(payload, slot.path) }));
+    });
+    for (const comparison of comparisons) {
+      const words = new Set(comparison.site.match(/[\w$]+/g));
+      const changes = fields.flatMap(({ at, slot, value }) => {
+        const { exact, derived } = replacements(value, slot, comparison);
+        const isNamed = slot.path.split(".").some((name) => name !== "output" && words.has(name));
+        const score = (isNamed ? 2 : 0) + (at + 1) / route.length;
+        return [...exact, ...derived].map((next, n) => ({ at, slot, next, score: score + (n < exact.length ? 2 : 0) }));
+      });
+      for (const { at, slot, next } of changes.sort((a, b) => b.score - a.score).slice(0, maxReplacements))
+        if (!this.#isOver()) this.#replayChanged(route, at, slot.path, sampleOf(next, route[at]!));
+    }
+    const guardSites = comparisons.filter(({ owner }) => this.#isOpen(owner)).map(({ site }) => site);
+    this.#insertWriters(route, new Set(guardSites.join(" ").match(/[\w$]+/g)));
+    // Library code and very long functions are not traced, so the last payload is also varied without guidance.
+    const { move, one } = reached.action;
+    const template = this.#executor.usage.templateOf(move.key);
+    const whole = { template, samples: new Map([...template.whole, ...one.samples]) };
+    if (reached.error !== null) this.#take(reached.parent, { ...reached.action, one: whole });
+    for (const { at, slot } of reached.error?.includes("BigInt") ? fields : [])
+      if (/number|any/.test(slot.kind)) this.#replayChanged(route, at, slot.path, { value: 1n });
+    const owners = comparisons.map(({ owner }) => owner).filter((id) => this.#isOpen(id));
+    if (
+      (owners.length === 0 && reached.error === null) ||
+      this.#count(`blind ${move.key} ${owners[0]}`) >= this.#effort
+    )
+      return;
+    for (const slot of one.template.places)
+      for (const sample of one.template.samplesFor(slot, []).slice(0, 8))
+        this.#replayChanged(route, route.length - 1, slot.path, sample);
+  }
+
+  /** Replays a route with one more step that changes one of the context `fields`, at the last position where that step is possible. */
+  #insertWriters(route: readonly Reached[], fields: ReadonlySet<string>): void {
+    for (const writer of new Set([...fields].flatMap((field) => [...(this.#writers.get(field)?.values() ?? [])]))) {
+      const at = route
+        .slice(0, -1)
+        .findLastIndex(({ world }) => this.#executor.movesAt(world).some(({ key }) => key === writer.move.key));
+      if (at >= 0 && !this.#isOver())
+        this.#replay(route[at]!, [writer, ...route.slice(at + 1).map(({ action }) => action)]);
     }
   }
 
-  // ----------------------------------------------------------------------------------------------------------- targets
-
-  #reachAllTargets(): void {
-    for (let round = 0; round < maxRounds && this.#reachTargets(); round += 1);
+  #replayChanged(route: readonly Reached[], at: number, path: string, sample: Sample): void {
+    const [first, ...rest] = route.slice(at).map(({ action }) => action) as [Action, ...Action[]];
+    const one: Case = { ...first.one, samples: new Map([...first.one.samples, [path, sample]]) };
+    this.#replay(route[at]!.parent, [{ ...first, one }, ...rest]);
   }
 
-  /**
-   * Handles transitions whose guards depend on the context: finds suitable context values, sends events that assign them, and
-   * continues the search from there. Returns whether any such event was accepted.
-   */
-  #reachTargets(): boolean {
-    let isMoving = false;
-    for (const transition of this.#chart.transitions) {
-      const { id, guarded, source, index } = transition;
-      for (const value of [true, false]) {
-        const goal = value ? item.transition(id) : item.guard(id, "", false);
-        if ((!guarded && (!value || index === 0)) || this.#covered.has(goal) || this.#isOver()) continue;
-        const known = [...this.#known.values()].flat();
-        const inside = known.filter(({ world }) => isIn(world, source));
-        // A transient state never appears among the reached states, so all reached states are used in that case.
-        for (const entry of spread(inside.length > 0 ? inside : known, 3)) {
-          if (this.#isTriedEnough(`target ${goal} ${this.#keyOf(entry.world)}`, 1)) continue;
-          const targets = this.#targets.find(entry.world, transition, value);
-          if (targets.filter((target) => this.#reachTarget(target)).length === 0) continue;
-          isMoving = true;
-          this.#expandQueued();
-          break;
-        }
-      }
+  /** Takes the actions in order, and skips those that are impossible or fail. */
+  #replay(from: Reached | null, actions: readonly Action[]): void {
+    let at = from;
+    for (const [n, action] of actions.entries()) at = this.#take(at, action, n === actions.length - 1) ?? at;
+  }
+
+  /** Changes a route to an uncovered guard at random: it replaces a payload field or inserts steps. Otherwise it takes a random walk. */
+  #mutateAtRandom(open: readonly string[]): void {
+    const random = this.#random;
+    const near = open.flatMap((id) => this.#frontier.get(id) ?? []);
+    const isWalk = near.length === 0 || random.below(4) === 0;
+    const target = random.pick(isWalk ? this.#known : near) as Reached | undefined;
+    const start = { move: startMove, one: this.#randomCase(startMove) };
+    if (target === undefined) return void this.#take(null, start);
+    const route = routeTo(target);
+    const at = isWalk ? route.length : route.length - 1 - random.below(1 + random.below(route.length));
+    const rest = route.slice(at).map(({ action }) => action);
+    let from = isWalk ? target : route[at]!.parent;
+    if (rest[0] !== undefined && (from === null || random.below(2) === 0))
+      return this.#replay(from, [{ ...rest[0], one: this.#randomCase(rest[0].move, rest[0].one) }, ...rest.slice(1)]);
+    for (let left = isWalk ? 20 : 1 + random.below(3); left > 0 && from !== null && from.depth < maxRoute; left -= 1) {
+      const move = random.pick(this.#executor.movesAt(from.world)) as SearchMove | undefined;
+      // A final state has no moves. Restarting the machine counts as a step, so that the search still ends.
+      if (move === undefined) return void this.#take(null, start);
+      const one = random.below(3) === 0 ? random.pick(this.#executor.cases.of(move.key)) : this.#randomCase(move);
+      from = this.#take(from, { move, one }, false) ?? from;
     }
-    return isMoving;
+    this.#replay(from, rest);
   }
 
-  /** Builds payloads that assign the target's values, and sends them in sequence from a sample of the reached states. */
-  #reachTarget(target: ContextTarget): boolean {
-    return this.#targets.payloadsFor(target).filter((payloads) => this.#reachWith(payloads)).length > 0;
+  #randomCase({ key }: SearchMove, base = this.#random.pick(this.#executor.cases.of(key))): Case {
+    const { usage } = this.#executor;
+    const template = usage.templateOf(key);
+    const slot = template.isEmpty ? undefined : this.#random.pick(template.places);
+    const samples =
+      slot === undefined ? [] : template.samplesFor(slot, this.#random.below(2) === 0 ? usage.literals : []);
+    if (slot === undefined || samples.length === 0) return base;
+    return { template, samples: new Map([...base.samples, [slot.path, this.#random.pick(samples)]]) };
   }
 
-  #reachWith(payloads: readonly { readonly key: string; readonly samples: Samples }[]): boolean {
-    const wanted = payloads.map(({ key, samples }) => ({ key, one: this.#cases.draft(samples) }));
-    for (const { key, one } of wanted) if (key === "input") this.#begin(one);
-    let isGranted = false;
-    for (const entry of spread([...this.#known.values()].flat(), 60)) {
-      let at = entry;
-      const left = new Set(wanted);
-      for (let isMoving = true; isMoving;) {
-        isMoving = false;
-        for (const want of left) {
-          const move = this.#movesAt(at.world).find(({ key }) => key === want.key);
-          const step = move === undefined ? null : this.#take(at.world, move, want.one);
-          if (move === undefined || step === null || step.error !== null) continue;
-          const gained = this.#addCoverage(itemsOf(this.#chart, null, null, step));
-          at = { world: step.world, start: at.start, route: [...at.route, { move, one: want.one }] };
-          this.#add(at, gained);
-          left.delete(want);
-          isMoving = true;
-          isGranted = true;
-        }
-      }
-      if (left.size === 0) this.#priorityQueue.push(at);
-    }
-    return isGranted;
-  }
-
-  // ------------------------------------------------------------------------------------------------------------ result
-
-  #found(): Found {
-    for (const { start, route } of this.#routes) {
-      this.#cases.keep("input", start);
-      for (const { move, one } of route) if (one !== null) this.#cases.keep(move.key, one);
-    }
-    const used = new Set(
-      this.#routes.flatMap(({ start, route }) => [start, ...route.flatMap(({ one }) => (one === null ? [] : [one]))]),
+  #result(): Found {
+    const { cases, usage, waits, steps } = this.#executor;
+    const routes = this.#routes.map((reached) => routeTo(reached).map(({ action }) => action));
+    const { transitions } = this.#executor.chart;
+    const { parts, labelOf } = cases.toModel(routes.flat(), (type) =>
+      transitions.some(({ event }) => sendable(event) === type),
     );
-    const parts = this.#cases.parts(used);
-    const paths = relevantPaths(this.#machine, this.#usage.deciding);
+    const stubs = this.#stubs.filter((name) => routes.flat().some((action) => action.stubs?.[name] !== undefined));
+    const limit = (base: number): number => Math.ceil(base * this.#effort);
     const options: ModelOptions<AnyStateMachine> = {
       ...(parts as ModelOptions<AnyStateMachine>),
-      ...(this.#waits.length === 0 ? {} : { waits: this.#waits }),
-      ...(this.#outside.length === 0 ? {} : { outsideGuards: this.#outside }),
-      abstract: paths,
-      cover: ["states", "transitions", "guards", "effects"],
-      limits: { states: 1000, perConfiguration, steps: 8000, number: this.#usage.largest },
+      ...(waits.length === 0 ? {} : { waits }),
+      ...(stubs.length === 0 ? {} : { outsideGuards: stubs }),
+      abstract: relevantPaths(this.#machine, usage.deciding),
+      cover: ["states", "transitions", "guards", "conditions", "effects"],
+      limits: { states: limit(1000), perConfiguration, steps: limit(8000), number: usage.largest },
     };
-    const routes = this.#routes.map(({ start, route }) => ({
-      start: this.#cases.startName(start),
-      labels: route.map(({ move, one, guards = {} }) => `${this.#cases.labelOf(move, one)}${formatStubs(guards)}`),
+    const tests = routes.map(([start, ...rest]) => ({
+      start: labelOf(start!),
+      labels: rest.map((action) => labelOf(action) + formatStubs(action.stubs)),
     }));
-    return { model: defineModel(this.#machine, options), steps: this.#stepper.count, routes };
+    return { model: defineModel(this.#machine, options), steps, routes: tests };
   }
+}
+
+/** Reduces the result of a comparison to a few classes. A new class counts as progress of the search. */
+function classify({ operator, result }: Comparison): string {
+  if (operator === "truthy") return String(Boolean(result));
+  if (typeof result === "boolean") return String(result);
+  if (Array.isArray(result)) return `${Math.min(result.length, 4)} elements`;
+  return String(result !== undefined && result !== null && result !== -1);
+}
+
+/** An event copies an id or a list's element from the context, because such a value differs between states and between runs. */
+function sampleOf(value: unknown, { parent, action }: Reached): Sample {
+  const context: unknown = action.move.kind === "send" ? parent?.world.snapshot.context : undefined;
+  const isId = typeof value === "string" && /\d|^[\w-]{16,}$/.test(value);
+  const from = primitivePaths(context).find(
+    (path) => valueAt(context, path) === value && (isId || path.includes(".0")),
+  );
+  return from === undefined ? { value } : { from };
 }

@@ -1,127 +1,137 @@
 /** The inferred cases: event payloads, actor outcomes and machine inputs. Each case is named after the values that distinguish it. */
-import { defaultCase } from "../plan/inputs.ts";
-import type { UsageAnalysis, SearchMove } from "./analyze-usage.ts";
+import { formatStubs, type Decisions } from "../chart.ts";
 import type { Outcome } from "../model.ts";
-import { valueAt, type Samples } from "./samples.ts";
-import { Expression, literal, withText } from "../values.ts";
-import type { AnyEvent } from "../world.ts";
+import { defaultCase } from "../plan/inputs.ts";
+import { Expression, keyOf, literal, withText } from "../values.ts";
+import { startMove, type SearchMove, type UsageAnalysis } from "./analyze-usage.ts";
+import { valueAt, type Samples, type Template } from "./samples.ts";
 
+/** A payload: the template's default values, except for `samples`. A case keeps its template when more fields are discovered. */
 export interface Case {
-  name: string;
+  readonly template: Template;
   readonly samples: Samples;
 }
 
+/** One input of the search: a move, its payload, and the results of stubbed guards. */
+export interface Action {
+  readonly move: SearchMove;
+  readonly one: Case;
+  readonly stubs?: Decisions;
+}
+
+/** How many of the cases that added coverage are tried in each state. */
+const maxCases = 10;
+
 export class Cases {
   readonly #usage: UsageAnalysis;
-  readonly #cases = new Map<string, Case[]>();
+  readonly #usual = new Map<string, Case>();
+  readonly #kept = new Map<string, Map<string, Case>>();
 
   constructor(usage: UsageAnalysis) {
     this.#usage = usage;
   }
 
+  /** Returns the default case of a move's key, with all fields that are known so far. */
   usual(key: string): Case {
-    return this.of(key)[0] as Case;
-  }
-
-  of(key: string): readonly Case[] {
-    let cases = this.#cases.get(key);
-    if (cases === undefined) this.#cases.set(key, (cases = [{ name: defaultCase, samples: new Map() }]));
-    return cases;
-  }
-
-  draft(samples: Samples): Case {
-    return { name: "", samples };
-  }
-
-  /** Adds a draft to the cases of `key`, under a unique name that is derived from its values. */
-  keep(key: string, draft: Case): Case {
-    const cases = [...this.of(key)];
-    if (cases.includes(draft)) return draft;
-    const names = new Set(cases.map(({ name }) => name));
-    const base = nameOf(draft.samples);
-    let name = base;
-    for (let at = 2; names.has(name); at += 1) name = `${base}${at}`;
-    const kept = Object.assign(draft, { name });
-    this.#cases.set(key, [...cases, kept]);
-    return kept;
-  }
-
-  payload(key: string, { samples }: Case, context: unknown): unknown {
     const template = this.#usage.templateOf(key);
-    if (template.isEmpty && samples.size === 0) return undefined;
+    if (this.#usual.get(key)?.template !== template) this.#usual.set(key, { template, samples: new Map() });
+    return this.#usual.get(key) as Case;
+  }
+
+  /** Returns the default case of a key, a case for each context key that it can assign, and the latest cases that added coverage. */
+  of(key: string): readonly Case[] {
+    const { template } = this.usual(key);
+    const kept = [...(this.#kept.get(key)?.values() ?? [])].slice(-maxCases);
+    const { leaf = "", place = "" } = this.#usage.keyFields.get(key) ?? {};
+    const names = leaf === "" ? [] : Object.keys(valueAt(this.#usage.initialContext, place) ?? {});
+    const keyed = names.map((value) => ({ samples: new Map([[leaf, { value }]]) }));
+    return [this.usual(key), ...[...keyed, ...kept].map(({ samples }) => ({ template, samples }))];
+  }
+
+  keep(key: string, one: Case): void {
+    if (one.samples.size === 0) return;
+    const kept = this.#kept.get(key) ?? new Map<string, Case>();
+    this.#kept.set(key, kept.set(keyOf(one.samples), one));
+  }
+
+  /** Returns an action with the fields that were discovered after its payload was built. */
+  renewed(action: Action): Action {
+    return { ...action, one: { ...action.one, template: this.#usage.templateOf(action.move.key) } };
+  }
+
+  /** Builds a payload. Returns undefined if it has no fields, and null if the context lacks a value that the payload copies. */
+  payload({ template, samples }: Case, context: unknown): unknown {
     for (const sample of samples.values())
-      if ("from" in sample && valueAt(context, sample.from) === undefined) return undefined;
-    return template.build(samples, context);
+      if ("from" in sample && valueAt(context, sample.from) === undefined) return null;
+    return template.isEmpty ? undefined : template.build(samples, context);
   }
 
-  eventOf(move: SearchMove, one: Case, context: unknown): AnyEvent | undefined {
-    const payload = this.payload(move.key, one, context);
-    if (payload === undefined && one.samples.size > 0) return undefined;
-    return { ...(payload as object | undefined), type: move.type };
-  }
-
-  outcomeOf(move: SearchMove, one: Case, context: unknown): Outcome {
-    const payload = this.payload(move.key, one, context) as Readonly<Record<string, unknown>> | undefined;
-    if (move.kind === "done") return { done: payload?.["output"] };
-    if (move.kind === "snapshot") return { snapshot: payload?.["snapshot"] };
-    const error = payload?.["error"];
+  outcomeOf({ kind }: SearchMove, one: Case): Outcome {
+    const { output, snapshot, error } = (this.payload(one, {}) ?? {}) as Readonly<Record<string, unknown>>;
+    if (kind === "done") return { done: output };
+    if (kind === "snapshot") return { snapshot };
     if (one.samples.has("error")) return { error };
-    return {
-      error:
-        typeof error === "object" && error !== null
-          ? errorLike(error as Readonly<Record<string, unknown>>)
-          : new Error("failed"),
+    return { error: errorLike(typeof error === "object" && error !== null ? { ...error } : {}) };
+  }
+
+  /** Names the cases of `actions`, and builds the model options `events`, `outcomes`, and `input` or `inputs` from them. An event without a payload is listed only if the chart does not declare its type. */
+  toModel(
+    actions: readonly Action[],
+    isDeclared: (type: string) => boolean,
+  ): { readonly parts: object; readonly labelOf: (action: Action) => string } {
+    const groups = { inputs: new Map<string, Map<string, unknown>>(), events: new Map(), outcomes: new Map() };
+    const names = new Map<string, string>();
+    const nameOf = ({ move, one, stubs }: Action): string => {
+      const isSent = move.kind === "send";
+      const value = isSent ? this.#given(one) : this.outcomeOf(move, one);
+      const suffix = move === startMove ? formatStubs(stubs) : "";
+      const id = `${move.key} ${literal(value)}${suffix}`;
+      const owner = isSent ? move.key : move.key.slice(move.key.indexOf(" ") + 1);
+      const group: typeof groups.inputs = groups[move === startMove ? "inputs" : isSent ? "events" : "outcomes"];
+      const cases = group.get(owner) ?? new Map<string, unknown>();
+      if (names.has(id)) return names.get(id) as string;
+      const base = one.samples.size > 0 ? describe(one.samples) : isSent ? defaultCase : move.kind;
+      let name = base + suffix;
+      for (let at = 2; cases.has(name); at += 1) name = `${base}${at}${suffix}`;
+      group.set(owner, cases.set(name, value));
+      names.set(id, name);
+      return name;
     };
-  }
-
-  labelOf(move: SearchMove, one: Case | null): string {
-    if (move.kind === "advance") return move.ms === undefined ? "advance" : `wait ${move.ms}`;
-    const name = (one as Case).name;
-    if (move.kind !== "send") return `${move.child}=${outcomeName(move.kind, name)}`;
-    return this.#isPlain(move.key) || name === defaultCase ? move.type : `${move.type}:${name}`;
-  }
-
-  startName({ name }: Case): string {
-    return this.of("input").length > 1 ? name : "";
-  }
-
-  #isPlain(key: string): boolean {
-    return this.#usage.templateOf(key).isEmpty;
-  }
-
-  /** Builds the model options `events`, `outcomes`, and `input` or `inputs`. Cases that are not in `used` are omitted. */
-  parts(used: ReadonlySet<Case>): object {
-    const events: Record<string, Record<string, unknown>> = {};
-    const outcomes: Record<string, Record<string, unknown>> = {};
-    let inputs: Record<string, unknown> = {};
-    for (const [key, all] of this.#cases) {
-      const needed = all.filter((one) => used.has(one));
-      const cases = needed.length > 0 ? needed : all.slice(0, 1);
-      const [kind = "", name = ""] = /^(done|error|snapshot) (.*)$/.exec(key)?.slice(1) ?? [];
-      if (key === "input") inputs = Object.fromEntries(all.map((one) => [one.name, this.payload(key, one, {})]));
-      else if (kind !== "") {
-        const move = { kind, key, type: "", child: "" } as SearchMove;
-        outcomes[name] = {
-          ...outcomes[name],
-          ...Object.fromEntries(cases.map((one) => [outcomeName(kind, one.name), this.outcomeOf(move, one, {})])),
-        };
-      } else if (!this.#isPlain(key))
-        events[key] = Object.fromEntries(cases.map((one) => [one.name, this.#given(key, one)]));
-    }
-    const names = Object.keys(inputs);
-    const start =
-      names.length > 1
-        ? { inputs }
-        : names.length === 1 && inputs[defaultCase] !== undefined
-          ? { input: inputs[defaultCase] }
-          : {};
-    return { ...start, events, outcomes };
+    // Events that added no coverage still need a payload, because planning sends every event.
+    const defaults = [...this.#usual.keys()].filter(
+      (key) => key !== "" && !actions.some(({ move }) => move.key === key),
+    );
+    const moveOf = (key: string): SearchMove =>
+      key === startMove.key ? startMove : ({ key, kind: /^xstate\.(\w+) /.exec(key)?.[1] ?? "send" } as SearchMove);
+    for (const action of [...actions, ...defaults.map((key) => ({ move: moveOf(key), one: this.usual(key) }))])
+      if (action.move.kind !== "advance") nameOf(action);
+    const inputs = Object.fromEntries(groups.inputs.get(startMove.key) ?? []);
+    const [first = "", ...others] = Object.keys(inputs);
+    const isSingle = others.length === 0 && !first.includes(" ");
+    const entries = (group: typeof groups.inputs): Record<string, object> =>
+      Object.fromEntries(
+        [...group]
+          .filter(([owner, cases]) => !isDeclared(owner) || [...cases.values()].some((value) => value !== undefined))
+          .map(([owner, cases]) => [owner, Object.fromEntries([...cases].map(([name, value]) => [name, value ?? {}]))]),
+      );
+    const start = isSingle
+      ? inputs[first] === undefined
+        ? {}
+        : { input: inputs[first] }
+      : { inputs: entries(groups.inputs)[startMove.key] };
+    const labelOf = (action: Action): string => {
+      const { move } = action;
+      if (move.kind === "advance") return `wait ${move.ms ?? 0}`;
+      const name = nameOf(action);
+      if (move === startMove) return isSingle ? "" : name;
+      return move.kind !== "send" ? `${move.child}=${name}` : name === defaultCase ? move.type : `${move.type}:${name}`;
+    };
+    return { parts: { ...start, events: entries(groups.events), outcomes: entries(groups.outcomes) }, labelOf };
   }
 
   /** Returns a case's payload. If the case copies a value from the context, the payload is a function. */
-  #given(key: string, one: Case): unknown {
-    const takesContext = [...one.samples.values()].some((sample) => "from" in sample);
-    if (!takesContext) return this.payload(key, one, {}) ?? {};
+  #given(one: Case): unknown {
+    if (![...one.samples.values()].some((sample) => "from" in sample)) return this.payload(one, {});
     const written = new Map(
       [...one.samples].map(([path, sample]) => [
         path,
@@ -129,24 +139,19 @@ export class Cases {
       ]),
     );
     return withText(
-      ({ context }: { readonly context: unknown }) => this.payload(key, one, context),
-      () => `({ context }) => (${literal(this.#usage.templateOf(key).build(written, {}))})`,
+      ({ context }: { readonly context: unknown }) => this.payload(one, context) ?? undefined,
+      () => `({ context }) => (${literal(one.template.build(written, {}))})`,
     );
   }
 }
 
 /** Converts a path such as `items.0.id` to the expression `context.items?.[0]?.id`. */
 function codeFor(path: string): string {
-  const [first = "", ...rest] = path.split(".");
-  const parts = rest.map((name) => {
+  const parts = path.split(".").map((name) => {
     const key = name === "*" ? "0" : name;
     return /^[A-Za-z_$][\w$]*$/.test(key) ? `?.${key}` : `?.[${/^\d+$/.test(key) ? key : JSON.stringify(key)}]`;
   });
-  return `context.${first}${parts.join("")}`;
-}
-
-function outcomeName(kind: string, name: string): string {
-  return name === defaultCase ? kind : name;
+  return `context${parts.join("").replace(/^\?(\.(?=\[))?/, "")}`;
 }
 
 function errorLike(parts: Readonly<Record<string, unknown>>): Error {
@@ -162,7 +167,8 @@ const kinds: readonly (readonly [RegExp, string])[] = [
   [/^Passw0rd/, "password"],
 ];
 
-function nameOf(samples: Samples): string {
+/** Derives a case's name from its first two samples, such as `force4` or `noEmail`. */
+function describe(samples: Samples): string {
   const words = [...samples].map(([path, sample]) => {
     const last = path.split(".").findLast((part) => part !== "*" && part !== "()") ?? "";
     if ("from" in sample) return `known ${last}`;

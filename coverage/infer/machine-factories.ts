@@ -1,9 +1,10 @@
 /** Captures machines that are not exported: those that a module creates while it loads, and those that a factory creates. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { StateMachine, type AnyStateMachine } from "xstate";
+import { createActor, StateMachine, type AnyStateMachine } from "xstate";
 import { resetOperationLimit, recordingProxy, type Uses } from "./recording-proxy.ts";
 import { Template } from "./samples.ts";
+import { isMachine } from "../model.ts";
 import { literal } from "../values.ts";
 
 /** Returns the `StateMachine` classes to patch. The user's project may have its own copy of xstate. */
@@ -74,7 +75,9 @@ export function callWithGuesses(
   const uses = Array.from({ length: Math.max(count, 1) }, (): Uses => new Map());
   resetOperationLimit();
   try {
-    run(...uses.map((use) => recordingProxy(use)));
+    const made = run(...uses.map((use) => recordingProxy(use)));
+    // The machine's context function may use the factory's arguments too. Creating an actor runs it, and starts nothing.
+    if (isMachine(made)) createActor(made, { input: recordingProxy(new Map()) });
   } catch {
     // The reads before the exception are already recorded.
   }

@@ -70,7 +70,7 @@ const tests = new Set(
   ),
 );
 
-const paths = new WeakMap<object, string>();
+const paths = new WeakMap<object, string | undefined>();
 
 /** The target of proxies. A bound function is callable and constructible, and has no non-configurable property that a proxy must expose. */
 export const proxyTarget = function proxyTarget(): void {}.bind(null) as () => unknown;
@@ -79,6 +79,8 @@ export const proxyTarget = function proxyTarget(): void {}.bind(null) as () => u
 export function proxyPath(value: unknown): string | undefined {
   return (typeof value === "object" && value !== null) || typeof value === "function" ? paths.get(value) : undefined;
 }
+
+export const isProxy = (value: object): boolean => paths.has(value);
 
 /** Matches the string form of a recording proxy, `§path§`. */
 export const markerPattern = /§([^§]*)§/;
@@ -136,14 +138,17 @@ export function recordingProxy(
       if (typeof name === "string") useAt(uses, join(path, name));
       return true;
     },
-    has: (_, name) => typeof name === "string",
+    has: (_, name) => {
+      if (typeof name === "string" && !Object.hasOwn(known, name)) read(name);
+      return typeof name === "string";
+    },
     ownKeys: () => [marker],
     getOwnPropertyDescriptor: (_, name) =>
       name === marker ? { value: made, enumerable: true, configurable: true } : undefined,
     apply: (_, __, args: unknown[]) => (isAssigning(args) ? made : callProxy(uses, path, args, isTraceable)),
     construct: () => inner(resultKey),
   });
-  if (isTraceable) paths.set(made, path);
+  paths.set(made, isTraceable ? path : undefined);
   return made;
 }
 
@@ -175,6 +180,8 @@ function callProxy(uses: Uses, path: string, args: readonly unknown[], isTraceab
     const isFold = method === "reduce" || method === "reduceRight";
     if (typeof callback === "function") callback(...(isFold ? [args[1], inside(), 0] : [inside(), 0, []]));
   }
+  // These methods convert between a string and a list, so the use of their result says nothing about the receiver.
+  if (method === "split" || method === "join") return recordingProxy(new Map(), "part", {}, false);
   if (element.has(method)) return inner(join(owner, elementKey));
   return sameValue.has(method) ? inner(owner) : true;
 }
@@ -187,33 +194,37 @@ function copyOf(value: object): object {
   return Object.assign(Object.create(Object.getPrototypeOf(value) as object) as object, value, { message, name });
 }
 
-/** Wraps a real value so that `note` receives the path of each read. Only plain objects, arrays and errors are wrapped. */
+/**
+ * Wraps a real value so that `note` receives the path and the result of each read, and may return a replacement for the result. Only
+ * plain objects, arrays and errors are wrapped. The elements of an array have the path segment `*` if `isUniform` accepts its path.
+ */
 export function spy(
-  value: unknown,
-  note: (path: string) => void,
-  path = "",
-  known = new WeakMap<object, object>(),
+  root: unknown,
+  note: (path: string, value: unknown) => unknown,
+  isUniform: (path: string) => boolean = () => true,
 ): unknown {
-  if (!isPlain(value) && !Array.isArray(value) && !(value instanceof Error)) return value;
-  const before = known.get(value);
-  if (before !== undefined) return before;
-  // The proxy wraps a copy, because a proxy of a frozen object must return the original property values.
-  const copy = copyOf(value);
-  const made = new Proxy(copy, {
-    get: (target, name) => {
-      // A coercion, as in `list[event.at]`, uses the value as a whole and is not recorded as a read.
-      if (name === Symbol.toPrimitive)
-        return (hint: string) => (hint === "number" ? Number(value) : `${value as unknown as string}`);
-      const found: unknown = Reflect.get(target, name);
-      const isOwn = Array.isArray(value) && typeof found === "function";
-      if (typeof name === "symbol" || isOwn || implicitProperties.has(name)) return found;
-      const next = join(path, Array.isArray(value) && /^\d+$/.test(name) ? elementKey : name);
-      note(next);
-      return spy(found, note, next, known);
-    },
-  });
-  known.set(value, made);
-  return made;
+  const known = new WeakMap<object, object>();
+  const wrap = (value: unknown, path: string): unknown => {
+    if (!isPlain(value) && !Array.isArray(value) && !(value instanceof Error)) return value;
+    // The proxy wraps a copy, because a proxy of a frozen object must return the original property values.
+    const made =
+      known.get(value) ??
+      new Proxy(copyOf(value), {
+        get: (target, name) => {
+          // A coercion, as in `list[event.at]`, uses the value as a whole and is not recorded as a read.
+          if (name === Symbol.toPrimitive)
+            return (hint: string) => (hint === "number" ? Number(value) : `${value as unknown as string}`);
+          const found: unknown = Reflect.get(target, name);
+          const isInherited = typeof found === "function" && !Object.hasOwn(target, name);
+          if (typeof name === "symbol" || isInherited || implicitProperties.has(name)) return found;
+          const next = join(path, Array.isArray(value) && /^\d+$/.test(name) && isUniform(path) ? elementKey : name);
+          return note(next, found) ?? wrap(found, next);
+        },
+      });
+    known.set(value, made);
+    return made;
+  };
+  return wrap(root, "");
 }
 
 export function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -4,7 +4,7 @@
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { definitionsOf, nodesBelow } from "../chart.ts";
-import { resetOperationLimit, isPlain, recordingProxy, proxyPath, type Uses } from "./recording-proxy.ts";
+import { attempt, resetOperationLimit, isPlain, recordingProxy, proxyPath, type Uses } from "./recording-proxy.ts";
 import { isActorRef, tagOf } from "../values.ts";
 
 /** A context field that an action assigns, and the context paths that the assigned value depends on. */
@@ -59,10 +59,10 @@ function writesOfAction(action: unknown, machine: AnyStateMachine): FieldWrite[]
     const check = (guard: unknown): boolean => {
       const name = typeof guard === "string" ? guard : (guard as { readonly type?: string } | null)?.type;
       const run = typeof guard === "function" ? guard : machine.implementations.guards[name ?? ""];
-      if (typeof run === "function") attempt(run as Assigner, uses);
+      if (typeof run === "function") runOnProxies(run as Assigner, uses);
       return true;
     };
-    attempt(collect, uses, { enqueue: others, check });
+    runOnProxies(collect, uses, { enqueue: others, check });
     // The fields that an `enqueueActions` callback reads control which assignments it enqueues.
     return found.map(({ field, reads }) => ({ field, reads: [...reads, ...uses.keys()] }));
   }
@@ -73,7 +73,7 @@ function writesOfAssignment(assignment: Builtin["assignment"]): FieldWrite[] {
   if (assignment === undefined) return [];
   if (typeof assignment === "function") {
     const uses: Uses = new Map();
-    const made = attempt(assignment, uses);
+    const made = runOnProxies(assignment, uses);
     if (!isPlain(made)) return [];
     const reads = [...uses.keys()];
     return Object.keys(made)
@@ -82,24 +82,19 @@ function writesOfAssignment(assignment: Builtin["assignment"]): FieldWrite[] {
   }
   return Object.entries(assignment).map(([field, value]) => {
     const uses: Uses = new Map();
-    if (typeof value === "function") attempt(value as Assigner, uses);
+    if (typeof value === "function") runOnProxies(value as Assigner, uses);
     return { field, reads: [...uses.keys()] };
   });
 }
 
 /** Runs a function with recording proxies as context and event. Returns undefined if it throws. */
-function attempt(run: Assigner, contextUses: Uses, more: object = {}): unknown {
+function runOnProxies(run: Assigner, contextUses: Uses, more: object = {}): unknown {
   const nothing = (): undefined => undefined;
   resetOperationLimit();
-  try {
-    const event = recordingProxy(new Map(), "", { type: "" });
-    return run(
-      { context: recordingProxy(contextUses), event, spawn: () => ({}), self: {}, system: { get: nothing }, ...more },
-      recordingProxy(new Map()),
-    );
-  } catch {
-    return undefined;
-  }
+  const args = { context: recordingProxy(contextUses), event: recordingProxy(new Map(), "", { type: "" }), self: {} };
+  return attempt(() =>
+    run({ ...args, spawn: () => ({}), system: { get: nothing }, ...more }, recordingProxy(new Map())),
+  );
 }
 
 /** Abstracts a context to its values at `paths`. Primitives are kept, and other values are reduced to their kind and size. */

@@ -45,7 +45,7 @@ function kindOf({ path, use, inner }: PayloadShape, like: unknown): PayloadSlot[
   const calls = [...(use?.calls ?? [])];
   const names = [...inner.keys()];
   if (names.includes("()")) return "function";
-  if (names.includes("*") || calls.some((call) => listCalls.test(call))) return "list";
+  if (names.some((one) => /^(\*|\d\d?)$/.test(one)) || calls.some((call) => listCalls.test(call))) return "list";
   if (names.some((one) => dateCalls.test(one))) return "date";
   if (calls.some((call) => textCalls.test(call))) return "text";
   if (names.some((one) => one !== "length")) return "object";
@@ -83,7 +83,8 @@ function textFor(name: string): string {
   return /^[a-z][\w-]*$/i.test(name) ? name : "text";
 }
 
-const structured = [
+/** Strings in common formats, for guards that validate a format. */
+export const structured = [
   "ann@example.com",
   "Passw0rd!",
   "12345678",
@@ -147,8 +148,8 @@ function unique(values: readonly unknown[]): unknown[] {
   return [...new Set(values)];
 }
 
-/** The list lengths to try. The first is the default. */
-const lengths = [1, 0, 2, 5];
+/** The list lengths to try, in addition to the default. */
+const lengths = [0, 2, 5];
 const maxLength = 2000;
 const shortList = 5;
 
@@ -184,6 +185,11 @@ export class Template {
     return new Map(single.map((place) => [place.path, { value: candidates(place, [])[0] }]));
   }
 
+  /** Whether nothing is known about a field's type, so that it may turn out to be an object. */
+  isUntyped(path: string): boolean {
+    return this.#kinds.get(path) === "any";
+  }
+
   /** Builds a payload. Fields that are not in `samples` get their default values. */
   build(samples: Samples, context: unknown): unknown {
     return this.#build(this.#shape, samples, context);
@@ -198,11 +204,12 @@ export class Template {
     const build = (one: PayloadShape): unknown => this.#build(one, samples, context);
     if (kind === "list") {
       if (sample !== undefined && typeof given !== "number") return given;
-      const element = inner.get("*");
       // Nested lists stay short, because their sizes multiply.
       const isInner = path.split(".").includes("*");
-      const length = Math.min(typeof given === "number" ? given : 1, isInner ? shortList : maxLength + 1);
-      return Array.from({ length }, () => (element === undefined ? "item" : build(element)));
+      const usual = 1 + Math.max(0, ...[...inner.keys()].filter((name) => /^\d\d?$/.test(name)).map(Number));
+      const length = Math.min(typeof given === "number" ? given : usual, isInner ? shortList : maxLength + 1);
+      const elements = Array.from({ length }, (_, at) => inner.get(String(at)) ?? inner.get("*"));
+      return elements.map((element) => (element === undefined ? "item" : build(element)));
     }
     if (sample !== undefined) return given;
     const isWanted = [...samples.keys()].some((one) => one.startsWith(`${path}.`));
@@ -222,28 +229,23 @@ export class Template {
   }
 
   /** Lists the samples to try for a field, other than its default. */
-  samplesFor(place: PayloadSlot, literals: readonly unknown[], fromContext: readonly string[]): Sample[] {
-    if (place.kind === "list") {
-      const limits = literals.filter(
-        (one): one is number => typeof one === "number" && one > 2 && one <= maxLength && Number.isInteger(one),
-      );
-      const beyond = limits.length === 0 ? [] : [Number(limits[0]) + 1, Math.max(...limits) + 1];
-      return unique([...lengths.slice(1), ...beyond]).map((value) => ({ value }));
-    }
+  samplesFor(place: PayloadSlot, literals: readonly unknown[]): Sample[] {
+    if (place.kind === "list") return lengths.map((value) => ({ value }));
     if (place.kind === "object") return [{ value: null }, { value: undefined }];
     if (place.kind === "function") return [];
     const [first, ...others] = candidates(place, literals);
     if (this.#optional.has(place.path)) others.unshift(first);
-    return [...others.map((value) => ({ value })), ...fromContext.map((from) => ({ from }))];
+    return others.map((value) => ({ value }));
   }
 }
 
-/** Reads the value at a dotted path. The segment `*` selects the first element. */
+/** Reads the value at a dotted path. The segment `*` selects the first element, and `()` the result of a generated function. */
 export function valueAt(value: unknown, path: string): unknown {
   let at = value;
   for (const name of path === "" ? [] : path.split(".")) {
-    if (typeof at !== "object" || at === null) return undefined;
-    at = (at as Readonly<Record<string, unknown>>)[name === "*" ? "0" : name];
+    if (name === "()" && typeof at === "function") at = (at as () => unknown)();
+    else if (typeof at !== "object" || at === null) return undefined;
+    else at = (at as Readonly<Record<string, unknown>>)[name === "*" ? "0" : name];
   }
   return at;
 }
@@ -256,19 +258,6 @@ export function literalsIn(source: string): unknown[] {
     ...texts.map(([, one, two, three]) => one ?? two ?? three ?? ""),
     ...numbers.map(([text]) => Number(text.replaceAll("_", ""))),
   ]);
-}
-
-/** Extracts named literals from source text: constants, members of enums and objects, and the elements of named lists. */
-export function namedLiterals(source: string): ReadonlyMap<string, readonly unknown[]> {
-  const value = String.raw`"[^"\n]{0,60}"|'[^'\n]{0,60}'|\d[\d_.]{0,14}`;
-  const pattern = new RegExp(
-    String.raw`([A-Za-z_$][\w$]*)["'\]]{0,2}\s*(?::[^=:;,\n"']{1,60})?[=:]\s*(?:new Set\(|Object\.freeze\()?(\[[^\]]{1,400}\]|${value})`,
-    "g",
-  );
-  const named = new Map<string, unknown[]>();
-  for (const [, name = "", text = ""] of source.matchAll(pattern))
-    named.set(name, [...(named.get(name) ?? []), ...literalsIn(text)]);
-  return named;
 }
 
 const maxPlaces = 24;

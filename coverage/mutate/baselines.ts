@@ -4,6 +4,7 @@
  */
 import { getNextTransitions, type AnyMachineSnapshot, type AnyStateMachine } from "xstate";
 import { getAdjacencyMap, getShortestPaths, getSimplePaths } from "xstate/graph";
+import { attempt } from "../infer/recording-proxy.ts";
 import type { Input } from "../plan/inputs.ts";
 import { expectationOf, planStep, type Plan, type PlanStep, type PlanTest } from "../plan/plan.ts";
 import { RepeatableRandom } from "../random.ts";
@@ -136,22 +137,13 @@ function shortest(graph: Graph, start: GraphStart): { readonly paths: AnyEvent[]
 function simple(graph: Graph, start: GraphStart): { readonly paths: AnyEvent[][]; readonly note: string } {
   const byValue = (snapshot: AnyMachineSnapshot): string => keyOf(snapshot.value);
   const options = graphOptions(graph, start, byValue);
-  const map = getAdjacencyMap(graph.model.machine, options as never) as unknown as Readonly<
-    Record<
-      string,
-      {
-        readonly transitions: Readonly<
-          Record<string, { readonly event: AnyEvent; readonly state: AnyMachineSnapshot }>
-        >;
-      }
-    >
-  >;
+  const map = getAdjacencyMap(graph.model.machine, options as never);
   const successors = new Map<string, Map<string, AnyEvent>>();
   for (const [from, { transitions }] of Object.entries(map)) {
     const out = new Map<string, AnyEvent>();
-    for (const { event, state } of Object.values(transitions)) {
-      const to = byValue(state);
-      if (to !== from && !out.has(to)) out.set(to, event);
+    for (const { event, state } of Object.values<{ event: unknown; state: unknown }>(transitions as never)) {
+      const to = byValue(state as AnyMachineSnapshot);
+      if (to !== from && !out.has(to)) out.set(to, event as AnyEvent);
     }
     successors.set(from, out);
   }
@@ -207,34 +199,14 @@ function stateKey(graph: Graph, snapshot: AnyMachineSnapshot): string {
   return `${keyOf(snapshot.value)} ${keyOf(abstractOf(graph.model, snapshot), { opaque: "name" })}`;
 }
 
-/**
- * Lists the events to try in a snapshot: payload cases, delays and actor results. Events that throw would abort xstate/graph and are
- * omitted.
- */
+/** Lists the payload cases, delays and actor results of a snapshot. Events that throw would abort xstate/graph and are omitted. */
 function eventsAt(graph: Graph, snapshot: AnyMachineSnapshot): AnyEvent[] {
   if (snapshot.status !== "active") return [];
   const world = { ...(graph.starts[0] as GraphStart).step.world, snapshot, nowMs: 0 };
-  const events: AnyEvent[] = [];
-  for (const input of graph.inputs.sends) {
-    try {
-      const event = graph.inputs.eventOf(world, input);
-      if (event !== undefined) events.push(event);
-    } catch {
-      continue;
-    }
-  }
+  const events = graph.inputs.sends.flatMap((input) => attempt(() => graph.inputs.eventOf(world, input)) ?? []);
   const own = new Set(getNextTransitions(snapshot).map(({ eventType }) => eventType as string));
   for (const type of own) if (/^xstate\.(after|done\.actor|error\.actor)\./.test(type)) events.push({ type });
-  return events.filter((event) => isSafe(snapshot, event));
-}
-
-function isSafe(snapshot: AnyMachineSnapshot, event: AnyEvent): boolean {
-  try {
-    snapshot.can(event as never);
-    return true;
-  } catch {
-    return false;
-  }
+  return events.filter((event) => attempt(() => snapshot.can(event as never)) !== undefined);
 }
 
 function eventsOf(steps: readonly { readonly event: unknown }[]): AnyEvent[] {

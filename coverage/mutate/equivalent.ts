@@ -3,6 +3,7 @@
  * merely matches the original in all explored steps does not count as equivalent.
  */
 import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
+import { matches } from "../plan/declared.ts";
 import { isTransient } from "../record/cells.ts";
 
 /** Returns the reason why deleting a transition cannot change behaviour, or an empty string if there is no proof. */
@@ -33,27 +34,16 @@ export function proveTransient(node: AnyStateNode): string {
 
 /** Returns a state's transitions for an event in priority order, or undefined if a wildcard matches the event too. */
 function candidatesOf(node: AnyStateNode, event: string): readonly AnyTransitionDefinition[] | undefined {
-  const matching = [...node.transitions.keys()].filter(
-    (descriptor) => descriptor === event || isWildcard(descriptor, event),
-  );
+  const matching = [...node.transitions.keys()].filter((descriptor) => matches(descriptor, event));
   return matching.length > 1 || (matching.length === 1 && matching[0] !== event)
     ? undefined
     : (node.transitions.get(event) ?? []);
 }
 
-function isWildcard(descriptor: string, event: string): boolean {
-  if (descriptor === "*") return true;
-  return descriptor.endsWith(".*") && `${event}.`.startsWith(descriptor.slice(0, -1));
-}
-
 /** Returns the transitions of the nearest ancestor that handles the event, or null if no ancestor handles it. */
 function nearest(source: AnyStateNode, event: string): readonly AnyTransitionDefinition[] | "unclear" | null {
   let isRegion = false;
-  for (
-    let at = source.parent as AnyStateNode | undefined;
-    at !== undefined;
-    at = at.parent as AnyStateNode | undefined
-  ) {
+  for (let at = source.parent; at !== undefined; at = at.parent) {
     isRegion ||= at.type === "parallel";
     const rows = candidatesOf(at, event);
     if (rows === undefined) return "unclear";

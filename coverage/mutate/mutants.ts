@@ -2,6 +2,7 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { definitionsOf, nameTransition, nodesBelow, pathOf, type EditNodes } from "../chart.ts";
 import { proveTransient, proveDeletionEquivalent } from "./equivalent.ts";
+import { matches } from "../plan/declared.ts";
 import { item } from "../plan/items.ts";
 
 export const operators = [
@@ -181,7 +182,7 @@ function addedTransitions(node: AnyStateNode, events: readonly string[]): Mutant
   ).filter((other) => other !== top && other.type !== "history");
   if (targets.length === 0) return [];
   return events
-    .filter((event) => !declared.some((descriptor) => covers(descriptor, event)))
+    .filter((event) => !declared.some((descriptor) => matches(descriptor, event)))
     .map((event, at) => {
       const target = targets[(at + node.order) % targets.length] as AnyStateNode;
       return {
@@ -203,14 +204,6 @@ function addedTransitions(node: AnyStateNode, events: readonly string[]): Mutant
         },
       } satisfies Mutant;
     });
-}
-
-function covers(descriptor: string, event: string): boolean {
-  return (
-    descriptor === event ||
-    descriptor === "*" ||
-    (descriptor.endsWith(".*") && event.startsWith(descriptor.slice(0, -1)))
-  );
 }
 
 // -------------------------------------------------------------------------------------------------------------- edits

@@ -136,7 +136,7 @@ export function isLikeOriginal(plan: Plan, mutant: Mutant): boolean {
   const chart = readChart(model.machine, mutant.edit);
   const stepper = new Stepper(chart, model);
   for (const start of graph.starts) {
-    const step = stepper.start(start.input);
+    const step = stepper.start(start.input, start.name);
     const wanted = expectationOf(model, null, start.step);
     if (step.error !== null || !isEqual(expectationOf(model, null, step), wanted)) return false;
   }

@@ -1,9 +1,10 @@
 /** Computes a plan's coverage: which items are covered, which are unreachable, and why the remaining ones are not covered. */
 import type { Graph } from "./explore.ts";
 import { criteria, type Criterion } from "../criteria.ts";
-import { criterionOf, namedItems } from "./items.ts";
+import { criterionOf, item, namedItems } from "./items.ts";
 import { lint } from "./lint.ts";
-import { explain } from "./reasons.ts";
+import { Proofs } from "./proofs.ts";
+import { Reasons } from "./reasons.ts";
 
 export interface CoverageItem {
   readonly id: string;
@@ -50,7 +51,12 @@ export function coverageOf(
 ): Coverage {
   const wanted = new Set(cover);
   const named = namedItems(graph.chart, graph.inputs.sends);
-  const all = [...new Set([...named, ...reachable, ...covered])].filter((id) => wanted.has(criterionOf(id)));
+  const arms = graph.chart.transitions.flatMap(({ id }) =>
+    (graph.tracer?.armsOf(id) ?? []).flatMap((arm) => [item.condition(id, arm, true), item.condition(id, arm, false)]),
+  );
+  const proofs = new Proofs(graph.chart);
+  const reasons = new Reasons(graph, proofs, new Set([...reachable, ...covered]), givenUp);
+  const all = [...new Set([...named, ...arms, ...reachable, ...covered])].filter((id) => wanted.has(criterionOf(id)));
   const claims = Object.entries(graph.model.unreachable ?? {});
   const used = new Set<string>();
   const claimOf = (id: string): string | undefined => {
@@ -67,7 +73,7 @@ export function coverageOf(
       return { id, criterion, covered: true, unreachable: false, reason: "" };
     }
     if (claim !== undefined) return { id, criterion, covered: false, unreachable: true, reason: claim };
-    const { reason, unreachable } = explain(graph, id, reachable, givenUp);
+    const { reason, unreachable } = reasons.explain(id);
     return { id, criterion, covered: false, unreachable, reason };
   });
   for (const [claim] of claims) {
@@ -80,7 +86,7 @@ export function coverageOf(
     complete: graph.cuts.length === 0,
     cuts: graph.cuts,
     notices: [...graph.notices].sort(),
-    lint: lint(graph, new Set([...reachable, ...covered])),
+    lint: lint(graph.chart, proofs),
     failures: [...graph.failures.values()],
     wrongClaims: wrong,
   };

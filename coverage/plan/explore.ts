@@ -10,6 +10,7 @@ import { Inputs, type Input } from "./inputs.ts";
 import { configurationOf, itemsOf } from "./items.ts";
 import type { AnyModel, Limits } from "../model.ts";
 import { project } from "../infer/relevant-context.ts";
+import { Tracer } from "../infer/tracer.ts";
 import { keyOf } from "../values.ts";
 import { liveChildren, messageOf, Stepper, type Step, type World } from "../world.ts";
 
@@ -45,7 +46,7 @@ export interface FailedStep {
   times: number;
 }
 
-const defaults = { states: 20_000, perConfiguration: 400, steps: 400_000 };
+export const defaultLimits = { states: 20_000, perConfiguration: 400, steps: 400_000 };
 
 /** Thrown when a machine fails to start with every input. */
 export class MachineFailure extends Error {
@@ -58,6 +59,8 @@ export class Graph {
   readonly cover: readonly Criterion[];
   readonly inputs: Inputs;
   readonly stepper: Stepper;
+  /** Traces the guards if the criterion `conditions` is covered, else null. */
+  readonly tracer: Tracer | null;
   readonly starts: GraphStart[] = [];
   readonly nodes = new Map<string, GraphNode>();
   readonly failures = new Map<string, FailedStep>();
@@ -75,9 +78,10 @@ export class Graph {
     this.chart = readChart(model.machine);
     this.inputs = new Inputs(this.chart, model, canDo);
     this.stepper = new Stepper(this.chart, model);
-    this.#limits = { ...defaults, ...model.limits };
+    this.tracer = cover.includes("conditions") ? new Tracer(this.chart) : null;
+    this.#limits = { ...defaultLimits, ...model.limits };
     for (const [name, input] of startsOf(model)) {
-      const step = this.stepper.start(input);
+      const step = this.stepper.start(input, name);
       if (step.error !== null) {
         this.#fail("(start)", name, step.error);
         continue;
@@ -99,12 +103,13 @@ export class Graph {
   }
 
   /** Expands all reachable nodes, up to the model's limits. */
-  explore(): void {
+  explore(onProgress?: (progress: { readonly steps: number }) => void): void {
     const queue = this.starts.map(({ node }) => node);
     const seen = new Set(queue);
     const { states, steps, perConfiguration } = this.#limits;
     const full = new Set<string>();
     for (let at = 0; at < queue.length; at += 1) {
+      onProgress?.({ steps: this.stepper.count });
       if (this.stepper.count >= steps) {
         this.cuts.push(`stopped after ${steps} steps with ${queue.length - at} states not explored (limits.steps)`);
         break;

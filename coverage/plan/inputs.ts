@@ -1,5 +1,5 @@
 /** The inputs that a test can apply to a chart: send an event with a payload case, advance the clock, or complete an invoked actor. */
-import { activePaths, type Chart, type Decisions, type TransitionInfo } from "../chart.ts";
+import { activePaths, formatStubs, parseStubs, type Chart, type Decisions, type TransitionInfo } from "../chart.ts";
 import { matches } from "./declared.ts";
 import type { AnyModel, Outcome } from "../model.ts";
 import { liveChildren, nextDueMs, outcomeEvent, type AnyEvent, type Step, type Stepper, type World } from "../world.ts";
@@ -27,6 +27,8 @@ export class Inputs {
   /** The model's stubbed guards, each with the transitions that use it. */
   readonly #outside: readonly { readonly name: string; readonly rows: readonly TransitionInfo[] }[];
   readonly sends: readonly Extract<Input, { kind: "send" }>[];
+  /** The label of an advance to the next timer. It must differ from the labels of the events. */
+  readonly #advanceLabel: string;
   readonly #handled: ReadonlyMap<string, { readonly done: boolean; readonly error: boolean }>;
 
   constructor(chart: Chart, model: AnyModel, canDo?: (input: Input) => boolean) {
@@ -42,13 +44,14 @@ export class Inputs {
     types.delete(null as never);
     for (const internal of model.internal ?? []) types.delete(internal);
     this.sends = [...(types as Set<string>)].sort().flatMap((type) =>
-      (cases[type] === undefined ? [plainCase] : Object.keys(cases[type])).map((payloadCase) => ({
+      (Object.hasOwn(cases, type) && cases[type] ? Object.keys(cases[type]) : [plainCase]).map((payloadCase) => ({
         kind: "send" as const,
         label: payloadCase === plainCase || payloadCase === defaultCase ? type : `${type}:${payloadCase}`,
         type,
         payloadCase,
       })),
     );
+    this.#advanceLabel = types.has("advance") ? "advance time" : "advance";
     this.#handled = handledOutcomes(chart);
   }
 
@@ -89,7 +92,7 @@ export class Inputs {
   #plainAt(world: World): Input[] {
     if (world.snapshot.status !== "active") return [...this.sends];
     const inputs: Input[] = [...this.sends];
-    if (nextDueMs(world) !== null) inputs.push({ kind: "advance", label: "advance" });
+    if (nextDueMs(world) !== null) inputs.push({ kind: "advance", label: this.#advanceLabel });
     else for (const ms of this.#model.waits ?? []) inputs.push({ kind: "advance", label: `wait ${ms}`, ms });
     for (const { id, src } of liveChildren(world)) {
       const { outcomes = {} } = this.#model;
@@ -103,20 +106,19 @@ export class Inputs {
 
   /** Finds an input by its label. The label of an actor outcome may use the actor's display name in place of its id. */
   named(world: World, label: string): Input | undefined {
-    const inputs = this.at(world);
-    const called = (input: Input): boolean =>
-      input.kind === "settle" && `${this.#nameOf(input.child)}${input.label.slice(input.child.length)}` === label;
+    const inputs = this.#plainAt(world).filter((input) => this.#canDo?.(input) ?? true);
+    const exact = inputs.find((input) => input.label === label);
+    if (exact !== undefined) return exact;
+    const { base, guards } = parseStubs(label, this.#chart.stubNames);
+    const isCalled = (input: Input): boolean =>
+      input.kind === "settle" && `${this.#nameOf(input.child)}${input.label.slice(input.child.length)}` === base;
     // A generated test always states a duration, so `wait N` also has to match an advance to the next timer.
-    const timed = label.replace(/^wait \d+/, "advance");
-    const listed =
-      inputs.find((input) => input.label === label) ?? inputs.find((input) => input.label === timed || called(input));
-    if (listed !== undefined) return listed;
-    // A path that was saved in the workbench may stub any guard, not only the `outsideGuards` of the model.
-    const [, plain, stubs = ""] = /^(.+?) ((?:if|unless) .*)$/s.exec(label) ?? [];
-    const [input, guards] = [plain === undefined ? undefined : this.named(world, plain), parseStubs(stubs)];
-    return input === undefined || guards === undefined
-      ? undefined
-      : { ...input, label: `${input.label} ${stubs}`, guards };
+    const timed = base.replace(/^wait [\d.]+$/, this.#advanceLabel);
+    const found =
+      inputs.find((input) => input.label === base) ?? inputs.find((input) => input.label === timed || isCalled(input));
+    return found === undefined || guards === undefined
+      ? found
+      : { ...found, label: found.label + formatStubs(guards), guards };
   }
 
   #nameOf(id: string): string {
@@ -138,7 +140,7 @@ export class Inputs {
 
   /** Rebuilds the event of a planned step if its payload is a function, because context values such as ids can differ between runs. */
   eventAgain(world: World, label: string, event: AnyEvent): AnyEvent {
-    const input = this.sends.find((one) => one.label === label.replace(/ (if|unless) .*$/s, ""));
+    const input = this.sends.find((one) => one.label === parseStubs(label, this.#chart.stubNames).base);
     const payload = ((this.#model.events ?? {}) as Payloads)[event.type]?.[input?.payloadCase ?? plainCase];
     return input === undefined || typeof payload !== "function" ? event : (this.eventOf(world, input) ?? event);
   }
@@ -173,7 +175,7 @@ export class Inputs {
 }
 
 /** Lists the results to try for stubbed guards in priority order: each guard as the first true one, and then all false. */
-export function stubCombinations(names: readonly string[]): Decisions[] {
+function stubCombinations(names: readonly string[]): Decisions[] {
   if (names.length === 0) return [];
   const none = Object.fromEntries(names.map((name) => [name, false]));
   return [
@@ -185,26 +187,13 @@ export function stubCombinations(names: readonly string[]): Decisions[] {
   ];
 }
 
-/** Formats stubbed guard results as a label suffix, such as ` unless isFull if isOpen`. */
-export function formatStubs(guards: Decisions): string {
-  return Object.entries(guards)
-    .map(([name, value]) => ` ${value ? "if" : "unless"} ${name}`)
-    .join("");
-}
-
-export function parseStubs(text: string): Decisions | undefined {
-  const parts = ` ${text.trim()}`.split(/ (if|unless) /).slice(1);
-  const guards = parts.flatMap((part, at) => (at % 2 === 0 ? [[parts[at + 1] ?? "", part === "if"] as const] : []));
-  return guards.length === 0 ? undefined : Object.fromEntries(guards);
-}
-
 /** Whether a transition's guard is the named guard or has it as an operand. `name` may also be the transition's id. */
 export function usesGuard({ id, guardText, conditions }: TransitionInfo, name: string): boolean {
   return id === name || guardText === name || conditions.some((one) => one.endsWith(`.${name}`));
 }
 
 /** Returns an event type that matches a descriptor, or null for XState's internal events. A wildcard becomes the type `anything`. */
-function sendable(descriptor: string): string | null {
+export function sendable(descriptor: string): string | null {
   if (descriptor === "" || descriptor.startsWith("xstate.")) return null;
   if (descriptor === "*") return "anything";
   return descriptor.endsWith(".*") ? `${descriptor.slice(0, -1)}anything` : descriptor;

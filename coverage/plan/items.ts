@@ -11,6 +11,7 @@ export const item = {
   transition: (id: string) => `transition ${id}`,
   guard: (id: string, condition: string, value: boolean) =>
     condition === "" ? `guard ${id} = ${value}` : `guard ${id} [${condition}] = ${value}`,
+  condition: (id: string, arm: string, value: boolean) => `condition ${id} [${arm}] = ${value}`,
   payloadCase: (label: string) => `case ${label}`,
   cell: (state: string, label: string, arrival: string) => `case ${state} x ${label} > ${arrival}`,
   effects: (taken: readonly string[], summary: string) => `effects ${taken.join(" ")} does ${summary}`,
@@ -22,6 +23,7 @@ const criterionOfPrefix: Readonly<Record<string, Criterion>> = {
   state: "states",
   transition: "transitions",
   guard: "guards",
+  condition: "conditions",
   case: "cases",
   forbidden: "forbidden",
   effects: "effects",
@@ -37,14 +39,6 @@ export function configurationOf(world: World): string {
   return leafPaths(world.snapshot.value).join(" + ");
 }
 
-/** Whether a state is active, by its path. */
-export function isIn({ snapshot }: World, path: string): boolean {
-  if (path === "") return true;
-  return ` + ${configurationOf({ snapshot } as World)} + `
-    .split(" + ")
-    .some((leaf) => leaf === path || leaf.startsWith(`${path}.`));
-}
-
 /** Returns the items that a step from `before` covers. The planner adds the `pairs` items, because they need the previous step. */
 export function itemsOf(
   chart: Chart,
@@ -57,7 +51,8 @@ export function itemsOf(
   const covered = new Set<string>();
   for (const path of step.visited) covered.add(item.state(path));
   for (const id of step.taken) covered.add(item.transition(id));
-  for (const { transition, condition, value } of step.outcomes) covered.add(item.guard(transition, condition, value));
+  for (const { transition, condition, value, isDecisive } of step.outcomes)
+    covered.add(item[isDecisive ? "condition" : "guard"](transition, condition, value));
   if (before === null || input === null) return [...covered];
   const leaves = leafPaths(before.snapshot.value);
   const declared = input.kind === "send" ? declaredFor(chart, before, input.type) : null;

@@ -1,46 +1,46 @@
-/** Finds defects in a chart that tests cannot reveal, such as a transition that is never taken or has no effect. */
+/** Lists the provable defects of a chart: states and transitions that are unreachable, and transitions that do nothing. */
 import type { AnyStateNode } from "xstate";
-import type { Graph } from "./explore.ts";
-import { item } from "./items.ts";
+import type { Chart, TransitionInfo } from "../chart.ts";
+import { matches } from "./declared.ts";
+import type { Proofs } from "./proofs.ts";
 
-export function lint(graph: Graph, covered: ReadonlySet<string>): string[] {
-  const { transitions, states } = graph.chart;
+export function lint({ transitions, states }: Chart, proofs: Proofs): string[] {
   const found: string[] = [];
-  for (const { id, source, event, index, targets, guarded, definition, guardText } of transitions) {
-    const before = transitions.find(
-      (row) => row.source === source && row.event === event && row.index < index && !row.guarded,
-    );
-    const node = definition.source as AnyStateNode;
-    const isTimer = event.startsWith("xstate.after.");
-    const startsAgain = isTimer || node.invoke.length > 0 || node.entry.length > 0;
-    if (before !== undefined) found.push(`${id} is never taken: ${before.id} stands before it and has no guard`);
-    else if (
-      targets.length === 1 &&
-      targets[0] === source &&
-      !definition.reenter &&
-      node.type === "atomic" &&
-      definition.actions.length === 0 &&
-      startsAgain
-    )
-      found.push(
-        `${id} leads from "${source}" to itself and does nothing: ${isTimer ? "the time does not start again" : "the state is not entered again"}. ` +
-          "Did you mean `reenter: true`?",
-      );
-    else if (
-      guarded &&
-      graph.cuts.length === 0 &&
-      covered.has(item.guard(id, "", true)) !== covered.has(item.guard(id, "", false))
-    )
-      found.push(
-        `the guard "${guardText}" of ${id} always ${covered.has(item.guard(id, "", true)) ? "holds" : "fails"}, whatever was sent before`,
-      );
+  for (const transition of transitions) {
+    const { id, source, event, definition } = transition;
+    // An unreachable state is reported once, without its transitions.
+    if (proofs.neverEntered(definition.source) !== undefined) continue;
+    const proof = proofs.neverTaken(transition);
+    if (proof !== undefined) found.push(`${id} is never taken: ${proof}`);
+    else if (lacksReenter(transition, transitions)) {
+      const effect = event.startsWith("xstate.after.")
+        ? "the timer does not restart"
+        : "the state is not entered again";
+      found.push(`${id} leads from "${source}" to itself and does nothing: ${effect}. Did you mean \`reenter: true\`?`);
+    }
   }
   for (const { path, node, type } of states) {
-    const isInitial = node.parent?.type === "parallel" || node.parent?.initial?.target?.includes(node) === true;
-    const isTarget = transitions.some(({ targets }) =>
-      targets.some((target) => target === path || target.startsWith(`${path}.`)),
+    const proof = proofs.neverEntered(node);
+    if (proof === undefined || type === "history" || proofs.neverEntered(node.parent as AnyStateNode) !== undefined)
+      continue;
+    found.push(
+      proof.startsWith("no transition") ? `no transition leads to "${path}"` : `"${path}" is unreachable: ${proof}`,
     );
-    if (!isInitial && !isTarget && type !== "history") found.push(`no transition leads to "${path}"`);
   }
   return found;
+}
+
+/** Whether a self-transition has no effect, although its state has a timer, an actor or an entry action that it could restart. */
+function lacksReenter(
+  { source, event, index, targets, definition }: TransitionInfo,
+  all: readonly TransitionInfo[],
+): boolean {
+  const node = definition.source as AnyStateNode;
+  if (targets.length !== 1 || targets[0] !== source || node.type !== "atomic") return false;
+  if (definition.reenter || definition.actions.length > 0 || node.invoke.length + node.entry.length === 0) return false;
+  // A transition without an effect of its own still keeps a later transition, or one of an ancestor, from being taken.
+  const isHidden = (other: TransitionInfo): boolean =>
+    other.source === source ? other.event !== event || other.index > index : `${source}.`.startsWith(other.source);
+  const isRelated = (other: TransitionInfo): boolean => matches(other.event, event) || matches(event, other.event);
+  return !event.startsWith("xstate.error") && !all.some((other) => isRelated(other) && isHidden(other));
 }

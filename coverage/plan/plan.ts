@@ -23,6 +23,8 @@ export interface Expectation {
   readonly effects: readonly Effect[];
   /** The fields of the observed context that the step changed. A removed field has the value `undefined`. */
   readonly changes: Readonly<Record<string, unknown>>;
+  /** The machine's output, if the step finished the machine and it has one. */
+  readonly output?: unknown;
 }
 
 interface StepBase {
@@ -72,7 +74,7 @@ export interface KeptTest {
 }
 
 export interface PlanOptions {
-  /** The criteria to cover. Default: the model's `cover`, else all except `effects` and `pairs`. */
+  /** The criteria to cover. Default: the model's `cover`, else `usualCriteria`. */
   readonly cover?: readonly Criterion[];
   /** The maximum number of steps in a test, not counting ignored events. Default 24. */
   readonly maxSteps?: number;
@@ -84,18 +86,32 @@ export interface PlanOptions {
   readonly canDo?: (input: Input) => boolean;
   /** Input sequences from `findModel`. The planner uses them for items that its own exploration does not reach. */
   readonly routes?: readonly KeptTest[];
+  /** Called regularly during the exploration, with the number of steps taken so far. */
+  readonly onProgress?: (progress: { readonly steps: number }) => void;
 }
 
 const defaultMaxSteps = 24;
 /** The planner gives up on an item after this many paths to it have diverged from the abstract graph. */
 const maxDiversions = 5;
+const maxReplans = 10;
 
 /** @throws MachineFailure when the machine does not start. */
 export function planTests(model: AnyModel, options: PlanOptions = {}): Plan {
   const cover = options.cover ?? model.cover ?? usualCriteria;
   const graph = new Graph(model, cover, options.canDo);
-  graph.explore();
-  return new Planner(graph, { ...options, cover }).plan();
+  graph.explore(options.onProgress);
+  const explored = [...graph.nodes].map(([key, node]) => [key, node, node.edges] as const);
+  let plan = new Planner(graph, { ...options, cover }).plan();
+  // An inferred abstraction is coarse, so planning from kept tests can find more. Repeating it makes regeneration idempotent.
+  for (let round = 0; round < maxReplans && (options.routes?.length ?? 0) > 0; round += 1) {
+    graph.nodes.clear();
+    for (const [key, node, edges] of explored) graph.nodes.set(key, Object.assign(node, { edges }));
+    const keep = plan.tests.map(({ start, steps }) => ({ start, labels: steps.map(({ label }) => label) }));
+    const before = plan.tests.map(({ id }) => id).join();
+    plan = new Planner(graph, { ...options, cover, keep }).plan();
+    if (plan.tests.map(({ id }) => id).join() === before) break;
+  }
+  return plan;
 }
 
 /** Replays earlier tests on the current chart and recomputes their expectations. It does not explore, so it is fast. */
@@ -251,7 +267,7 @@ class Planner {
     const { starts } = this.#graph;
     for (const start of starts) {
       // Items that the initial step covers need a test too, even if that test has no further steps.
-      if (start.items.some((id) => this.#todo.has(id))) walks.push(this.#walk(start));
+      if (start.items.length === 0 || start.items.some((id) => this.#todo.has(id))) walks.push(this.#walk(start));
     }
     while (this.#todo.size > 0) {
       const [nearest] = starts
@@ -460,15 +476,18 @@ export function observed(model: AnyModel, world: World): Readonly<Record<string,
   return model.observe?.(context as never, world.snapshot) ?? context ?? {};
 }
 
+/** Returns the fields that differ between two contexts. A removed field has the value `undefined`. */
+export function changesBetween(old: Readonly<Record<string, unknown>>, now: typeof old): Record<string, unknown> {
+  const names = [...new Set([...Object.keys(old), ...Object.keys(now)])];
+  return Object.fromEntries(names.filter((name) => !isEqual(old[name], now[name])).map((name) => [name, now[name]]));
+}
+
 export function expectationOf(model: AnyModel, before: World | null, step: Step): Expectation {
   const { world, effects } = step;
-  const old = before === null ? {} : observed(model, before);
-  const now = observed(model, world);
-  const changes: Record<string, unknown> = {};
-  for (const key of new Set([...Object.keys(old), ...Object.keys(now)])) {
-    if (!isEqual(old[key], now[key])) changes[key] = now[key];
-  }
-  return { states: leafPaths(world.snapshot.value), status: world.snapshot.status, effects, changes };
+  const changes = changesBetween(before === null ? {} : observed(model, before), observed(model, world));
+  const { value, status, output } = world.snapshot;
+  const hasOutput = output !== undefined && before?.snapshot.status !== "done";
+  return { states: leafPaths(value), status, effects, changes, ...(hasOutput ? { output } : {}) };
 }
 
 export function planStep(

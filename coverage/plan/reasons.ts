@@ -1,7 +1,11 @@
-/** Explains why an item is not covered, and what the user can change to cover it. */
-import type { StateInfo, TransitionInfo } from "../chart.ts";
+/** Explains why an item is not covered. Without a proof that the chart is at fault, the reason names the model option to fill in. */
+import type { AnyStateNode } from "xstate";
+import { guardName, type TransitionInfo } from "../chart.ts";
+import { sourceOfGuard } from "../infer/functions.ts";
+import { literal } from "../values.ts";
 import type { Graph } from "./explore.ts";
 import { criterionOf, item } from "./items.ts";
+import type { Proofs } from "./proofs.ts";
 
 export interface Reason {
   readonly reason: string;
@@ -9,157 +13,135 @@ export interface Reason {
   readonly unreachable: boolean;
 }
 
-export function explain(
-  graph: Graph,
-  id: string,
-  reachable: ReadonlySet<string>,
-  givenUp: ReadonlySet<string>,
-): Reason {
-  if (givenUp.has(id)) {
-    return open(
-      "planned several times, but the real context led elsewhere: `abstract` treats states as equal that behave differently",
+const open = (reason: string): Reason => ({ reason, unreachable: false });
+const proven = (reason: string | undefined): Reason | undefined =>
+  reason === undefined ? undefined : { reason, unreachable: true };
+
+export class Reasons {
+  readonly #graph: Graph;
+  readonly #proofs: Proofs;
+  readonly #reached: ReadonlySet<string>;
+  readonly #givenUp: ReadonlySet<string>;
+
+  /** @param reached the items that any explored or planned step covers */
+  constructor(graph: Graph, proofs: Proofs, reached: ReadonlySet<string>, givenUp: ReadonlySet<string>) {
+    this.#graph = graph;
+    this.#proofs = proofs;
+    this.#reached = reached;
+    this.#givenUp = givenUp;
+  }
+
+  explain(id: string): Reason {
+    if (this.#givenUp.has(id))
+      return open(
+        "planned several times, but the real context led elsewhere: `abstract` treats states as equal that behave differently",
+      );
+    if (this.#reached.has(id)) return open("reachable, but no test covers it");
+    const name = id.slice(id.indexOf(" ") + 1);
+    const { states, byId } = this.#graph.chart;
+    const criterion = criterionOf(id);
+    if (criterion === "states")
+      return this.#state(states.find(({ path }) => path === name)?.node as AnyStateNode, name);
+    if (criterion === "transitions") return this.#transition(byId.get(name) as TransitionInfo);
+    if (criterion !== "cases") return this.#guard(name, criterion === "conditions");
+    const failure = [...this.#graph.failures.values()].find(({ input }) => input === name);
+    if (failure !== undefined) return open(`sending it threw in "${failure.configuration}": ${failure.message}`);
+    return open("no reached state has a transition for it, or its payload function gave undefined everywhere");
+  }
+
+  #isReached(path: string): boolean {
+    return path === "" || this.#reached.has(item.state(path));
+  }
+
+  #state(node: AnyStateNode, path: string): Reason {
+    const into = this.#graph.chart.transitions.filter(({ targets }) =>
+      targets.some((one) => `${one}.`.startsWith(`${path}.`)),
     );
+    const next = into.find((one) => this.#isReached(one.source) && this.#proofs.neverTaken(one) === undefined);
+    const why =
+      next === undefined ? "only states that are not reached lead to it" : `it needs ${next.id}, which is not taken`;
+    return proven(this.#proofs.neverEntered(node)) ?? open(why);
   }
-  if (reachable.has(id)) return open("reachable, but no test covers it");
-  const cut = graph.cuts.length > 0 ? "; not everything was explored" : "";
-  const found = explainMissing(graph, id, reachable);
-  return { ...found, reason: found.unreachable ? found.reason : `${found.reason}${cut}` };
-}
 
-function open(reason: string): Reason {
-  return { reason, unreachable: false };
-}
-
-function explainMissing(graph: Graph, id: string, reachable: ReadonlySet<string>): Reason {
-  const name = id.slice(id.indexOf(" ") + 1);
-  switch (criterionOf(id)) {
-    case "states": {
-      const state = graph.chart.states.find(({ path }) => path === name);
-      return state === undefined ? open("no such state") : explainState(graph, state, reachable);
-    }
-    case "transitions": {
-      const transition = graph.chart.byId.get(name);
-      return transition === undefined ? open("no such transition") : explainTransition(graph, transition, reachable);
-    }
-    case "guards":
-      return explainGuard(graph, name, reachable);
-    case "cases":
-      return explainCase(graph, name);
-    case "forbidden":
-    case "effects":
-    case "pairs":
-      return open("not met");
-  }
-}
-
-function explainState(
-  graph: Graph,
-  state: StateInfo,
-  reachable: ReadonlySet<string>,
-  visited: ReadonlySet<string> = new Set(),
-): Reason {
-  const { transitions, states } = graph.chart;
-  const inside = new Set(
-    states.filter(({ path }) => path === state.path || path.startsWith(`${state.path}.`)).map(({ path }) => path),
-  );
-  const into = transitions.filter(
-    ({ source, targets }) => !inside.has(source) && targets.some((target) => inside.has(target)),
-  );
-  const parent = state.node.parent;
-  const isEnteredWithParent =
-    parent !== undefined &&
-    (parent.type === "parallel" || (parent.type === "compound" && parent.initial.target?.[0] === state.node));
-  if (into.length === 0 && isEnteredWithParent && parent?.parent !== undefined) {
-    const path = parent.path.join(".");
-    return open(`it is entered with its parent "${path}", which is not reached`);
-  }
-  if (into.length === 0) return { reason: "no transition of the chart leads to it", unreachable: true };
-  const first =
-    into.find(({ source }) => source === "" || reachable.has(item.state(source))) ?? (into[0] as TransitionInfo);
-  // The recursion has found a cycle of unreached states.
-  if (visited.has(state.path)) return open("only states that are not reached lead to it");
-  const why = explainTransition(graph, first, reachable, new Set([...visited, state.path]));
-  const more = into.length > 1 ? ` (one of ${into.length} ways in)` : "";
-  return open(`its way in, ${first.id}${more}, is never taken: ${why.reason}`);
-}
-
-function explainTransition(
-  graph: Graph,
-  transition: TransitionInfo,
-  reachable: ReadonlySet<string>,
-  visited: ReadonlySet<string> = new Set(),
-): Reason {
-  const { id, source, event, guarded } = transition;
-  if (source !== "" && !reachable.has(item.state(source))) {
-    const state = graph.chart.states.find(({ path }) => path === source);
-    const isUnreachable = state !== undefined && explainState(graph, state, reachable, visited).unreachable;
-    return { reason: `its state "${source}" is not reached`, unreachable: isUnreachable };
-  }
-  const isTried = guarded && (reachable.has(item.guard(id, "", true)) || reachable.has(item.guard(id, "", false)));
-  if (isTried) {
-    if (reachable.has(item.guard(id, "", true)))
+  #transition(transition: TransitionInfo): Reason {
+    const { id, source, event, index } = transition;
+    const proof = proven(this.#proofs.neverTaken(transition));
+    if (proof !== undefined) return proof;
+    if (!this.#isReached(source)) return open(`its state "${source}" is not reached`);
+    if (this.#reached.has(item.guard(id, "", true)))
       return open("its guard held, but a transition of a state inside or beside it was taken instead");
-    return open(
-      `its guard "${transition.guardText}" was tried and never held: no payload case or context makes it true`,
+    if (this.#reached.has(item.guard(id, "", false)))
+      return open(`no payload found that makes its guard true. ${this.#advice(transition)}`);
+    const blocking = this.#graph.chart.transitions.findLast(
+      (other) =>
+        other.source === source &&
+        other.event === event &&
+        other.index < index &&
+        this.#reached.has(item.transition(other.id)),
     );
+    if (blocking !== undefined)
+      return open(`no payload found that makes the guard of ${blocking.id} false. ${this.#advice(blocking)}`);
+    return open(this.#undelivered(transition));
   }
-  const earlier = graph.chart.transitions.find(
-    (other) => other.source === source && other.event === event && other.index < transition.index && !other.guarded,
-  );
-  if (earlier !== undefined) {
-    return {
-      reason: `an earlier transition for the same event, ${earlier.id}, has no guard and is always taken`,
-      unreachable: true,
-    };
+
+  #undelivered(transition: TransitionInfo): string {
+    const { event } = transition;
+    if (event.startsWith("xstate.after."))
+      return "in every path that was tried, the state was left before the delay ended";
+    if (event.startsWith("xstate.done.state.")) return "no path was found that finishes the states inside";
+    if (this.#graph.model.internal?.includes(event) ?? false)
+      return "only the machine itself raises its event, and it did not in that state";
+    const child = actorOf(event)?.id;
+    const failed = [...this.#graph.failures.values()].find(({ input }) =>
+      child === undefined ? input === event || input.startsWith(`${event}:`) : input.startsWith(`${child}=`),
+    );
+    const cause = failed === undefined ? "that takes it" : `that does not throw (${failed.message})`;
+    return `no payload found ${cause}. ${this.#advice(transition)}`;
   }
-  return open(
-    explainEvent(graph, event) ?? "whenever its event came, a transition before it or of a state inside was taken",
-  );
+
+  #guard(name: string, isArm: boolean): Reason {
+    const { transitions } = this.#graph.chart;
+    const transition = transitions.find(
+      ({ id }) => name.startsWith(`${id} [`) || name.startsWith(`${id} = `),
+    ) as TransitionInfo;
+    const [, condition, value] = /^(?: \[(.*)\])? = (true|false)$/s.exec(name.slice(transition.id.length)) ?? [];
+    if (![true, false].some((one) => this.#reached.has(item.guard(transition.id, "", one)))) {
+      const why = this.#transition(transition);
+      return why.unreachable ? why : open(`never evaluated: ${why.reason}`);
+    }
+    const proof = value === "true" && condition === undefined ? proven(this.#proofs.neverTaken(transition)) : undefined;
+    const what = condition === undefined ? "the guard" : `"${condition}"`;
+    const decides = isArm ? " and lets it decide the guard" : "";
+    return proof ?? open(`no payload found that makes ${what} ${value}${decides}. ${this.#advice(transition)}`);
+  }
+
+  /** Prints the line of a model that would let a test control a transition. A known payload serves as the template. */
+  #advice({ id, event, guarded }: TransitionInfo): string {
+    const { chart, model } = this.#graph;
+    const guard = chart.guardOf(id);
+    const stub = `outsideGuards: ${literal([guardName(guard) || id])}`;
+    const line = (option: string, key: string, example: unknown): string =>
+      `Fill in the model: ${option}: ${literal({ [key]: { mine: example } }).replaceAll(/,?\n *(?=[\]}])|\n */g, " ")}`;
+    if (
+      guarded &&
+      (event === "" || event.startsWith("xstate.after.") || !/\bevent\b/.test(sourceOfGuard(guard, chart.machine)))
+    )
+      return `Give the model an input or a payload that sets what the guard reads, or stub the guard: ${stub}`;
+    const actor = actorOf(event);
+    if (actor === undefined) {
+      const cases = (model.events as Readonly<Record<string, object>> | undefined)?.[event] ?? {};
+      return line("events", event, Object.values(cases).find((one) => typeof one !== "function") ?? {});
+    }
+    const name = chart.actors.get(actor.id) ?? actor.id;
+    const known = Object.values(model.outcomes?.[name] ?? {}).find(
+      (one) => (one as Record<string, unknown>)[actor.kind] !== undefined,
+    );
+    return line("outcomes", name, known ?? { [actor.kind]: {} });
+  }
 }
 
-/** Returns the reason why an event was never delivered, or undefined if none is known. */
-function explainEvent(graph: Graph, event: string): string | undefined {
-  const failures = [...graph.failures.values()];
-  if (event.startsWith("xstate.after.")) {
-    return "its time never came: another timer or transition always left the state first";
-  }
-  const invoked = /^xstate\.(done|error|snapshot)\.(?:actor\.)?(.*)$/.exec(event);
-  if (invoked !== null && !event.startsWith("xstate.done.state.")) {
-    const [, end = "", child = ""] = invoked;
-    const failed = failures.find(({ input }) => input.startsWith(`${child}=`));
-    if (failed !== undefined)
-      return `a step with ${failed.input} threw: ${failed.message}. Give its output in \`outcomes\``;
-    return `no outcome of "${child}" in the model gives ${end === "done" ? "an end" : end === "error" ? "an error" : "a snapshot"}, or the actor never ran`;
-  }
-  if (event.startsWith("xstate.done.state.")) return "the states inside were not all finished";
-  if (event === "") return "it is tried only behind other eventless transitions that were always taken";
-  if (graph.model.internal?.includes(event) ?? false)
-    return "only the machine itself raises its event, and it did not in that state";
-  const failed = failures.find(({ input }) => input === event || input.startsWith(`${event}:`));
-  if (failed !== undefined) {
-    return `sending ${failed.input} threw in "${failed.configuration}": ${failed.message}. ${
-      failed.input === event ? "Give the event a payload case in `events`" : "Mend the payload or the machine"
-    }`;
-  }
-  return undefined;
-}
-
-function explainGuard(graph: Graph, name: string, reachable: ReadonlySet<string>): Reason {
-  const match = /^(.*?)(?: \[(.*)\])? = (true|false)$/.exec(name);
-  const [, id = "", condition = "", value = ""] = match ?? [];
-  const transition = graph.chart.byId.get(id);
-  if (transition === undefined) return open("no such guard");
-  const other = reachable.has(item.guard(id, condition, value !== "true"));
-  if (other) {
-    const what = condition === "" ? `the guard "${transition.guardText}"` : `the condition "${condition}"`;
-    return open(`${what} was always ${value === "true" ? "false" : "true"} when it was tried`);
-  }
-  const why = explainTransition(graph, transition, reachable);
-  return { reason: `never tried: ${why.reason}`, unreachable: why.unreachable };
-}
-
-function explainCase(graph: Graph, label: string): Reason {
-  const failure = [...graph.failures.values()].find(({ input }) => input === label);
-  if (failure !== undefined) return open(`sending it threw in "${failure.configuration}": ${failure.message}`);
-  return open("no reached state has a transition for it, or its payload function gave undefined everywhere");
+/** Parses the event type of an invoked actor's result. */
+function actorOf(event: string): { readonly kind: string; readonly id: string } | undefined {
+  const [, kind = "snapshot", id] = /^xstate\.(?:(done|error)\.actor|snapshot)\.(.*)$/s.exec(event) ?? [];
+  return id === undefined ? undefined : { kind, id };
 }

@@ -4,7 +4,7 @@
  */
 import type { AnyActorRef, AnyStateMachine, InspectionEvent, AnyMachineSnapshot } from "xstate";
 import type { TraceRecord } from "#machines/protocol/trace";
-import { leafPaths, nameTransition, readChart, type Chart } from "../chart.ts";
+import { leafPaths, nameTransition, readChart, withAncestors, type Chart } from "../chart.ts";
 import { cellTable, type CellTable, type EmptyCell } from "./cells.ts";
 
 /** The counts of one machine, as JSON data that can be saved and merged. */
@@ -178,11 +178,6 @@ function add(counts: Map<string, number>, name: string, count: number): void {
 
 function leavesOf(snapshot: unknown): readonly string[] {
   return leafPaths((snapshot as AnyMachineSnapshot).value);
-}
-
-function withAncestors(leaf: string): string[] {
-  const keys = leaf.split(".");
-  return keys.map((_, at) => keys.slice(0, at + 1).join("."));
 }
 
 function countsOf(tally: MachineTally): Counts {

@@ -3,7 +3,7 @@
  * checks that the system behaves as the chart specifies.
  */
 import { AssertionError } from "node:assert";
-import { readChart, type Chart } from "../chart.ts";
+import { readChart, withAncestors, type Chart } from "../chart.ts";
 import type { AnyModel, Outcome } from "../model.ts";
 import { Inputs } from "../plan/inputs.ts";
 import { poll } from "./waiting.ts";
@@ -29,10 +29,7 @@ export interface Sut {
   send(event: AnyEvent, step: PlanStep): unknown;
   /** Advances the system's clock. Plans with timers require this method. */
   advance?(ms: number, step: PlanStep): unknown;
-  /**
-   * Completes an invoked actor. `actor` is its `src`, else its id, else the invoking state. Plans with invoked actors require this
-   * method.
-   */
+  /** Completes an invoked actor, named by its `src`, its id or its state. Plans with invoked actors require this method. */
   settle?(actor: string, outcome: Outcome, step: PlanStep): unknown;
   /** Assertions by state path, which throw unless the system is in that state. They run for each active state and its ancestors. */
   readonly states?: Readonly<Record<string, (wanted: Wanted) => unknown>>;
@@ -190,10 +187,7 @@ async function checkOnce(
 ): Promise<StepFailure | null> {
   const label = step?.label ?? "(start)";
   const note = when === "" ? "" : ` (${when})`;
-  const paths = new Set(
-    wanted.states.flatMap((leaf) => leaf.split(".").map((_, n, keys) => keys.slice(0, n + 1).join("."))),
-  );
-  for (const path of paths) {
+  for (const path of new Set(wanted.states.flatMap(withAncestors))) {
     try {
       await sut.states?.[path]?.(wanted);
     } catch (thrown) {
@@ -244,7 +238,7 @@ export function chartSut(
     ({ world, effects } = step);
   };
   return {
-    start: (input) => done(stepper.start(input)),
+    start: (input, test?: PlanTest) => done(stepper.start(input, test?.start)),
     send: (event, { guards, label }) =>
       done(stepper.decided(guards, () => stepper.send(world, inputs.eventAgain(world, label, event)))),
     advance: (ms, { guards }) => done(stepper.decided(guards, () => stepper.wait(world, ms))),
@@ -274,7 +268,7 @@ export function firstDifference(
 ): { readonly test: PlanTest; readonly at: number } | null {
   const stepper = new Stepper(chart, model);
   for (const test of tests) {
-    let step = stepper.start(test.input);
+    let step = stepper.start(test.input, test.start);
     if (step.error !== null || !isAsExpected(model, null, step, test.first)) return { test, at: -1 };
     for (const [at, planned] of test.steps.entries()) {
       const before = step.world;
@@ -305,12 +299,13 @@ export function steadyPlan(
     };
     const same = (value: unknown, path: readonly string[]): boolean =>
       !isLong(value) && matches(valueAt(actual, path.join(".")), value);
-    const loose = loosened({ effects: expect.effects, changes: expect.changes }, same, note) as Expectation;
-    const steadied = { ...expect, ...loose };
+    const { states, status, ...values } = expect;
+    const loose = loosened(values, same, note) as Expectation;
+    const steadied = { ...loose, states, status };
     return isAsExpected(plan.model, before, step, steadied) ? steadied : null;
   };
   const tests = plan.tests.map((test): PlanTest => {
-    let step = stepper.start(test.input);
+    let step = stepper.start(test.input, test.start);
     const first = steady(test.first, null, step);
     const steps: PlanStep[] = [];
     for (const planned of first === null ? [] : test.steps) {
@@ -354,6 +349,7 @@ function isAsExpected(model: AnyModel, before: World | null, step: Step, expect:
     actual.status === expect.status &&
     matches(actual.states, expect.states) &&
     matches(actual.effects, expect.effects) &&
-    matches(actual.changes, expect.changes)
+    matches(actual.changes, expect.changes) &&
+    matches(actual.output, expect.output)
   );
 }

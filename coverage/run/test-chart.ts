@@ -1,11 +1,13 @@
 /** The runtime of generated tests. It runs a chart on virtual time, and completes invoked actors with the model's outcomes. */
 import { AssertionError } from "node:assert";
-import { leafPaths, readChart } from "../chart.ts";
+import { inspect } from "node:util";
+import { leafPaths, parseStubs, readChart } from "../chart.ts";
 import { startsOf } from "../plan/explore.ts";
-import { Inputs, parseStubs, type Input } from "../plan/inputs.ts";
+import { Inputs, type Input } from "../plan/inputs.ts";
 import type { AnyModel } from "../model.ts";
-import { expectationOf, observed } from "../plan/plan.ts";
-import { matches } from "../values.ts";
+import { changesBetween, observed } from "../plan/plan.ts";
+import { anything, matches } from "../values.ts";
+import { addedFields, isNoise, without } from "./known-behaviour.ts";
 import { messageOf, Stepper, type Effect, type Step, type World } from "../world.ts";
 
 /** The assertions of `TestChart.is`, in addition to the states. */
@@ -18,6 +20,13 @@ export interface Seen {
   readonly context?: Readonly<Record<string, unknown>>;
   /** The status of the snapshot. Default `active`. */
   readonly status?: string;
+  /** The output of a machine that is done. It is checked only if it is given. */
+  readonly output?: unknown;
+}
+
+export interface Checks {
+  /** The context fields that the tests know, with those of nested objects as `form.name`. Other fields are ignored. */
+  readonly knownContext: readonly string[];
 }
 
 interface Engine {
@@ -41,6 +50,11 @@ export function startChart(model: AnyModel, start = ""): TestChart {
   return new TestChart(model, start);
 }
 
+/** Returns a `startChart` whose assertions ignore anonymous actions, `log` actions, and the context fields that are not known. */
+export function startChartWith(checks: Checks): typeof startChart {
+  return (model, start) => new TestChart(model, start ?? "", checks);
+}
+
 export class TestChart {
   readonly #model: AnyModel;
   readonly #engine: Engine;
@@ -49,22 +63,29 @@ export class TestChart {
   #lastChecked: World;
   #effects: readonly Effect[];
   #isStarting = true;
+  /** Undefined if every action and every context field is checked. */
+  readonly #checks: Checks | undefined;
+  readonly #initialContext: unknown;
+  /** The position of the test, for failure messages. */
+  #position = "at the start";
 
-  constructor(model: AnyModel, start: string) {
+  constructor(model: AnyModel, start: string, checks?: Checks) {
+    this.#checks = checks;
     this.#model = model;
     this.#engine = engineOf(model);
     const input = Object.fromEntries(startsOf(model))[start];
-    const step = this.#engine.stepper.start(input);
+    const step = this.#engine.stepper.start(input, start);
     if (step.error !== null) throw new Error(`the chart does not start: ${step.error}`);
     this.#world = this.#lastChecked = step.world;
-    this.#effects = step.effects;
+    this.#initialContext = step.world.snapshot.context;
+    this.#effects = this.#checked(step.effects);
   }
 
   /** Replays steps that another test asserts: events as in `send`, actor outcomes as `save=done`, and durations as `500 ms`. */
   after(...steps: readonly string[]): this {
     for (const step of steps) {
-      const [, ms, guard] = /^(\d+) ms ?(.*)$/s.exec(step) ?? [];
-      if (ms === undefined) this.send(step);
+      const [, ms, guard] = /^([\d.]+) ms ?(.*)$/s.exec(step) ?? [];
+      if (ms === undefined || this.#engine.inputs.named(this.#world, step) !== undefined) this.send(step);
       else this.advance(Number(ms), guard);
       this.#effects = [];
     }
@@ -108,25 +129,24 @@ export class TestChart {
       this.#assertUnchanged(before, `nothing happens for ${ms - 1} ms`);
     }
     const last = (): Step => stepper.wait(this.#world, Math.min(ms, 1));
-    this.#note(stepper.decided(parseStubs(guard), last), `${ms} ms`);
+    this.#note(stepper.decided(parseStubs(` ${guard}`, stepper.chart.stubNames).guards, last), `${ms} ms`);
   }
 
   /** Asserts the active states, given as paths or path suffixes. Context fields that `now` does not list must be unchanged. */
-  is(states: string | readonly string[], { does = [], now = {}, context, status = "active" }: Seen = {}): void {
+  is(states: string | readonly string[], seen: Seen = {}): void {
+    const { does = [], now = {}, context, status = "active" } = seen;
     const { snapshot } = this.#world;
     const wanted = [states].flat();
     const isThere = (path: string, at: number): boolean => `.${path}`.endsWith(`.${wanted[at] ?? path}`);
     const active = statesOf(this.#world);
-    if (active.length !== wanted.length || !active.every(isThere)) assertMatches(active, wanted, "the states");
-    assertMatches(snapshot.status, status, "the status");
+    if (active.length !== wanted.length || !active.every(isThere)) this.#assert(active, wanted, "the states");
+    this.#assert(snapshot.status, status, "the status");
     const described = this.#effects.map((effect) => describeEffect(effect, this.#engine.stepper.chart.actors));
-    assertMatches(described, does, "what the chart asks for");
-    const { changes } = expectationOf(this.#model, this.#lastChecked, {
-      world: this.#world,
-      effects: [],
-    } as never as Step);
-    assertMatches(changes, now, "what has changed in the context");
-    if (context !== undefined) assertMatches(observed(this.#model, this.#world), context, "the context");
+    this.#assert(described, does, "the actions");
+    const [old, current] = [this.#lastChecked, this.#world].map((world) => this.#known(observed(this.#model, world)));
+    this.#assert(changesBetween(old ?? {}, current ?? {}), now, "the changes of the context");
+    if (context !== undefined) this.#assert(current, context, "the context");
+    if ("output" in seen) this.#assert(snapshot.output, seen.output, "the output");
     this.#effects = [];
     this.#lastChecked = this.#world;
   }
@@ -141,14 +161,35 @@ export class TestChart {
     if (step.error !== null) throw new Error(`${label} threw: ${messageOf(step.error)}`);
     this.#world = step.world;
     // The effects of the initial step are asserted only by a test that calls `is` before its first step.
-    this.#effects = [...(this.#isStarting ? [] : this.#effects), ...step.effects];
+    this.#effects = [...(this.#isStarting ? [] : this.#effects), ...this.#checked(step.effects)];
+    this.#position = `after ${label}`;
     this.#isStarting = false;
   }
 
+  #checked(effects: readonly Effect[]): readonly Effect[] {
+    return this.#checks === undefined ? effects : effects.filter((effect) => !isNoise(effect, this.#model.machine));
+  }
+
+  /** Removes the unknown context fields from a value. */
+  #known<T>(value: T): T {
+    if (this.#checks === undefined) return value;
+    const current = { ...(this.#world.snapshot.context as object), ...observed(this.#model, this.#world) };
+    return without(value, addedFields(this.#checks.knownContext, this.#initialContext, current));
+  }
+
   #assertUnchanged(before: World, what: string): void {
-    assertMatches(statesOf(this.#world), statesOf(before), what);
-    assertMatches(this.#effects, [], what);
-    assertMatches(observed(this.#model, this.#world), observed(this.#model, before), what);
+    this.#assert(statesOf(this.#world), statesOf(before), `${what}, but the states`);
+    this.#assert(this.#effects, [], `${what}, but the actions`);
+    this.#assert(observed(this.#model, this.#world), observed(this.#model, before), `${what}, but the context`);
+  }
+
+  #assert(found: unknown, wanted: unknown, what: string): void {
+    const [actual, expected] = [this.#known(found), this.#known(wanted)];
+    if (matches(actual, expected)) return;
+    const brief = (value: unknown): string =>
+      inspect(value, { breakLength: Infinity, compact: true, depth: 4 }).slice(0, 300);
+    const message = `${this.#position}: ${what}: not as expected. Expected ${brief(expected)}, found ${brief(actual)}`;
+    throw new AssertionError({ message, actual, expected, operator: "deepStrictEqual" });
   }
 }
 
@@ -156,18 +197,14 @@ function statesOf({ snapshot }: World): string[] {
   return leafPaths(snapshot.value);
 }
 
-function assertMatches(actual: unknown, expected: unknown, what: string): void {
-  if (matches(actual, expected)) return;
-  throw new AssertionError({ message: `${what}: not as expected`, actual, expected, operator: "deepStrictEqual" });
-}
-
 /** Converts an effect to its form in `does`: a name, or a pair of name and parameters. */
 export function describeEffect({ type, params }: Effect, actors: ReadonlyMap<string, string>): unknown {
   const { id = "", src = "", input } = (params ?? {}) as { id?: string; src?: string; input?: unknown };
   if (type === "spawn") {
+    if (src === "inline" && (id as unknown) === anything) return anything;
     const name = `start ${actors.get(id) ?? (src === "inline" ? id : src)}`;
     return input === undefined ? name : [name, input];
   }
-  if (type === "stop") return `stop ${actors.get(id) ?? id}`;
+  if (type === "stop") return (id as unknown) === anything ? anything : `stop ${actors.get(id) ?? id}`;
   return params === undefined ? type : [type, params];
 }

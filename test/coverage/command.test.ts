@@ -111,7 +111,7 @@ describe("a machine alone, and with a model", () => {
     const stuck = await run(at("stuck.mjs"));
     expect(stuck.code).toBe(0);
     expect(stuck.out).toMatch(/states +50\.0% +1 of 2/);
-    expect(stuck.out).toMatch(/never held: no payload case or context makes it true/);
+    expect(stuck.out).toMatch(/a --go--> b \[context\.n > 3\] \(.*stuck\.mjs:3\): no payload found/);
     const whole = await run(at("model.mjs"), "--threshold", "100");
     expect(whole).toMatchObject({ code: 0, err: "" });
     expect(whole.out).toMatch(/run: (\d+) of \1 tests passed/);
@@ -159,7 +159,7 @@ describe("a machine alone, and with a model", () => {
     const { out } = await run(at("basket.mjs"), "--init");
     expect(out).toMatch(/items: \[\]/);
     expect(out).toMatch(/role: "admin"/);
-    expect(out).toMatch(/abstract: \["chosen", "role"\]/);
+    expect(out).toMatch(/abstract: \["chosen[.a-z]*", "role"\]/);
     // No guard has to be told what to say.
     expect(out).not.toContain("outsideGuards");
     // An empty list would satisfy the guard too.
@@ -200,9 +200,11 @@ describe("a machine alone, and with a model", () => {
 
   it("names faults of the chart itself", async () => {
     const { out } = await run(at("faulty.mjs"));
-    expect(out).toMatch(/trying\|xstate\.after\.200.* leads from "trying" to itself and does nothing/);
-    expect(out).toMatch(/the guard "mayRetry" of online\|LOST\|0 always holds/);
-    expect(out).toMatch(/trying\|STOP\|1 is never taken: trying\|STOP\|0 stands before it/);
+    expect(out).toMatch(/trying --after\(200\)--> trying .* leads from "trying" to itself and does nothing/);
+    expect(out).toMatch(/trying --STOP--> online .* is never taken: trying --STOP--> off .* comes before it/);
+    // No structural proof shows that `lost` stays below 3, so the chart is not blamed.
+    expect(out).not.toMatch(/always (holds|fails)/);
+    expect(out).toMatch(/online --LOST--> off .*: no payload found that makes the guard of online --LOST--> trying/);
     expect(out).toMatch(/no transition leads to "forgotten"/);
   });
 
@@ -244,19 +246,14 @@ describe("a machine alone, and with a model", () => {
     expect(await run(at("model.mjs"), "--out", out)).toMatchObject({ code: 0 });
   });
 
-  it("finds no stale file where only the machine is slower", { timeout: 600_000 }, async () => {
+  it("writes the same file on a slower machine", { timeout: 600_000 }, async () => {
     await copyFile(join(import.meta.dirname, "kinds/player.mjs"), at("player.mjs"));
     const { cpuUsage } = process;
-    const slowed = (times: number) =>
-      vi.spyOn(process, "cpuUsage").mockImplementation((before = { user: 0, system: 0 }) => {
-        const { user, system } = cpuUsage.call(process);
-        return { user: user * times - before.user, system: system * times - before.system };
-      });
-    slowed(10);
-    expect(await run(at("player.mjs"), "--out", at("slow"))).toMatchObject({ code: 0 });
-    expect(await readFile(at("slow/player.coverage.test.mjs"), "utf8")).toContain("The search was cut short at ");
-    slowed(30);
-    expect(await run(at("player.mjs"), "--out", at("slow"), "--check")).toMatchObject({ code: 0, err: "" });
+    expect(await run(at("player.mjs"), "--out", at("slow"), "--runner", "node:test")).toMatchObject({ code: 0 });
+    vi.spyOn(process, "cpuUsage").mockImplementation(() => ({ user: cpuUsage.call(process).user * 1000, system: 0 }));
+    expect(await run(at("player.mjs"), "--out", at("slow"), "--runner", "node:test", "--check")).toMatchObject({
+      code: 0,
+    });
   });
 
   it("reports as JSON, HTML, JUnit and the drawing with heat", { timeout: 600_000 }, async () => {

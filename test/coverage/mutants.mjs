@@ -15,8 +15,12 @@ const machines = [
   "supervisor",
 ];
 
+/** The criteria of the tests in test/generated. The model of the supervisor names its own. */
+const criteria = "states,transitions,guards,cases,forbidden";
+
 for (const machine of machines) {
   const flags = ["--mutate", "--min-score", "97", "--conditions", "quorate-source"];
-  const args = ["dist/cli/main.js", "coverage", `test/coverage/models/${machine}.ts`, ...flags];
+  const cover = machine === "supervisor" ? [] : ["--criterion", criteria];
+  const args = ["dist/cli/main.js", "coverage", `test/coverage/models/${machine}.ts`, ...cover, ...flags];
   if (spawnSync(process.execPath, args, { stdio: "inherit" }).status !== 0) process.exit(1);
 }

@@ -71,8 +71,8 @@ describe("a plan", () => {
   it("does with a machine alone what needs no payload, and says what it could not reach and why", () => {
     const plan = planTests(defineModel(door));
     const reasons = missing(plan).join("\n");
-    expect(reasons).toMatch(/transition closed\|push\|0: its guard "isStrong" was tried and never held/);
-    expect(reasons).toMatch(/state open: its way in, closed\|push\|0, is never taken/);
+    expect(reasons).toMatch(/transition closed\|push\|0: no payload found that makes its guard true/);
+    expect(reasons).toMatch(/state open: it needs closed\|push\|0/);
     expect(plan.coverage.items.find(({ id }) => id === "state locked")?.covered).toBe(true);
   });
 
@@ -86,7 +86,7 @@ describe("a plan", () => {
       },
     });
     const plan = planTests(plain(machine));
-    expect(missing(plan).join("\n")).toMatch(/sending go threw in "a": .*Give the event a payload case in `events`/s);
+    expect(missing(plan).join("\n")).toMatch(/that does not throw .*Fill in the model: events: \{ go: /s);
     expect(plan.coverage.failures).toHaveLength(1);
   });
 
@@ -188,7 +188,7 @@ describe("a plan", () => {
       },
     });
     const blind = planTests(defineModel(machine, { abstract: () => null }));
-    expect(missing(blind).join()).toMatch(/never held/);
+    expect(missing(blind).join()).toMatch(/no payload found/);
     const seeing = planTests(defineModel(machine, { abstract: ({ n }) => Math.min(n, 4) }));
     expect(missing(seeing)).toEqual([]);
   });

@@ -1,11 +1,11 @@
 /** A supervisor of three children, and what they may do. */
-import { criteria, defineModel } from "#coverage/coverage";
+import { defineModel, usualCriteria } from "#coverage/coverage";
 import { supervisorMachine } from "#machines/supervisor/machine";
 
 export const supervisorModel = defineModel(supervisorMachine, {
   name: "supervisor",
   // What `stop` and time do depends on what failed before: each of it is to be seen.
-  cover: criteria.filter((criterion) => criterion !== "pairs"),
+  cover: [...usualCriteria, "effects"],
   input: { children: ["one", "two", "three"], settings: { restartMinMs: 100, restartMaxMs: 1000 } },
   events: {
     childStarted: {

@@ -1,0 +1,210 @@
+/** Executes the steps of the payload search on a traced copy of the chart. */
+import type { AnyStateMachine, AnyStateNode } from "xstate";
+import { definitionsOf, readChart, type Chart, type TransitionInfo } from "../chart.ts";
+import { clockReads, freezeAgain } from "../freeze.ts";
+import { defineModel } from "../model.ts";
+import { declaredFor, matches } from "../plan/declared.ts";
+import { sendable } from "../plan/inputs.ts";
+import { liveChildren, nextDueMs, outcomeEvent, Stepper, type AnyEvent, type Step, type World } from "../world.ts";
+import { startMove, UsageAnalysis, type SearchMove } from "./analyze-usage.ts";
+import { sourceOfGuard, type AnyFunction } from "./functions.ts";
+import { literalsIn } from "./samples.ts";
+import { Cases, type Action } from "./inferred-cases.ts";
+import { attempt, join, recordingProxy, resetOperationLimit, spy, useAt } from "./recording-proxy.ts";
+import { Tracer, type Comparison } from "./tracer.ts";
+
+/** A state that the search has reached. The chain of parents is the route to it. */
+export interface Reached {
+  readonly world: World;
+  readonly parent: Reached | null;
+  readonly action: Action;
+  readonly depth: number;
+  /** The message if the action threw, else null. A failed state is only used to repair the action's payload. */
+  readonly error: string | null;
+  /** Whether the state brought a numeric comparison closer to its other result. */
+  isCloser?: boolean;
+}
+
+export function routeTo(reached: Reached): Reached[] {
+  const route: Reached[] = [];
+  for (let at: Reached | null = reached; at !== null; at = at.parent) route.unshift(at);
+  return route;
+}
+
+/** A wait of one year, which outlasts the expiry times that guards check. */
+const yearMs = 31_536_000_000;
+
+export class Executor {
+  readonly chart: Chart;
+  readonly tracer: Tracer;
+  readonly usage: UsageAnalysis;
+  readonly cases: Cases;
+  /** The durations to wait where no timer is pending. The list is empty until a guard reads the clock. */
+  waits: readonly number[] = [];
+  /** The number of actions attempted, including the impossible ones. */
+  steps = 0;
+  readonly #stepper: Stepper;
+  readonly #eventTypes: readonly string[];
+  readonly #patterns = new Set<string>();
+  #guards: string[] = [];
+
+  constructor(machine: AnyStateMachine, source: string) {
+    this.chart = readChart(machine);
+    this.#stepper = new Stepper(this.chart, { ...defineModel(machine), input: recordingProxy(new Map()) } as never);
+    this.usage = new UsageAnalysis(this.chart, this.#stepper, source);
+    this.cases = new Cases(this.usage);
+    this.#eventTypes = [...new Set(this.chart.transitions.flatMap((transition) => this.#typesFor(transition)))];
+    this.tracer = new Tracer(this.chart, (id, run, pattern) => {
+      this.#guards.push(id);
+      if (this.#patterns.has(`${id} ${pattern}`)) return;
+      // A guard reads further fields once its earlier checks pass, so each new path through it is examined.
+      this.#patterns.add(`${id} ${pattern}`);
+      const before = clockReads();
+      const { deciding, contextUses } = this.usage;
+      const noteRead = (path: string): void => void deciding.add(path);
+      // An empty field is replaced by a recording proxy, which reveals the shape that the guard expects there.
+      const noteShape = (path: string, value: unknown): unknown => {
+        useAt(contextUses, path);
+        return value === undefined || value === null ? recordingProxy(contextUses, path, {}, false) : undefined;
+      };
+      for (const note of [noteRead, noteShape]) {
+        resetOperationLimit();
+        const call = (guard: AnyFunction, args: { readonly context: unknown }, params: unknown): unknown =>
+          guard({ ...args, context: spy(args.context, note) }, params);
+        attempt(() => freezeAgain(() => run({ call })));
+      }
+      if (clockReads() > before) this.waits = [yearMs];
+    });
+    this.#traceAssignments();
+  }
+
+  /** Lists the event types to send for a transition. For a wildcard, they include the matching strings of the machine's source. */
+  #typesFor({ id, event }: TransitionInfo): string[] {
+    const type = sendable(event);
+    if (type === null || type === event) return type === null ? [] : [type];
+    const texts =
+      event === "*" ? literalsIn(sourceOfGuard(this.chart.guardOf(id), this.chart.machine)) : this.usage.literals;
+    return [
+      type,
+      ...texts
+        .filter((text) => typeof text === "string")
+        .filter((text) => /^[^*]+$/.test(text) && matches(event, text)),
+    ];
+  }
+
+  /** Lists the moves that have a transition in a world, and the passing of time. */
+  movesAt(world: World): SearchMove[] {
+    const isDeclared = (type: string): boolean => declaredFor(this.chart, world, type).length > 0;
+    const moves: SearchMove[] = this.#eventTypes
+      .filter(isDeclared)
+      .map((type) => ({ kind: "send", key: type, type, child: "" }));
+    for (const { id, src } of liveChildren(world)) {
+      const name = this.chart.actors.get(id) ?? (src in this.chart.machine.implementations.actors ? src : id);
+      for (const kind of ["done", "error", "snapshot"] as const) {
+        const type = kind === "snapshot" ? `xstate.snapshot.${id}` : `xstate.${kind}.actor.${id}`;
+        if (isDeclared(type)) moves.push({ kind, key: `xstate.${kind} ${name}`, type, child: id });
+      }
+    }
+    const advance = { kind: "advance", key: "", type: "", child: "" } as const;
+    if (world.snapshot.status !== "active") return [];
+    return [...moves, ...(nextDueMs(world) === null ? this.waits.map((ms) => ({ ...advance, ms })) : [advance])];
+  }
+
+  /** Summarizes what distinguishes worlds apart from their state value and context: timers, running actors, history and waits. */
+  pendingOf(world: World): string {
+    const timers = world.timers.toSorted((a, b) => a.dueMs - b.dueMs);
+    const history = Object.values(world.snapshot.historyValue as Record<string, AnyStateNode[]>).flat();
+    const ids = [...timers, ...liveChildren(world).slice(0, 4), ...history].map(({ id }) => id);
+    return `${ids.join()} ${world.nowMs >= yearMs}`;
+  }
+
+  /** Takes a step, and returns it with its comparisons and the transitions whose guards ran. Returns null if it is impossible. */
+  run(
+    parent: Reached | null,
+    action: Action,
+  ): { reached: Reached; step: Step; comparisons: Comparison[]; guards: string[] } | null {
+    this.steps += 1;
+    this.tracer.comparisons = [];
+    this.#guards = [];
+    const step = this.#step(parent?.world ?? null, action, (payload) => payload);
+    if (step === null) return null;
+    if (parent === null && step.error === null) this.usage.initialContext ??= step.world.snapshot.context;
+    const reached = {
+      world: step.world,
+      parent,
+      action,
+      depth: (parent?.depth ?? 0) + 1,
+      error: step.error,
+    };
+    return { reached, step, comparisons: this.tracer.comparisons, guards: this.#guards };
+  }
+
+  /**
+   * Replays a route with payloads that record their reads, and adds the fields that were missing to the templates. Returns the index
+   * of the first step whose payload lacks a known field, or -1.
+   */
+  discoverFields(route: readonly Reached[]): number {
+    let world: World | null = null;
+    for (const { action } of route) {
+      const uses = this.usage.usesOf(action.move.key);
+      const { template, samples } = action.one;
+      const note = (path: string, value: unknown): object | undefined => {
+        if (
+          /^(type|actorId)$|\.(stack|cause)$/.test(path) ||
+          [...samples.keys()].some((set) => `${path}.`.startsWith(`${set}.`))
+        )
+          return undefined;
+        useAt(uses, path);
+        return value === undefined || template.isUntyped(path) ? recordingProxy(uses, path) : undefined;
+      };
+      resetOperationLimit();
+      this.steps += 1;
+      const step = this.#step(world, action, (payload) => spy(payload, note, (path) => uses.has(join(path, "*"))));
+      if (step === null || step.error !== null) break;
+      world = step.world;
+    }
+    return route.findIndex(({ action }) => action.one.template !== this.usage.templateOf(action.move.key));
+  }
+
+  #step(world: World | null, { move, one, stubs }: Action, wrap: (payload: unknown) => unknown): Step | null {
+    const stepper = this.#stepper;
+    return stepper.decided(stubs, () => {
+      if (world === null) return move === startMove ? stepper.start(wrap(this.cases.payload(one, {}))) : null;
+      if (move.kind === "advance") {
+        if ((nextDueMs(world) === null) === (move.ms === undefined)) return null;
+        return move.ms === undefined ? stepper.advance(world) : stepper.wait(world, move.ms);
+      }
+      if (move.kind === "send") {
+        const payload = this.cases.payload(one, world.snapshot.context);
+        return payload === null
+          ? null
+          : stepper.send(world, wrap({ ...(payload as object), type: move.type }) as AnyEvent);
+      }
+      if (!liveChildren(world).some(({ id }) => id === move.child)) return null;
+      const event = outcomeEvent(move.child, this.cases.outcomeOf(move, one));
+      return stepper.settled(world, move.child, wrap(event) as AnyEvent, move.kind !== "snapshot");
+    });
+  }
+
+  /** Replaces the chart's `assign` actions with traced ones, because a guard often reads a flag that an `assign` has computed. */
+  #traceAssignments(): void {
+    const traced = (value: unknown): unknown =>
+      typeof value === "function" ? this.tracer.traced(value as AnyFunction) : value;
+    const rewrite = <T>(action: T): T => {
+      const { assignment } = (action ?? {}) as { readonly assignment?: object };
+      if (typeof action !== "function" || assignment === undefined) return action;
+      const fields = Object.fromEntries(Object.entries(assignment).map(([name, value]) => [name, traced(value)]));
+      return Object.assign(() => undefined, action, {
+        assignment: typeof assignment === "function" ? traced(assignment) : fields,
+      });
+    };
+    const { machine, states } = this.chart;
+    const named = machine.implementations.actions as Record<string, unknown>;
+    for (const [name, action] of Object.entries(named)) named[name] = rewrite(action);
+    for (const node of [machine.root as AnyStateNode, ...states.map((state) => state.node)]) {
+      node.entry = node.entry.map(rewrite);
+      for (const definition of definitionsOf(node))
+        Object.assign(definition, { actions: definition.actions.map(rewrite) });
+    }
+  }
+}

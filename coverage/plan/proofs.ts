@@ -1,0 +1,95 @@
+/** Proves from a chart's structure alone that a state or a transition is unreachable. Reports blame a chart only with such a proof. */
+import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
+import { definitionsOf, nodesBelow, pathOf, type Chart, type TransitionInfo } from "../chart.ts";
+
+export class Proofs {
+  readonly #chart: Chart;
+  /** The states that may become active if every guard can give either result. */
+  readonly #entered = new Set<AnyStateNode>();
+
+  constructor(chart: Chart) {
+    this.#chart = chart;
+    this.#enter(chart.machine.root as AnyStateNode);
+    const live = chart.transitions.filter((transition) => this.#blocked(transition) === undefined);
+    for (let size = -1; size !== this.#entered.size;) {
+      size = this.#entered.size;
+      for (const { definition } of live.filter((one) => this.#entered.has(one.definition.source)))
+        for (const target of definition.target ?? []) this.#enter(target);
+    }
+  }
+
+  /** Returns the reason why a state can never be active, or undefined if there is no proof. */
+  neverEntered(node: AnyStateNode): string | undefined {
+    if (this.#entered.has(node)) return undefined;
+    const inside = nodesBelow(node);
+    const hasWayIn = this.#chart.transitions.some(({ definition }) =>
+      definition.target?.some((one) => inside.includes(one)),
+    );
+    if (node.parent !== undefined && !this.#entered.has(node.parent))
+      return `its parent "${pathOf(node.parent)}" is unreachable`;
+    return hasWayIn ? "only unreachable transitions lead to it" : "no transition of the chart leads to it";
+  }
+
+  /** Returns the reason why a transition can never be taken, or undefined if there is no proof. */
+  neverTaken(transition: TransitionInfo): string | undefined {
+    if (!this.#entered.has(transition.definition.source)) return `its state "${transition.source}" is unreachable`;
+    return this.#blocked(transition);
+  }
+
+  /** Marks a state, its ancestors, and every state that XState may enter with it by default. */
+  #enter(node: AnyStateNode, isTarget = true): void {
+    const isNew = !this.#entered.has(node);
+    this.#entered.add(node);
+    if (node.parent !== undefined && isNew) this.#enter(node.parent, false);
+    if (node.type === "parallel" && isNew) for (const region of Object.values(node.states)) this.#enter(region);
+    if (node.type === "compound" && isTarget) for (const first of node.initial.target) this.#enter(first);
+    // A history state restores states that were active before, or enters its default target. That may be any state of its parent.
+    if (node.type === "history" && isNew && node.parent?.type === "compound") {
+      if (node.config.target === undefined) this.#enter(node.parent);
+      else for (const other of nodesBelow(node.parent)) this.#entered.add(other);
+    }
+  }
+
+  #blocked({ id, source, event, index, definition }: TransitionInfo): string | undefined {
+    const node = definition.source as AnyStateNode;
+    const earlier = this.#chart.transitions.find(
+      (other) => other.source === source && other.event === event && other.index < index && !other.guarded,
+    );
+    if (earlier !== undefined) return `${earlier.id} comes before it and has no guard`;
+    const guard = this.#chart.guardOf(id);
+    if (typeof guard === "function" && /^\(\)\s*=>\s*false$/.test(String(guard)))
+      return "its guard is the constant false";
+    if (event === "") return undefined;
+    if (node.type === "final" && node.parent?.parent === undefined) return "the machine stops when it enters its state";
+    if (event === `xstate.done.state.${node.id}` && !nodesBelow(node).some(({ type }) => type === "final"))
+      return "its state contains no final state";
+    const onDone = (node.type === "final" && node.parent?.transitions.get(`xstate.done.state.${node.parent.id}`)) || [];
+    if (/^xstate\.(after|\w+\.actor)\./.test(event) && alwaysLeaves(onDone, node.parent as AnyStateNode))
+      return "its state is final, and the parent's onDone leaves it at once";
+    // XState takes eventless transitions before any event, even a raised one.
+    const always = definitionsOf(node).filter(({ eventType }) => eventType === "");
+    if (alwaysLeaves(always, node) && node.type === "atomic")
+      return "an eventless transition always leaves its state before an event can arrive";
+    if (!event.includes("*") && handledInside(node, event))
+      return "every state inside handles the event first, without a guard";
+    return undefined;
+  }
+}
+
+/** Whether one of the transitions is always enabled, and each of them leads to a sibling of `node`. */
+function alwaysLeaves(transitions: readonly AnyTransitionDefinition[], node: AnyStateNode): boolean {
+  const isSibling = (target: AnyStateNode): boolean =>
+    target !== node && target.parent === node.parent && target.type !== "history" && node.parent?.type === "compound";
+  return (
+    transitions.some(({ guard }) => guard === undefined) &&
+    transitions.every(({ target = [] }) => target.length === 1 && target.every(isSibling))
+  );
+}
+
+/** Whether a descendant takes an event in every configuration, so that XState never consults the state's own transitions. */
+function handledInside(node: AnyStateNode, event: string): boolean {
+  const children = Object.values(node.states).filter(({ type }) => type !== "history");
+  const handles = (child: AnyStateNode): boolean =>
+    (child.transitions.get(event) ?? []).some(({ guard }) => guard === undefined) || handledInside(child, event);
+  return children.length > 0 && (node.type === "parallel" ? children.some(handles) : children.every(handles));
+}

@@ -1,0 +1,46 @@
+/** Decides what the default generated tests ignore: anonymous actions, and context fields that were added after the tests were written. */
+import type { AnyStateMachine } from "xstate";
+import { isPlain } from "../infer/recording-proxy.ts";
+import { isActorRef } from "../values.ts";
+import type { Effect } from "../world.ts";
+
+/** An object with more keys is taken for data, such as a lookup table, and its keys are not listed as fields. */
+const maxNestedFields = 24;
+
+/** Whether an effect is a `log` action or an inline function. JavaScript names such a function after the property that holds it. */
+export function isNoise({ type }: Effect, machine: AnyStateMachine): boolean {
+  return (
+    type === "log" || (/^(\(anonymous\)|entry|exit|actions)$/.test(type) && !(type in machine.implementations.actions))
+  );
+}
+
+/** Lists the fields of a context, and the fields of its plain objects as `form.name`. */
+export function fieldsOf(context: unknown): string[] {
+  return Object.entries(context ?? {}).flatMap(([name, value]) => {
+    const inner = isPlain(value) ? Object.keys(value) : [];
+    return [name, ...(inner.length > maxNestedFields ? [] : inner.map((key) => `${name}.${key}`))];
+  });
+}
+
+/** Returns the names of the unknown fields of a context. Nested fields count only if the initial context declares them. */
+export function addedFields(known: readonly string[], initial: unknown, current: unknown): Set<string> {
+  const nested = Object.entries(initial ?? {}).flatMap(([name, value]) => {
+    const isStruct = isPlain(value) && known.some((field) => field.startsWith(`${name}.`));
+    return isStruct ? Object.keys(value).filter((key) => !known.includes(`${name}.${key}`)) : [];
+  });
+  return new Set([
+    ...Object.keys({ ...(initial as object), ...(current as object) }).filter((name) => !known.includes(name)),
+    ...nested,
+  ]);
+}
+
+/** Copies a value without the properties `names`, at any depth, because inputs, events and outputs can embed the whole context. */
+export function without<T>(value: T, names: ReadonlySet<string>, copies = new Map<unknown, unknown>()): T {
+  if (names.size === 0 || (!isPlain(value) && !Array.isArray(value)) || isActorRef(value)) return value;
+  if (copies.has(value)) return copies.get(value) as T;
+  const copy = (Array.isArray(value) ? [] : {}) as Record<string, unknown>;
+  copies.set(value, copy);
+  for (const [name, inner] of Object.entries(value))
+    if (Array.isArray(value) || !names.has(name)) copy[name] = without(inner, names, copies);
+  return copy as T;
+}

@@ -1,0 +1,170 @@
+/** The search for payloads learns from the operands of comparisons. No guard in these machines needs a stub. */
+import { runInThisContext } from "node:vm";
+import { and, assign, createMachine, fromPromise, not, or, sendTo } from "xstate";
+import { describe, expect, it } from "vitest";
+import { findModel, planTests, type Plan } from "#coverage/coverage";
+import { instrument, type Hooks } from "#coverage/infer/instrument";
+
+// oxlint-disable-next-line typescript/no-explicit-any -- the machines are untyped, as in a JavaScript project
+type Loose = any;
+
+function planOf(config: object, options = {}): Plan {
+  const { model, routes } = findModel(createMachine({ initial: "a", ...config } as never, options) as Loose);
+  return planTests(model, { routes });
+}
+
+const gaps = ({ coverage }: Plan) => coverage.items.filter(({ covered }) => !covered).map(({ id }: Loose) => id);
+const guarded = (guard: unknown, more = {}, on = {}) => ({
+  ...more,
+  states: { a: { on: { GO: { guard, target: "b" }, ...on } }, b: {} },
+});
+
+const magic = new Uint8Array([0xca, 0xfe, 0x00, 0x07]);
+const plans = new Map([["gold-" + "plus", 3]]);
+const sameBytes = (one: Uint8Array, other: Uint8Array) =>
+  one.length === other.length && one.every((byte, at) => byte === other[at]);
+
+describe("finds every transition, guard result and arm", () => {
+  it.each<[string, object]>([
+    [
+      "text that must contain a part and is then split",
+      guarded(({ event }: Loose) => (event.uri.includes("://") ? event.uri.split("://")[1] === "vault" : false)),
+    ],
+    ["bytes that a helper compares", guarded(({ event }: Loose) => sameBytes(event.header, magic))],
+    ["bytes that native code compares", guarded(({ event }: Loose) => Buffer.compare(event.header, magic) === 0)],
+    ["single bytes", guarded(({ event }: Loose) => event.apdu[0] === 0x90 && event.apdu[1] === 0x6a)],
+    ["a key of a table in the closure", guarded(({ event }: Loose) => plans.has(event.plan))],
+    ["a pattern", guarded(({ event }: Loose) => /^[A-Z]{2}\d{4}-(x|y)$/.test(event.code))],
+    ["a computed number", guarded(({ event }: Loose) => event.cents * 2 + 1 === 777)],
+    [
+      "a list that must become empty",
+      guarded(
+        ({ context }: Loose) => context.jobs.length === 0,
+        { context: { jobs: Array.from({ length: 7 }, (_, at) => ({ id: at * 11 })) } },
+        {
+          DONE: {
+            actions: assign({
+              jobs: ({ context, event }: Loose) => context.jobs.filter(({ id }: Loose) => id !== event.id),
+            }),
+          },
+        },
+      ),
+    ],
+    [
+      "a flag that an earlier event has computed",
+      guarded(
+        ({ context }: Loose) => context.isPaid,
+        { context: { isPaid: false } },
+        { STATUS: { actions: assign({ isPaid: ({ event }: Loose) => event.status === ["PA", "ID"].join("") }) } },
+      ),
+    ],
+    [
+      "an output that must equal the input, with a parent's ref",
+      {
+        context: ({ input }: Loose) => ({ account: input.account, parent: input.parent }),
+        states: {
+          a: {
+            invoke: {
+              src: fromPromise(async () => ({})),
+              onDone: [
+                { guard: ({ context, event }: Loose) => event.output.signer === context.account, target: "b" },
+                "c",
+              ],
+            },
+          },
+          b: { entry: sendTo(({ context }: Loose) => context.parent, { type: "SIGNED" }) },
+          c: {},
+        },
+      },
+    ],
+    [
+      "events named input and advance",
+      {
+        context: ({ input }: Loose) => ({ label: input.label }),
+        states: {
+          a: { on: { input: { guard: ({ event }: Loose) => event.text === "yes", target: "b" } } },
+          b: { on: { advance: "a" }, after: { 10: "c" } },
+          c: {},
+        },
+      },
+    ],
+    [
+      "and, or and not",
+      guarded(
+        or([
+          and([({ event }: Loose) => event.a === 4, not(({ event }: Loose) => event.b === "no")]),
+          ({ event }: Loose) => event.c > 9,
+        ]),
+      ),
+    ],
+  ])("%s", (_, config) => {
+    const plan = planOf(config);
+    expect({ gaps: gaps(plan), stubs: plan.model.outsideGuards }).toEqual({ gaps: [], stubs: undefined });
+  });
+});
+
+it("stubs a guard on a child's state, and guards that the application supplies later, also at the start", () => {
+  const child = createMachine({ initial: "idle", states: { idle: {}, ready: {} } });
+  const plan = planOf(
+    {
+      context: ({ spawn }: Loose) => ({ child: spawn(child) }),
+      states: {
+        a: { always: [{ guard: "check if known", target: "b" }, "c"] },
+        b: { on: { GO: { guard: and(["isChildReady", "isMissing"]), target: "c" } } },
+        c: {},
+      },
+    },
+    {
+      guards: {
+        "check if known": () => false,
+        isChildReady: ({ context }: Loose) => context.child.getSnapshot().matches("ready"),
+      },
+    },
+  );
+  expect(gaps(plan)).toEqual([]);
+});
+
+it("spends steps in proportion to the effort, and reports its progress", () => {
+  const machine = createMachine({
+    initial: "a",
+    ...guarded(({ event }: Loose) => Math.abs(event.n) < 0),
+  } as never);
+  const reports: number[] = [];
+  const low = findModel(machine as Loose, { effort: 0.05, onProgress: ({ steps }) => reports.push(steps) });
+  expect(findModel(machine as Loose, { effort: 0.05 }).steps).toBe(low.steps);
+  expect(findModel(machine as Loose, { effort: 0.5 }).steps).toBeGreaterThan(3 * low.steps);
+  expect(reports.at(-1)).toBeGreaterThan(reports[0]!);
+});
+
+describe("an instrumented function returns what the original returns", () => {
+  const hooks: Hooks = {
+    subject: undefined,
+    compare: (_site, _operator, left, right, run) => run(left, right),
+    test: (_site, value) => value,
+    index: (_site, receiver, isOptional, key) => (isOptional ? receiver?.[key as never] : receiver![key as never]),
+    call: (_site, receiver, method, isOptional, args) =>
+      isOptional && receiver === undefined
+        ? undefined
+        : method === null
+          ? (receiver as never as typeof Array)(...args)
+          : (receiver as Loose)[method](...args),
+  };
+
+  it.each([
+    "(e) => e.a?.b.includes(1) || e.n / 2 > 1 && !/a|\\//.test(e.text)",
+    "(e) => { const x = e.n\n const y = [x, `${x > 1 ? '}' : e.text}`]\n return y[0] >= 3 }",
+    "(e) => { switch (e.text) { case 'a': return 1; case 'b': case 'c': return 2; default: return e.default } }",
+    "function named(e) { let n = 0; for (const key in e) if (key !== 'n') n++; else n += 2; return n }",
+    "({ guard(e) { return typeof e.n === 'number' && new Set([3]).has(e.n) ? e.n : e.missing ?? 0 } }).guard",
+    "(e) => ({ ...e, list: (e.list || []).map((one) => one * 2), both: e.n > 1 === true })",
+  ])("%s", (source) => {
+    const original = runInThisContext(`(${source})`);
+    const copy = instrument(original, hooks)!.run;
+    for (const event of [
+      { n: 3, text: "b" },
+      { n: 1, text: "a", a: { b: [1] }, list: [2] },
+      { n: 4, text: "z", default: 7 },
+    ])
+      expect(copy(event)).toEqual(original(event));
+  });
+});
