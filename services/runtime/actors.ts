@@ -39,14 +39,14 @@ export interface Hosted<Logic extends AnyStateMachine> {
   readonly delays: Delays;
 }
 
-/** Caches the provided machines, by original machine and by the names of the provided actions and delays. */
+/** Caches the results of `machine.provide`, by original machine and by the names of the provided actions and delays. */
 const shared = new WeakMap<AnyStateMachine, Map<string, AnyStateMachine>>();
 const hostOf = new WeakMap<AnyActorRef, { readonly effects: Effects; readonly delays: Delays }>();
 
 /**
- * Works like `machine.provide` for one actor, but is cheaper. XState rebuilds every transition of a provided machine,
- * which costs as much as several hundred steps. So all actors share one provided machine, whose actions look up their
- * implementation by actor.
+ * Works like `machine.provide` for one actor, but is cheaper. Each call of `provide` makes XState rebuild every transition, which costs as much as
+ * several hundred steps. So `provide` is called only once, with actions and delays that look up their implementation by actor, and all actors share
+ * the resulting machine.
  */
 export function hosted<Logic extends AnyStateMachine>(
   machine: Logic,

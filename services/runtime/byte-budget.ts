@@ -1,17 +1,17 @@
 /**
- * Limits the bytes that the leaders of one node replicate at a time. Heartbeats share the connection and the write
- * batches with these bytes, so the limit bounds the delay of heartbeats. Writes beyond the limit wait in order, which
- * applies backpressure to their clients (services/rpc/sending/byte-window.ts).
+ * Limits the bytes that the leaders of one node replicate at a time. Heartbeats queue behind replicated data, both in the NATS connection and in the
+ * disk's write batches, so the limit bounds the delay of heartbeats. Writes beyond the limit wait in order, which applies backpressure to their
+ * clients (services/rpc/sending/byte-window.ts).
  */
 import type { Clock } from "#machines/protocol/ports";
 
 const maxReplicatingBytes = 4 * 1024 * 1024;
-/** Each object is charged this many bytes on top of its value, to account for its processing cost. */
+/** Each object counts against the limit with this many bytes in addition to its value, to account for its processing cost. */
 export const objectOverheadBytes = 4096;
 
 interface BudgetWaiter {
   readonly owner: object;
-  /** The argument is false if the owner has cancelled its waiters. */
+  /** Called when the wait ends: with true if the write may start, with false if `cancel` has removed the waiter. */
   readonly run: (isAdmitted: boolean) => void;
 }
 
@@ -41,7 +41,10 @@ export class ByteBudget {
     this.#clock.defer(() => this.#admit());
   }
 
-  /** Queues a waiter. `run` is called in a later turn, never inside a call of a peer, and must not throw. */
+  /**
+   * Queues a write until the budget has room. `run(true)` is called from a deferred callback, never synchronously from `wait` or `release`. `cancel`
+   * calls `run(false)` synchronously. `run` must not throw.
+   */
   wait(owner: object, run: BudgetWaiter["run"]): void {
     this.#waiting.add({ owner, run });
   }

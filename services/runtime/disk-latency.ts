@@ -10,8 +10,8 @@ const windowSize = 8;
 const burstObjects = 400;
 const burstBytes = 2 * 1024 * 1024;
 /**
- * The assumed duration of a write during a burst. A burst slows turns and writes, on the leader too, before any slow
- * write has been measured.
+ * The assumed duration of a write during a burst. A burst slows down turns and disk writes, on the leader too, before any slow write has been
+ * measured. So the estimate cannot rely on measurements alone.
  */
 const burstWriteMs = 600;
 const burstLastsMs = 3000;

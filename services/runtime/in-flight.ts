@@ -1,9 +1,9 @@
 /**
  * A map for short-lived entries, such as one for each request.
  *
- * Once a Map is in V8's old generation, each rehashed table is allocated there too. The discarded tables then keep
- * their entries alive until a full garbage collection. To avoid that, this class periodically copies its entries into a
- * new Map.
+ * A Map whose entries change often keeps replacing its internal hash table. Once the Map is in V8's old generation, each new table is allocated there
+ * too, and the discarded tables keep their entries alive until a full garbage collection. To avoid that, this class periodically copies its entries
+ * into a new Map, which starts in the young generation.
  */
 export class InFlight<K, V> {
   #entries = new Map<K, V>();

@@ -1,4 +1,7 @@
-/** A reading of both clocks. The monotonic clock stands still while a machine is suspended, so elapsed time needs the wall clock too. */
+/**
+ * A reading of the monotonic clock and the wall clock. The monotonic clock stands still while the host is suspended, so measuring elapsed time needs
+ * the wall clock too.
+ */
 import type { Clock } from "#machines/protocol/ports";
 
 export interface Instant {

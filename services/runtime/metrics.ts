@@ -15,7 +15,10 @@ const nonErrorCodes: ReadonlySet<ResponseCode> = new Set(["ok", "absent", "redir
 
 /** These error counters are exported from the start, because Prometheus misses the first increase of a new series. */
 const initialErrorCodes: readonly ResponseCode[] = ["UNAVAILABLE", "UNKNOWN_OUTCOME", "CORRUPT"];
-/** Reading the clock twice costs 2 % of a get. So if gets arrive less than this far apart, only one in 16 is timed. */
+/**
+ * Reading the clock twice costs 2 % of a get. So if gets arrive less than this far apart, only one in 16 is timed. The others are recorded with the
+ * duration of the last timed get.
+ */
 const burstGapMs = 0.2;
 const untimedGets = 15;
 const asLastGet = -1;
@@ -51,7 +54,9 @@ export class Metrics {
   }
 
   /**
-   * Called when a request arrives. @returns the start time to pass in with its response, or 0 before the first scrape.
+   * Called when a request arrives.
+   * @returns the value to pass to `recordResponse` as `sinceMs`: the start time, `asLastGet` for a get that is not timed, or 0 before the first
+   * scrape.
    */
   begin(op: ClientOp): number {
     if (!this.#isMeasuring) return 0;

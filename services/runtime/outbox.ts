@@ -22,8 +22,8 @@ import { DiskLatency } from "./disk-latency.ts";
 import { type OnSent, publishAll, push } from "./publish.ts";
 
 /**
- * Early messages are published before the end of the turn once they reach this size. Their receivers then work in
- * parallel with this node, and need no large buffers.
+ * The messages of `sendEarly` and `replyEarly` are published before the end of the turn once they add up to this many bytes. Their receivers then
+ * work in parallel with this node, and need no large buffers.
  */
 const maxEarlyBytes = 40_000;
 const messageOverhead = 40;
@@ -71,7 +71,10 @@ function hasWrites(turn: OutboxTurn): boolean {
   return turn.records.size > 0 || turn.objects.size > 0 || turn.dropped.size > 0 || turn.manager !== undefined;
 }
 
-/** Builds the write batch of a turn. It has only the last write of each key: earlier ones were never acknowledged. */
+/**
+ * Builds the write batch of a turn. The batch has only the last write of each key. Dropping earlier ones is safe, because they were not acknowledged
+ * yet.
+ */
 function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
   const objects: { readonly ensemble: EnsembleName; readonly object: StoredObject }[] = [];
   const removed: { readonly ensemble: EnsembleName; readonly key: string }[] = [];
@@ -114,8 +117,7 @@ export interface OutboxOptions {
    */
   readonly onRefused: (channel: Channel, message: Message, error: unknown) => void;
   /**
-   * Called after messages to peers were published, so that an `undelivered` report for a frame can be mapped to its
-   * messages.
+   * Called after messages to peers were published. If the bus later reports a frame as `undelivered`, the callee can look up that frame's messages.
    */
   readonly onSent: (node: NodeName, frame: number, frames: number, messages: readonly PeerMessage[]) => void;
 }
@@ -139,19 +141,19 @@ export class Outbox {
   }
 
   /**
-   * Returns the pending write of a key in the open turn, which `storage.read` does not see yet: the object, null for a
-   * removal, or undefined if the key has no pending write.
+   * Returns a key's write in the batch that is being collected, which `storage.read` does not see yet: the object, null for a removal, or undefined
+   * if the batch has no write of the key.
    */
   pending(ensemble: EnsembleName, key: string): StoredObject | null | undefined {
     return this.#turn.objects.get(ensemble)?.get(key);
   }
 
-  /** Whether the open turn clears any tree segment of the ensemble. */
+  /** Whether the batch that is being collected clears any tree segment of the ensemble. */
   drops(ensemble: EnsembleName): boolean {
     return this.#turn.dropped.has(ensemble);
   }
 
-  /** Whether the open turn clears this segment. If so, `storage.read` still returns the segment's old content. */
+  /** Whether the batch that is being collected clears this segment. If so, `storage.read` still returns the segment's old content. */
   isDropped(ensemble: EnsembleName, segment: number): boolean {
     return this.#turn.dropped.get(ensemble)?.has(segment) === true;
   }
@@ -200,8 +202,8 @@ export class Outbox {
   }
 
   /**
-   * Replies by the end of the turn, without waiting for the disk: data that a quorum holds needs no further local
-   * write.
+   * Replies by the end of the turn, without waiting for the disk. Only for replies that do not depend on a local write, such as data that a quorum
+   * has already stored.
    */
   replyEarly(client: string, message: Message): void {
     push(this.#earlyReplies, client, message);
@@ -275,8 +277,8 @@ export class Outbox {
     this.#publishEarly();
     if (this.#flushing) return;
     if (!shouldSendFirst) return this.#flush();
-    // The bus writes to its socket only after the current call stack. Delay the flush by a microtask, so that the
-    // followers receive the early messages and write while this node encodes its own batch.
+    // The bus writes to its socket only after the current call stack has ended. Delay the disk write by a microtask, so that the messages of
+    // `sendEarly` leave first. The followers then write while this node still encodes its own batch.
     this.#flushing = true;
     void Promise.resolve().then(() => {
       this.#flushing = false;

@@ -1,6 +1,6 @@
 /**
- * The rate limit of a `Pacer`, which spreads tasks over time so that other work runs between them. The pacer is a token
- * bucket, so it allows a burst after an idle period.
+ * A `Pacer` spreads tasks over time, so that other work runs between them. It is a token bucket, so it allows a burst after an idle period. `Pace`
+ * holds its rate limit.
  */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 

@@ -4,31 +4,31 @@
  */
 import type { Clock } from "#machines/protocol/ports";
 
-/** Values up to this size are not counted, because they cost less than the request itself. */
+/** Values up to this size do not count against the per-user byte limits, because they cost less than the request itself. */
 const smallBytes = 4096;
 /** The maximum bytes of one user's values that are queued or being written in one ensemble. */
 const maxOpenBytes = 64 * 1024 * 1024;
 const intervalMs = 100;
-/** The maximum bytes of values in the responses to one user in an interval. */
+/** The maximum bytes of values in the responses to one user within `intervalMs`. */
 const maxResponseBytes = 64 * 1024 * 1024;
 /**
- * The maximum bytes of large responses, for all users, that may be buffered in the node's connection. Heartbeats queue
- * behind them.
+ * The maximum bytes of large responses, for all users, that may be buffered in the node's NATS connection. The limit bounds the delay of heartbeats,
+ * which queue behind these responses.
  */
 const maxUnflushedBytes = 12 * 1024 * 1024;
 /**
- * A node counts as busy for `busyMs` after clients have transferred `busyBytes` within that time, or after one user has
- * taken `busyWorkMs` of an interval.
+ * A node counts as busy for `busyMs` after clients have transferred `busyBytes` within `busyMs`, or after one user's messages have taken `busyWorkMs`
+ * of processing time within `intervalMs`.
  */
 const busyMs = 2000;
 const busyBytes = 1024 * 1024;
 const busyWorkMs = 40;
 const requestOverheadBytes = 256;
-/** The maximum number of leader lookups that are answered for one user in an interval. */
+/** The maximum number of leader lookups that are answered for one user within `intervalMs`. */
 const maxLookups = 1000;
-/** The maximum processing time for one user in an interval. The limit applies only while other users are active. */
+/** The maximum processing time for one user within `intervalMs`. The limit applies only while other users are active. */
 const maxWorkMs = 50;
-/** A user counts as active for this time after the start of its last interval. */
+/** A user counts as active for this time after the start of its last accounting interval (`Interval`). */
 const activeUserMs = 1000;
 /**
  * The maximum number of users that are tracked separately. A NATS server may let clients choose any user name, so the
@@ -60,16 +60,16 @@ export class Quota {
   #loadSinceMs = -Infinity;
   #busyUntilMs = -Infinity;
 
-  /** @param flush resolves when the NATS server has received all that was published before. */
+  /** @param flush resolves when the NATS server has received every message that was published before the call. */
   constructor(clock: Clock, flush: () => Promise<void>) {
     this.#clock = clock;
     this.#flush = flush;
   }
 
   /**
-   * Admits a request.
-   * @returns null if the user is over its quota. Otherwise a function to call when the request ends, or undefined if
-   * nothing needs to be released.
+   * Checks a request against the user's quota, and counts its value as in flight.
+   * @returns null if the user is over its quota. Otherwise a function to call when the request ends, or undefined if the value is too small to be
+   * counted.
    */
   begin(peer: object, user: string, value: Uint8Array | null): (() => void) | null | undefined {
     const bytes = value?.length ?? 0;
@@ -111,7 +111,7 @@ export class Quota {
     return ![...this.#intervals].some(([name, { sinceMs }]) => name !== own && now - sinceMs < activeUserMs);
   }
 
-  /** Whether a response with this value may be sent now. If so, its size is charged to the user. */
+  /** Whether a response with this value may be sent now. If so, a large value is counted against the user's limit of response bytes. */
   mayRespond(user: string, value: Uint8Array | null): boolean {
     const bytes = value?.length ?? 0;
     if (bytes <= smallBytes) return true;

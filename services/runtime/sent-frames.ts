@@ -1,7 +1,4 @@
-/**
- * Remembers the last frames sent to each node. When the bus reports a frame as undelivered, its requests are looked up
- * here.
- */
+/** Remembers the last frames sent to each node. When the bus reports a frame as undelivered, the frame's messages are looked up here. */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { PeerMessage } from "#machines/protocol/messages";
 
@@ -11,12 +8,15 @@ interface FrameRecord<M> {
   readonly messages: readonly M[];
 }
 
-/** Batches kept for each node. The bus reports within one round trip, and older requests end by their own timeout. */
+/**
+ * The number of batches kept for each node. The bus reports an undelivered frame within one round trip. A request whose batch is no longer kept ends
+ * by its own timeout.
+ */
 const maxBatches = 32;
 
 /**
- * Whether a message is kept for undelivered reports. Puts and their acknowledgements are not: a put is retried anyway,
- * and retaining thousands of them would load the garbage collector.
+ * Whether to remember a message in case its frame is reported as undelivered. Puts and their acknowledgements are not remembered: a put is retried
+ * anyway, and retaining thousands of them would slow down the garbage collector.
  */
 export function isRemembered(message: PeerMessage): boolean {
   return message.type !== "put" && !(message.type === "reply" && message.body.kind === "stored");

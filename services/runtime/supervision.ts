@@ -100,8 +100,8 @@ export class Supervisor {
         this.failed(name, error);
         return;
       }
-      // During the start, the chart may have stopped, or restarted from an earlier child. It will not stop this child
-      // then, so stop it here.
+      // While this child was starting, the supervisor may have stopped, or begun a restart at an earlier child. The chart does not count this child
+      // as running then, and will not stop it. So stop it here.
       if (this.#isStarting(name)) this.#actor.send({ type: "childStarted", child: name });
       else await child.stop();
     });

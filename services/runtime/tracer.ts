@@ -53,15 +53,17 @@ const publishEveryMs = 20;
 const heartbeatMs = 1000;
 const maxWatchMs = 60_000;
 /**
- * The maximum number of data plane messages traced in each wall-clock second. A lone put is traced in full. Under load,
- * every node traces the first messages of each second, so mostly the same ones, and counts the rest.
+ * The maximum number of data plane messages traced in each wall-clock second. It is high enough for all messages of a single put. Under load, each
+ * node traces the first messages of each second and only counts the rest, so the nodes mostly trace the same requests.
  */
 const maxMessagesPerSecond = 60;
 /**
  * The maximum number of short-lived actors shown to inspectors in each wall-clock second. The rest are only counted.
  */
 const maxShortLivedPerSecond = 20;
-/** The message types of the data plane. It has no chart, so each of its messages becomes a separate record. */
+/**
+ * The message types of the data plane. The data plane has no chart whose steps could be traced, so each of its messages becomes a separate record.
+ */
 const dataPlane: ReadonlySet<string> = new Set(["put", "checkEpoch", "fetch"]);
 const dataPlaneReplies: ReadonlySet<string> = new Set(["stored", "objects"]);
 
@@ -75,7 +77,7 @@ export class Tracer {
   #until = 0;
   #timer: TimerHandle | null = null;
   #publishedAt = 0;
-  /** The sender and id of the request that is being handled. They are joined only when a record needs the string. */
+  /** The sender and id of the request that is being handled. They are concatenated only when a record needs its `cause` string. */
   #causeFrom = "";
   #causeId = -1;
   #second = 0;
@@ -98,8 +100,8 @@ export class Tracer {
   }
 
   /**
-   * Registers a status source that has no chart. `read` is called only when an inspector requests the trace.
-   * @returns a function that removes the source.
+   * Registers a component that has no chart, but whose status inspectors show. `read` is called only when an inspector requests the trace.
+   * @returns a function that unregisters the component.
    */
   report(id: string, machine: string, read: StatusSource["read"]): () => void {
     const report = { machine, read, wasTraced: false };
@@ -132,7 +134,7 @@ export class Tracer {
     return true;
   }
 
-  /** Sets the cause that later records carry. Code that dispatches messages to charts calls this first. */
+  /** Sets the `cause` field of the following records, which names what triggered them. Call this before dispatching a message to a chart. */
   causedBy(cause: string): void {
     this.#setCause(cause, -1);
   }
@@ -211,7 +213,8 @@ export class Tracer {
   }
 
   /**
-   * Whether an inspector is watching. The timer exists only while one is, so an unwatched node does not read the clock.
+   * Whether an inspector is watching. The publication timer exists only while one is, so checking it first saves an unwatched node from reading the
+   * clock.
    */
   #isWatched(): boolean {
     return this.#timer !== null && this.#options.clock.now() < this.#until;
