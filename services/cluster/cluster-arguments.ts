@@ -26,7 +26,10 @@ export function checkNewEnsemble(config: NewEnsemble): { members: readonly NodeN
   return { members, options: JSON.stringify({ firstEpoch }) };
 }
 
-/** The backend `kv` reads no options. They are not sent to the nodes, because nodes of 0.1.0 refuse every field but `firstEpoch`. */
+/**
+ * Checks only that `options` is an object, because the backend `kv` reads no options. The options are not sent to the nodes, because nodes of 0.1.0
+ * refuse every field but `firstEpoch`.
+ */
 function checkBackendOptions(options: unknown): void {
   if (typeof options !== "object" || options === null || Array.isArray(options))
     throw invalid(`options must be an object, not ${Array.isArray(options) ? "an array" : formatArgument(options)}`);
@@ -59,7 +62,7 @@ export function checkChanges(changes: readonly MemberChange[]): readonly MemberC
  */
 const maxRightsLength = maxOptionsLength - 200;
 
-/** Validates the `rights` argument of `setAccess`, and converts its patterns to scopes. */
+/** Validates the `rights` argument of `setAccess`, and converts patterns such as `accounts/*` to their stored form (`scopeOf`). */
 export function checkRights(rights: UserRights | null): Rights | null {
   if (rights === null) return null;
   if (typeof rights !== "object" || Array.isArray(rights)) throw invalid("setAccess takes { read, write }, or null");

@@ -18,7 +18,7 @@ export interface EnsurePorts {
   create(options: CallOptions): Promise<void>;
 }
 
-/** The default is long, because the call is typically made at startup, when other nodes may still be starting. */
+/** The default timeout is long, because the call is typically made at startup, when other nodes may still be starting. */
 const defaultTimeoutMs = 60_000;
 /** The timeout of one attempt to create the ensemble. If the response is lost, the attempt is repeated. */
 const attemptMs = 5000;

@@ -61,8 +61,8 @@ export class ClusterIdFilter {
   }
 
   /**
-   * Whether to accept a batch. A side without a cluster id (a client, or a node that has not joined yet) is never
-   * filtered.
+   * Whether to accept a batch. It is always accepted if its sender or this node has no cluster id, as is the case for a client or a node that has not
+   * joined yet.
    */
   #isOwn({ cluster, sender }: Batch): boolean {
     if (cluster === this.#id || cluster === "" || this.#id === "") return true;
@@ -75,7 +75,7 @@ export class ClusterIdFilter {
     const { clock, log, cluster, node } = this.#options;
     const now = clock.now();
     if (now - (this.#reportedAt.get(other) ?? -Infinity) < reportEveryMs) return;
-    // A client can claim any id, so bound the number of logged ids.
+    // A sender can put any cluster id into its frames, so limit the number of ids that are remembered and logged.
     for (const [id, reportedAt] of this.#reportedAt) if (now - reportedAt >= reportEveryMs) this.#reportedAt.delete(id);
     if (this.#reportedAt.size >= maxReported) return;
     this.#reportedAt.set(other, now);

@@ -1,15 +1,17 @@
 /**
- * The handshake between nodes. It prevents two processes from acting as the same node, and an outdated copy of a data
- * directory from taking part. See docs/decisions/0016-identity.md.
+ * The handshake between nodes. It prevents two processes from acting as the same node, and an outdated copy of a data directory from taking part. See
+ * docs/decisions/0016-identity.md.
  *
- * 1. Before a node records its start, it sends a hello to all known nodes and to its own name. Each replies with its
- *    own hello.
- * 2. Once the start is durable, the node sends a second hello. The receivers store this start, and from then on accept
- *    frames only from it.
- * 3. A frame from an unknown start is dropped, and its sender gets a hello, to which it replies.
+ * A data directory records its starts. A start is a boot id with an age: a counter that rises with each boot, and periodically while the node writes.
+ * A hello message carries this history.
  *
- * A node that knows a start which the directory itself does not remember replies with `staleStart`. The directory is
- * then an old copy, or a copy of it has run, and its node stops.
+ * 1. Before a node records its start, it sends a hello to all known nodes and to its own name. Each receiver replies with its own hello.
+ * 2. Once the start is durable, the node sends a second hello. The receivers store this start, and from then on accept the node's frames only from
+ *    this boot.
+ * 3. A frame from an unknown boot is dropped. Its sender gets a hello, and replies with its own.
+ *
+ * If a receiver knows a start of the directory that is missing from the hello's history, it replies with `staleStart`. The directory is then an old
+ * copy, or a copy of it has run elsewhere, and its node stops.
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
@@ -75,9 +77,9 @@ export class Handshake {
   }
 
   /**
-   * Sends the first hello, before this start is recorded and before the node handles other messages. Resolves when all
-   * nodes have replied or are unreachable, or at the timeout, unless one has objected.
-   * @throws QuorateError DUPLICATE_NODE, STALE_DATA
+   * Sends the first hello, before this start is recorded and before the node handles other messages. Resolves when all nodes have replied or are
+   * unreachable, or at the timeout.
+   * @throws QuorateError DUPLICATE_NODE if another process runs as this node, STALE_DATA if another node knows a newer start of this directory.
    */
   async negotiate(): Promise<void> {
     const { node, clock } = this.#ports;
@@ -135,13 +137,14 @@ export class Handshake {
       replies.push({ type: "staleStart", instance, start: known });
     } else if (!isBeginning) {
       const last = starts.at(-1);
-      // Any sender can invent names, so bound the map. A forgotten node is simply greeted again.
+      // A sender can use any node name, so limit the size of the map. A node that is forgotten here gets a new hello with its next frame, and its
+      // reply restores the entry.
       if (this.#known.size >= maxKnown) this.#known.clear();
       this.#known.set(sender, { boot, versions });
       if (last !== undefined && (known === undefined || known.age < last.age)) record.remember(instance, last);
     }
     if (wantsAnswer) replies.push(this.#hello({ wantsAnswer: false }));
-    // A hello that is itself a reply has no reply address. Its sender is running, so use its peer channel.
+    // A hello that is itself a reply has no reply address. Its sender is already running, so send to that node's peer channel.
     const to: Channel = replyTo === "" ? { kind: "peer", node: sender } : { kind: "reply", id: replyTo };
     if (replies.length > 0) this.#ports.bus.publish(to, replies);
     this.#stopAwaiting(sender);
@@ -161,7 +164,10 @@ export class Handshake {
       this.#ports.bus.publish({ kind: "reply", id: replyTo }, [this.#hello({ wantsAnswer: false })]);
   }
 
-  /** Whether this process keeps running rather than its twin. The first rule that distinguishes the two decides. */
+  /**
+   * Whether this process keeps running, rather than the other process with the same node name (`twin`). The first rule that distinguishes the two
+   * decides.
+   */
   #outranks(boot: string, twin: Hello): boolean {
     const { instance, incarnation, starts } = this.#ports.record;
     const newer = twin.instance === instance ? 0 : incarnation - (twin.incarnation ?? incarnation);
@@ -191,7 +197,7 @@ export class Handshake {
     else this.#end(error);
   }
 
-  /** No process subscribes to that node's channel, so do not wait for its reply. */
+  /** A frame was undelivered, so no process subscribes to its channel. Stop waiting for that node's reply to the first hello. */
   #undelivered(channel: Channel): void {
     if (channel.kind === "peer") this.#stopAwaiting(channel.node);
   }

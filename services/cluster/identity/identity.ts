@@ -31,7 +31,8 @@ export interface IdentityPorts {
   others(): readonly NodeName[];
   timeoutMs(): number;
   /**
-   * The interval at which the age of a written directory is incremented. A copy older than this interval is detected.
+   * The interval at which the directory's age (handshake.ts) is incremented, if the node has written meanwhile. Other nodes detect a copy of the
+   * directory that was made before the last increment.
    */
   growMs(): number;
   /** Called when this node must stop. */
@@ -77,8 +78,8 @@ export class Identity {
   }
 
   /**
-   * Runs the handshake, then durably records this start in the directory. If the store is reopened within the same
-   * boot, only rereads the record.
+   * Runs the handshake, then durably records this start in the directory. If the store is reopened within the same boot, this only rereads the node
+   * record.
    * @throws QuorateError DUPLICATE_NODE, STALE_DATA, SPLIT_CLUSTER, CONFIG, CORRUPT
    */
   async begin(storage: Storage): Promise<void> {
@@ -95,7 +96,7 @@ export class Identity {
     onDurable();
   }
 
-  /** Announces the node to the others. Call this once it receives messages on its peer channel. */
+  /** Announces this start to the other nodes. Call this once the node has subscribed to its peer channel. */
   announce(): void {
     this.#handshake.announce(true);
     this.#scheduleGrow();
@@ -115,8 +116,8 @@ export class Identity {
   }
 
   /**
-   * Handles a batch from another cluster of the same name. The two clusters exchange only their ids and members. A node
-   * of the newer cluster asks, because that cluster may have been created by mistake, in which case the node stops.
+   * Handles a batch from another cluster of the same name. The two clusters exchange only their ids and members. A node of the newer cluster sends
+   * `askCluster`, because its own cluster may have been created by mistake (split-cluster.ts). If the answer confirms that, the node stops.
    */
   #onForeignBatch({ cluster, sender, messages }: Batch): void {
     const { node, clock } = this.#ports;
@@ -139,8 +140,8 @@ export class Identity {
   }
 
   /**
-   * Durably marks this directory as part of a duplicate cluster, then stops the node. The mark is permanent, so that
-   * the directory does not serve when the first cluster is down again.
+   * Durably marks this directory as part of a duplicate cluster, then stops the node. The mark is permanent, so that the node also refuses to start
+   * later, when the original cluster may be down and unable to answer.
    */
   #stopAsDuplicate(firstCluster: string): void {
     const outbox = this.#ports.outbox();

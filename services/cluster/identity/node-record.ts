@@ -1,6 +1,6 @@
 /**
- * The node record of a data directory: its instance id, its own starts, the last known start of each other directory,
- * and the manager's record. It is stored as one blob in the metadata file, in JSON so that operators can read it.
+ * The node record of a data directory: its instance id, its own starts (see handshake.ts), the last known start of each other directory, and the
+ * manager's record. It is stored as one blob in the metadata file, in JSON so that operators can read it.
  */
 import type { ManagerRecord } from "#machines/manager/types";
 import { isInstance } from "#machines/protocol/cluster-state";
@@ -23,8 +23,8 @@ interface Content {
 }
 
 /**
- * The number of starts that are kept. An old copy that is started in isolation more often than this could pass for the
- * newest one.
+ * The number of starts that are kept. If an old copy of the directory is started more often than this without contact to other nodes, they may no
+ * longer detect that it is outdated.
  */
 const maxStarts = 32;
 /** The maximum number of other directories that are remembered. */
@@ -35,8 +35,8 @@ const formatWithFeatures = 3;
 const encoder = new TextEncoder();
 
 /**
- * Whether the history `starts` includes the given start. If the history is full, a start older than its first entry
- * counts as included.
+ * Whether the history `starts` includes the given boot, with at least the given age. A full history may have dropped old starts, so a start older
+ * than its first entry counts as included.
  */
 export function hasSeen(starts: readonly Start[], { boot, age }: Start): boolean {
   const same = starts.find((start) => start.boot === boot);
@@ -47,7 +47,7 @@ export function hasSeen(starts: readonly Start[], { boot, age }: Start): boolean
 export class NodeRecord {
   #content: Content;
   /**
-   * Only durable starts are announced, because other nodes reject a directory that has forgotten an announced start.
+   * Only durable starts are announced. Otherwise a crash could lose an announced start, and other nodes would reject the directory as an old copy.
    */
   #durableStarts: readonly Start[] = [];
   readonly #save: (bytes: Uint8Array) => void;
@@ -96,7 +96,7 @@ export class NodeRecord {
   }
 
   /**
-   * Records the start `boot` with the next age. Once that is durable, every earlier copy of the directory is outdated.
+   * Increments the directory's age, and records it for `boot`. Once that is durable, every earlier copy of the directory is outdated.
    * @returns the bytes to store, and a function to call when they are durable.
    */
   grow(boot: string): { readonly bytes: Uint8Array; readonly onDurable: () => void } {

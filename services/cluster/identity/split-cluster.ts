@@ -20,7 +20,7 @@ import { drawId } from "../../runtime/draw-id.ts";
  */
 const idLength = 13;
 const timeLength = 6;
-/** The epoch of the creation time: 2020-01-01, in Unix seconds. */
+/** The creation time in an id counts from this time: 2020-01-01, in Unix seconds. */
 const firstSecond = 1_577_836_800;
 
 export function drawClusterId(random: Random, wallMs: number): string {
@@ -56,7 +56,10 @@ export function isDuplicateCluster(
   );
 }
 
-/** Includes removed nodes, because a removed node must not serve under the cluster's name either. */
+/**
+ * Returns the names of a cluster's nodes. Removed nodes are included, because a removed node must not create a second cluster of the same name
+ * either.
+ */
 function namesIn({ members, removed }: ClusterState): ReadonlySet<NodeName> {
   return new Set([...members.nodes, ...removed].map(({ name }) => name));
 }

@@ -37,9 +37,9 @@ export interface ClusterCallPorts {
   /** Returns undefined while the manager is not running. */
   manager(): Manager | undefined;
   settings(): Settings;
-  /** See `rootBallotOf`. */
+  /** Returns a token that changes with each write of the cluster state, or null unless this node leads the root ensemble (`rootBallotOf`). */
   rootBallot(): string | null;
-  /** The placements of the ensembles that this node leads. */
+  /** The committed members of each ensemble that this node leads. */
   placements(): readonly PeerPlacement[];
   /**
    * Resolves with true when `condition` holds, or with false at the timeout. The condition is checked after each state
@@ -51,10 +51,7 @@ export interface ClusterCallPorts {
 export class ClusterCalls {
   readonly #ports: ClusterCallPorts;
   #isSyncingRoot = false;
-  /**
-   * The local cluster state and the root ensemble's ballot before the last sync. If neither has changed, no sync is
-   * needed.
-   */
+  /** The local cluster state and the root ensemble's ballot before the last `#syncWithRoot`. If neither has changed, there is nothing to merge. */
   #lastChecked: { readonly state: ClusterState; readonly ballot: string } | null = null;
   readonly #creations: RootBatches;
   readonly #replacing = new Set<EnsembleName>();
@@ -119,8 +116,8 @@ export class ClusterCalls {
   }
 
   /**
-   * Plans the peer changes. The local cluster state may be stale, so a rejection is confirmed with the root ensemble's
-   * state.
+   * Converts changes that name nodes to changes of peers. The local cluster state may be stale, so if it rejects the changes, they are checked again
+   * against the root ensemble's state.
    */
   async #planChanges(ensemble: EnsembleName, changes: readonly MemberChange[]): Promise<readonly PeerChange[]> {
     const plan = (state: ClusterState): readonly PeerChange[] => {
@@ -138,7 +135,7 @@ export class ClusterCalls {
     return plan(await this.#syncWithRoot(state));
   }
 
-  /** Removes a node: marks it as leaving, moves its peers, then fences it. A repeated call resumes the removal. */
+  /** Removes a node from the cluster (node-removal.ts). A repeated call resumes an unfinished removal. */
   async remove(node: NodeName, options?: CallOptions): Promise<void> {
     checkName("the node", node);
     if (node === this.#ports.self) throw invalid(`node ${node} cannot remove itself: ask another node of the cluster`);
@@ -155,7 +152,10 @@ export class ClusterCalls {
     await removeNode(ports, node, checkOptions(options, moveTimeoutMs), options?.signal);
   }
 
-  /** Runs on each member. Leaders replace lost peers. The leader of the root ensemble also updates the stored cluster state. */
+  /**
+   * Called on each node of the cluster at every gossip interval. In the ensembles that this node leads, replaces the peers whose data directory was
+   * lost. If this node leads the root ensemble, also merges the local cluster state into it and adjusts its members.
+   */
   onGossipTick(): void {
     const state = this.#ports.manager()?.state ?? null;
     if (state === null) return;
@@ -176,9 +176,7 @@ export class ClusterCalls {
 
   // ---------------------------------------------------------------------------------------------------------- private
 
-  /**
-   * Adds the new incarnation of a node that lost its directory to each ensemble led here, in place of the lost peer.
-   */
+  /** In each ensemble that this node leads, replaces a peer whose data directory was lost with the peer of that node's new incarnation. */
   #replaceLost(state: ClusterState): void {
     const { membership, placements, log } = this.#ports;
     for (const { ensemble, changes } of planReplacements(state, placements())) {

@@ -49,7 +49,7 @@ export class Gossiper {
     for (const node of this.#sample(state)) this.#send(node, state, {});
   }
 
-  /** Pushes `news`, a part of `state`, to a random sample of nodes and to all nodes that it concerns. */
+  /** Pushes `news`, a part of `state`, to a random sample of nodes, to the nodes of the ensembles in `news`, and to leaving or removed nodes. */
   spread(state: ClusterState, news: ClusterState): void {
     const concerned = new Set<NodeName>(this.#sample(state));
     for (const info of news.ensembles) for (const peer of placesOf(state, info)) concerned.add(nodeOf(peer));

@@ -54,7 +54,7 @@ export interface ManagedPeers {
   /** Starts a peer. `vsn` is the ballot of the fact that places the peer on this node. */
   start(info: EnsembleInfo, peer: PeerId, members: View, vsn: Ballot): void;
   stop(ensemble: EnsembleName): void;
-  /** The committed placements of the ensembles that these peers lead. */
+  /** The committed members of each ensemble that one of these peers leads. */
   placements(): readonly PeerPlacement[];
   hosts(): Iterable<PeerKnowledge>;
 }
@@ -109,15 +109,12 @@ export class Manager {
   #saved: ManagerRecord | null = null;
   /** Why this node is in no cluster yet and since when, and the last reason that was logged, with its time. */
   #wait = { reason: "", sinceMs: 0, logged: "", loggedAtMs: -Infinity };
-  /** The time of the last notice to each removed node. There is at most one entry for each fence. */
+  /** When each removed node was last told of its removal. Only nodes that the cluster state lists as removed get an entry, which bounds the map. */
   readonly #removalNoticeAt = new Map<NodeName, number>();
   #stopped = false;
-  /**
-   * The id of the write batch after which peers were last scheduled to be started and stopped. Once per batch is
-   * enough.
-   */
+  /** The id of the last write batch for which `apply` has scheduled the starting and stopping of peers. Once per batch is enough. */
   #appliedBatchId = -1;
-  /** A report of changed peers is scheduled. */
+  /** Whether `peersChanged` has scheduled a report that has not run yet. */
   #isReporting = false;
 
   constructor(options: ManagerOptions) {
@@ -186,8 +183,8 @@ export class Manager {
   }
 
   /**
-   * Whether the peer's node was removed. Its messages must be dropped, because it may not know of its removal (HAZARDS
-   * P13).
+   * Whether the cluster has removed this incarnation of the peer's node. The peer's messages must then be dropped, because it may not know of its
+   * removal (HAZARDS P13).
    */
   isFenced(peer: PeerId): boolean {
     const state = this.#context().record?.state ?? null;
@@ -251,8 +248,8 @@ export class Manager {
   }
 
   /**
-   * Called when a local peer has changed. Schedules a report of the placements that local leaders have committed. The
-   * report runs outside the peer's step, and covers all changes until then.
+   * Called when a local peer has changed. Schedules a report, which adds the leaders and views of the local ensembles to the cluster state. The
+   * report runs after the current step of the peer's chart, and covers all changes until then.
    */
   peersChanged(): void {
     if (this.#isReporting || this.state === null || this.#stopped) return;
@@ -262,8 +259,7 @@ export class Manager {
       this.#isReporting = false;
       this.#reportPeers();
     };
-    // After a report, every node stores the whole state again. So with many ensembles, wait longer to batch more
-    // changes.
+    // Each report makes every node write the whole cluster state to disk again. So with many ensembles, wait longer to batch more changes.
     const count = this.state.ensembles.length;
     if (count <= fewEnsembles) clock.defer(report);
     else clock.setTimer(report, Math.min(count, this.#options.settings().gossipMs));
@@ -302,7 +298,7 @@ export class Manager {
     }
   }
 
-  /** Notifies a removed node that still sends messages. The rate of notices is limited. */
+  /** Tells a removed node that still sends messages of its removal, at most once per gossip interval. */
   notifyRemoved(node: NodeName): void {
     const { state } = this;
     const now = this.#options.clock.now();
@@ -452,8 +448,8 @@ export class Manager {
   }
 
   /**
-   * Logs why the node is in no cluster yet. The delay counts from the manager's start, not from the last change of the
-   * reason, which may include changing peer states.
+   * Logs why the node is in no cluster yet. The first delay counts from the manager's start, not from the last change of the reason. The reason may
+   * quote peer states that keep changing, which would postpone the log line forever.
    */
   #reportWait(reason: string): void {
     const now = this.#options.clock.now();
@@ -540,8 +536,8 @@ function asQuorateError(error: unknown): QuorateError {
 }
 
 /**
- * The ensembles that have a peer on this node. Includes those that still list a lost directory of the node, because
- * they need its new one.
+ * The ensembles that have a peer on this node. Includes those whose peer is still that of a lost data directory of this node, because the node's new
+ * peer will replace it.
  */
 function heldBy(state: ClusterState, self: NodeName): EnsembleName[] {
   return ensemblesIn(state)

@@ -1,7 +1,6 @@
 /**
- * Plans changes of an ensemble's members, for callers and for the manager itself, and reports placements to the cluster
- * state.
- * Source: riak_ensemble "Modifying ensembles", "Root ensemble".
+ * Plans changes of an ensemble's members, for callers and for the manager itself. Also reports placements to the cluster state: a placement is an
+ * ensemble's leader and views. Source: riak_ensemble "Modifying ensembles", "Root ensemble".
  */
 import { compareBallots } from "#machines/protocol/ballot";
 import {
@@ -164,9 +163,8 @@ export interface MemberMove {
 }
 
 /**
- * Plans the replacement of lost peers: where a view names an old data directory of a node, the node's new peer takes
- * its place. Each ensemble replaces one peer at a time, so that the remaining members always form a quorum of the new
- * view.
+ * Plans the replacement of lost peers: where a view names the peer of an earlier incarnation of a node, the node's current peer takes its place. Each
+ * ensemble replaces one peer at a time, so that the remaining members always form a quorum of the new view.
  */
 export function planReplacements(state: ClusterState, placements: readonly PeerPlacement[]): readonly MemberMove[] {
   return placements.flatMap(({ ensemble, fact }) => {

@@ -1,6 +1,6 @@
 /**
- * Removes a node from its cluster: marks it as leaving so that it gets no new peers, moves its peers to other nodes,
- * then fences it.
+ * Removes a node from its cluster: marks it as leaving so that it gets no new peers, moves its peers to other nodes, then records it as removed,
+ * after which other nodes drop the messages of its peers.
  */
 import {
   ensemblesIn,
@@ -27,13 +27,13 @@ export interface RemovalPorts {
   sync(): Promise<ClusterState>;
   change(command: RootCommand, options: CallOptions): Promise<void>;
   updateMembers(ensemble: EnsembleName, changes: readonly PeerChange[], options: CallOptions): Promise<void>;
-  /** Resolves when `condition` holds, or with false at the timeout. */
+  /** Resolves with true when `condition` holds, or with false at the timeout. */
   waitFor(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
 }
 
 /**
- * The placements in the cluster state come from gossip. A move that was planned from stale placements fails with one of
- * these codes.
+ * The cluster state learns each ensemble's members by gossip, so it may be stale. A move that was planned from stale members fails with one of these
+ * codes.
  */
 const outdatedPlan: readonly ErrorCode[] = ["NOT_A_MEMBER", "ALREADY_MEMBER", "CHANGE_IN_PROGRESS", "NO_SUCH_ENSEMBLE"];
 /**
@@ -80,7 +80,7 @@ export async function removeNode(
 async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOptions): Promise<void> {
   await ports.change({ type: "leave", node }, rest());
   for (const { ensemble, changes } of planMoves(ports.state(), node)) {
-    // The root ensemble's leader changes its own members.
+    // Skip the root ensemble, whose leader moves its peers off leaving nodes by itself (`rootChanges`).
     if (ensemble !== rootEnsemble) await ports.updateMembers(ensemble, changes, rest());
   }
   // The condition runs inside steps of the manager, so it must not throw if this node is itself removed meanwhile.

@@ -32,7 +32,7 @@ export class RootBatches {
 
   /**
    * Queues a command. The outcome is the same as if it were sent alone.
-   * @throws QuorateError also UNAVAILABLE if the timeout expires before the command is sent.
+   * @throws QuorateError the command's own error, or UNAVAILABLE if the timeout expires before the command is sent.
    */
   add(command: RootCommand, timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -74,8 +74,9 @@ export class RootBatches {
   }
 
   /**
-   * @returns false if no command was applied, because one of them was rejected or the leader's version does not support
-   * batches.
+   * Sends the commands as one write.
+   * @returns false if no command was applied: one of them was rejected, the root ensemble was unavailable, or its leader's version does not support
+   * batches. Each command is then sent alone.
    */
   async #sendBatch(batch: readonly QueuedCommand[]): Promise<boolean> {
     try {

@@ -53,7 +53,7 @@ export function rootBallotOf(gate: Gate | undefined, storage: Storage): string |
     const leaf = storage.leaf(rootEnsemble, clusterKey);
     return `${gate.epoch} ${leaf.kind === "found" ? versionOf(leaf.entry.ballot) : leaf.kind}`;
   } catch {
-    // The store has failed, which its supervisor handles.
+    // The store has failed. The error can be ignored here, because the store's supervisor handles the failure.
     return null;
   }
 }
@@ -126,7 +126,7 @@ export class RootClient {
     const value = encodeModification({
       name: rootModifierName,
       argument: encodeRequest({ cluster, command }),
-      // A command with a `known` field merges that state itself, so an empty initial state is enough.
+      // A command with a `known` field already carries the sender's cluster state, which the leader merges. So an empty initial state is enough.
       initial: encodeState("known" in command ? emptyState(known.id, true) : known),
     });
     const call = { timeoutMs: this.#ports.timeoutMs(), ...options };

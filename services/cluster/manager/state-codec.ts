@@ -20,10 +20,7 @@ export function encodeState(state: ClusterState): Uint8Array {
   return encoder.encode(stateText(state));
 }
 
-/**
- * Caches the JSON of each ensemble. The whole state is stored, hashed and sent at each change, but few ensembles
- * differ.
- */
+/** Caches the JSON of each ensemble. The whole state is stored, hashed and sent at each change, but a change affects few ensembles. */
 const ensembleTexts = new WeakMap<EnsembleInfo, string>();
 
 function ensembleText(info: EnsembleInfo): string {
