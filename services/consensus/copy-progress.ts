@@ -1,6 +1,6 @@
 /**
- * Logs the begin, the progress and the end of a peer's copy of its ensemble's data. Every election makes each member compare its tree, so a
- * comparison that finds no difference logs nothing.
+ * Logs the start, the progress and the end of a peer's copy of its ensemble's data. Each member compares its hash tree after every election, so an
+ * exchange that fetches no object is not logged.
  */
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, Log } from "#machines/protocol/ports";

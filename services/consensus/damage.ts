@@ -1,4 +1,7 @@
-/** Tracks the known damage of one peer. It restores what the peer's own data allows, and has the rest fetched from other members. */
+/**
+ * Tracks the known corruption in one peer's data. Damaged segments of the hash tree are rebuilt from the local objects, and damaged objects are
+ * fetched from other members.
+ */
 import type { PeerEvent } from "#machines/peer/types";
 import type { Clock, DamageReport, Log, TimerHandle } from "#machines/protocol/ports";
 import { internalGet } from "./leader/operation.ts";
@@ -22,7 +25,7 @@ export interface PeerDamagePorts {
   changed(): void;
 }
 
-/** A leader's pause after a failed fetch doubles between these bounds. */
+/** After each failed fetch of a damaged object, a leader doubles its retry delay, within these bounds. */
 const minRetryMs = 1000;
 const maxRetryMs = 30_000;
 
@@ -44,7 +47,7 @@ export class PeerDamage {
     return this.keys.size > 0 && this.#ports.hasOtherMembers();
   }
 
-  /** Rebuilds damaged segments from their objects after a check of all data, and notes the damaged objects. */
+  /** Applies the report of a full verification: rebuilds the damaged tree segments from their objects, and records the keys of damaged objects. */
   restore({ keys, segments, isWhole }: DamageReport): void {
     const { objects: stored, log, metrics, label: peer } = this.#ports;
     for (const { segment, objects } of segments) stored.replaceSegment(segment, objects);
@@ -83,7 +86,10 @@ export class PeerDamage {
     this.#ports.changed();
   }
 
-  /** Makes a leader read its damaged keys one after the other. Each read fetches the object, so the repair needs no client. */
+  /**
+   * Makes a leader read its damaged keys one by one. A read of a damaged key fetches the object from other members, so the repair does not wait for a
+   * client to request the key.
+   */
   fetchAsLeader(pauseMs = 0): void {
     if (!this.isRepairing || this.#isFetching || this.#timer !== null || this.#ports.leader() === null) return;
     this.#timer = this.#ports.clock.setTimer(() => {

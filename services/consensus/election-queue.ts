@@ -6,7 +6,7 @@ import type { Clock, Random, TimerHandle } from "#machines/protocol/ports";
 
 /** The most elections, or handovers, that one node runs at a time. */
 export const maxElections = 8;
-/** The leaderless peers of a node together send about one probe in this interval. */
+/** The target interval between probes, summed over all leaderless peers of a node. */
 const probeEveryMs = 4;
 /** An election frees its slot after this time even if it has not ended, because a new leader's sync can take long. */
 const maxTurnMs = 2000;
@@ -34,13 +34,13 @@ export class ElectionQueue {
     this.#random = random;
   }
 
-  /** Queues a candidate. `begin` is called when a slot is free, unless the candidate has left the state `election` by then. */
+  /** Queues a candidate. `begin` is called when this node may start another election, unless the candidate has left the state `election` by then. */
   add(candidate: Candidate, begin: () => void): void {
     this.#waiting.set(candidate, begin);
     this.#next();
   }
 
-  /** Records a peer's new state. Its election frees the slot when the peer serves clients or gives up. */
+  /** Records a peer's new state. A running election stops counting against the concurrency limit when its peer serves clients or gives up. */
   moved(candidate: Candidate, state: string, isServing: boolean): void {
     if (state !== "election") this.#waiting.delete(candidate);
     if (state === "probe" || state === "exchange") this.#probing.add(candidate);
@@ -69,7 +69,10 @@ export class ElectionQueue {
     return neededMs <= usualMs ? usualMs : usualMs + this.#random.below(neededMs);
   }
 
-  /** Whether many elections are queued. Leaders then skip every second commit message, which is within their followers' timeout. */
+  /**
+   * Whether more than `maxElections` candidates are queued. This node's leaders then skip every second commit message to reduce the load; the longer
+   * interval is still within their followers' timeout.
+   */
   get isCrowded(): boolean {
     return this.#waiting.size > maxElections;
   }

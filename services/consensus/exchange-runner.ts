@@ -47,7 +47,7 @@ export interface ExchangeRunnerPorts {
 const pages = 256;
 /** The number of request ids that one exchange may use. */
 const reqsPerExchange = 2 ** 24;
-/** Request ids wrap around after this many exchanges, so that they stay below the range of the data plane. */
+/** The exchanges' request ids wrap around after this many exchanges, so that they never reach the higher ids that the leader's data plane uses. */
 const exchangesPerBoot = 2 ** 17;
 
 /** An unanswered request is sent this many times within the exchange's timeout. */
@@ -82,7 +82,8 @@ export class ExchangeRunner {
     this.cancel();
     const { ports, job } = { ports: this.#ports, job: params.job };
     this.#count += 1;
-    // A new leader repairs damaged objects through leader/fetch-newest.ts instead, because a single member may hold an outdated copy.
+    // A new leader's sync skips damaged objects, because an exchange fetches from a single member, whose copy may be outdated. The leader repairs
+    // them through leader/fetch-newest.ts instead.
     const damagedKeys = new Set(params.sync ? [] : ports.damagedKeys);
     let running: ExchangeJob | null = null;
     const isRunning = () => running !== null && this.#running === running;
@@ -227,7 +228,10 @@ export class ExchangeRunner {
     return { ...page, entries: page.entries.filter(({ key }) => !hidden.has(key)) };
   };
 
-  /** Removes the damaged objects of earlier epochs that the leader does not have either. They never had a quorum, or have been deleted. */
+  /**
+   * Clears the damaged keys that a completed exchange has not fetched, and deletes their objects if these are from an earlier epoch. The leader does
+   * not have such an object, so it either never reached a quorum or has been deleted.
+   */
   #forgetDamaged(keys: ReadonlySet<string>, epoch: number): void {
     const { damagedKeys, objects } = this.#ports;
     for (const key of keys) {
@@ -260,7 +264,10 @@ export class ExchangeRunner {
     return input !== undefined && isReplaced(input, leaf.entry.ballot, ballot);
   }
 
-  /** Whether the leader has written the key again since this copy was fetched. This peer may have acknowledged that write, so it must fetch again. */
+  /**
+   * Whether the local tree has a newer ballot of the current epoch than this fetched copy. This peer may have acknowledged that newer write, so it
+   * must fetch the key again instead of storing the older copy.
+   */
   #isOutdated({ key, ballot }: StoredObject): boolean {
     const leaf = this.#ports.objects.leaf(key);
     const epoch = this.#running?.actor.getSnapshot().context.input.epoch;
@@ -291,7 +298,7 @@ export class ExchangeRunner {
   }
 }
 
-/** Returns the members that have not replied to `ask`. The list is empty once the chart waits for something else. */
+/** Returns the members that have not replied to `ask`. The list is empty once the exchange chart no longer waits for replies to that request. */
 function unansweredPeers(snapshot: SnapshotFrom<typeof exchangeMachine>, ask: ExchangeAsk): readonly PeerId[] {
   const { round, req } = snapshot.context;
   if (req !== ask.req) return [];

@@ -47,7 +47,10 @@ export interface LeaderContext {
   treeDamaged(reason: string): void;
 }
 
-/** Writes keys that a feature holds. It bypasses the observers' notifications of clients, so the feature has to send those itself. */
+/**
+ * Writes keys that a feature has locked with `LeaderContext.hold`. Watchers are not notified of these writes automatically, so the feature has to
+ * publish the changes itself.
+ */
 export interface HeldKeyWriter {
   /**
    * Builds the key's next object, with a new ballot. The key is unsettled from now on, so the feature must replicate the object before it releases it.
@@ -58,7 +61,7 @@ export interface HeldKeyWriter {
   replicate(object: StoredObject, done: (hasQuorum: boolean) => void): void;
 }
 
-/** How far a leader's objects are replicated. */
+/** Tells a feature which of the leader's writes have reached a quorum. */
 export interface ReplicationState {
   /** The seq of the newest ballot that this leader has assigned. */
   seq(): number;
@@ -91,18 +94,24 @@ export interface LeaderFeatures {
   readonly writes: WriteObserver;
   readonly expiry: ExpiryPolicy;
   /**
-   * Returns the response for all requests while a feature completes the work of an earlier epoch, and then null. No tombstone is reaped meanwhile. The
-   * first call comes after the leader has synced with a quorum.
+   * Returns the error with which the leader refuses requests while a feature completes the work of an earlier epoch, and null once that work is done.
+   * No tombstone is reaped until then. The first call comes after the leader has synced with a quorum.
    */
   startupRefusal(): Result | null;
   close(): void;
 }
 
-/** Runs the operations that machines/protocol/operations.ts assigns to a feature. An operation passes these steps in order, until one ends it. */
+/**
+ * Runs the operations that machines/protocol/operations.ts assigns to a feature. The leader calls `serve`, `prepare` and `decide` in this order, and
+ * stops as soon as one of them has answered the operation.
+ */
 export interface OperationHandler {
   /** @returns true if the feature responds itself, and false if the operation has to wait in the queue of its key. */
   serve(operation: Operation): boolean;
-  /** Called at the head of the key's queue. `then` takes the operation to run, which may be a core operation, or a refusal. */
+  /**
+   * Called when the operation reaches the head of its key's queue. The feature calls `then` with the operation to run, which may be a core operation,
+   * or with the result that refuses it.
+   */
   prepare(operation: Operation, then: (prepared: Operation | Result) => void): void;
   /**
    * Computes the effect of the operation, without side effects on the store.
@@ -117,7 +126,7 @@ export interface Decision {
   readonly result: Result;
   /** The value to write. Null deletes the key, and undefined writes nothing. */
   readonly value?: Uint8Array | null;
-  /** The version to write, if the object is to keep its current one. */
+  /** The version to write. If it is undefined, the version is derived from the write's ballot. */
   readonly version?: string;
   /** Called when the write has ended. `hasQuorum` is false if it failed or its outcome is unknown. */
   written?(hasQuorum: boolean): void;
@@ -139,19 +148,22 @@ export interface WriteObserver {
   began(object: StoredObject, isNewKey: boolean): void;
   reachedQuorum(object: StoredObject, purpose: WritePurpose): void;
   outcomeUnknown(key: string): void;
-  /** Delivers the result of a queued operation. An observer that has fallen behind may delay it, to slow the writer down. */
+  /** Sends the result of a queued operation to its client. An observer with a backlog of writes may delay the response, as backpressure. */
   respond(operation: Operation, result: Result): void;
 }
 
 /** Decides which stored objects have expired, and what a read returns for the others. */
 export interface ExpiryPolicy {
-  /** If this is true, the leader replicates a tombstone before it uses the key. */
+  /** Whether the object's TTL has passed. If so, the leader replaces the object by a replicated tombstone before it runs an operation on the key. */
   isExpired(object: StoredObject): boolean;
-  /** The value as a client receives it. */
+  /** Returns the object's value in the form in which a client receives it. */
   visibleValue(object: StoredObject): Uint8Array | null;
-  /** @returns true if the write of this value has to wait. `then` is called later, with null to go on or with a refusal. */
+  /**
+   * @returns true if the write of this value has to wait. `then` is called later: with null if the write may proceed, or with the result that refuses
+   * it.
+   */
   delaysWrite(value: Uint8Array | null, then: (refusal: Result | null) => void): boolean;
-  /** Starts the lifetime of the key's value. It is called when a write begins, and again when that write has a quorum. */
+  /** Starts the TTL of the key's new value. The leader calls this when a write begins, and again when that write has reached a quorum. */
   written(key: string, value: Uint8Array | null): void;
 }
 

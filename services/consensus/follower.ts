@@ -116,7 +116,7 @@ export function damageText({ level, index, what }: TreeDamage): string {
 
 /** A reply holds at most this many pages, however many were requested. */
 const maxPages = 512;
-/** These are the estimated wire bytes of a page, a leaf and an object, in addition to their keys and contents. */
+/** The estimated encoded size in bytes of a page, a leaf and an object, excluding their keys and contents. */
 const pageOverhead = 8;
 const leafOverhead = 64;
 const objectOverhead = 320;
@@ -132,7 +132,10 @@ function fitting<T>(items: readonly T[], size: (item: T) => number, bytes: numbe
   return end === -1 ? items : items.slice(0, Math.max(1, end));
 }
 
-/** Tells the leader which of the tombstones this peer holds. It refuses while an exchange could still bring an older object (PROTOCOL R10). */
+/**
+ * Tells the leader which of the listed tombstones this peer holds. The peer refuses while it is untrusted or runs an exchange, because the exchange
+ * could still fetch an older object that would resurrect a reaped key (PROTOCOL R10).
+ */
 export function checkReap(ports: FollowerPorts, message: ReapCheck): void {
   const { from, req, epoch, tombstones } = message;
   const gate = ports.gate();
@@ -172,6 +175,6 @@ export function answerFetch(ports: FollowerPorts, message: Fetch): void {
     if (result.kind === "damaged") damaged.push({ key, damage: result });
   }
   ports.reply(from, req, { kind: "objects", trusted: gate.trusted, objects, missing });
-  // Without a repair, every exchange with this peer would fail on that key for ever (HAZARDS P9).
+  // Start the repair of each damaged key. Otherwise every exchange with this peer would keep failing on that key (HAZARDS P9).
   for (const { key, damage } of damaged) reportDamage(ports, key, damage);
 }

@@ -62,7 +62,7 @@ export function gateOf(before: Gate, snapshot: GateSnapshot): Gate {
   };
 }
 
-/** Whether state, leader, epoch or serving have changed, so that callers who wait for a leader have to check again. */
+/** Whether the gate's `state`, `leader`, `epoch` or `serving` has changed. Callers that wait for a leader then have to check again. */
 export function hasMoved(before: Gate, after: Gate): boolean {
   const { state, leader, epoch, serving } = before;
   return state !== after.state || leader !== after.leader || epoch !== after.epoch || serving !== after.serving;

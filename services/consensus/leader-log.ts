@@ -1,11 +1,13 @@
-/** Logs an ensemble's leader, the reason why it has lost its leader, and its members, and reports each change of leader. */
+/**
+ * Logs the changes of an ensemble's leader and members, with the reason for each loss of a leader, and passes each change of leader to a callback.
+ */
 import type { PeerEvent } from "#machines/peer/types";
 import { nodeOf, type PeerId } from "#machines/protocol/identifiers";
 import { type LeaderChange, maxCauseLength } from "#machines/protocol/leader-change";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { PeerHost } from "./peer-host.ts";
 
-/** @returns the function to call after each change of a peer's state. It logs only differences. */
+/** @returns the function to call after each change of a peer's state. That function logs only what has changed since its previous call. */
 export function leaderLog(log: Log, clock: Clock, onChange: (change: LeaderChange) => void): (peer: PeerHost) => void {
   /** The last leadership that this peer has known. */
   let known: { readonly leader: PeerId; readonly epoch: number } | null = null;
@@ -26,7 +28,7 @@ export function leaderLog(log: Log, clock: Clock, onChange: (change: LeaderChang
           .toWellFormed(),
         atMs: nowMs,
       };
-    // A peer that starts and finds a leader has seen no change. Nor has one that finds its leader again in the same epoch.
+    // No change of leader is reported if a starting peer finds an existing leader, or if a peer finds its leader again in the same epoch.
     if (next !== "" && (known === null ? next === self : epoch !== known.epoch)) {
       const previous = known === null ? "" : nodeOf(known.leader);
       const times = { lostAtMs: loss?.atMs ?? null, electedAtMs: nowMs };

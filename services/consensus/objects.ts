@@ -21,7 +21,7 @@ import { segmentOf } from "../storage/tree/shape.ts";
 export interface ObjectObserver {
   /** Called before the change enters the write batch. `after` is null if the key is removed, tombstone included. */
   changed(key: string, before: LeafResult, after: StoredObject | null): void;
-  /** Any key may have changed: the peer has started, or has repaired its tree. @param isEmpty the peer has no objects. */
+  /** Called when any key may have changed, because the peer has started or has repaired its tree. @param isEmpty the peer has no objects. */
   reset(isEmpty: boolean): void;
 }
 
@@ -137,7 +137,7 @@ export class PeerObjects {
 
   /** Verifies all objects and the tree, after all earlier writes are durable, and reports the damage. */
   verify(): Promise<DamageReport> {
-    // The verification may rebuild the tree from older segments, so the observer has to start over.
+    // The verification may rebuild the tree from older segments, so the observer must discard what it has derived from the objects.
     return this.#durably(() => this.#storage.verify(this.#ensemble).finally(() => this.#observer?.reset(false)));
   }
 

@@ -87,7 +87,7 @@ export interface PeerHostOptions {
   crashed(error: unknown): void;
   /** Called when the peer's state, leader, epoch or readiness has changed. */
   changed(): void;
-  /** Called when the peer has learned of its removal, and has stopped. Its stored record stays, because it must not forget its promises. */
+  /** Called when the peer has learned of its removal, and has stopped. Its stored record is kept, because a peer must never forget its promises. */
   removed(): void;
 }
 
@@ -121,7 +121,7 @@ export class PeerHost {
   #kv: KvLeader | null = null;
   #gate: Gate = closedGate;
   #readiness: Readiness = "checking";
-  /** True after an operator's recovery, until the next verification of the data. That verification keeps the peer trusted whatever it finds. */
+  /** True after an operator's recovery, until the next verification of the data. The peer stays trusted even if that verification finds losses. */
   #isRecovering: boolean;
   #saved: PeerRecord | null = null;
   /** The job number of the exchange that the chart has requested, or null after the chart has cancelled it. */
@@ -331,7 +331,8 @@ export class PeerHost {
     const options = this.#options;
     const machine = hosted(peerMachine, {
       actions: {
-        // A crashed predecessor may have left a promise in the outbox, so the record is read only after that is durable (PROTOCOL R7, R15).
+        // A crashed earlier run of this peer may have left a promise in the outbox. So the peer's stored record is read only after the outbox's
+        // writes are durable (PROTOCOL R7, R15).
         open: () => this.#whenDurable(() => this.#begin()),
         close: () => {},
         ask: (_, params: AskParams) => this.#ask(params),
@@ -355,14 +356,15 @@ export class PeerHost {
         },
         drain: () => this.#kv?.drain(() => this.#send({ type: "drained" })),
         answerChange: (_, answer: ChangeAnswer) => this.#changes.answer(answer),
-        // The callback stops the chart, so it must not run within the chart's step.
+        // `removed` stops the chart, so it must not run within the chart's step.
         notifyRemoved: () => this.#clock.defer(() => options.removed()),
       },
       delays: peerDelays(this.#clock, options.elections, this.#options.timeouts),
     });
     return makeChart(machine, {
       id: `peer:${this.label}`,
-      // The timer of the state `election` makes this peer a candidate, so it waits in the node's election queue.
+      // When the timer of the state `election` fires, this peer becomes a candidate. So that timer's callback first waits in the node's election
+      // queue, which limits the concurrent elections.
       clock: guardedClock(this.#clock, (run) =>
         this.#gate.state === "election" ? options.elections.add(this.#beats, () => this.#guard(run)) : run(),
       ),
@@ -436,7 +438,8 @@ export class PeerHost {
   #begin(): void {
     const { storage, members, distrusted, settings, firstEpoch = 0 } = this.#options;
     const found = storage.record(this.label);
-    // A new peer has acknowledged nothing, so it lacks nothing and is trusted. That does not hold if it finds objects without a record.
+    // A new peer has acknowledged no write, so it cannot have lost one and starts as trusted. But objects without a peer record mean that the record
+    // was lost, and the peer starts as untrusted.
     const isEmpty = storage.topHash(this.ensemble).every((byte) => byte === 0);
     this.#features.objectObserver.reset(isEmpty);
     const promised = members.includes(this.self) ? { ...noPromise, epoch: firstEpoch } : noPromise;
@@ -455,7 +458,7 @@ export class PeerHost {
     const saved = this.#saved;
     invariant(promised.epoch >= (saved?.promised.epoch ?? 0), "R3, R15: the promised epoch never falls");
     const isSaved = saved !== null && saved.promised === promised && saved.fact === fact && saved.trusted === trusted;
-    // A shorter `restartWaitMs` is not worth a write, because the stored longer one is safe.
+    // A decrease of `restartWaitMs` alone is not saved, because waiting for the longer stored time after a restart is safe.
     if (isSaved && restartWaitMs <= saved.restartWaitMs) return;
     this.#saved = { promised, fact, trusted, restartWaitMs };
     this.#options.outbox.saveRecord(this.label, this.#saved);
@@ -465,7 +468,7 @@ export class PeerHost {
     if (this.#sentAt.push({ req, at: readInstant(this.#options.clock), ask }) > sentRounds) this.#sentAt.shift();
     const { ensemble, self: from } = this;
     const { outbox } = this.#options;
-    // The spread comes last: with fields after it, V8 makes a hidden class for each object, which takes 50 times as long.
+    // Keep the spread last. With fields after it, V8 creates a hidden class for each object, which takes 50 times as long.
     for (const peer of to) outbox.send({ ensemble, from, to: peer, req, ...ask });
   }
 
@@ -592,7 +595,8 @@ export class PeerHost {
     this.#clock.defer(() => {
       // The chart may have left the state that requested the exchange.
       if (this.#wantedJob !== params.job) return;
-      // A copy that begins before the leader's first commit message does not count, so node heartbeats would never cover this peer.
+      // A follower's exchange that starts before the leader's first commit message is not recorded as a copy of that leader, and node heartbeats
+      // cover only peers with such a copy. So the exchange fails here, and the chart retries it.
       if (params.sync || this.context.copy.runningSeq > 0) this.#exchange.start(params);
       else this.#send({ type: "exchangeFailed", job: params.job, reason: "the leader has sent no commit yet" });
     });

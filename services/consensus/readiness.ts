@@ -25,7 +25,7 @@ export interface PeerProgress {
   readonly ensemble: string;
   readonly gate: Gate;
   readonly context: PeerContext;
-  /** An exchange has fetched objects, and none has completed since. This stays true if the leader is lost. */
+  /** True if an exchange has fetched objects, and no exchange has completed since. This stays true if the leader is lost. */
   readonly hasUnfinishedCopy: boolean;
   readonly isFetchingDamage: boolean;
 }
@@ -33,18 +33,18 @@ export interface PeerProgress {
 export function readinessOf({ ensemble, gate, context, hasUnfinishedCopy, isFetchingDamage }: PeerProgress): Readiness {
   if (gate.state === "setup" || gate.state === "repair") return "checking";
   if (!gate.trusted || hasUnfinishedCopy || (gate.replicating && gate.exchanging)) return "copying";
-  // A new peer is trusted while it is empty, because it has acknowledged nothing (decision 0015).
+  // A new, empty peer is trusted because it has acknowledged nothing (decision 0015). So it counts as `copying` until it is a member.
   if (!gate.serving && !gate.replicating) return isMember(context.self, context.fact.views) ? "leaderless" : "copying";
   if (isFetchingDamage) return "repairing";
-  // A proposed change does not affect the current members. It may wait for nodes that are down, and be retried for ever.
+  // A change that is only proposed leaves the current members ready, because it may wait for nodes that are down and be retried indefinitely.
   const stage = stageOf(context.fact);
   const isSettled = stage === "stable" || (stage === "proposed" && isMember(context.self, context.fact.views));
   return isSettled || (ensemble === rootEnsemble && onlyAddsOthers(context)) ? "ready" : "changing";
 }
 
 /**
- * Whether the pending change only adds other members. The root ensemble adds a node by itself, some time after `join` has resolved, and healthy nodes
- * must not report a problem at that unforeseeable moment. The added node is not ready until it is a member.
+ * Whether the pending membership change only adds other members. The root ensemble adds a joined node automatically, at an unpredictable time after
+ * `join` has resolved, and the existing members must not report a problem then. The added node is not ready until it is a member.
  */
 function onlyAddsOthers({ self, fact: { views, pending } }: PeerContext): boolean {
   const oldest = views.at(-1) ?? [];

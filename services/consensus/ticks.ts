@@ -9,7 +9,7 @@ import { drainTimeoutMs } from "#machines/protocol/settings";
 import type { ElectionQueue } from "./election-queue.ts";
 import type { Timeouts } from "./timeouts.ts";
 
-/** The next tick is at least this share of a period away, because a timer that fires early would otherwise tick twice. */
+/** The minimum delay until the next tick, as a fraction of the period. Without it, a timer that fires early would cause a second tick at once. */
 const minShare = 1 / 4;
 
 /** Returns the milliseconds from `nowMs` to the next multiple of `tickMs` that is at least a quarter of a period away. */

@@ -7,16 +7,16 @@ import { membersOf } from "#machines/protocol/fact";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 
-/** A round trip can wait for two writes at each end: the one in progress, and its own. */
+/** The number of disk writes for which a round trip can wait: on each of the two nodes, the write in progress and then the round's own. */
 const writesPerRound = 4;
-/** The configured timeouts cover this much disk time in a round. */
+/** The configured timeouts allow for this much disk time in a round. Only the time beyond it extends them. */
 const coveredDiskMs = 200;
-/** The length of one member's turn to stand for election, as a share of the extension. */
+/** Members stand for election one after another (`candidacyDelayMs`). This is the gap between two of them, as a fraction of the timeout extension. */
 const turnShare = 0.5;
 const firstBackoffMs = 250;
-/** A follower drops its backoff when its leader has lasted this many times as long. */
+/** A follower resets its backoff once it has been in sync with a leader for this multiple of the backoff. */
 const stableBackoffs = 4;
-/** A leader that waits longer for its quorum delays no election, because its followers have their own timeouts. */
+/** The extra time for which a leader under client load waits for its quorum. This delays no failover, because followers have their own timeouts. */
 const busyLeaderMs = 3000;
 const maxExtensionMs = 30_000;
 
@@ -34,7 +34,7 @@ export function extendTimeouts(settings: Settings, extensionMs: number): Setting
     prefollowTimeoutMs: settings.prefollowTimeoutMs + extensionMs,
     followerTimeoutMs: settings.followerTimeoutMs + extensionMs,
     exchangeTimeoutMs: settings.exchangeTimeoutMs + extensionMs,
-    // A new member starts, promises and accepts the proposal, each with a round trip.
+    // A membership change takes three round trips, in which the new member starts, promises the epoch and accepts the proposal.
     changeTimeoutMs: settings.changeTimeoutMs + 3 * extensionMs,
   };
 }
@@ -79,7 +79,8 @@ export class PeerTimeouts {
   }
 
   /**
-   * Updates the backoff after each step of the chart. Each epoch that ends without an accepted commit message doubles it.
+   * Updates the backoff, which is added to the timeouts, after each step of the chart. Each epoch that ends without an accepted commit message
+   * doubles the backoff.
    * @param isInSync the peer follows a leader, and has copied its data.
    */
   observe({ self, promised, fact, leadership }: PeerContext, isInSync: boolean): void {
@@ -117,8 +118,8 @@ export class PeerTimeouts {
   }
 
   /**
-   * Adjusts the backoff after a successful election. A fast one shows that the timeouts were not the problem; after a slow one, later rounds need a
-   * margin too.
+   * Adjusts the backoff after a successful election. A fast election shows that the configured timeouts suffice, and resets the backoff. After a slow
+   * election, later rounds need extra time too, so the backoff is doubled, up to the election's duration.
    */
   #elected(durationMs: number): void {
     this.#electingSinceMs = null;

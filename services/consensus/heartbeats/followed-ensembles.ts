@@ -1,11 +1,14 @@
-/** The follower's side of node heartbeats: the ensembles that this node follows under leaders on one other node, and that its heartbeats cover. */
+/**
+ * The follower's side of node heartbeats. For one other node, it tracks the local followers whose leaders run there and whose commit messages are
+ * replaced by that node's heartbeats. The ensembles are hashed into buckets with one checksum each (commit-sums.ts).
+ */
 import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import { beatBuckets } from "#machines/protocol/messages";
 import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./commit-sums.ts";
 
 export interface Follower {
   readonly ensemble: EnsembleName;
-  /** The time of the last commit message that the peer's leader sent for this ensemble alone. */
+  /** The time at which this peer last received an ordinary commit message, as opposed to a node heartbeat, from its leader. */
   commitAt(): number;
   /** The time at which a client last looked for this ensemble's leader. */
   askedAt(): number;
@@ -22,13 +25,16 @@ interface FollowedEnsemble {
 export interface Contact {
   /** The time of the last heartbeat whose checksum for this bucket matched. */
   readonly at: number;
-  /** Until this time, the peers of this bucket promise no other candidate (PROTOCOL R11). */
+  /** Until this time, the followers in this checksum bucket vote for no other candidate (PROTOCOL R11). */
   readonly promisedUntil: number;
 }
 
 const never: Contact = { at: -Infinity, promisedUntil: -Infinity };
 
-/** At most this many peers start an election in one tick, since more would make each other time out. Ensembles with waiting clients go first. */
+/**
+ * At most this many followers are told in one tick that their leader is silent, because more concurrent elections would make each other time out.
+ * Ensembles with waiting clients go first.
+ */
 const maxAtOnce = 50;
 const joiningBeats = 4;
 
@@ -36,11 +42,14 @@ export class FollowedEnsembles {
   readonly #buckets = new Buckets();
   readonly #entries = new Map<EnsembleName, FollowedEnsemble>();
   readonly #contacts: Contact[] = Array.from({ length: beatBuckets }, () => never);
-  /** The number of entries for each leader. */
+  /** The number of followed ensembles for each leader. */
   readonly #leaders = new Map<PeerId, number>();
-  /** The entries whose leader is lost, because its node has stopped or restarted. */
+  /** The followed ensembles whose leader is lost, because its node has stopped or restarted. */
   readonly #lost = new Set<FollowedEnsemble>();
-  /** New entries that their leaders may not have added yet, each with the number of heartbeats for which that is still tolerated. */
+  /**
+   * Newly followed ensembles that the leader's node may not have added to its checksums yet. Each maps to the number of further heartbeats in which
+   * it may be missing.
+   */
   readonly #joining = new Map<FollowedEnsemble, number>();
   #beatAt = -Infinity;
 
@@ -97,9 +106,9 @@ export class FollowedEnsembles {
   }
 
   /**
-   * Compares the checksums. A follower adds its entry a moment before its leader does, so a bucket also matches if it is equal without its newest
-   * entries: every commit in the heartbeat is then followed here. Otherwise each election would make all other leaders in the bucket send commit
-   * messages.
+   * Compares the local checksums with a heartbeat's. A follower adds its commit to the checksums a moment before its leader does. So a bucket also
+   * matches if it is equal without its newest entries, because this node then still follows every commit that the heartbeat includes. Without this
+   * tolerance, each election would make all other leaders in the bucket send their own commit messages.
    */
   #equalTo(sums: Uint8Array): Uint8Array {
     const equal = this.#buckets.equalTo(sums);

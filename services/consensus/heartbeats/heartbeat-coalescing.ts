@@ -47,7 +47,8 @@ export class PeerBeats {
   // ------------------------------------------------------------------------------------------------ leader side
 
   /**
-   * Registers the leader's current fact after each step of its chart, so that heartbeats cover each member as soon as it has acknowledged the fact.
+   * Passes the leader's current fact to the node heartbeats after each step of its chart, so that they replace the commit messages to a member as
+   * soon as that member has acknowledged the fact.
    */
   lead(context: PeerContext): void {
     const { ensemble, self, clock, liveness } = this.#options;
@@ -56,7 +57,7 @@ export class PeerBeats {
     const known = this.#led;
     if (known?.fact === fact && known.ackedSeqByPeer === ackedSeqByPeer && known.copied === copied) return;
     this.#led = { fact, ackedSeqByPeer, copied };
-    // A new leader has not been told yet which nodes are silent.
+    // A new leader has missed the earlier notifications about silent nodes, so notify it now.
     if (known === null && liveness.silentNodes().length > 0) clock.defer(() => this.#commitDue());
     liveness.lead(
       { ensemble, commitDue: (when) => this.#commitDue(when !== undefined) },
@@ -106,7 +107,7 @@ export class PeerBeats {
     liveness.follow(follower, { ensemble, leader, member: self, ballot: fact });
   }
 
-  /** Stops relying on node heartbeats. The lease that they have promised to the leader stays in force (PROTOCOL R11). */
+  /** Stops relying on node heartbeats. A lease promise that this follower has made in a heartbeat reply stays in force (PROTOCOL R11). */
   leave(): void {
     const { ensemble, liveness } = this.#options;
     const promisedUntil = liveness.contactOf(ensemble)?.promisedUntil ?? 0;
@@ -124,7 +125,7 @@ export class PeerBeats {
     return this.#askedAt > 0 && this.#options.clock.now() - this.#askedAt < urgentMs;
   }
 
-  /** Converts a message into an event of the chart, and adds the last leader contact through heartbeats. */
+  /** Converts a message into an event of the chart. A `probe` event also gets the time of the last node heartbeat that covered this ensemble. */
   eventOf(message: ChartMessage): PeerEvent {
     const { ensemble, clock, liveness } = this.#options;
     const contact = liveness.contactOf(ensemble);

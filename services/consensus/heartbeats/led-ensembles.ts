@@ -1,6 +1,6 @@
 /**
- * The leader's side of node heartbeats: the ensembles that this node leads with a member on one other node. A heartbeat covers those whose member has
- * acknowledged the leader's current fact.
+ * The leader's side of node heartbeats. For one other node, it tracks the ensembles that this node leads and that have a member there. A heartbeat
+ * covers an ensemble, and so replaces its commit message, once that member has acknowledged the leader's current fact.
  */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { beatBuckets } from "#machines/protocol/messages";
@@ -20,7 +20,10 @@ interface LedEnsemble {
   readonly bucket: number;
   /** The serialised commit that the member has acknowledged; null while it has not acknowledged the current fact. */
   readonly commit: string | null;
-  /** The number of the first heartbeat that includes this entry. A reply to an earlier one says nothing about the member (PROTOCOL R22). */
+  /**
+   * The sequence number of the first heartbeat whose checksums include this ensemble's commit. A reply to an earlier heartbeat does not confirm that
+   * commit (PROTOCOL R22).
+   */
   readonly since: number;
   /** The number of the last heartbeat after which this leader was told to send a commit message. */
   dueAt: number;
@@ -36,7 +39,7 @@ export class LedEnsembles {
   readonly #buckets = new Buckets();
   readonly #entries = new Map<EnsembleName, LedEnsemble>();
   readonly #sent = new Map<number, Instant>();
-  /** For each bucket, the lease from the newest reply that matched it, with the number of that heartbeat. */
+  /** For each checksum bucket, the lease granted by the newest reply in which the bucket matched, and that heartbeat's sequence number. */
   readonly #granted = new Map<number, { readonly number: number; readonly grant: Grant }>();
 
   constructor(clock: Clock) {
@@ -80,7 +83,11 @@ export class LedEnsembles {
     return this.#buckets.sums.slice();
   }
 
-  /** Handles the reply to a heartbeat. @returns the leaders whose bucket did not match: at most `maxDue`, those that have waited longest first. */
+  /**
+   * Handles the reply to a heartbeat.
+   * @returns the leaders that must send their own commit message because their bucket's checksum did not match: at most `maxDue`, starting with those
+   * that have waited longest.
+   */
   answered(number: number, leaseMs: number, equal: Uint8Array): readonly CarriedLeader[] {
     const sent = this.#sent.get(number);
     if (sent === undefined) return [];

@@ -43,7 +43,10 @@ interface Pair {
   readonly followed: FollowedEnsembles;
   readonly actor: Actor<typeof livenessMachine>;
   readonly unfollow: () => void;
-  /** The number of the newest heartbeat at the time of the last reply. Any reply resets it, so a node that replies late does not count as silent. */
+  /**
+   * The sequence number of the newest heartbeat that had been sent when the last reply arrived. A reply to an older heartbeat updates it too, so a
+   * node that replies late does not count as silent.
+   */
   answered: number;
 }
 
@@ -51,7 +54,10 @@ interface Pair {
 const maxUnanswered = 2;
 /** An expected heartbeat counts as missing after this many ticks. */
 const lateTicks = 1.2;
-/** When a node becomes silent or returns, this many of the remaining leaders are notified in each tick. The limit leaves time for elections. */
+/**
+ * When a node becomes silent or answers again, `maxDue` local leaders are notified at once, and then this many in each tick. Each of them sends a
+ * commit message, so the limit leaves capacity for elections.
+ */
 const noticesPerTick = 4;
 
 export class NodeHeartbeats {
@@ -63,7 +69,7 @@ export class NodeHeartbeats {
   /** The leaders that have not been notified yet that a node is silent or has returned. */
   readonly #leadersToNotify = new Map<EnsembleName, CarriedLeader>();
   #timer: TimerHandle | null = null;
-  /** The number of the last heartbeat that was sent. */
+  /** The sequence number of the last heartbeat that was sent. */
   #number = 0;
 
   constructor(options: NodeHeartbeatsOptions) {
@@ -131,7 +137,7 @@ export class NodeHeartbeats {
 
   // -------------------------------------------------------------------------------------------------- local followers
 
-  /** Registers a follower that has accepted this commit message. Heartbeats may replace the following ones. */
+  /** Registers a follower that has accepted this commit message. Heartbeats may replace its leader's later commit messages. */
   follow(follower: Follower, commit: CarriedCommit): void {
     this.#pair(nodeOf(commit.leader)).followed.add(follower, commit);
   }
@@ -165,7 +171,7 @@ export class NodeHeartbeats {
   }
 
   receive(batch: Batch, message: Beat | BeatReply): void {
-    // The heartbeats are closed, so this node leads and follows nothing.
+    // Without a timer, this component is not open, and the node neither leads nor follows any ensemble.
     if (this.#timer === null) return;
     this.#guard(() =>
       message.type === "beat" ? this.#receiveBeat(batch, message) : this.#receiveReply(batch, message),
@@ -239,7 +245,7 @@ export class NodeHeartbeats {
     this.#arm();
     this.#number += 1;
     for (const pair of this.#pairs.values()) this.#beat(pair);
-    // The sweep is deferred, so that after a pause of this process the queued heartbeats are read first.
+    // The check for silent leaders is deferred, so that heartbeats that queued up during a pause of this process are handled first.
     this.#clock.defer(() => {
       for (const { followed } of this.#pairs.values()) followed.sweep(this.#clock.now(), followerTimeoutMs);
       if (this.#leadersToNotify.size > 0) this.#notifySome(noticesPerTick);
@@ -258,7 +264,8 @@ export class NodeHeartbeats {
     const number = this.#number;
     if (led.isEmpty) {
       if (!isIn(pair, "unused")) actor.send({ type: "ended" });
-      // The bus reports at once if that node is gone, so this probe saves the local followers their timeout.
+      // An expected heartbeat from the other node is late, so send one as a probe. If that node is gone, the bus reports the failed delivery at once,
+      // and the local followers need not wait for their timeout.
       if (pair.followed.missesBeat(this.#clock.now() - lateTicks * this.#options.settings().tickMs))
         this.#send(node, { type: "beat", number, sums: led.beat(number) });
       return;

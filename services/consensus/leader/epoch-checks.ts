@@ -8,7 +8,7 @@ import type { Electorate } from "#machines/protocol/quorum";
 import type { RoundResult, QuorumRounds } from "./quorum-rounds.ts";
 
 export interface EpochCheckPorts {
-  /** The voters under the current views. */
+  /** Returns the members that may vote under the current views. */
   electorate(): Electorate;
   readonly rounds: QuorumRounds;
   readonly clock: Clock;

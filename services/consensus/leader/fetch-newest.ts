@@ -32,7 +32,7 @@ export function fetchNewest(
   rounds.start({
     electorate,
     countsSelf: false,
-    // The round ends a tick before the client's timeout, so that the client receives the cause.
+    // The round ends one tick before the client's timeout, so that the client receives the actual error instead of a timeout.
     deadline: deadline - settings().tickMs,
     retries: true,
     ignoresViewChanges: true,

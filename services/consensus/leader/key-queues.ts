@@ -10,9 +10,9 @@ export class KeyQueue<T> {
   waiting: T[] | null = null;
   /** The index of the next operation in `waiting`. */
   head = 0;
-  /** `begin` has returned, and its operation has not ended yet. */
+  /** True while the current operation runs asynchronously: the `begin` callback has returned, and `done` has not been called yet. */
   running = false;
-  /** The current operation has ended synchronously, within `begin`. */
+  /** True if `done` was called for the current operation before the `begin` callback returned. */
   ended = false;
 
   constructor(key: string) {

@@ -22,7 +22,7 @@ export interface LeaderPorts {
   readonly clock: Clock;
   readonly lease: Lease;
   readonly objects: PeerObjects;
-  /** Limits the bytes in replication. All leaders of a node share one budget. */
+  /** Limits the total size of the writes that are waiting for a quorum. All leaders of a node share one budget. */
   readonly budget: ByteBudget;
   readonly modifiers: ModifierTable;
   readonly chart: LeaderChart;
@@ -30,7 +30,7 @@ export interface LeaderPorts {
   readonly turn: LeaderTurn;
   readonly reports: LeaderReports;
   settings(): Settings;
-  /** The settings with the adaptive timeouts of services/consensus/timeouts.ts. It is slower than `settings`. */
+  /** Returns the settings with the adaptive timeouts of services/consensus/timeouts.ts. A call costs more than one of `settings`. */
   timeouts(): Settings;
   createFeatures(context: LeaderContext): LeaderFeatures;
 }
@@ -67,13 +67,13 @@ export interface LeaderTurn {
   currentBatchId(): number;
   /** Calls back when all writes so far are fsynced. */
   whenDurable(callback: () => void): void;
-  /** Runs a callback from shared code so that an exception crashes only this peer. */
+  /** Runs a callback that a node-wide component, such as the budget, has invoked. An exception in it crashes only this peer. */
   guard(run: () => void): void;
 }
 
 /** Damage and maintenance that a leader reports to its peer. */
 export interface LeaderReports {
-  /** The hash tree cannot say what a key holds, so this peer has to step down. */
+  /** Reports that the hash tree is too damaged to look up a key. This peer then steps down and repairs the tree. */
   treeDamaged(reason: string): void;
   /** The leader's copy of a key is damaged, and the leader is about to fetch it from other members. */
   objectDamaged(key: string, what: string): void;

@@ -1,8 +1,8 @@
 /**
  * The leader's data plane: it orders, replicates and answers the operations on keys.
  *
- * An instance serves one epoch. The peer host creates it when the chart enters `leading` and stops it when the chart leaves, so no evaluated state
- * reaches another epoch (PROTOCOL R6).
+ * An instance serves one epoch. The peer host creates it when the chart enters `leading` and stops it when the chart leaves, so no decision made in
+ * one epoch is acted on in another (PROTOCOL R6).
  *
  * Operations on one key run one at a time, reads included (R2). A response is based only on a _settled_ object: one whose ballot a quorum has
  * acknowledged in this epoch (R1). An object of an earlier epoch is first replicated under a new ballot, unless all members hold it (R17). An object
@@ -81,9 +81,9 @@ export class KvLeader {
   /** The keys for which `repairKey` has queued a read. */
   readonly #repairing = new Set<string>();
   #seq = 0;
-  /** The bytes that this leader has charged to the node's budget. */
+  /** The size of this leader's writes that are waiting for a quorum. These bytes count against the node's replication budget. */
   #replicatingBytes = 0;
-  /** The rounds that get the leader's own vote when this write batch is fsynced. */
+  /** The request ids of the rounds that get the leader's own vote when the write batch `batchId` is fsynced. */
   #pendingVotes: { readonly batchId: number; readonly reqs: number[] } | null = null;
   #stopped = false;
 
@@ -216,7 +216,7 @@ export class KvLeader {
 
   /** Ends the epoch. Writes in replication end with an unknown outcome, and queued operations as not applied (PROTOCOL R6, R8). */
   stop(): void {
-    // The whole charge is released here, because the rounds of a crashed leader may never end.
+    // Return all of this leader's bytes to the node's replication budget now, because the quorum rounds of a crashed leader may never end.
     this.#releaseBudget(this.#replicatingBytes);
     this.#stopped = true;
     this.#drain.stop();
@@ -244,7 +244,7 @@ export class KvLeader {
 
   #hold(key: string, deadline: number, hold: HoldCallback): boolean {
     const respond = (failed: Result): void => hold({ failed }, () => undefined);
-    // Nothing begins after the epoch has ended, because another leader may have written the key since (PROTOCOL R6).
+    // No key may be held after the epoch has ended, because another leader may have written the key since (PROTOCOL R6).
     if (this.#stopped || this.isDraining) {
       respond(steppedDown);
       return true;
@@ -269,7 +269,7 @@ export class KvLeader {
       this.#features.writes.respond(operation, result);
       this.#dequeue(queue);
     };
-    // A lock command does not wait behind bulk writes, because the holder's session could expire meanwhile.
+    // Writes wait while the replication budget is exhausted. Lock commands are exempt, because a holder's session could expire during the wait.
     const { op } = operation.request;
     if (!this.#ports.budget.isExhausted || !isWriteOp(op) || op === "lock") return this.#execute(operation, finish);
     return this.#awaitBudget((isAdmitted) => (isAdmitted ? this.#execute(operation, finish) : finish(steppedDown)));
@@ -301,7 +301,7 @@ export class KvLeader {
 
   #run(operation: Operation, finish: Finish): void {
     const { request } = operation;
-    // A blind write does not depend on the stored object, so it needs only a higher ballot (PROTOCOL R1, R17).
+    // An unconditional put or delete does not depend on the stored object, so the key need not be settled first (PROTOCOL R1, R17).
     if (request.op === "put" || request.op === "delete") return this.#write(operation, finish);
     return this.#settle(operation, (settled) => {
       if (settled.kind === "failed") return finish(settled.result);
@@ -321,7 +321,8 @@ export class KvLeader {
         return this.#readRepair(object, operation.deadline, result, finish);
       }
       case "settle":
-        // No member holds anything newer than a settled object. An old tombstone may be reaped, so an absent key gets one of this epoch.
+        // `settle` must ensure that no write of an earlier epoch can still take effect. A settled object ensures that, because no member holds a
+        // higher ballot. An absent key has no such object, and an old tombstone may be reaped, so write a tombstone in this epoch.
         if (!exists && object?.ballot.epoch !== this.#ports.epoch) return this.#write(operation, finish);
         return this.#confirmLeadership(this.#readResult(object), finish);
       case "create":
@@ -392,7 +393,10 @@ export class KvLeader {
     );
   }
 
-  /** Releases a result that was read from local state: at once under a valid lease, and otherwise after an epoch check (PROTOCOL R19). */
+  /**
+   * Responds with a result that was read from local state: at once under a valid lease, and otherwise after a quorum has confirmed that this peer
+   * still leads (PROTOCOL R19).
+   */
   #confirmLeadership(result: Result, finish: Finish): void {
     if (this.#ports.settings().trustLease && this.#ports.lease.isValid()) return finish(result);
     return this.#checks.request((end) =>
@@ -410,7 +414,7 @@ export class KvLeader {
     if (this.#ports.clock.now() >= deadline)
       return finish(unavailable("the request's timeout ended before its write began"));
     const refusal = operation.precondition?.() ?? null;
-    // A refusal is a read of local state, which a newer leader may have changed.
+    // A failed precondition is based on local state, which is stale if a newer leader exists. So confirm the leadership before responding.
     if (refusal !== null) return this.#confirmLeadership(refusal, finish);
     const isSettle = request.op === "settle";
     const value = request.op === "delete" || request.op === "safeDelete" || isSettle ? null : request.value;
@@ -457,7 +461,7 @@ export class KvLeader {
 
   #nextBallot(): Ballot {
     this.#seq += 1;
-    // The epoch has run out of seqs. Stepping down is deferred, because it would stop this leader in the middle of the write.
+    // The epoch has run out of sequence numbers, so the leader must step down. That is deferred, so as not to stop it in the middle of this write.
     if (this.#seq === (this.#ports.lastSeq ?? lastSeq)) this.#ports.clock.defer(() => this.#ports.chart.leaseLost());
     return { epoch: this.#ports.epoch, seq: this.#seq };
   }
@@ -485,7 +489,7 @@ export class KvLeader {
     if (this.#features.expiry.isExpired(object)) return this.#expire(key, deadline, then);
     const settlement = this.#settlementOf(object, readRepair);
     if (settlement === "settled") return then({ kind: "object", object });
-    // Reads wait for the budget too, because after an election each of them may have to replicate its object.
+    // Reads wait for the replication budget too, because after an election each read may have to replicate its object again.
     if (!isAdmitted && this.#ports.budget.isExhausted)
       return this.#awaitBudget((mayRun) =>
         mayRun && this.#ports.clock.now() < deadline
@@ -496,7 +500,10 @@ export class KvLeader {
     return this.#settleWith(settling, deadline, settlement, then);
   }
 
-  /** @param needsOwnBallot a read repair will send the object to members, and they accept only ballots of this epoch. */
+  /**
+   * Returns what the object needs before it may be read.
+   * @param needsOwnBallot true for a read repair, which sends the object to members. They accept only ballots of this epoch.
+   */
   #settlementOf({ key, ballot }: StoredObject, needsOwnBallot = false): Settlement {
     const settlement = settlementOf(ballot, this.#ports.epoch, this.#unsettled.has(key));
     return settlement === "restamp" && !needsOwnBallot && this.#ports.chart.isCopiedByAll() ? "settled" : settlement;

@@ -1,4 +1,7 @@
-/** An operation is a request inside the leader, with its deadline and its callbacks. A hold is an operation that locks a key for a feature. */
+/**
+ * An operation is a request inside the leader, with its deadline and its callbacks. A hold is an operation that stays at the head of a key's queue
+ * until it is released, which gives a feature exclusive use of the key.
+ */
 import type { Prefixes } from "#machines/protocol/access";
 import type { LockGranted } from "#machines/protocol/lock";
 import type { ClientRequest } from "#machines/protocol/messages";
@@ -64,8 +67,8 @@ export type Hold = (key: string, deadline: number, held: HoldCallback) => boolea
 export type HeldKeys = ReadonlyMap<string, StoredObject | null> | { readonly failed: Result };
 
 /**
- * Settles these distinct keys, and passes them to `use`, which must call `release` once. All queues are joined in this turn and are FIFO, so two
- * callers cannot wait for each other.
+ * Holds and settles these distinct keys, and passes their objects to `use`, which must call `release` once. The holds enter all of the keys' FIFO
+ * queues in the same turn, so two callers have the same order in every queue and cannot deadlock.
  */
 export function holdKeys(
   hold: Hold,

@@ -43,7 +43,7 @@ interface OpenRound {
   valid: number;
   nacks: number;
   sentAt: number;
-  /** Nacks have made a quorum impossible in this attempt, so the next sweep retries. */
+  /** True if nacks have made a quorum impossible in this attempt. The next periodic check (`#sweep`) then resends the request. */
   stuck: boolean;
 }
 

@@ -73,7 +73,7 @@ export class Reaper {
     if (this.#ports.electorate() === null) return this.#schedule();
     this.#ports.objects.leaves(this.#after, pageEntries).then(
       (entries) => this.#checkPage(entries),
-      // The reaper leaves a damaged tree to the next read, which starts the repair.
+      // If the tree is damaged, the reaper just stops. The next read of an affected key detects the damage and starts the repair.
       () => this.stop(),
     );
     return undefined;

@@ -41,7 +41,10 @@ export function refused(why: string, object: StoredObject | null): Result {
   return { code: "PRECONDITION_FAILED", value: null, version: object?.version ?? "", message: why };
 }
 
-/** Derives the version that users compare. It never repeats, because an epoch has one leader and its seq only rises (HAZARDS P16, P21). */
+/**
+ * Derives an entry's version from the ballot of its write. A version never repeats, because an epoch has one leader, whose seq only increases
+ * (HAZARDS P16, P21).
+ */
 export function versionOf(ballot: Ballot): string {
   return `${ballot.epoch.toString(36)}.${ballot.seq.toString(36)}`;
 }

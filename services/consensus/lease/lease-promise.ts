@@ -1,4 +1,4 @@
-/** Times a follower's lease promise: until it ends, the peer promises no other candidate. See PROTOCOL R11 and decision 0003. */
+/** Times a follower's lease promise: until the promise ends, the peer votes for no other candidate. See PROTOCOL R11 and decision 0003. */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 
 export class LeasePromiseTimer {
@@ -29,7 +29,7 @@ export class LeasePromiseTimer {
     this.#clear();
   }
 
-  /** Restarts the timer when heartbeats no longer renew the promise. @param until the deadline that they have promised. */
+  /** Restarts the timer when node heartbeats no longer renew the promise. @param until the time to which the heartbeats have extended the promise. */
   release(until: number): void {
     this.#isHeld = false;
     if (this.#leasePromise === null) return;
@@ -40,7 +40,10 @@ export class LeasePromiseTimer {
     );
   }
 
-  /** Ends a held promise if its deadline has passed. @param until the deadline that heartbeats have promised. */
+  /**
+   * Ends the promise if its deadline has passed while the timer is stopped by `hold`.
+   * @param until the time to which node heartbeats have extended the promise.
+   */
   check(until: number): void {
     if (!this.#isHeld || this.#leasePromise === null) return;
     if (Math.max(this.#leasePromise.until, until) > this.#clock.now()) return;

@@ -15,7 +15,10 @@ export interface Grant {
   readonly leaseMs: number;
 }
 
-/** Returns the lease that the leader's own grant and the `count` longest other grants all cover; null if there are too few grants. */
+/**
+ * Returns a lease that lies within the leader's own grant and within each of the `count` other grants that end last; null if there are fewer other
+ * grants.
+ */
 export function commonGrant(own: Grant, others: readonly Grant[], count: number): Grant | null {
   if (others.length < count) return null;
   const endOf = ({ sent, leaseMs }: Grant): number => sent.now + leaseMs;
