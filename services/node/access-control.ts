@@ -1,8 +1,9 @@
 /**
  * Checks the requests that reach a node against the access rules (docs/ACCESS.md).
  *
- * The rules on a node's disk may have changed while it was down. So after a start it serves clients only once it has read the rules from the
- * root ensemble. A node that knows no rule waits for that briefly: a cluster without rules does not depend on the root ensemble.
+ * The cluster's rules may have changed while a node was down. So after a start the node serves clients only once it has read the rules from the root
+ * ensemble. A node that knows no rule waits for that read only briefly and then serves anyway, so that a cluster without rules does not depend on the
+ * root ensemble.
  */
 import {
   type AccessRule,
@@ -47,7 +48,7 @@ export class AccessControl {
   /** The manager's last rules. They stay in force while the manager restarts. */
   #known: readonly AccessRule[] = [];
   #isCurrent = false;
-  /** Counts the starts and stops of the manager, so that a read of the rules from an earlier start is ignored. */
+  /** A generation counter. It increases when the rules are confirmed or the manager stops, so that the result of an earlier read is ignored. */
   #start = 0;
   readonly #timers = new Set<TimerHandle>();
   readonly #waiting = new Set<() => void>();
@@ -78,13 +79,13 @@ export class AccessControl {
     // No confirmation is needed here: a node outside a cluster gets its rules when it joins, and a lone node's rules cannot change while it is down.
     if (members <= 1) return this.#confirm();
     this.#read(this.#start);
-    // During this wait gossip brings the rules, if any running node has some.
+    // If any running node has rules, gossip delivers them within this timeout. If there are still none, assume that the cluster has none.
     return this.#after(settings().quorumTimeoutMs, () => {
       if (this.rules.length === 0) this.#confirm();
     });
   }
 
-  /** Keeps the manager's rules for the time of its restart. It must be called while the manager can still be read. */
+  /** Saves the manager's rules, so that they stay in force while the manager restarts. Call this before the reference to the manager is cleared. */
   managerStopped(): void {
     this.#isCurrent &&= this.rules.length === 0;
     this.#endReading();
@@ -103,7 +104,8 @@ export class AccessControl {
     const { rules } = this;
     const { ensemble, op, key, value } = request;
     const { access } = operations[op];
-    // The leader checks sessions and releases itself, because only it knows what they hold (services/features/locks/session-rights.ts).
+    // Requests about sessions, and lock releases, are checked by the leader, because only the leader knows which locks and entries a session holds
+    // (services/features/locks/session-rights.ts).
     if (rules.length === 0 || access === "session" || access === "none") return null;
     if (operations[op].owner === "transactions") return forbiddenInCommit(rules, user, request);
     const page = op === "list" ? readListRequest(value) : null;
@@ -116,7 +118,7 @@ export class AccessControl {
     );
     if (forbidden === null || (op === "lock" && readLockCommand(value)?.do === "release")) return null;
     const { start = "", end = "" } = (op === "watch" ? readWatchRequest(value) : page) ?? {};
-    // A selection with an internal bound can contain counters, which need the right for the whole ensemble.
+    // A range that is bounded by an internal key can contain counters, so it needs the right for the whole ensemble, not just for a prefix.
     if ((start === "" && end === "") || [key, start, end].some(isLockKey)) return forbidden;
     const range = { prefix: userKeyOf(key), start: userKeyOf(start), end: userKeyOf(end) };
     if (coversRange(prefixesOf(rules, user, right, ensemble), range)) return null;
@@ -181,7 +183,10 @@ export class AccessControl {
   }
 }
 
-/** A check needs the right to read its key, and a write the right to write it (X6). The leader refuses a malformed commit. */
+/**
+ * Returns the reason why the user may not make this commit, or null. Each check needs the right to read its key, and each write the right to write
+ * its key (X6). A malformed commit passes here, and the leader refuses it.
+ */
 function forbiddenInCommit(
   rules: readonly AccessRule[],
   user: string,

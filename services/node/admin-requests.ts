@@ -32,7 +32,7 @@ export interface AdminRequestPorts {
   ): void;
 }
 
-/** The outcomes of this many membership changes are kept for repeated requests. */
+/** The outcomes of this many membership changes are kept, to answer duplicates of their requests. */
 const maxChanges = 256;
 
 export class AdminRequests {

@@ -173,8 +173,8 @@ function writeObserver({ lists, watches }: FeatureSet): WriteObserver {
     },
     reachedQuorum(object, purpose) {
       lists.settled(object.key);
-      // A restamp changes neither value nor version. Watchers find the objects of earlier epochs by comparison. A commit has
-      // published its writes already.
+      // Two kinds of write are not published here. A restamp only gives an object of an earlier epoch a new ballot, and watchers find changes of
+      // earlier epochs by comparing keys. A `held` write belongs to a commit, which has already published its writes.
       if (purpose !== "restamp" && purpose !== "held") watches.settled(object, purpose === "expiry");
     },
     outcomeUnknown: (key) => watches.outcomeUnknown(key),

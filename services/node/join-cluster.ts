@@ -56,7 +56,7 @@ export async function enterCluster(
  * here.
  */
 export async function peersReady(node: QuorateNode, fixed: readonly string[], signal: AbortSignal): Promise<void> {
-  // Each wait is short, because the ensemble may move to other nodes meanwhile.
+  // Each wait is short and then repeated, because the cluster may move the ensemble to other nodes, and its peer here would never be ready.
   const isReady = async (ensemble: EnsembleName): Promise<boolean> => {
     try {
       await node.ready(ensemble, { timeoutMs: attemptMs, signal });

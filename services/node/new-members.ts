@@ -27,7 +27,8 @@ export function respondWhenCopied(
   const isAwaited = (peer: PeerId, host: PeerHost): boolean => {
     const { fact, leadership } = host.context;
     const { copied, granted } = leadership;
-    // A copy counts if it began with the joint views, which are the fact before the one in which the new view stands alone.
+    // A new member's copy of the data counts only if it started at or after the fact with the joint views. That fact directly precedes the one that
+    // has only the new view.
     const since = Math.max(1, seqSince(fact, fact.viewVsn) - 1);
     if (!isMember(peer, fact.views) || getOrZero(copied, peer) >= since) return false;
     const req = getOrZero(granted, peer);
@@ -37,7 +38,7 @@ export function respondWhenCopied(
   };
   const poll = (): void => {
     const host = ports.peer();
-    // A peer that no longer leads does not wait: a leader outside the new view hands over only to a member with complete data.
+    // If this peer no longer leads, respond at once. A leader that the change has removed hands over only to a member with complete data.
     const leads = host?.gate.state === "leading";
     const missing = leads ? added.filter((peer) => isAwaited(peer, host)) : [];
     if (missing.length === 0) respond(outcome);

@@ -358,7 +358,7 @@ class Node implements RunningNode {
     const hasSuccessors = await this.#peers.handOver("the node stops", (condition) =>
       this.#waits.untilTimeout(condition, handOverTimeoutMs),
     );
-    // The node stays for one more tick, because a successor may need its data to sync, and would step down without a reply.
+    // The node keeps running for one more tick, because a new leader may need this node's data for its sync, and would step down without a reply.
     if (hasSuccessors) await this.#waits.untilTimeout(() => false, this.#settings.tickMs);
     await this.#router.refuseRequests();
     if (this.#manager?.phase !== "removed") this.#identity.grow();
@@ -373,10 +373,10 @@ class Node implements RunningNode {
       this.#report = await storage.open();
       openedAtMs = clock.now();
       await this.#identity.begin(storage);
-      // A refused node must not announce itself, because the rightful owner of the name could stop in response.
+      // A node whose identity was rejected must not announce itself, because the rightful owner of its name could stop in response.
       if (this.#finalError !== null) throw this.#finalError;
     } catch (error) {
-      // An error of a disk that has worked before is retried, because the disk may only be full, or unavailable for some seconds.
+      // If the store has opened before, a CONFIG error is retried, because the disk may just be full, or unavailable for some seconds.
       const mayPass = this.#hasOpened && error instanceof QuorateError && error.code === "CONFIG";
       if (!mayPass) this.#noteFinal(error);
       if (this.#hasOpened) this.#noteStoreFailure(error);
@@ -459,8 +459,8 @@ class Node implements RunningNode {
   }
 
   /**
-   * Starts a peer that a leader's commit message names. In a managed ensemble the cluster state must list it too. The manager may have skipped it,
-   * because it had been removed earlier.
+   * Starts a local peer that a leader's commit message names as a member. Unless the ensemble has fixed members, the cluster state must list the peer
+   * too. This covers a peer that the manager has not started because its stored record shows an earlier removal.
    */
   #invited(ensemble: EnsembleName, peer: PeerId): void {
     if (!this.#runsPeers) return;
@@ -497,7 +497,7 @@ class Node implements RunningNode {
     const { name, clock, random, storage, log } = this.#deps;
     const outbox = this.#outbox;
     if (outbox === null) throw new QuorateError("CLOSED", "the store is closed");
-    // A crashed manager may have left its record in the outbox, so the new one starts after that is durable.
+    // A crashed manager may have left its record in the outbox, so the new manager starts only after the outbox's writes are durable.
     await new Promise<void>((resolve) => outbox.whenDurable(resolve));
     const manager = new Manager({
       ...{ self: name, clock, random, outbox, log, tracer: this.#tracer, root: this.#root },

@@ -1,4 +1,4 @@
-/** An operator's commands to one peer of this node. Each resolves only when its effect holds. */
+/** Executes an operator's commands on one peer of this node. Each command resolves only after it has taken effect. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { PeerSet } from "./peer-set.ts";
@@ -16,7 +16,10 @@ export class PeerCommands {
     this.#waits = waits;
   }
 
-  /** Resolves when the leader has left its epoch. @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE, UNKNOWN_OUTCOME */
+  /**
+   * Makes the local leader step down, and resolves when it no longer leads that epoch.
+   * @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE, UNKNOWN_OUTCOME
+   */
   async stepDown(ensemble: EnsembleName, timeoutMs: number): Promise<void> {
     const peer = this.#peers.get(ensemble);
     if (peer === undefined) throw new QuorateError("NO_SUCH_ENSEMBLE", `${this.#node} runs no peer of ${ensemble}`);

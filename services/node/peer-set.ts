@@ -63,7 +63,7 @@ export class PeerSet {
   readonly #hosts = new Map<EnsembleName, PeerHost>();
   /** The labels of the peers that an operator has recovered, and that have not restarted since. */
   readonly #recovered = new Set<string>();
-  /** The reasons, by peer label, for which the store distrusted peers when it was last opened, as far as they still apply. */
+  /** Maps a peer's label to the reason why the store distrusted its data at the last opening. An operator's recovery removes the peer's entry. */
   #distrusted: { readonly report: OpenReport; readonly reasons: Map<string, string> } | null = null;
   readonly #budget: ByteBudget;
   readonly #createFeatures: PeerHostOptions["createFeatures"];
@@ -179,7 +179,7 @@ export class PeerSet {
   }
 
   /**
-   * Drains the local leaders, and hands their ensembles over, a few at a time. Each stays to vote for its successor.
+   * Drains the local leaders, and hands their ensembles over, a few at a time. Each former leader keeps running, to vote for its successor.
    * @param until waits for a condition with a timeout, and resolves with whether the condition holds.
    * @returns whether any ensemble has a new leader.
    */
@@ -239,7 +239,7 @@ export class PeerSet {
       metrics,
       distrusted: this.#distrustReasons().get(label) ?? null,
       isRecovered: this.#recovered.delete(label),
-      // The first id is random and below 2^50, so that replies to an earlier boot match no open request.
+      // The first request id is random, so that replies to an earlier boot match no open request. It stays below 2^50.
       firstReq: 1 + random.below(2 ** 5) * reqsPerPeer + random.below(2 ** 40),
       seed: random.below(2 ** 32),
       uses: (feature) => this.#options.uses(ensemble, feature),
@@ -262,7 +262,7 @@ export class PeerSet {
   }
 
   #remember(change: LeaderChange): void {
-    // Inspectors of all releases know that records of the machine `locks` have no chart.
+    // The changes of leader are reported under the machine name `locks`, because inspectors of every release accept that name without a chart.
     if (this.#leaderChanges.length === 0)
       this.#options.tracer.report(`leaders:${change.seenBy}`, "locks", () => ({ changes: this.#leaderChanges }));
     this.#leaderChanges = [...this.#leaderChanges, change].slice(-maxLeaderChanges);

@@ -127,7 +127,7 @@ export class NodeWaits {
     );
   }
 
-  /** Returns the error for a node that was removed or refused, or null while it takes part. */
+  /** Returns the error that has ended this node's membership (it was removed, or stopped by a fatal error), or null if there is none. */
   #end(): QuorateError | null {
     const { name, manager, refusal } = this.#ports;
     const now = manager();

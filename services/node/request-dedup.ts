@@ -2,9 +2,10 @@
  * Deduplicates clients' writes within one boot, because the bus can deliver a frame twice or late (PROTOCOL R9, HAZARDS P20). A repeated request gets
  * the stored response. A request below its client's _floor_, the lowest id that the client still waits for, is ignored.
  *
- * Each request repeats the node's time from the client's last response. A write that is older than `clientMemoryMs` is not run, so a silent client
- * can be forgotten after that time. With more than `maxClients` clients, the longest silent ones are forgotten earlier. From then on, no write runs
- * that an unknown client may have sent before that moment.
+ * Each request echoes the _node time_ (seconds on this node's monotonic clock) from the client's last response, which bounds the request's age. A
+ * write that is older than `clientMemoryMs` is not run, so a client that has been silent for that long can be evicted. With more than `maxClients`
+ * clients, the longest silent ones are evicted earlier. After an eviction, a write from an unknown client runs only if its node time is later than
+ * the evicted clients' last activity, because it could otherwise be a duplicate.
  *
  * Each user has a separate table, so that a user with many clients does not evict those of others.
  */
@@ -20,7 +21,10 @@ interface ClientMemory {
   readonly responses: InFlight<number, ClientResponse | null>;
   /** For each ensemble and key, the id of the latest `settle`. Writes of that key with a lower id are never run. */
   readonly settled: Map<string, number>;
-  /** The node time, in seconds, up to which an earlier record of this client may have been evicted. Its requests up to that time are never run. */
+  /**
+   * The node time, in seconds, of the latest activity of any client that was evicted before this record was created. This client may have been one of
+   * them, so its requests up to that time could be duplicates and are never run.
+   */
   readonly forgottenAt: number;
   /** The node time, in seconds, up to which this client's requests were refused for lack of capacity. They are never run. */
   refusedAt: number;
@@ -33,7 +37,10 @@ interface ClientMemory {
 const maxOpen = 500_000;
 /** A response with a larger value is not kept, so a duplicate of its request gets no response. */
 const maxKeptBytes = 256;
-/** A client that was active within this time is never evicted, because its next write would carry an older node time and be ignored. */
+/**
+ * A client that was active within this time is not evicted early, because its next write would carry a node time from before the eviction, and would
+ * be ignored as a possible duplicate.
+ */
 const recentMs = 2000;
 /** The table may grow to this many times `maxClients` while all its clients are recently active. */
 const burst = 10;
@@ -99,7 +106,7 @@ export class RequestDedup {
   admit(client: string, request: ClientRequest): Admission {
     const ageMs = (nodeTimeOf(this.#clock) - request.nodeTime) * 1000;
     if (ageMs > this.#limits().clientMemoryMs) return { kind: "ignore" };
-    // A request that can never run gets no record.
+    // An unknown client's request from before the last eviction or refusal can never run, so no record is created for that client.
     if (!this.#clients.has(client) && request.nodeTime <= Math.max(this.#forgottenAt, this.#refusedAt))
       return { kind: request.nodeTime <= this.#forgottenAt ? "ignore" : "refused" };
     const memory = this.#recordOf(client, request);
@@ -194,7 +201,7 @@ export class RequestDedup {
       if (memory.seenAt > silentSince || !matches(memory)) continue;
       this.#clients.delete(name);
       this.#open -= memory.responses.size;
-      // This is recorded even for a client that is too old anyway, because `clientMemoryMs` may be raised later.
+      // `#forgottenAt` is updated even if the age limit already excludes this client's requests, because `clientMemoryMs` may be raised later.
       this.#forgottenAt = Math.max(this.#forgottenAt, Math.floor(memory.seenAt / 1000));
     }
   }
@@ -214,7 +221,10 @@ export class RequestDedup {
   }
 }
 
-/** Whether the client has settled a key of this write after sending it. For a commit, any written key counts (X4). */
+/**
+ * Whether the client has called `settle` on a key of this write after sending the write, which must then not run. For a commit, any written key
+ * counts (X4).
+ */
 function isSettledBefore({ settled }: ClientMemory, request: ClientRequest): boolean {
   if (settled.size === 0) return false;
   const { op, ensemble, id, value } = request;

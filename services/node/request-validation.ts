@@ -21,8 +21,8 @@ const messageOverheadBytes = 1280;
 const guardBytes = 8192;
 
 /**
- * Returns the reason why a request is invalid, or null. The check comes before the write gets a ballot, because afterwards its outcome would be
- * unknown.
+ * Returns the reason why a request is invalid, or null. This check runs before a write gets its ballot, because a failure after that point would have
+ * to be reported as an unknown outcome.
  */
 export function validateRequest(request: ClientRequest, maxValueBytes: number, maxMessageBytes: number): string | null {
   const { key: keyKind } = operations[request.op];
@@ -72,8 +72,8 @@ export function isSender(sender: string, message: PeerMessage): boolean {
 }
 
 /**
- * Whether a commit message names its receiver as a current or future member. A delayed older one must not restart a peer that has already stored its
- * removal.
+ * Whether a message is a commit message that names its receiver as a current or future member. It is false for a delayed message that is older than
+ * the receiver's stored removal, because such a message must not restart the peer.
  */
 export function isInvitation(message: PeerMessage, known: () => PeerRecord | undefined): boolean {
   if (message.type !== "commit" || !includesPeer(message.fact, message.to)) return false;

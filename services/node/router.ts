@@ -75,7 +75,7 @@ export interface RouterPorts {
   outbox(): Outbox | null;
   /** Returns the reason why the store has failed, or null if it has not failed or has opened again. */
   storeFailure(): string | null;
-  /** Returns the time for which no earlier boot of this node can have taken part in the cluster, or 0 if that is unknown. */
+  /** Returns for how long this boot has owned the node's name, or 0 if that is unknown. No earlier boot can have served requests in that time. */
   uptimeMs(): number;
   recordOf(ensemble: EnsembleName, peer: PeerId): PeerRecord | undefined;
   /** Called when a leader's commit message names a peer of this node that is not running. */
@@ -88,7 +88,7 @@ export interface RouterPorts {
 const leaderWaitMs = 1000;
 const maxLeaderWaiters = 4096;
 
-/** The sender of a request. The bus vouches for `user`; `name` is only the sender's own claim, and is used only in traces. */
+/** The sender of a request. `user` is authenticated by the bus. `name` is unverified, and is used only in traces. */
 interface Caller {
   readonly name: string;
   readonly user: string;
@@ -151,7 +151,7 @@ export class Router {
     this.#leaderWaiters.clear();
   }
 
-  /** Stops taking requests, and resolves when the last one has arrived. NATS reports later ones to their senders as undelivered. */
+  /** Unsubscribes from requests, and resolves when those already in transit have arrived. NATS reports later ones to their senders as undelivered. */
   async refuseRequests(): Promise<void> {
     await Promise.all(this.#requests.map((inbox) => inbox.drain()));
   }
@@ -196,7 +196,7 @@ export class Router {
         continue;
       }
       const peer = peers.get(message.ensemble);
-      // A message is dropped if it names another sender than its frame does, or another receiver than the local peer.
+      // A message is dropped if its `from` is not a peer of the node that sent the frame, or if its `to` is not the local peer.
       if (!isSender(batch.sender, message)) continue;
       if (manager?.isFenced(message.from) === true) {
         manager.notifyRemoved(batch.sender);
@@ -219,7 +219,10 @@ export class Router {
     else liveness.receive(batch, message);
   }
 
-  /** Starts a peer that is not running if this message invites it. The message is dropped, and the leader's next commit message reaches the peer. */
+  /**
+   * Starts a local peer that is not running, if this is a commit message that names it as a member. The message itself is dropped, and the peer
+   * receives the leader's next one.
+   */
   #maybeStart(message: PeerMessage): void {
     const { name, recordOf, invited } = this.#ports;
     const { ensemble, to } = message;
@@ -302,7 +305,7 @@ export class Router {
         this.#respond(caller, responseTo(request, this.#deliverable(user, result), peer, this.#nodeTime()));
       });
     }
-    // A write for an earlier boot is not run, because that boot may have executed it (PROTOCOL R9, HAZARDS P20).
+    // A write that is addressed to an earlier boot of this node is not run, because that boot may have executed it (PROTOCOL R9, HAZARDS P20).
     if (request.boot !== boot) {
       const value = new TextEncoder().encode(String(Math.floor(this.#ports.uptimeMs())));
       const result = { ...refused("UNKNOWN_OUTCOME", "the node was restarted since the request was made"), value };
@@ -335,9 +338,9 @@ export class Router {
     if (this.#ports.manager()?.isDeleted(request.ensemble) === true)
       return respond(refused("NO_SUCH_ENSEMBLE", `ensemble ${request.ensemble} was deleted`));
     if (peer === undefined) return respond(refused("redirect", `${name} runs no peer of ${request.ensemble}`));
-    // A write that is refused here is deduplicated like any other, so that a second delivery cannot run it later.
+    // Access is checked after deduplication, so a refusal is stored as the write's response, and a second delivery cannot run the write later.
     if (caller.user !== nodesUser && operations[request.op].access !== "none") {
-      // The refusal is a redirect, because clients retry every kind of request after one.
+      // The refusal has the code `redirect`, because that is a response after which clients retry every kind of request.
       if (!access.isCurrent) return respond(refused("redirect", access.reason));
       const forbidden = access.forbids(caller.user, request);
       if (forbidden !== null) return respond(refused("FORBIDDEN", forbidden));

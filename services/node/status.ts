@@ -19,7 +19,7 @@ export const notLoaded: MembershipStatus = {
   ...{ nodes: [], ensembles: [], holds: [] },
 };
 
-/** Lists the reasons why a node could not take over from another one. `/ready` reports them, and a rolling restart waits until there are none. */
+/** Lists the reasons why a node is not ready. `/ready` reports them, and a rolling restart waits until there are none. */
 export function problemsOf(facts: NodeFacts): string[] {
   const { node, connected, peers, membership } = facts;
   const { state, waitsFor } = membership;

@@ -56,8 +56,8 @@ export interface RunningNode extends QuorateNode {
   /** Changes settings while the node runs. It is not part of the public API. @throws QuorateError CONFIG. */
   configure(settings: Partial<Settings>): void;
   /**
-   * Starts or stops a peer of this node. In an ensemble with fixed members, the first commit message that names a peer starts it, and it stops when
-   * it learns of its removal. A stopped peer's promises stay on disk.
+   * Starts or stops a peer of this node. In an ensemble with fixed members the node also does this automatically: it starts a peer at the first
+   * commit message that names the peer, and stops a peer that learns of its removal. A stopped peer's promises stay on disk.
    */
   want(ensemble: EnsembleName, wanted: PeerToRun, what: "start" | "stop"): void;
   /** Calls `PeerHost.updateMembers` on this node's peer of the ensemble. */

@@ -5,8 +5,8 @@ import { defaultMaxValueBytes } from "#machines/protocol/object";
 import type { Settings } from "#machines/protocol/settings";
 
 /**
- * Returns the settings for an ensemble. The root ensemble ignores a small `maxValueBytes`, which would keep nodes from joining and from being
- * removed.
+ * Returns the settings for an ensemble. The root ensemble ignores a `maxValueBytes` below the default, because the cluster state might not fit, and
+ * nodes could then neither join nor be removed.
  */
 export function settingsFor(ensemble: EnsembleName, settings: Settings): Settings {
   const isTooSmall = ensemble === rootEnsemble && settings.maxValueBytes < defaultMaxValueBytes;
