@@ -21,7 +21,10 @@ export interface ExpiryPorts {
   isStable(): boolean;
   /** Whether a session is still valid. @param ttlMs the lifetime to assume if this leader has seen no renewal of the session. */
   isSessionAlive(name: string, ttlMs: number): boolean;
-  /** No entry expires while this is true. A tombstone would outrank the write of a commit that the leader has not completed yet. */
+  /**
+   * No entry expires while this is true, which is while a new leader completes the commits of its predecessor. An expiry's tombstone would have a
+   * newer version than such a commit's write, and that write would be lost.
+   */
   isPaused?(): boolean;
   readonly submit: LeaderContext["submit"];
 }
@@ -48,10 +51,13 @@ export class Expiries implements ExpiryPolicy {
   readonly #ports: ExpiryPorts;
   readonly #sinceMs: number;
   readonly #entries = new Map<string, ExpiryTime>();
-  /** Two indexes of the expiring keys: by the timer step of their deadline, and by their session. */
+  /** Two indexes of the expiring keys: by the `stepMs` interval in which their deadline falls, and by their session. */
   readonly #bySteps = new Map<number, Set<string>>();
   readonly #bySession = new Map<string, Set<string>>();
-  /** Expired keys, with an iterator for each set. Deletion continues in later turns, so that it does not block requests. */
+  /**
+   * The sets of expired keys that are being deleted, each with an iterator at its next key. Deletion is spread over several turns, so that it does
+   * not block requests.
+   */
   readonly #overdue = new Map<Set<string>, Iterator<string>>();
   readonly #deleting = new Set<string>();
   /** Expired keys whose deletion has failed. The next timer step tries them again. */
@@ -153,7 +159,7 @@ export class Expiries implements ExpiryPolicy {
     if (due === null) return;
     this.#entries.set(key, due);
     if (due.atMs !== null) add(this.#bySteps, stepOf(due.atMs), key);
-    // The scan of a new leader can find an entry whose timer step has already passed.
+    // A new leader's scan can find an entry whose deadline is in an interval that the timer has already processed, so queue it as a retry.
     if (due.atMs !== null && stepOf(due.atMs) < this.#nextStep) this.#retries.add(key);
     if (due.session !== "") add(this.#bySession, due.session, key);
     if (this.#timer === null && !this.#isClosed) {
@@ -166,7 +172,7 @@ export class Expiries implements ExpiryPolicy {
     const { clock } = this.#ports;
     this.#timer = this.#entries.size === 0 ? null : clock.setTimer(() => this.#step(), stepMs);
     const step = stepOf(clock.now());
-    // After a long pause, iterating over the occupied steps is cheaper than iterating over all elapsed ones.
+    // After a long pause, iterating over the intervals that have keys is cheaper than iterating over all elapsed intervals.
     if (step - this.#nextStep > this.#bySteps.size) {
       for (const [of, keys] of this.#bySteps) if (of < step) this.#markOverdue(keys);
     } else for (let of = this.#nextStep; of < step; of += 1) this.#markOverdue(this.#bySteps.get(of));
@@ -226,13 +232,13 @@ export class Expiries implements ExpiryPolicy {
         }
         clock.setTimer(() => this.#scan(last.key), readPauseMs);
       },
-      // The scan leaves a damaged tree to the next read, which starts the repair.
+      // If the tree is damaged, the scan just stops. The next read of an affected key detects the damage and starts the repair.
       () => undefined,
     );
   }
 }
 
-/** Gives an entry another lifetime, and keeps its value, version and session. */
+/** Decides a `touch` operation, which gives an entry a new TTL and keeps its value, version and session. */
 export function decideTouch({ request }: Operation, object: StoredObject | null): Decision {
   if (object === null || object.value === null) return { result: refused("the key is absent", object) };
   const wanted = expiryIn(request.value);

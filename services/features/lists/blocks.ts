@@ -24,7 +24,11 @@ export class Block {
     this.#outdated = outdated;
   }
 
-  /** Encodes a block. @param keys all keys of a range, in key order. @returns null if the entries are too large, expiring, or mostly unread. */
+  /**
+   * Encodes a block.
+   * @param keys all keys of a range, in key order.
+   * @returns null if the entries are too large, if one of them has an expiry, or if the scan has not read the values of more than `maxOutdated` keys.
+   */
   static of(keys: readonly ScannedKey[], source: KeySource): Block | null {
     const entries: ListedEntry[] = [];
     const unread: string[] = [];

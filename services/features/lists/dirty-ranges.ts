@@ -1,6 +1,6 @@
 /**
- * Tracks the key ranges that have gained keys since their last scan. A member scans them in the background, so that they are split and have blocks
- * before the first list. While writes continue, it scans only ranges whose keys are mostly new.
+ * Tracks the _dirty_ key ranges, which have gained keys since their last scan. A member scans them in the background, so that they are already split
+ * and have blocks when the first list arrives. While writes continue, it scans only ranges that are very large or whose keys are mostly new.
  */
 import { maxKeysPerTurn, maxListed } from "#machines/protocol/list";
 import type { KeyRange, KeyRanges } from "./key-ranges.ts";
@@ -13,7 +13,7 @@ const quietSteps = 20;
 const maxTried = 64;
 
 export class DirtyRanges {
-  /** Maps each dirty range to one of its new keys, by which its position is found again. */
+  /** Maps each dirty range to one of its new keys. The key is used to look up the range's index, which shifts as other ranges are split or merged. */
   readonly #ranges = new Map<KeyRange, string>();
   /** The revision of the key index at the last step. */
   #revision = 0;
@@ -29,7 +29,7 @@ export class DirtyRanges {
     if (range.added > fewKeys && (ranges.length > 4 || range.count >= maxKeysPerTurn)) this.#ranges.set(range, key);
   }
 
-  /** Removes the next ranges that are due. @returns the bounds of the keys to scan, or null if none is due. */
+  /** Removes the next adjacent ranges that are due for a scan from the dirty set. @returns the bounds of their keys, or null if no range is due. */
   take(ranges: KeyRanges, revision: number): { readonly start: string; readonly end: string } | null {
     const before = this.#revision;
     this.#revision = revision;
@@ -41,7 +41,7 @@ export class DirtyRanges {
       if ((tried -= 1) < 0) break;
       this.#ranges.delete(range);
       const first = ranges.indexOf(key);
-      // The range object was replaced, so a list has scanned it meanwhile.
+      // A scan replaces the range object. So a different object means that a list has scanned this range meanwhile, and it is no longer dirty.
       if (ranges.at(first) !== range) continue;
       if (!isDue(range)) {
         this.#ranges.set(range, key);

@@ -1,8 +1,9 @@
 /**
  * Reads a peer's keys in key order, and proves that none is missing. See decision 0024.
  *
- * The store has the keys in order, but can lose one. The hash tree detects a loss, but is ordered by hash. So each member keeps a checksum for each
- * range of keys. It builds the checksums from its tree after a start, and updates them with each write.
+ * The store has the keys in order, but a damaged store can omit one unnoticed. The hash tree detects such a loss, but is ordered by hash. So each
+ * member keeps a checksum for each range of keys, against which it verifies a scan of the store. It builds the checksums from its tree after a start,
+ * and updates them with each write.
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { afterAllKeys, compareKeys, isBetween, keyAfter } from "#machines/protocol/key-order";
@@ -21,7 +22,7 @@ import { scanRanges, settledRanges, type SliceRequest } from "./range-scan.ts";
 export interface KeyIndexPorts extends KeySource {
   /** Paces background work, for which no client is waiting. All peers of a node share it. */
   readonly background: Pacer<() => void>;
-  /** Called with the ballot of each key that the build finds in the tree. */
+  /** Called with the ballot of each key that is found in the tree while the index is being built. */
   found(ballot: Ballot): void;
 }
 
@@ -98,19 +99,24 @@ export class KeyIndex {
     return this.#ranges.revisionOf(...this.#ranges.span(start, end)) > revision;
   }
 
-  /** Returns for each span whether its live keys have the given checksum. False can also mean that the index cannot compare the span. */
+  /**
+   * Returns for each span (a key interval with a checksum) whether the local live keys in it have that checksum. False can also mean that the span
+   * cannot be compared, because it does not align with the local ranges or the index is not built.
+   */
   matches(spans: readonly SpanSum[]): boolean[] {
     return this.#ranges?.matches(spans) ?? spans.map(() => false);
   }
 
-  /** Calls `ready` when the index has seen each key of the tree. While a caller waits, the build runs without pacing. */
+  /**
+   * Calls `ready` when the index has been built from all keys of the tree. While a caller waits, the build runs without the background rate limit.
+   */
   whenReady(ready: () => void, onDamage: OnDamage): void {
     if (this.#ranges !== null) return ready();
     this.#waiting.push({ ready, onDamage });
     return this.#builder === null ? this.rebuild() : this.#schedule();
   }
 
-  /** Reads the first keys of a selection, in whole ranges. The slice stays up to date until `release`. */
+  /** Reads the first keys of a selection, in whole ranges, and passes them to `use` as a slice. Later writes update the slice until `release`. */
   read(request: SliceRequest, use: (slice: KeySlice) => void, onDamage: OnDamage): void {
     const next = (): void => {
       this.#reads.shift();
@@ -238,7 +244,7 @@ export class KeyIndex {
 
   #complete(ranges: KeyRanges): void {
     [this.#ranges, this.#builder] = [ranges, null];
-    // The revision rises here, because writes during the build have not all raised it.
+    // Writes during the build do not all increment the revision. Increment it now, so that `mayHaveChanged` is true for all earlier revisions.
     this.revision += 1;
     this.#builtRevision = this.revision;
     for (const { ready, onDamage } of this.#waiting.splice(0)) this.whenReady(ready, onDamage);
@@ -249,7 +255,10 @@ export class KeyIndex {
     for (const slice of this.#slices) slice.isStale = true;
   }
 
-  /** Discards the index because the tree is damaged. A repair rebuilds it, and so does the next reader, which then reports the damage. */
+  /**
+   * Discards the index because the tree is damaged. A repair of the tree rebuilds the index. The next reader also starts a rebuild, and reports the
+   * damage if it is still there.
+   */
   #abandon(error: unknown): void {
     this.#forget();
     for (const { onDamage } of this.#waiting.splice(0)) onDamage(error);

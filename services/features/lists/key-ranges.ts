@@ -6,7 +6,7 @@ import type { ScannedKey } from "#machines/protocol/ports";
 import type { Block } from "./blocks.ts";
 import { isBoundary, KeySum, keysPerRange } from "./key-sum.ts";
 
-/** A range is split after this many keys even if none of them is a boundary key. */
+/** A range is split after this many keys even if none of them is a boundary key (`isBoundary` in key-sum.ts). */
 const maxKeys = 8 * keysPerRange;
 
 export class KeyRange {
@@ -116,7 +116,7 @@ export class KeyRanges {
     const isSame = (kind: "live" | "deleted"): boolean => sumOf(old, kind).equals(sumOf(cut, kind));
     const isConfirmed = isSame("live") && isSame("deleted");
     if (!isFromTree && !isConfirmed) return false;
-    // A block is kept only for a range with the same bounds, because it may have recorded a write of any key between them.
+    // A block is reused only by a range with the same bounds, because the block is patched with the writes to any key within its original bounds.
     const boundsAt = (ranges: readonly KeyRange[], at: number): string =>
       JSON.stringify([ranges[at]?.start, ranges[at + 1]?.start ?? end]);
     const blocks = new Map(isConfirmed ? old.map(({ block }, at) => [boundsAt(old, at), block]) : []);
@@ -125,7 +125,10 @@ export class KeyRanges {
     return true;
   }
 
-  /** Returns for each span whether its checksum equals the local one. Adjacent spans within one range are compared together. */
+  /**
+   * Returns for each span (a key interval with a checksum) whether its checksum equals that of the local live keys. Adjacent spans are summed until
+   * they end at the end of a local range, and share one result.
+   */
   matches(spans: readonly SpanSum[]): boolean[] {
     const results = spans.map(() => false);
     let open: { readonly at: number; readonly first: number; readonly sum: KeySum } | null = null;

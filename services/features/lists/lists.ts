@@ -1,6 +1,6 @@
 /**
  * Serves the pages of lists on a leader. A page is a consistent snapshot, because it is assembled within one turn. If some of its keys are not
- * settled, the leader first holds all keys of the page. See decision 0024.
+ * settled, the leader first _holds_ all keys of the page: it settles them and blocks other operations on them. See decision 0024.
  */
 import { isExpiring } from "#machines/protocol/expiry";
 import { afterAllKeys, compareKeys, isBetween, keyAfter } from "#machines/protocol/key-order";
@@ -55,7 +55,10 @@ const maxReadBytes = 4 * 2 ** 20;
 /** Upper bounds for the encoded size of an entry without key and value, and of one character of a key. */
 const entryBytes = 48;
 const characterBytes = 6;
-/** A page is retried at most this often. A retry is needed if a new unsettled key has appeared before all held keys. */
+/**
+ * The most attempts to read a page. Another attempt is needed if a new unsettled key has appeared that sorts before all held keys, because the page
+ * would then be empty.
+ */
 const maxTries = 8;
 
 export class Lists {
@@ -98,7 +101,7 @@ export class Lists {
     return undefined;
   }
 
-  /** Calls `then` when the key index has seen each key of the tree. If that fails, it responds to the operation with an error instead. */
+  /** Calls `then` when the key index has been built. If the build fails or the epoch has ended, the operation gets an error response instead. */
   whenIndexed(operation: Operation, then: () => void): void {
     this.#ports.index.whenReady(
       () => (this.#isClosed ? operation.respond(steppedDown) : then()),
@@ -107,8 +110,9 @@ export class Lists {
   }
 
   /**
-   * Compares a watch's checksums with the index, and responds with the spans that may differ. It settles no key, because an equal checksum means only
-   * that the watch has nothing to fetch. A span outside the selection counts as different, because only the selection's access rights were checked.
+   * Compares a watch's checksums of key intervals (spans) with the index, and responds with the spans that may differ. No key is settled, because an
+   * equal checksum means only that the watch has nothing to fetch. If a span lies outside the selection, all spans count as different, because access
+   * rights were checked only for the selection.
    */
   #compare(operation: Operation, spans: readonly SpanSum[], start: string, end: string): void {
     const isInside = ([after, last]: SpanSum): boolean => isBetween(after, start, end) && isBetween(last, start, end);
@@ -237,7 +241,7 @@ export class Lists {
       if (found.object === undefined) slowKeys += 1;
       const isFull = page.keys.length > 0 && (bytesLeft < 0 || readBytes > maxReadBytes);
       if (slowKeys > maxKeysPerTurn || isFull || (isListed && withValue === wanted.limit)) break;
-      // A page that needs holds is kept small, because each held key is read a second time.
+      // A page with unsettled keys is kept small, because all its keys have to be held, and each held key is read a second time.
       if (page.keys.length >= maxKeysPerTurn && !(page.isWhole && isSettled)) break;
       taken += 1;
       if (isListed) page.keys.push(key);

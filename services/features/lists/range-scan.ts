@@ -12,12 +12,12 @@ export interface SliceRequest extends KeyScan {
   /** The limits on the number of live keys that the reader wants, and on the bytes of their values. */
   readonly limit: number;
   readonly maxBytes: number;
-  /** The keys with a write that has no quorum yet. Objects with a ballot below `settledEpoch` are unsettled too. */
+  /** Returns the keys with a write that has no quorum yet. Objects from an epoch before `settledEpoch` are unsettled too. */
   unsettled(): readonly string[];
   settledEpoch(): number;
 }
 
-/** A scan does not read values that are in the value log. It counts this lower bound for their size. */
+/** A scan does not read values that are in the value log. It counts each of them as this many bytes, which is a lower bound for their size. */
 const unreadBytes = 8192;
 /** A slice ends after this many keys even if all of them are tombstones. */
 const maxScanned = 4 * maxListed;
@@ -65,7 +65,8 @@ export function scanRanges(
   const check = (): void => {
     slice.narrow(ranges.boundsOf(near, reached));
     if (accept(reverse ? found.toReversed() : found)) return done();
-    // Lookups in the tree correct records that are damaged, outdated or surplus. Only a lost record needs a walk of the whole tree.
+    // The scan does not match the checksums. Look up each scanned key in the tree, which corrects damaged, outdated and surplus records. If that does
+    // not match either, the store has lost a record, and only a walk of the whole tree can find its key.
     if (accept(found.flatMap(({ key }) => inTree(source, key)).sort(byKey))) return done();
     const all: ScannedKey[] = [];
     const take = (keys: readonly ScannedKey[], after: string | null): void => {
@@ -108,7 +109,10 @@ export function settledRanges(ranges: KeyRanges, request: SliceRequest): (index:
   };
 }
 
-/** Chooses the ranges to scan, in the direction of the request: `near` is the selection's first range, and `from` to `to` are read. */
+/**
+ * Chooses the ranges to scan, in the direction of the request. `near` is the selection's first range. The ranges `from` to `to` are read, and those
+ * before `from` are skipped because they have no live or unsettled key.
+ */
 function chooseRanges(ranges: KeyRanges, request: SliceRequest): { near: number; from: number; to: number } {
   const { start, end, reverse, limit } = request;
   const [first, last] = ranges.span(start, end);

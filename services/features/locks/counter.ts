@@ -1,7 +1,7 @@
 /** The stored record of a counter. The leader applies each addition, so concurrent clients never conflict. */
 import { fromJsonBytes, toJsonBytes, type LockCommand } from "#machines/protocol/lock";
 
-/** A repeated addition with the same id is recognised for this long, by the leader's wall clock. */
+/** An addition's id is remembered for this long, by the leader's wall clock, so that a retry with the same id is not applied twice. */
 const rememberedMs = 24 * 3600 * 1000;
 
 interface Counted {

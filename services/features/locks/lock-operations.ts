@@ -92,14 +92,14 @@ export class LockOperations {
   decide({ request, user = "", writable }: Operation, present: Uint8Array | null, ballot: Ballot): Decision {
     const { ensemble, op, key, value, version, id } = request;
     if (op === "holders") return this.#inspect(key, present, version);
-    // The id 0 marks the leader's own request, which is always a sweep.
+    // The id 0 marks the leader's own request, which is always a sweep: it removes expired holders, and grants the lock to the next waiter.
     const command = id === 0 ? ({ do: "sweep" } as const) : readLockCommand(value);
     if (command === null || !isFitting(command, kindOfLock(key))) return { result: malformed };
     // A user who has lost the write right may still release an existing claim, but must cause no other write.
     const isAllowed = command.do !== "release" || coversKey(writable?.() ?? allKeys, nameOfLock(key));
     if (!isAllowed && !this.#locks.isClaimed(key, present, command))
       return { result: forbidden(user, ensemble, nameOfLock(key)) };
-    // A sweep makes at most one grant, and may then schedule the next sweep.
+    // Clear the mark of the queued sweep now, because a sweep makes at most one grant and may have to queue another sweep for the next waiter.
     if (command.do === "sweep") this.#sweeping.delete(key);
     if (command.do === "add") {
       const sum = addTo(present, command, this.#ports.clock.wall());
@@ -139,7 +139,10 @@ export class LockOperations {
     );
   }
 
-  /** Passes `then` the condition that this claim holds the lock, or a refusal. The lock's record is read first if this leader has not read it yet. */
+  /**
+   * Calls `then` with a write precondition that the claim `id` holds the lock, or with a refusal if the lock cannot be read. The lock's record is
+   * read first if this leader has not cached it.
+   */
   fence(lock: string, id: string, then: (precondition: Precondition | Result) => void): void {
     const precondition: Precondition = () => {
       if (this.#locks.isHeldBy(lock, id) === true) return null;

@@ -2,7 +2,8 @@
  * The sessions at one leader. A session is only a name that its client renews, and is not stored. A new leader does not know when a session was last
  * renewed, so it gives each one its full lifetime from the start of its epoch.
  *
- * A session never expires early. A pause of the leader's process hardly counts towards its age, because renewals may be waiting in the socket.
+ * A session never expires early. A pause of the leader's process adds at most `maxStepMs` to a session's age, because renewals may be waiting unread
+ * in the socket.
  */
 import { allKeys, type Prefixes } from "#machines/protocol/access";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
@@ -51,9 +52,9 @@ const maxStepMs = 3 * stepMs;
 /** The most sessions that one user may have at a leader. */
 const maxSessions = 100_000;
 const maxClosed = 10_000;
-/** A message of a closed session is assumed to arrive at most this much later. */
+/** The assumed maximum delay of a message. A closed session is remembered for at least this long, so that a late renewal cannot reopen it. */
 const lateMs = 10_000;
-/** For this long after an election, clients may take their earlier positions in the queues again. */
+/** For this long after a change of leader, waiting clients may reclaim the queue positions that the previous leader gave them. */
 const returnMs = 10_000;
 
 export interface SessionTime {
@@ -70,12 +71,18 @@ export class LockSessions {
   readonly #lost: (session: LockSession) => void;
   /** The live sessions by name. */
   readonly #sessions = new Map<string, LockSession>();
-  /** Sessions that their clients have closed, each with the time until which that is remembered. An unknown session would count as alive. */
+  /**
+   * Sessions that their clients have closed, each with the time until which it is remembered. Without this record, a closed session would look like
+   * one from an earlier epoch, which counts as alive for its full TTL.
+   */
   readonly #ended = new Map<string, number>();
   readonly #perUser = new PerUserLimit(maxSessions);
   /** The ids of claims that were released before this leader saw a renewal of their session. */
   readonly #closed = new Set<string>();
-  /** The rate of the session clock. Clients allow for the default drift, so with a larger configured drift this clock runs slower. */
+  /**
+   * The rate of the session clock (`#elapsedMs`) relative to the monotonic clock. Clients assume the default clock drift, so if a larger drift is
+   * configured, the session clock runs slower to keep sessions from expiring early.
+   */
   readonly #rate: number;
   #timer: TimerHandle;
   #lastMs: number;
@@ -89,7 +96,7 @@ export class LockSessions {
     this.#lost = lost;
     this.#rate = Math.min(1, countedLeaseMs(1, clockDrift) / countedLeaseMs(1, defaultSettings.clockDrift));
     this.#lastMs = clock.now();
-    // No renewal was confirmed before this table was created, so that time has passed for every client too.
+    // This table is created at the epoch's first lock request. The time before that counts in full, because no session was renewed during it.
     this.#elapsedMs = (this.#lastMs - sinceMs) * this.#rate;
     this.#timer = clock.setTimer(() => this.#step(), stepMs);
   }
@@ -112,7 +119,7 @@ export class LockSessions {
     return this.#sessions.has(name) || (!this.#ended.has(name) && this.#elapsedMs < ttlMs);
   }
 
-  /** Whether clients may still present tickets that an earlier leader gave them. */
+  /** Whether clients may still reclaim their queue positions with the tickets (position numbers) that an earlier leader gave them. */
   get mayReturn(): boolean {
     return this.#elapsedMs < returnMs;
   }
@@ -138,7 +145,7 @@ export class LockSessions {
     session.ttlMs = ttlMs;
     session.notify = notify;
     session.writable = writable;
-    // The time since the last tick is included, because the next tick adds it to the age of every session.
+    // The renewal time includes the time since the last tick. Otherwise the next tick would count that time towards the session's age.
     session.renewedMs = this.#elapsedMs + this.#sinceStep();
     for (const id of knownGrants) session.granted.delete(id);
     const granted = [...session.granted].map(([id, token]) => ({ id, token }));

@@ -1,6 +1,7 @@
 /**
- * The lock table of one leader. Only a lock's holders are stored. Its queue of waiters is in the leader's memory, and each client repeats its ticket
- * to the next leader. So waiting costs no write, and a release stores the next holder in the same write.
+ * The lock table of one leader. Only a lock's holders are stored. Its queue of waiters is in the leader's memory, ordered by _ticket_: a number that
+ * each waiter gets, and presents to the next leader to keep its position. So waiting costs no write, and a release stores the next holder in the same
+ * write.
  *
  * The table is created at the first lock request, and ends with the leader's epoch.
  */
@@ -240,7 +241,8 @@ export class Locks {
         this.#sessions.closeClaim(command.session, command.id);
         if (place !== undefined) this.#leave(place);
         const holders = record.holders.filter((holder) => holder !== own);
-        // Even without a local record, another member may hold a grant with an unknown outcome. A tombstone keeps that grant from reappearing.
+        // A release writes a tombstone even if this leader has no record of the lock. Another member may have stored a grant whose outcome is
+        // unknown, and the tombstone's higher ballot keeps that grant from reappearing.
         const isChanged = own !== undefined || value === null;
         // The queue advances even if the claim was only waiting, because it may have blocked the waiters behind it.
         return this.#grantNext(key, { ...record, holders }, ballot, { state: "released" }, { isChanged });
@@ -277,7 +279,10 @@ export class Locks {
     };
   }
 
-  /** Returns the size of the semaphore for this claim. @throws QuorateError INVALID_ARGUMENT if the claim names another size, or is too heavy. */
+  /**
+   * Returns the size of the semaphore for this claim.
+   * @throws QuorateError INVALID_ARGUMENT if the claim names another size, or its weight exceeds the size after a resize.
+   */
   #permitsFor(key: string, { permits }: LockRecord, command: LockCommand & { do: "acquire" }): number {
     if (permits === 0 || permits === command.permits) return command.permits;
     const place = this.#placeOf(key, command);
@@ -377,7 +382,10 @@ export class Locks {
     };
   }
 
-  /** Returns the first waiter, if the lock has room for it. Waiters without the write right, or heavier than the whole semaphore, are skipped. */
+  /**
+   * Returns the first waiter, if the lock has room for it. A waiter is skipped if it lacks the write right, or if its weight exceeds the semaphore's
+   * size.
+   */
   #nextHolder(key: string, record: LockRecord): Waiter | undefined {
     const first = this.#queues.get(key)?.find(({ session, weight, permits }) => {
       const writable = this.#sessions.get(session)?.writable() ?? allKeys;

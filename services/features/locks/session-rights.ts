@@ -18,7 +18,7 @@ export interface SessionRightsPorts {
   entriesOf(session: string): Iterable<string>;
 }
 
-/** How long a client that checks its rights may take to release a lock: its grace period, and time for the release. */
+/** The time that a client with `checksRights` has to release a lock after losing the right to it: its grace period, plus time for the release. */
 const releaseTimeoutMs = 2 * revokedGraceMs;
 
 /** The locks that a session claims without the right, each with the time at which a renewal first showed that. */
@@ -36,13 +36,17 @@ export class SessionRights {
     this.#ports = ports;
   }
 
-  /** Returns the key or lock name whose missing right forbids this renewal; "" if the user may write nothing; null if the renewal is allowed. */
+  /**
+   * Checks a renewal against the user's rights. Returns null if it is allowed, "" if the user may write nothing at all, and otherwise the name of a
+   * key or lock that the session has but the user may not write.
+   */
   lacking(session: string, { ttlMs, checksRights = false }: SessionRenewal, writable: Prefixes): string | null {
     const before = this.#overdue.get(session)?.sinceMs;
     this.#overdue.delete(session);
     if (writable === allKeys || ttlMs === 0) return null;
     if (writable.length === 0) return "";
-    // A revoked entry ends the whole session, because only the session's signal can tell the entry's owner that it is gone.
+    // Losing the right to an entry that expires with the session ends the whole session, because the session's abort signal is the only way to tell
+    // the client that the entry is gone.
     for (const key of this.#ports.entriesOf(session)) if (!coversKey(writable, userKeyOf(key))) return userKeyOf(key);
     const keys = this.#ports.claimedBy(session).filter((key) => !coversKey(writable, nameOfLock(key)));
     if (keys.length === 0) return null;

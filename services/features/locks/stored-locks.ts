@@ -10,13 +10,14 @@ export type ReadKeys = (
   use: (keys: readonly string[] | null) => void,
 ) => void;
 
-/** Each lock costs a read, and in a new epoch a write. */
+/** The most locks that are loaded. Each costs a read and, if its record is from an earlier epoch, a write. */
 const maxLoaded = 1000;
 
-/** @returns a function that makes the leader read its stored locks. It does nothing while it runs, and once it has succeeded. */
+/** @returns a function that makes the leader read its stored locks. A call does nothing while a load is running, or after one has succeeded. */
 export function storedLockLoader(readKeys: ReadKeys, submit: LeaderContext["submit"]): () => void {
   let isNeeded = true;
-  // Elections sort first among the kinds that have holders, and semaphores last. "0" is the character after "/".
+  // This range covers the keys of all kinds of locks that have holders: elections sort first, and semaphores last. "0" is the character after "/", so
+  // `end` sorts after every semaphore.
   const [start, end] = [lockKey("election", ""), lockKey("semaphore", "").replace("/", "0")];
   return () => {
     if (!isNeeded) return;

@@ -43,7 +43,7 @@ export class FailureDetector {
     const { clock } = this.#options;
     this.#interestedUntilMs = clock.now() + interestMs;
     if (this.#timer !== undefined) return;
-    // The old counts are dropped, because no pings were sent since then.
+    // Pinging resumes after a pause, so the counts of unanswered pings are outdated.
     this.#missed.clear();
     this.#tick();
   }

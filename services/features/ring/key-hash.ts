@@ -6,7 +6,7 @@ export function hashOf(key: RingKey): Uint8Array {
   return createHash("sha1").update(encodeRingKey(key)).digest();
 }
 
-/** Returns a string that identifies the key: its encoded term, with one character for each byte. */
+/** Returns a string that identifies the key: the bytes of `encodeRingKey`, with one character for each byte. */
 export function keyText(key: RingKey): string {
   return Buffer.from(encodeRingKey(key)).toString("latin1");
 }

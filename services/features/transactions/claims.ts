@@ -9,14 +9,14 @@ import type { Clock } from "#machines/protocol/ports";
 
 interface KeyClaim {
   readonly id: string;
-  /** The order of the first conflicts. A lower rank has priority. */
+  /** The transaction's position in the order of first conflicts. A lower rank is older, and has priority. */
   readonly rank: number;
   readonly sinceMs: number;
   readonly untilMs: number;
   readonly keys: readonly string[];
 }
 
-/** A waiting transaction tries again at least this often, so the claim of a client that has died ends soon. */
+/** The longest pause before a transaction's next attempt. A claim lasts only until that attempt is due to end, so a dead client's claim ends soon. */
 const maxPauseMs = 250;
 /** A claim outlasts the expected end of the next attempt by this time. */
 const marginMs = 100;
@@ -84,7 +84,7 @@ export class Claims {
     }
   }
 
-  /** Forgets claims that ended some time ago. Until then, a transaction that is late keeps its rank. */
+  /** Removes the claims that expired more than `maxAttemptMs` ago. Until then, a transaction whose next attempt is late keeps its rank. */
   #sweep(nowMs: number): void {
     if (nowMs - this.#sweptAtMs < sweepEveryMs) return;
     this.#sweptAtMs = nowMs;

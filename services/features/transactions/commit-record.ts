@@ -1,4 +1,7 @@
-/** Makes the writes of a commit atomic, by replicating them in one object before their keys. These are steps 2 to 5 of decision 0028. */
+/**
+ * Makes the writes of a commit atomic: the leader first replicates them together in one object, the commit record, and only then writes the
+ * individual keys. These are steps 2 to 5 of decision 0028.
+ */
 import { commitRecordKey, type CommitWrite, encodeCommitRecord } from "#machines/protocol/commit";
 import { toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
@@ -18,9 +21,11 @@ export interface CommitRecordPorts {
 /** A commit whose checks have passed, and whose keys are held. */
 export interface PendingCommit {
   readonly writes: readonly CommitWrite[];
-  /** The size of the request, as an estimate of the commit's share of the record. */
+  /** The size of the request, as an estimate of the bytes that the commit adds to the commit record. */
   readonly bytes: number;
-  /** Called in the turn in which the writes get their ballots. If it returns false, it has refused the commit and released the keys. */
+  /**
+   * Called in the turn in which the writes get their ballots. If it returns false, it has already sent the client a refusal and released the keys.
+   */
   mayBegin(): boolean;
   respond(result: Result): void;
   /** Releases the keys. */
@@ -32,13 +37,13 @@ interface RecordedCommit {
   readonly objects: readonly StoredObject[];
 }
 
-/** A record grows beyond this size only for a single commit. A larger one would delay the small commits that share it. */
+/** The commit record exceeds this size only if it holds a single commit. A larger record would delay the small commits that share it. */
 const maxRecordBytes = 256 * 1024;
 
 export class CommitRecord {
   readonly #ports: CommitRecordPorts;
   #waiting: PendingCommit[] = [];
-  /** The commits that every record has to list, because one of their keys has no quorum yet. */
+  /** The commits that each new version of the commit record must still list, because at least one of their keys has not reached a quorum. */
   readonly #recorded = new Set<RecordedCommit>();
   #recordedBytes = 0;
   /** Whether this class holds the record's key, or is about to. */
@@ -61,7 +66,7 @@ export class CommitRecord {
     for (const commit of this.#waiting.splice(0)) commit.respond(steppedDown);
   }
 
-  /** The write is deferred, so that all commits of this turn share one record. */
+  /** Schedules a write of the commit record. The write is deferred, so that all commits of this turn share it. */
   #schedule(): void {
     if (this.#isWriting || this.#waiting.length === 0) return;
     this.#isWriting = true;
@@ -82,7 +87,8 @@ export class CommitRecord {
         release();
         refuse(held.failed);
       } else if (held.object !== null) this.#writeNext(release);
-      // A later leader that finds no record skips its recovery, so the first record on a quorum must be an empty one.
+      // A later leader that finds no commit record skips its recovery, even if a minority has a record with writes. So an empty record must reach a
+      // quorum before the first record with writes is sent.
       else this.#write((hasQuorum) => hasQuorum && this.#writeNext(release));
     });
     if (!isQueued) refuse(steppedDown);
@@ -111,7 +117,7 @@ export class CommitRecord {
     const maxBytes = Math.min(maxRecordBytes, maxReplyBytes());
     const batch: RecordedCommit[] = [];
     let taken = 0;
-    // A refusal releases keys, which can append further commits during this loop.
+    // `mayBegin` releases the keys of a commit that it refuses. That can start other commits, which are appended to `#waiting` during this loop.
     for (const commit of this.#waiting) {
       if (this.#recorded.size > 0 && this.#recordedBytes + commit.bytes > maxBytes) break;
       taken += 1;
@@ -132,12 +138,15 @@ export class CommitRecord {
     writer.replicate(writer.reserve(commitRecordKey, encodeCommitRecord(objects)), done);
   }
 
-  /** Writes the keys of a commit that has happened. They all change in this turn, because lists and watches do not pass through the key queues. */
+  /**
+   * Writes the keys of a commit whose record has reached a quorum. All keys are written in one turn, because lists and watches bypass the key queues
+   * and could otherwise see a partial commit.
+   */
   #apply(recorded: RecordedCommit): void {
     const { commit, objects } = recorded;
     let missing = objects.length;
     const replicated = (hasQuorum: boolean): void => {
-      // Without a quorum the epoch is over. The keys stay held, and the next leader completes the commit.
+      // Replication ends without a quorum only when the epoch has ended. The keys then stay held, and the next leader completes the commit.
       if (!hasQuorum || (missing -= 1) > 0) return;
       this.#recorded.delete(recorded);
       this.#recordedBytes -= commit.bytes;

@@ -15,9 +15,9 @@ export interface CommitPorts {
   readonly leader: Pick<LeaderContext, "hold" | "respondConfirmed">;
   readonly record: CommitRecord;
   readonly expiry: Pick<ExpiryPolicy, "isExpired" | "delaysWrite">;
-  /** Passes `then` the condition that this claim holds the lock, or a refusal if the lock cannot be read. */
+  /** Calls `then` with a write precondition that the claim `id` holds the lock, or with a refusal if the lock cannot be read. */
   fence(lock: string, id: string, then: (fence: Precondition | Result) => void): void;
-  /** Responds to a commit that has written, and may delay that while watchers are behind. */
+  /** Responds to a commit that has writes. The response may be delayed while many changes have not been sent to watchers yet. */
   respond(operation: Operation, result: Result): void;
 }
 
@@ -31,7 +31,10 @@ interface HeldCommit {
 
 const malformed = invalidArgument("the commit is malformed");
 const late = unavailable("the commit's timeout ended before it began");
-/** The client repeats the request, and that hold replicates the entry's tombstone before the check fails. */
+/**
+ * The retryable error for a checked entry that expired while its key was held. On the retry, the leader replicates the entry's tombstone when it
+ * holds the key again, and only then evaluates the check.
+ */
 const expiredMeanwhile = unavailable("a checked entry has just expired; ask again");
 const passed: Result = { code: "ok", value: toJsonBytes([]), version: "", message: "" };
 
@@ -99,7 +102,7 @@ export class Commits {
     return null;
   }
 
-  /** Returns the refusal of a commit that time has overtaken while its keys were held. */
+  /** Returns a refusal if the commit's deadline has passed, or a checked entry has expired, while its keys were held. Otherwise it returns null. */
   #lapseOf({ operation, commit, objects }: HeldCommit): Result | null {
     const { clock, expiry } = this.#ports;
     if (clock.now() >= operation.deadline) return late;

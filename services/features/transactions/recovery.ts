@@ -13,7 +13,7 @@ export interface RecoveryPorts {
   readonly objects: Pick<PeerObjects, "leaf">;
 }
 
-/** The refusal is a redirect, because clients retry every kind of request after one. */
+/** The refusal has the code `redirect`, because that is a response after which clients retry every kind of request. */
 const recovering = redirected("the leader is completing the commits of its predecessor");
 const recordLost = corrupt(
   'the commit record is damaged, and no other member has a copy: save the keys with "quorate dump", and restore them',
@@ -29,8 +29,8 @@ export class Recovery {
   }
 
   /**
-   * Returns the response for requests until the recovery is complete, and then null. It starts the recovery, or repeats one that has failed, so it
-   * may be called only after the leader has synced with a quorum.
+   * Returns the error with which requests are refused until the recovery is complete, and then null. A call also starts the recovery, or retries a
+   * failed one, so it is allowed only after the leader has synced with a quorum.
    */
   refusal(): Result | null {
     if (this.#refusal === null || this.#isRunning) return this.#refusal;
@@ -42,7 +42,7 @@ export class Recovery {
   #run(): void {
     const { leader, clock } = this.#ports;
     this.#isRunning = true;
-    // The hold settles the record in this epoch, which outranks any newer record that only a minority has.
+    // Holding the record's key settles the record under a ballot of this epoch, which supersedes any later record that only a minority has stored.
     const isQueued = leader.hold(commitRecordKey, clock.now() + holdTimeoutMs, (held, release) => {
       const end = (refusal: Result | null): void => {
         [this.#refusal, this.#isRunning] = [refusal, false];
@@ -71,7 +71,7 @@ export class Recovery {
       });
   }
 
-  /** Gets one key on a quorum of this epoch, with the recorded write or a later one. */
+  /** Ensures that a quorum stores the recorded write of one key, or a later write of that key. */
   #apply({ key, value, version }: RecordedWrite, done: (failure: Result | null) => void): void {
     const { leader, clock } = this.#ports;
     const isQueued = leader.hold(key, clock.now() + holdTimeoutMs, (held, release) => {
@@ -79,7 +79,7 @@ export class Recovery {
         release();
         done(failure);
       };
-      // A key whose only copy is damaged stays unreadable, so it cannot show half a commit.
+      // A key whose only copy is damaged is skipped. It stays unreadable, so no client can see a partial commit through it.
       if ("failed" in held) return end(held.failed === damagedForGood ? null : held.failed);
       if (held.object !== null && compareVersions(held.object.version, version) >= 0) return end(null);
       const object = leader.writer.reserve(key, value, version);

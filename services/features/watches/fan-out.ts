@@ -29,7 +29,7 @@ export interface Receiver {
   /** The sequence number of the last change that was sent to this receiver. */
   count: number;
   lingerMs: number;
-  /** The receiver understands `burstKey`. */
+  /** Whether the receiver understands the `burstKey` marker, which announces a group of changes that includes a commit of several keys. */
   wantsBursts?: boolean;
 }
 
@@ -57,7 +57,7 @@ interface Unsent {
 
 /** The rate limit for frames to watchers. After an idle time, a change reaches 2,000 watchers in about 130 ms. */
 const pace = { perMs: 1, maxBurst: 32, maxTokens: 2000 };
-/** The fixed costs of a message and of a frame, expressed as bytes of a value. */
+/** The fixed overheads of a message and of a frame, each expressed as the number of value bytes that cost as much to send. */
 const messageBytes = 250;
 const frameBytes = 4096;
 const turnBytes = 128 * 1024;
@@ -82,7 +82,7 @@ export class FanOut {
   #number = 0;
   #bytes = 0;
   #isScheduled = false;
-  /** The highest sequence number that any receiver has had. */
+  /** The highest sequence number (`Receiver.count`) that any receiver has reached. */
   #highestCount = 0;
 
   constructor(clock: Clock, epoch: number) {
@@ -211,8 +211,8 @@ export class FanOut {
       this.#woken.push(receiver);
     }
     if (feed.idle.size > 0) feed.idle.clear();
-    // A frontier counts as half a full feed, so it is sent soon. With an old frontier, a watcher would ask the next leader for more than that has
-    // kept.
+    // A frontier message counts as half of `fullBytes`, so the feed soon bypasses the rate limit. A watcher with an outdated frontier would ask the
+    // next leader for older writes than that leader has kept.
     const bytes = messageBytes + (isFrontier ? fullBytes / 2 : change.key.length + (change.value?.length ?? 0));
     this.#remove(feed, name);
     feed.unsent.set(name, { number, change, bytes, receivers: feed.due.size });

@@ -1,6 +1,6 @@
 /**
- * The latest writes that a member has stored. If the member becomes the leader, it sends watchers the changes that the previous leader could not send
- * any more. See decision 0023.
+ * Caches the latest writes that a member has stored. If the member becomes the leader, it uses them to send watchers the changes that the previous
+ * leader did not send before it stopped. See decision 0023.
  */
 import { type Ballot, compareBallots, zeroBallot } from "#machines/protocol/ballot";
 import type { LeafEntry, StoredObject } from "#machines/protocol/object";
@@ -28,7 +28,7 @@ export class RecentWrites {
   #isWatched: boolean | undefined;
   /** The cached writes by ballot; null while the ensemble is not watched. */
   #writes: LruCache<string, Write> | null = null;
-  /** The highest ballot that the store has held, and the highest one of an earlier epoch. */
+  /** The highest ballot that the store has held, and the highest ballot from an epoch before that ballot's epoch. */
   #newest = zeroBallot;
   #newestBefore = zeroBallot;
 
@@ -60,7 +60,7 @@ export class RecentWrites {
     if (isGivenUp) this.#writes?.delete(versionOf(ballot));
   }
 
-  /** Makes a new leader read the watch marker again, because a repair may have changed it. */
+  /** Called when this member becomes the leader. It clears the cached presence of `watchedKey`, because a repair may have changed that key. */
   lead(): void {
     this.#isWatched = undefined;
   }

@@ -29,7 +29,7 @@ const expired = Uint8Array.of(1);
 
 export interface WatchPorts extends InheritedPorts {
   readonly clock: Clock;
-  /** Calls `then` when the key index has seen each key of the tree. */
+  /** Calls `then` when the key index has been built from all keys of the tree. */
   whenIndexed(operation: Operation, then: () => void): void;
 }
 
@@ -95,9 +95,10 @@ export class Watches {
     else {
       const watcher = this.#watchers.get(id) ?? this.#add(id, user, operation.sendChange);
       if (watcher === null) return operation.respond(unavailable("there are too many watchers"));
-      // Pending changes go to the previous sender first, because this request may come from another client, and its response counts them.
+      // Send the pending changes through the watcher's previous callback first. This request may come from another client, and the count in its
+      // response includes those changes.
       this.#fanOut.send(watcher);
-      // The filter is replaced, because only the access rights of this request have been checked.
+      // Always replace the watcher's filter, because access rights have been checked only for the keys that this request selects.
       this.#fanOut.subscribe(watcher, filter);
       watcher.send = operation.sendChange;
       watcher.wantsBursts = wanted.bursts === true;
@@ -113,7 +114,7 @@ export class Watches {
     if (!this.#perUser.acquire(user)) return null;
     const watcher = { id, user, send, count: this.#fanOut.nextCount(), lingerMs: 0, untilMs: 0 };
     this.#watchers.set(id, watcher);
-    // Writes with an unknown outcome are resolved now, because they would hold the frontier back.
+    // Resolve the writes with an unknown outcome now, because the frontier cannot advance past an unsettled write.
     if (this.#watchers.size === 1)
       for (const open of this.#ports.leader.replication.unsettled.keys()) this.outcomeUnknown(open);
     return watcher;
@@ -123,7 +124,8 @@ export class Watches {
     const show = (change: KeyChange) => applyFilter(filter, change);
     const respond = (missed?: Pick<WatchResponse, "missed" | "position"> | null): void => {
       const watcher = this.#watchers.get(id);
-      // The count must include all changes up to the position, and more may have arrived while the inherited changes were settled.
+      // Send the pending changes first, because the response's `count` must include all changes up to its `position`. New changes may have arrived
+      // while the keys of the previous epoch's missed changes were being settled.
       if (watcher !== undefined) this.#fanOut.send(watcher);
       const body: WatchResponse = {
         count: watcher?.count ?? 0,
@@ -148,7 +150,7 @@ export class Watches {
     );
   }
 
-  /** Extends the life of the history, and marks the ensemble as watched, so that all members keep their recent writes. */
+  /** Extends the retention of the history, and writes `watchedKey` if it is absent, so that all members cache their recent writes. */
   #keepHistory(): void {
     const { recent, clock } = this.#ports;
     this.#history ??= new History(this.#position);
