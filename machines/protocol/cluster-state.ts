@@ -1,15 +1,14 @@
 /**
- * The cluster state that every manager holds: the member nodes, the ensembles, and the nodes on which their peers run.
- * Source: riak_ensemble_state; HAZARDS P12, P13, P18, P19.
+ * The cluster state that every manager holds: the member nodes, the ensembles, and the nodes on which their peers run. Source: riak_ensemble_state;
+ * HAZARDS P12, P13, P18, P19.
  *
- * Each part has a version, and a merge keeps the newer one. The members are versioned as a whole, by the ballot of the
- * root ensemble's write. An ensemble's views are versioned by the ballot of its leader's fact. Removals only grow. So
- * managers may receive changes in any order, repeatedly and in pieces: a delta is itself a cluster state, with fewer
- * entries. At equal versions riak_ensemble keeps its own copy, but here the JSON texts break the tie, which makes
- * merging commutative, associative and idempotent.
+ * Each part has a version, and a merge keeps the newer one. The members are versioned as a whole, by the ballot of the root ensemble's write. An
+ * ensemble's views are versioned by the ballot of its leader's fact. The list of removed nodes only grows. So managers may receive changes in any
+ * order, repeatedly and in pieces: a delta is itself a cluster state, with fewer entries. At equal versions riak_ensemble keeps its own copy, but
+ * here a comparison of the JSON texts breaks the tie, which makes merging commutative, associative and idempotent.
  *
- * Nothing in this state decides a quorum. The views in a fact come only from commits and promises (PROTOCOL R4). The
- * views here only determine where peers run and where to look for a leader.
+ * Nothing in this state decides a quorum. The views in a fact come only from commits and promises (PROTOCOL R4). The views here only determine where
+ * peers run and where to look for a leader.
  *
  * All lists are sorted by name, and each name occurs once.
  */
@@ -59,7 +58,7 @@ export interface EnsembleInfo {
   readonly created: View;
   /** JSON. Only `firstEpoch` is read (recovery.ts). Older versions may have stored other properties. */
   readonly options: string;
-  /** A permanent tombstone. The name is never reused, because old peers may still hold data. */
+  /** Whether the ensemble was deleted. The entry stays forever, so that the name is never reused, because old peers may still hold data. */
   readonly deleted: boolean;
 }
 
@@ -85,7 +84,7 @@ export interface ClusterRing extends Ring {
 export interface Members {
   readonly vsn: Ballot;
   readonly nodes: readonly ClusterMember[];
-  /** Recomputed by each write that changes the nodes, so it shares their version. Null in a delta without members. */
+  /** The ring. Each write that changes the nodes recomputes it, so it shares their version. Null in a delta without members. */
   readonly ring: ClusterRing | null;
   /**
    * The access rules, sorted by user. Like the nodes, they change only by writes of the root ensemble, so they share
@@ -242,7 +241,7 @@ export function placesOf(state: ClusterState, info: EnsembleInfo): readonly Peer
   return membersOf(viewsAhead(state, info));
 }
 
-/** The version of the result of `placesOf`. */
+/** The ballot of the views from which `placesOf` is computed: of the pending views if there are any, and otherwise of the current views. */
 export function placedAt(state: ClusterState, info: EnsembleInfo): Ballot {
   return pendingOf(state, info)?.vsn ?? info.vsn;
 }
@@ -317,7 +316,7 @@ function compareTexts(a: unknown, b: unknown): number {
 }
 
 function compareMembers(a: Members, b: Members): number {
-  // The lengths are compared before the texts, so that the empty members of a delta sort lowest.
+  // Compare the lengths before the JSON texts, so that at equal versions the empty member list of a delta never replaces a real one.
   return (
     compareBallots(a.vsn, b.vsn) ||
     a.nodes.length - b.nodes.length ||

@@ -7,7 +7,7 @@ import { isName } from "./identifiers.ts";
 import { fromJsonBytes, isHoldable, toJsonBytes } from "./lock.ts";
 import { isInternalKey, maxStoredKeyBytes } from "./stored-key.ts";
 
-/** The key of the commit record. An ensemble has it from its first commit on. */
+/** The internal key of the commit record. The ensemble's first commit creates it. */
 export const commitRecordKey = "\u0000commits";
 
 /** The most checks and writes that one commit may have together. */
@@ -46,14 +46,14 @@ export interface Contender {
 export interface Commit {
   readonly checks: readonly CommitCheck[];
   readonly writes: readonly CommitWrite[];
-  /** The claim that must hold a lock when the commit is decided. */
+  /** The lock and the id of a claim. The commit is applied only if that claim holds the lock when the leader decides the commit. */
   readonly guard?: { readonly lock: string; readonly id: string } | undefined;
   readonly contender?: Contender | undefined;
 }
 
 /** The JSON value of a PRECONDITION_FAILED response. A successful response has the versions of the writes instead, as an array. */
 export interface CommitConflict {
-  /** The indexes of the failed checks. The list is empty if the commit has only had to yield to an older transaction. */
+  /** The indexes of the failed checks. The list is empty if no check failed, but an older transaction has priority on one of the keys. */
   readonly failed: readonly number[];
   /** How long a contender should wait before its next attempt. */
   readonly pauseMs: number;

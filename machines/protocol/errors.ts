@@ -43,7 +43,7 @@ export class QuorateError extends Error {
   override readonly name = "QuorateError";
 
   constructor(code: ErrorCode, message: string, options?: { cause?: unknown }) {
-    // Messages quote their input, and a credential may have been passed in its place.
+    // Redact the message, because messages quote the caller's arguments, and a caller may have passed a credential by mistake.
     super(redact(message), options);
     this.code = code;
   }
@@ -52,8 +52,8 @@ export class QuorateError extends Error {
 recogniseAcrossCopies(QuorateError, "QuorateError");
 
 /**
- * Makes `instanceof` true for the errors of every copy of this package. A program can have two: Jest or a bundler may load both the CommonJS build
- * and the ES modules. Subclasses keep the ordinary test.
+ * Makes `instanceof` true for the errors of every copy of this package. A program can have two copies: Jest or a bundler may load both the CommonJS
+ * build and the ES modules. For subclasses of `type`, `instanceof` keeps its standard behaviour.
  */
 export function recogniseAcrossCopies(type: abstract new (...args: never[]) => Error, name: string): void {
   const brand = Symbol.for(`quorate.${name}`);

@@ -13,7 +13,7 @@ export interface Expiry {
   readonly sessionTtlMs: number;
 }
 
-/** A hundred years. */
+/** The maximum time to live: a hundred years. */
 export const maxTtlMs = 100 * 365 * 86_400_000;
 /** The first byte of an expiry header. No client's value starts with it, because msgpack never uses this byte. */
 const mark = 0xc1;
@@ -29,8 +29,7 @@ export function withExpiry({ ttlMs, session, sessionTtlMs }: Expiry, value: Uint
   const view = new DataView(bytes.buffer);
   bytes[0] = mark;
   bytes[1] = session.length;
-  // Clamp the TTL: the one that a leader reports includes an allowance for clock drift, and readers of 0.1.0 reject
-  // more than the limit.
+  // Clamp the TTL. A TTL that a leader reports includes an allowance for clock drift, so it can exceed `maxTtlMs`, which version 0.1.0 rejects.
   setTime(view, 2, Math.min(ttlMs, maxTtlMs));
   setTime(view, 8, sessionTtlMs);
   for (let at = 0; at < session.length; at += 1) bytes[headBytes + at] = session.charCodeAt(at);

@@ -42,10 +42,7 @@ export function nodeOf(peer: PeerId): NodeName {
   return end === -1 ? peer : peer.slice(0, end);
 }
 
-/**
- * The incarnation of a peer: the number of its node's data directory, counted from 1. Earlier incarnations are
- * permanently removed.
- */
+/** The incarnation of a peer: the number of its node's data directory, counted from 1. A new incarnation permanently replaces the earlier ones. */
 export function incarnationOf(peer: PeerId): number {
   const end = peer.indexOf("#");
   return end === -1 ? 1 : Number.parseInt(peer.slice(end + 1), 36);

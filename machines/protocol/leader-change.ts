@@ -12,7 +12,7 @@ export type LeaderChange = {
   readonly epoch: number;
   /** The node that led before. Empty if `seenBy` has known no earlier leader since its start. */
   readonly previous: string;
-  /** Why the previous leadership ended. Empty if `previous` is. */
+  /** Why the previous leadership ended. Empty if `previous` is empty. */
   readonly cause: string;
   /** When `seenBy` noticed the loss of the previous leader. Null if `previous` is empty. */
   readonly lostAtMs: number | null;
@@ -35,7 +35,8 @@ export function mergeLeaderChanges(reports: readonly LeaderChange[]): LeaderChan
     previous === "" ? 2 : seenBy === leader ? 0 : 1;
   const merged = [...byElection.values()].map((same) => {
     const best = same.toSorted((a, b) => rank(a) - rank(b) || a.electedAtMs - b.electedAtMs)[0] as LeaderChange;
-    // A leader that was cut off or paused reports its end late, and with a cause that only followed from the election.
+    // Prefer the cause that the previous leader reports, unless that leader noticed its end only after the election. A leader that was cut off or
+    // paused does so, and the cause that it reports is then only a consequence of the election.
     const own = same.find(
       ({ seenBy, previous, lostAtMs }) =>
         seenBy === best.previous && previous === seenBy && (lostAtMs ?? 0) <= best.electedAtMs,

@@ -16,8 +16,8 @@ export interface ListRequest {
   /** A digest of keys and versions. If the page has the same digest, its entries are not sent. */
   readonly unless?: string;
   /**
-   * Asks which of these spans have changed, instead of for entries. The page then has `isSame`, and the last key of
-   * each span that may differ.
+   * If set, the request asks which of these key spans have changed, instead of asking for entries. The response has `isSame` set, and lists the last
+   * key of each span that may differ.
    */
   readonly spans?: readonly SpanSum[];
   /** The client can read a `JoinedHead`. Older clients cannot, and older leaders never send one. */
@@ -63,7 +63,7 @@ export function readListRequest(bytes: Uint8Array | null): ListRequest | null {
   if (typeof reverse !== "boolean" || typeof values !== "boolean") return null;
   if (!Number.isInteger(limit) || (limit as number) < 1 || (limit as number) > maxListed) return null;
   if (!Array.isArray(spans) || spans.length > maxListed || !spans.every(isSpan)) return null;
-  // Spans must be sorted and disjoint, so that the leader sums each of its ranges at most once.
+  // Spans must be sorted and disjoint, so that one request makes the leader read each range of its key index at most once.
   const bounds = spans.flatMap(([from, last]) => [from, last]);
   const isInOrder = bounds.every((bound, at) => compareKeys(bounds[at - 1] ?? "", bound) <= 0);
   return isInOrder ? (found as unknown as ListRequest) : null;

@@ -16,8 +16,8 @@ export function lockKey(kind: LockKind, name: string): string {
 }
 
 /**
- * The key prefix of all counters. Lists and watches include counters only if they start here, which a backup does to
- * read counters and entries at the same moment.
+ * The key prefix of all counters. A list or watch includes counters only if its `start` is this key. A snapshot does that, in order to read counters
+ * and entries as of the same moment.
  */
 export const countersStart = lockKey("counter", "");
 
@@ -91,7 +91,7 @@ export type LockCommand =
       readonly weight: number;
       /** Whether the claim waits in the queue if the lock is taken. */
       readonly waits: boolean;
-      /** The claim's position in the queue of an earlier leader, or 0 for none. */
+      /** The claim's position in the queue, as a leader has reported it earlier, or 0 for none. It lets a new leader restore the order. */
       readonly ticket: number;
       readonly value: string;
     })
@@ -148,7 +148,7 @@ export interface SessionRenewal {
   readonly ttlMs: number;
   /** Grants that the client has received. The leader need not send them again. */
   readonly knownGrants: readonly string[];
-  /** The client gives up the claims that `Renewed.writable` does not cover. Older clients do not. */
+  /** True if the client gives up the claims that `Renewed.writable` does not cover. Older clients do not. */
   readonly checksRights?: boolean;
   /** The name of the client's machine, which the inspector shows beside a holder. Older clients send none. */
   readonly host?: string;
@@ -215,7 +215,7 @@ export function readLockCommand(bytes: Uint8Array | null): LockCommand | null {
   }
 }
 
-/** On the wire, `knownGrants` is named `heard`, as older versions expect. */
+/** Encodes a renewal. On the wire, `knownGrants` is named `heard`, as older versions expect. */
 export function writeRenewal({ knownGrants, ...rest }: SessionRenewal): Uint8Array {
   return toJsonBytes({ ...rest, heard: knownGrants });
 }

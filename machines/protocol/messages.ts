@@ -58,9 +58,9 @@ export interface CheckEpoch extends PeerHeader {
   readonly epoch: number;
 }
 /**
- * Asks for permission to read the receiver's data. With `sync`, a new leader asks the members before it serves.
- * `joined` then comes from the leader's fact, so that a member can detect that it was removed and added again. Without
- * `sync`, a follower asks its leader. Source: riak_ensemble "Exchange state"; docs/decisions/0015.
+ * Asks for permission to read the receiver's data. If `sync` is true, the sender is a new leader that reads the members' data before it serves.
+ * `joined` then comes from the leader's fact, so that a member can detect that it was removed and added again. If `sync` is false, the sender is a
+ * follower that wants to copy its leader. Source: riak_ensemble "Exchange state"; docs/decisions/0015.
  */
 export interface ExchangeRequest extends PeerHeader {
   readonly type: "exchange";
@@ -179,8 +179,8 @@ export type PeerMessage =
 // ------------------------------------------------------------------------------------------------------------ liveness
 
 /**
- * The number of buckets in a beat. The commits that a beat replaces are summed by bucket, so that one mismatch does not
- * affect the other buckets.
+ * The number of buckets in a beat. The ensembles are divided into buckets, and a beat has one checksum per bucket over the commits that it replaces.
+ * A mismatch therefore affects only the ensembles of one bucket.
  */
 export const beatBuckets = 64;
 export const beatSumBytes = 16;
@@ -192,7 +192,7 @@ export const beatSumBytes = 16;
 export interface Beat {
   readonly type: "beat";
   readonly number: number;
-  /** The concatenated sums of those commits, `beatSumBytes` for each bucket. */
+  /** The concatenated checksums of the replaced commits, `beatSumBytes` for each bucket. */
   readonly sums: Uint8Array;
 }
 
@@ -204,7 +204,7 @@ export interface BeatReply {
   /** The lease that each peer in a matching bucket grants to its leader. */
   readonly leaseMs: number;
   /**
-   * One bit for each bucket. It is set if the sums match, so the replying node's peers follow exactly these leaders.
+   * One bit for each bucket. It is set if the checksums match, which means that the replying node's peers in that bucket follow the sender's leaders.
    */
   readonly equal: Uint8Array;
 }
@@ -219,7 +219,7 @@ export interface ClientRequest {
   readonly type: "request";
   /** The request's id, which increases within the client that sends the frame. */
   readonly id: number;
-  /** The client has the responses to all lower ids, so the node may forget them. */
+  /** The client no longer waits for any request with a lower id, so the node may drop its deduplication records for those. */
   readonly floor: number;
   readonly ensemble: EnsembleName;
   readonly boot: string;
@@ -268,8 +268,8 @@ export interface ClientResponse {
   readonly id: number;
   readonly code: ResponseCode;
   /**
-   * The result's value. For a write that names an earlier boot, it is instead the number of milliseconds for which the
-   * current boot has been the node's only one, in decimal digits.
+   * The result's value. If a write named an earlier boot of the node, this is instead the time in milliseconds, as decimal digits, for which only the
+   * current boot has been running. The client uses it to decide whether the earlier boot can have received the write.
    */
   readonly value: Uint8Array | null;
   readonly version: string;
@@ -437,9 +437,7 @@ export interface AdminDone {
 /** One start of a node on a data directory. */
 export interface Start {
   readonly boot: string;
-  /**
-   * Increases with each start on the directory, and periodically while it is written to. An old copy has a lower age.
-   */
+  /** A counter of the data directory. It increases with each start, and periodically while data is written, so an old copy has a lower age. */
   readonly age: number;
 }
 
@@ -460,8 +458,8 @@ export interface Hello {
 }
 
 /**
- * Tells a node that its directory lacks one of its own known starts. The directory is an old copy, or a copy of it has
- * run.
+ * Tells a node that the sender knows a start of its data directory which the directory itself does not record. So the directory is an old copy, or
+ * another copy of it has been started.
  */
 export interface StaleStart {
   readonly type: "staleStart";
@@ -500,7 +498,7 @@ export interface Gossip {
   readonly cluster: string;
   /** A hash of the sender's cluster state. */
   readonly summary: string;
-  /** The sender's versions. If set, the receiver replies with the entries that the sender lacks. */
+  /** The versions of the parts of the sender's cluster state. If set, the receiver replies with the entries that the sender lacks. */
   readonly digest: ClusterDigest | null;
   /** The entries that the receiver is believed to lack. */
   readonly news: ClusterState | null;

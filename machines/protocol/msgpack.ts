@@ -33,9 +33,9 @@ function packBytes(bytes: Uint8Array, allocate: Allocate): void {
 }
 
 /**
- * Registers msgpackr extensions. msgpackr tries extensions by `instanceof`, newest first, and its built-in one for
- * bytes almost last. Bytes are the most frequent objects in frames, so this also registers an extension for them in
- * front of all others.
+ * Registers msgpackr extensions. msgpackr tests an object against each extension with `instanceof`, newest extension first, and reaches its built-in
+ * one for byte arrays almost last. Byte arrays are the most frequent objects in frames, so for speed this function also registers an extension for
+ * them, which is tested first.
  */
 export function addExtensions(...extensions: Parameters<typeof addExtension>[0][]): void {
   for (const extension of extensions) addExtension(extension);
@@ -65,7 +65,7 @@ export function localBytes(view: ArrayBufferView): Uint8Array {
   return view instanceof Uint8Array ? view : new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
 }
 
-/** msgpackr decodes longer strings with a TextDecoder, which drops one leading U+FEFF (a byte order mark, BOM). */
+/** msgpackr decodes strings of more bytes than this with a TextDecoder, which drops one leading U+FEFF (a byte order mark, BOM). */
 const maxIntactBytes = 64;
 const bom = [0xef, 0xbb, 0xbf];
 

@@ -1,7 +1,7 @@
 /**
- * A stored object. `version` is what users compare. A client's write sets it, and a rewrite in a new epoch keeps it.
- * `ballot` orders the accepted copies, and changes with every rewrite. Mixing the two makes correct compare-and-swaps
- * fail (HAZARDS P16).
+ * A stored object. `version` is what users compare: a client's write sets it, and it stays the same when a new leader rewrites the object in its own
+ * epoch. `ballot` orders the replicas' copies, and changes with every rewrite. If users compared ballots, a change of leader would make correct
+ * compare-and-swaps fail (HAZARDS P16).
  */
 import type { Ballot } from "./ballot.ts";
 

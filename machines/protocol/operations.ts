@@ -104,7 +104,7 @@ export function isWriteOp(op: ClientOp): boolean {
   return operations[op].retry === "ifNotExecuted";
 }
 
-/** Whether the consensus core runs this operation without a feature. */
+/** Whether the consensus core executes this operation itself, and not one of the parts in services/features. */
 export function isCoreOp(op: ClientOp): boolean {
   return operations[op].owner === "core";
 }

@@ -145,7 +145,7 @@ export interface WriteBatch {
   readonly dropped?: readonly { readonly ensemble: EnsembleName; readonly segment: number }[];
   /** An immutable index of `objects` and `removed` (as null), which serves reads until the batch is durable. */
   readonly byKey?: WritesByKey;
-  /** The feature `value-log` is enabled, so no older version will have to read this store. */
+  /** Whether the feature `value-log` is enabled. Only then may the store use the value log, which older versions cannot read. */
   readonly mayUseValueLog?: boolean;
   /** Replaces the manager's state. It is opaque to the store, and is protected like the peer records. */
   readonly manager?: Uint8Array;

@@ -1,7 +1,4 @@
-/**
- * Epochs for an ensemble that continues from the data of another ensemble, or of a single member. See
- * docs/decisions/0015.
- */
+/** Chooses the epochs of an ensemble that is restored from another ensemble's data, or recovered from a single member. See docs/decisions/0015. */
 import type { Fact, PeerRecord } from "./fact.ts";
 import type { PeerId } from "./identifiers.ts";
 
@@ -35,8 +32,8 @@ function fromJson(text: string): unknown {
 
 /**
  * Returns the record that makes a peer the only member of its ensemble, trusted with the data on its disk.
- * @param draw a random number below 2^20. If an operator recovers two members, it gives them different epochs, and the
- * higher one wins.
+ * @param draw a random number below 2^20, which is added to the epoch. If an operator recovers two members by mistake, they get different epochs, and
+ * the higher epoch wins.
  */
 export function recoveredRecord(record: PeerRecord, self: PeerId, draw: number): PeerRecord {
   const epoch = Math.max(record.promised.epoch, record.fact.epoch) + epochJump + draw;

@@ -42,9 +42,8 @@ export const deletedName = "was deleted, and names are not used again";
 
 export type RootCommand =
   /**
-   * Admits a node. A repeated join of the same data directory changes nothing. A different directory with a member's
-   * name replaces the old one, which is fenced. `known` is the state that the joining node has collected, and may have
-   * newer views.
+   * Admits a node. A repeated join of the same data directory changes nothing. A different directory with a member's name replaces the old directory,
+   * which is then fenced (never accepted again). `known` is the state that the joining node has collected, and may have newer views.
    */
   | { readonly type: "join"; readonly node: NodeName; readonly instance: string; readonly known: ClusterState }
   /** Marks the node as leaving, so that it gets no new peers. */
@@ -65,7 +64,7 @@ export type RootCommand =
   | { readonly type: "finalize"; readonly features: readonly string[] }
   /** Applies all commands in one write, or none if one is rejected. */
   | { readonly type: "batch"; readonly commands: readonly RootCommand[] }
-  /** Merges the placements that leaders have reported. Source: riak_ensemble_root `gossip`, `set_ensemble`. */
+  /** Merges the leaders and views that the ensembles' leaders have reported. Source: riak_ensemble_root `gossip`, `set_ensemble`. */
   | { readonly type: "setEnsemble"; readonly known: ClusterState };
 
 export type RootOutcome =
@@ -142,8 +141,8 @@ function join(state: ClusterState, node: NodeName, instance: string, vsn: Ballot
       : done(state);
   }
   const needed = present === undefined ? [] : neededBy(state, peerOf(present));
-  // The quorum is missing only because of directories that were fenced earlier. Leaders replace those if they have a
-  // quorum, so a retry can succeed.
+  // In this case the ensembles need the old directory for a quorum only because other members' directories were replaced earlier. Their leaders will
+  // swap those peers for the new ones, so a later retry can succeed.
   if (needed.length > 0 && present !== undefined && neededBy({ ...state, removed: [] }, peerOf(present)).length === 0)
     return refused(
       "CHANGE_IN_PROGRESS",

@@ -6,9 +6,9 @@ const mask = "***";
 const seed = String.raw`S[UAONCX][A-Z2-7]{30,}`;
 const seedPattern = new RegExp(seed);
 
-/** Repetitions that can fail are bounded, so that long input takes linear time. */
+/** The patterns of credentials, each with its replacement. A repetition that could backtrack is bounded, so that long input takes linear time. */
 const forms: readonly (readonly [pattern: RegExp, replacement: string])[] = [
-  // A PEM file or a .creds file, up to its last marker. Without one, the rest of the text may belong to it.
+  // A PEM file or a .creds file, up to its last END marker. If there is no END marker, the whole rest of the text is masked.
   [/-{3,5}BEGIN (?:.*END [A-Z ]{1,40}-{3,6}|.*)/s, mask],
   [new RegExp(seed, "g"), mask],
   // A JSON Web Token.
@@ -21,13 +21,12 @@ const forms: readonly (readonly [pattern: RegExp, replacement: string])[] = [
   [/(\\?"(?:token|password|pass|passphrase)\\?":\s?\\?")(?:[^"\\]|\\[^"])*/g, `$1${mask}`],
 ];
 
-/**
- * A cheap pre-check that every form matches. Errors are frequent under contention, so most texts should need only this
- * test.
- */
+/** A cheap pre-check that matches whenever one of `forms` does. Errors are frequent under contention, so most texts should need only this test. */
 const suspect = /BEGIN |[A-Z2-7]{30}|eyJ|@|token|pass/;
 
-/** Replaces everything in `text` that has the form of a credential. A bare password has no form: callers must not quote fields that may hold one. */
+/**
+ * Masks everything in `text` that looks like a credential. A bare password cannot be recognised, so callers must not quote fields that may hold one.
+ */
 export function redact(text: string): string {
   if (!suspect.test(text)) return text;
   let result = text;
@@ -35,10 +34,7 @@ export function redact(text: string): string {
   return result;
 }
 
-/**
- * Returns the first nkey seed in `text`. A seed is also a valid name and a valid host name, so callers check those for
- * one.
- */
+/** Returns the first nkey seed in `text`. A seed is also a valid name and a valid host name, so callers use this to reject a misplaced seed. */
 export function seedIn(text: string): string | undefined {
   return seedPattern.exec(text)?.[0];
 }

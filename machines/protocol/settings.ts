@@ -1,6 +1,7 @@
 /**
- * The catalogue of settings, with their defaults and the relations that must hold between them. Services read a setting
- * each time that they use it. A test checks docs/SETTINGS.md against this file.
+ * The catalogue of settings, with their defaults and the relations that must hold between them. Services read a setting each time that they use it. A
+ * test checks docs/SETTINGS.md against this file. "Source" names the corresponding setting of riak_ensemble or riak_core, with its default there in
+ * parentheses.
  */
 import { QuorateError } from "./errors.ts";
 import { defaultMaxValueBytes, largestValueBytes } from "./object.ts";
@@ -71,15 +72,15 @@ export interface Settings {
    */
   readonly clientMemoryMs: number;
   /**
-   * The interval at which the age of a written data directory is incremented. A restored copy that is older than that
-   * is detected (docs/decisions/0016).
+   * The interval at which a node increments the age counter of its data directory while data is written. A restored copy of the directory is detected
+   * if it is older than this interval (docs/decisions/0016).
    */
   readonly directoryAgeMs: number;
   /** The interval between a manager's rounds of gossip. Source: riak_ensemble_manager's tick (2000). */
   readonly gossipMs: number;
   /** The number of peers to which the root ensemble grows as nodes join. riak_ensemble leaves that to the user. */
   readonly rootPeers: number;
-  /** The first delay before a crashed child is restarted. It doubles up to `restartMaxMs`. */
+  /** The first delay before the supervisor restarts a crashed actor. It doubles up to `restartMaxMs`. */
   readonly restartMinMs: number;
   readonly restartMaxMs: number;
   /**
@@ -228,7 +229,7 @@ export function makeSettings(partial: Partial<Settings> = {}): Settings {
   return {
     ...settings,
     maxValueBytes: Math.min(settings.maxValueBytes, largestValueBytes),
-    // A timeout of 0 would fail every call. It is not refused, because released nodes start and serve clients with it.
+    // A timeout of 0 would fail every call, so it selects the default. It is not rejected, because released versions accept it.
     requestTimeoutMs: settings.requestTimeoutMs || defaultSettings.requestTimeoutMs,
   };
 }

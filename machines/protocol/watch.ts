@@ -19,7 +19,7 @@ export interface WatchRequest {
   readonly isOver: boolean;
   /** The leader may buffer changes for this long, and send them together. Capped at `maxLingerMs`. */
   readonly lingerMs?: number;
-  /** Also requests the changes after this position in the leader's history. */
+  /** Also requests the changes after this position in the leader's history, which is its log of recent changes. */
   readonly since?: number;
   /** Also requests the changes that the watch missed at the end of the previous epoch. */
   readonly inherit?: Progress;
@@ -66,8 +66,8 @@ export type KeyChange = Pick<Change, "key" | "version" | "isDeleted" | "value" |
 export const frontierKey = "\u0000frontier";
 
 /**
- * The key of a pseudo-change that precedes changes which include a commit of several keys. Its version is the number of those changes, in decimal.
- * Until all of them have arrived, the watcher may have half a commit.
+ * The key of a pseudo-change that announces a run of changes which includes a commit of several keys. Its version is the number of changes in that
+ * run, in decimal. Until all of them have arrived, the watcher may have only some of the commit's writes.
  */
 export const burstKey = "\u0000burst";
 

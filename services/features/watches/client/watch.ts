@@ -211,7 +211,7 @@ export class OpenWatch<T> implements Watch<T> {
     if (isKnownEpoch) this.#count = count;
     if (isKnownEpoch && change.key === burstKey)
       this.#wholeAtCount = Math.max(this.#wholeAtCount, count + Number(change.version));
-    // Wake the reader at the last change of a commit, so that `onConsistent` is called even if this change is known already and adds no event.
+    // Wake the reader at the last of the changes that `burstKey` announced, so that `onConsistent` is called even if this change adds no event.
     if (count === this.#wholeAtCount) this.#notify();
     // Skip this change if its key already has a queued event, and a newer change of the key follows in this turn.
     if (isReplaced && this.#buffered === null && this.#queue.size < maxQueued / 2 && this.#queue.replaces(change.key))
