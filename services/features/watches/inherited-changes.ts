@@ -36,8 +36,8 @@ export function inheritedChanges(
   if (all === null) return then(null);
   // An object that a new leader has only replicated again has a new ballot but its old version. It is not a change, so it is filtered out.
   const writes = all.filter(({ key, version, ballot }) => isData(key) && version === versionOf(ballot));
-  // `newest` is the last seq that had been assigned when the watcher was last up to date. A key has one write in flight at a time, so of the writes
-  // up to `newest`, the watcher can have missed only the last one of each key.
+  // `newest` is the highest seq that the watcher knows of. A key has one write in flight at a time, so of the writes up to `newest`, the watcher can
+  // have missed only the last one of each key.
   const last = new Map(writes.filter(({ ballot }) => ballot.seq <= newest).map((write) => [write.key, write]));
   const changes = writes.flatMap((write) => {
     const { key, version, ballot, value } = write;
