@@ -205,16 +205,14 @@ export class ExchangeRunner {
     };
     const fail = (error: unknown): void => this.#sendEvent(isRunning, { type: "corrupted", reason: String(error) });
     if (level === treeHeight)
-      objects
-        .segments(indices)
-        .then(
-          (read) =>
-            onRead(read, () => ({
-              kind: "segments",
-              pages: read.kind === "pages" ? read.pages.map(this.#withoutDamaged) : [],
-            })),
-          fail,
-        );
+      objects.segments(indices).then(
+        (read) =>
+          onRead(read, () => ({
+            kind: "segments",
+            pages: read.kind === "pages" ? read.pages.map(this.#withoutDamaged) : [],
+          })),
+        fail,
+      );
     else
       objects
         .pages(level, indices)
