@@ -35,13 +35,13 @@ export class SessionStore extends Store {
   /** Stores a session. It expires with its cookie, or after 24 hours if the cookie has no expiry date. */
   override set(id: string, session: SessionData, done?: StoreCallback): void {
     withCallback(async () => {
-      // express-session expects the JSON form of its cookie back.
+      // Store the session's JSON form, because express-session expects to read its cookie back in that form.
       const value = JSON.parse(JSON.stringify(session)) as unknown;
       await this.#ensemble.put(this.#prefix + id, value, { ttlMs: ttlOf(session) });
     }, done);
   }
 
-  /** Extends the expiry of a session without rewriting it. A session that has ended stays ended. */
+  /** Extends the expiry of a session without rewriting it. It does not recreate a session that has expired or was destroyed. */
   override touch(id: string, session: SessionData, done?: StoreCallback): void {
     withCallback(async () => {
       await this.#ensemble.touch(this.#prefix + id, ttlOf(session)).catch((error: { code?: string }) => {

@@ -9,7 +9,7 @@ import type { EnsembleClient } from "#machines/protocol/public-types";
  * const cache = new Keyv({ store: new KeyvQuorate(client.ensemble("cache")) });
  */
 export class KeyvQuorate extends EventEmitter {
-  /** Keyv offers `iterator` only for stores with a dialect that it knows. */
+  /** The store claims to be etcd, because Keyv offers `iterator` only for stores with a dialect that it knows. */
   readonly opts = { dialect: "etcd", url: "quorate" };
   /** Keyv sets the namespace, and prefixes each key with it. */
   namespace: string | undefined;

@@ -22,6 +22,6 @@ export async function startNode(options: WithServers<NodeOptions>): Promise<Quor
   checkNodeOptions(options);
   if (options.thread === true) return (await import("./thread/thread.ts")).startInThread(options);
   const makeBus = natsBus(options);
-  // A program that only connects, and a bundle of one, must not need LevelDB's native module.
+  // Import the node's code lazily, so that a program that only calls `connect` does not need LevelDB's native module, even when it is bundled.
   return (await import("./wiring/node-wiring.ts")).assembleNode(options, makeBus);
 }

@@ -39,10 +39,13 @@ export interface SeedRun {
 const maxFrameBytes = 1_048_064;
 /** One in this many seeds encodes and decodes each frame, as the NATS transport does. */
 const recodeEvery = 4;
-/** One in this many seeds has slow disks, unless the flags select a profile, faults or sharers. */
+/** One in this many seeds has slow disks, unless the flags set `theme`, `nemesis` or `sharers`. */
 const slowDisksEvery = 25;
 const slowFsyncMs = [100, 1000] as const;
-/** Consecutive seeds cycle through these numbers of tellers, unless the flags select faults, sharers or slow disks. */
+/**
+ * Consecutive seeds cycle through these numbers of tellers (simulated clients that run transactions). A run gets none by default if it has slow
+ * disks, or if the flags set `nemesis` or `sharers`.
+ */
 const tellersBySeed = [0, 3, 0, 2, 0];
 
 /** Encodes and decodes a batch, and returns what a receiver on NATS would get. */

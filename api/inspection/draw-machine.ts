@@ -14,7 +14,7 @@ export interface DrawOptions {
   readonly overview?: boolean;
 }
 
-/** The time of a layout grows faster than the number of transitions. */
+/** Larger machines are refused, because the time for the layout grows faster than the number of transitions. */
 const maxTransitions = 5000;
 
 /**

@@ -50,7 +50,7 @@ interface ObservedActor {
 
 interface Delivery {
   readonly event: AnyEventObject;
-  /** The sender's name, until a record has reported it. */
+  /** The sender's name. It is cleared once a trace record has reported it. */
   from: string | undefined;
 }
 
@@ -64,7 +64,10 @@ function machineOf(actor: AnyActorRef | undefined): AnyStateMachine | undefined 
   return isStateMachine(logic) ? logic : undefined;
 }
 
-/** XState names an invoked actor without an id after its position, such as `0.shop.paying`. The name of its source reads better. */
+/**
+ * Returns a readable name for a child actor. XState names an invoked actor without an id after its position, such as `0.shop.paying`, so the name of
+ * its `src` is used instead.
+ */
 function childName({ id, src }: AnyActorRef): string {
   return /^\d+\./.test(id) && typeof src === "string" && !src.startsWith("xstate.") ? src : id;
 }
@@ -186,7 +189,8 @@ export class InspectedActors {
     } else if (event.type === "@xstate.snapshot") {
       this.#detectFailure(observed, event.event);
       observed.mailbox.splice(0, observed.mailbox.findIndex((one) => one.event === event.event) + 1);
-      // The actor makes its own `xstate.init` event for the first snapshot.
+      // The first snapshot carries its own `xstate.init` event object, which the search by identity above does not find. So remove that event by
+      // type.
       if (observed.mailbox[0]?.event.type === "xstate.init") observed.mailbox.shift();
       if (observed.mailbox.length === 0) this.#busy.delete(observed);
       observed.effects = [];
@@ -201,11 +205,12 @@ export class InspectedActors {
     transitions: string[],
   ): void {
     const { status } = snapshot;
-    // `#detectFailure` reports an error, and the parent reports the stop of a child.
+    // Skip steps that are recorded elsewhere: an error by `#detectFailure`, and the stop of a child by its parent's `#syncChildren`.
     if (status === "error" || (status === "stopped" && observed.isChild)) return;
     if (transitions.length > 0) observed.transitionCount += 1;
     else if (status === "active" && event.type.startsWith("xstate.")) {
-      // XState raises events that few charts handle. They matter only if a guard has refused them.
+      // XState raises built-in events that few charts handle. Record such an event only if the chart has a transition for it that a guard has
+      // refused.
       if (candidatesByLeaf(observed.definition, observed.at, event.type).flat().length === 0) return;
     }
     observed.hasEnded = status !== "active";
@@ -216,7 +221,10 @@ export class InspectedActors {
     for (const observed of this.#busy) this.#detectFailure(observed);
   }
 
-  /** Subscribing would report the error too, but XState rethrows an unhandled error only if the actor has no such subscriber. */
+  /**
+   * Records the actor's failure if its snapshot has the status `error`. Subscribing to errors would change the application's behaviour, because
+   * XState rethrows an unhandled error only if the actor has no error subscriber.
+   */
   #detectFailure(observed: ObservedActor, event = observed.mailbox[0]?.event): void {
     const snapshot = observed.actor.getSnapshot() as AnyMachineSnapshot | undefined;
     if (snapshot?.status !== "error" || observed.hasEnded) return;

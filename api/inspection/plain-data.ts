@@ -46,7 +46,7 @@ export class PlainReader {
   }
 }
 
-/** Returns the message of whatever was thrown, outside the time budget: a failure is always shown. */
+/** Returns the message of a thrown value. The time budget does not apply, so that a failure is always shown. */
 export function describeThrown(thrown: unknown): string {
   const plain = new Conversion(() => false).convert(thrown, 2);
   return typeof plain === "string" ? plain.replace(/^Error: /, "") : JSON.stringify(plain);

@@ -2,7 +2,10 @@
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import { realClock } from "./real-clock.ts";
 
-/** A request takes about ten turns of the event loop. A cluster under constant load is never idle, so its timers wait no longer than this. */
+/**
+ * The maximum number of event-loop turns for which an overdue timer waits for the cluster to become idle. A request takes about ten turns. The limit
+ * is needed because a cluster under constant load is never idle.
+ */
 const maxWaitTurns = 32;
 /** Overdue timers that are this close together fire in one turn. The span is far below the gap between a heartbeat and its timeout. */
 const batchMs = 20;
@@ -14,9 +17,10 @@ interface Timer {
 }
 
 /**
- * Real time, in which frames and disk writes take precedence over timers. After a stall of the process (a busy machine, a breakpoint, slow code
- * under test), heartbeats and their timeouts are all overdue. They fire in the order of their due times, and the work that one causes ends before
- * the next fires. So a stall causes no election, and fails no quorum round. Only a stall that outlasts the timeout of a call can fail that call.
+ * A real-time clock on which frames and disk writes take precedence over timers. After a stall of the process (a busy machine, a breakpoint, slow
+ * code under test), heartbeat timers and their timeouts are all overdue. They fire in the order of their due times, and the work that one timer
+ * causes ends before the next timer fires. So a stall causes no election, and fails no quorum round. Only a stall that outlasts the timeout of a call
+ * can fail that call.
  */
 export class ClusterClock implements Clock {
   readonly now = realClock.now;

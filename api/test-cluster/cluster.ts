@@ -17,7 +17,7 @@ import { findLeader } from "./leader.ts";
 import { type Host, NodeProcess } from "./node-process.ts";
 
 const clusterName = "test";
-/** Forming takes under a second. This limit is only reached with unusable settings, or on a machine that stands still. */
+/** The timeout for forming the cluster, which normally takes under a second. It is reached only with unusable settings, or on a stalled machine. */
 const formTimeoutMs = 60_000;
 const leaderPollMs = 10;
 
@@ -28,7 +28,7 @@ export class InProcessCluster {
   readonly #settings: Settings;
   readonly #network: MemoryNetwork;
   readonly #nodes = new Map<NodeName, { readonly host: Host; process: NodeProcess }>();
-  /** The name of each client's bus. Closed clients stay known, but can be garbage-collected. */
+  /** The sender name of each client's bus. The map is weak, so `isolate` still accepts a closed client without keeping it in memory. */
   readonly #clientNames = new WeakMap<QuorateClient, string>();
   readonly #openClients = new Set<QuorateClient>();
   /** The partition of each isolated node or client, by the name of its bus. All others share one partition. */
@@ -68,7 +68,11 @@ export class InProcessCluster {
     for (const ensemble of ensembles) await Promise.all(nodes.map((node) => node.ready(ensemble, wait)));
   }
 
-  /** @param surplus the arguments of the public call, which takes none. Ignoring a `user` would test the wrong rights. */
+  /**
+   * Connects a client.
+   * @param surplus the arguments of the public call, which takes none. Options are refused, because a test whose `user` was silently ignored would
+   * check the wrong rights.
+   */
   async connect(surplus: readonly unknown[]): Promise<QuorateClient> {
     if (surplus.some((argument) => typeof argument === "object"))
       throw invalid('cluster.connect() takes no options: call connect({ ...cluster.clientOptions, … }) of "quorate"');
@@ -84,7 +88,7 @@ export class InProcessCluster {
   async leader(ensemble: EnsembleName): Promise<NodeName> {
     checkName("the ensemble", ensemble);
     const { requestTimeoutMs, followerTimeoutMs, electionJitterMs } = this.#settings;
-    // A test may shorten the timeout of requests below the duration of an election.
+    // Wait long enough for several elections, even if the test has set `requestTimeoutMs` to less than one election takes.
     return this.#leader(ensemble, Math.max(requestTimeoutMs, 5 * (followerTimeoutMs + electionJitterMs)));
   }
 
@@ -118,7 +122,7 @@ export class InProcessCluster {
 
   async #stop(): Promise<void> {
     testClusters().delete(this.#url);
-    // A closing client ends its sessions, and would wait for a timeout if it reached no leader.
+    // Heal all partitions first: a closing client ends its sessions, and would wait for a timeout if it reached no leader.
     this.#partitions.clear();
     await Promise.allSettled([...this.#openClients].map((client) => client.close()));
     for (const { process } of this.#nodes.values()) process.kill();
@@ -133,7 +137,7 @@ export class InProcessCluster {
         "CONFIG",
         `a test cluster is named "${clusterName}": keep the cluster of its clientOptions`,
       );
-    // The environment and the configuration file describe a real cluster, so only the options name the user.
+    // Take the user from the options only. The environment and the configuration file are ignored, because they describe a real cluster.
     const user = userOf(options.user, options.nats?.user);
     let bus!: Bus;
     let busName!: string;
@@ -159,7 +163,7 @@ export class InProcessCluster {
       const statuses = running.map(({ process }) => process.node.status());
       const leader = findLeader(statuses, ensemble, this.#canReach);
       if (leader !== undefined) return leader;
-      // Without a leader of the root ensemble, the only nodes that know the ensemble may be down.
+      // Report NO_SUCH_ENSEMBLE only if the root ensemble has a leader. Otherwise the only nodes that know the ensemble may be down.
       const isListed = statuses.some(({ membership }) => membership.ensembles.includes(ensemble));
       if (!isListed && findLeader(statuses, rootEnsemble, this.#canReach) !== undefined)
         throw new QuorateError("NO_SUCH_ENSEMBLE", `the test cluster has no ensemble ${ensemble}`);

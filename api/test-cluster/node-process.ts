@@ -32,7 +32,7 @@ function logOf(name: NodeName): Log {
   return { write: (level, message, fields = {}) => debug("%s %s: %s %j", name, level, message, fields) };
 }
 
-/** Promise callbacks of a killed node still run. This store keeps them from opening the disk that the next boot needs. */
+/** A store that cannot be opened after a kill. Promise callbacks of a killed node still run, and must not open the disk that the next boot needs. */
 class KillableStorage extends MemoryStorage {
   isKilled = false;
 
@@ -50,7 +50,7 @@ export class NodeProcess {
   readonly #bus: Bus;
   readonly #storage: KillableStorage;
   readonly #running: RunningNode;
-  /** Each function ends one pending call. */
+  /** One function for each pending call, which rejects that call when the node is killed. */
   readonly #onKill = new Set<() => void>();
   #isStopping = false;
 
@@ -75,7 +75,10 @@ export class NodeProcess {
     return !this.#storage.isKilled && !this.#isStopping;
   }
 
-  /** @throws QuorateError NOT_A_MEMBER (the node was removed), CLOSED (it was killed meanwhile). The node is down then. */
+  /**
+   * Starts the node. If that fails, the node is killed.
+   * @throws QuorateError NOT_A_MEMBER (the node was removed), CLOSED (it was killed meanwhile).
+   */
   async start(): Promise<void> {
     try {
       await this.#untilKilled(() => this.#running.start());
@@ -85,7 +88,7 @@ export class NodeProcess {
     }
   }
 
-  /** Takes effect at once: the node sends nothing more, and its commits that are not durable yet are lost. */
+  /** Kills the node at once: it sends nothing more, and its storage commits that are not durable yet are lost. */
   kill(): void {
     if (this.#storage.isKilled) return;
     this.#storage.isKilled = true;
@@ -107,12 +110,12 @@ export class NodeProcess {
         if (this.#storage.isKilled) throw this.#killedError();
         return status();
       },
-      // A kill ends a graceful stop as well, and is no failure of it.
+      // If the node is killed during a graceful stop, `stop` resolves, because the node is down either way.
       stop: () =>
         this.#untilKilled(stop).catch((error: unknown) => {
           if (!this.#storage.isKilled) throw error;
         }),
-      // As on a stopped node, this stays pending. Programs do not expect it to reject.
+      // This promise stays pending after a kill, as it does on a stopped node, because programs do not expect it to reject.
       whenRemoved: calls.whenRemoved,
     };
   }

@@ -12,7 +12,8 @@ const timers = { setTimeout, clearTimeout, setImmediate, clearImmediate };
 export const realClock: Clock = createClock(timers, () => Math.floor(performance.timeOrigin + performance.now()));
 
 /**
- * A cluster on fake timers would never elect a leader. Only a real timer counts as an active resource of the process.
+ * Checks that the copied timer functions are real, because a cluster on fake timers would never elect a leader. It detects fake timers by the fact
+ * that they do not appear among the active resources of the process.
  * @throws QuorateError CONFIG
  */
 export function checkRealTimers(): void {

@@ -5,29 +5,26 @@ import type { Settings } from "#machines/protocol/settings";
 export interface TestClusterOptions {
   /** The number of nodes, from 1 to 30. Default 3, named n1, n2, n3. */
   readonly nodes?: number;
-  /** Up to 1,000 names. Default `["test"]`, each on all nodes. They have leaders when the promise resolves. */
+  /** The names of up to 1,000 ensembles to create, each on all nodes. Default: `["test"]`. They have leaders when `startTestCluster` resolves. */
   readonly ensembles?: readonly string[];
   /** The settings of every node (docs/SETTINGS.md). The defaults are those of production. */
   readonly settings?: Partial<Settings>;
 }
 
-/** An unknown node name fails with NOT_IN_CLUSTER. After `stop`, every call but `stop` fails with CLOSED. */
+/** A running test cluster. A call with an unknown node name fails with NOT_IN_CLUSTER. After `stop`, every call but `stop` fails with CLOSED. */
 export interface TestCluster extends AsyncDisposable {
   /** For the code under test: `connect(cluster.clientOptions)`. The options are plain data, and are valid in this thread only. */
   readonly clientOptions: ClientOptions;
   /** The same as `connect(cluster.clientOptions)`. */
   connect(): Promise<QuorateClient>;
-  /**
-   * The running node of that name. A restart creates a new one.
-   * @throws QuorateError CLOSED if the node was killed or stopped.
-   */
+  /** Returns the running node of that name. A restart creates a new node object. @throws QuorateError CLOSED if the node was killed or stopped. */
   node(name: string): QuorateNode;
   /**
    * Waits until a node leads the ensemble and reaches a quorum of its members. An isolated former leader is never returned.
    * @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE (no leader within the setting `requestTimeoutMs`).
    */
   leader(ensemble: string): Promise<string>;
-  /** As kill -9. The node keeps what was durable. It has no effect on a node that is down. */
+  /** Kills the node like `kill -9`, so that it keeps only its durable data. The call has no effect on a node that is down. */
   kill(node: string): Promise<void>;
   /** Starts the node on its data, after killing it if it runs. Resolves when it has started; `node(name).ready(ensemble)` waits until it has caught up. */
   restart(node: string): Promise<void>;

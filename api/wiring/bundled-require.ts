@@ -14,5 +14,5 @@ function isRequireBroken(): boolean {
   }
 }
 
-// An import of createRequire would collide with the banner that many such bundles have.
+// `createRequire` is not imported, because many such bundles begin with a banner that imports the same name, and the two would collide.
 if (isRequireBroken()) globalThis.require = process.getBuiltinModule("node:module").createRequire(import.meta.url);

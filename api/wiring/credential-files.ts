@@ -78,7 +78,7 @@ export function tlsOptions(given: object): object {
   try {
     createSecureContext({ ...options, ...loaded });
   } catch (error) {
-    // The error is not kept as the cause, because Node.js quotes an argument of a wrong type.
+    // Do not keep the error as the cause: its message quotes any argument of a wrong type, which may be a secret.
     const { code = "error" } = error as NodeJS.ErrnoException;
     throw new QuorateError("CONFIG", `the key, the certificate or another option of tls cannot be used (${code})`);
   }

@@ -3,7 +3,7 @@ import { performance } from "node:perf_hooks";
 import type { Log } from "#machines/protocol/ports";
 
 const checkEveryMs = 50;
-/** Limits the warnings, because one long pause often follows another. */
+/** The minimum interval between two warnings, because one long pause often follows another. */
 const warnEveryMs = 10_000;
 
 /**

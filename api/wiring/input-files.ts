@@ -10,8 +10,8 @@ const standardStreams = new Map([
 ]);
 
 /**
- * Returns the file descriptor that `path` refers to, if any. Such a path cannot always be opened: Linux refuses it for a socket, which is what a
- * Node.js parent gives its child, and Windows has no such files.
+ * Returns the file descriptor that `path` refers to, if any. Callers use the descriptor directly, because such a path cannot always be opened: Linux
+ * refuses to open it for a socket, which is what a Node.js parent gives its child, and Windows has no such files.
  * @param dash the descriptor that `-` means: 0 for input, 1 for output.
  */
 export function descriptorOf(path: string, dash: 0 | 1): number | undefined {
@@ -79,7 +79,7 @@ function readSome(fd: number, buffer: Buffer): number {
       const { code } = error as NodeJS.ErrnoException;
       // Windows reports the end of a pipe as an error.
       if (code === "EOF") return 0;
-      // Node.js makes standard input non-blocking, and the writer may be slower than this process.
+      // EAGAIN means that no data is available yet, because Node.js makes standard input non-blocking. Wait, and then read again.
       if (code !== "EAGAIN") throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pollMs);
     }

@@ -1,5 +1,6 @@
 /**
- * Determines the NATS servers, the credentials and the user. Options take precedence over the environment, and that over the configuration file.
+ * Determines the NATS servers, the credentials and the user. Options take precedence over the environment, and the environment over the configuration
+ * file.
  *
  * Credentials are removed from URLs before the URLs are passed on, so that no error, log or file shows them.
  */
@@ -36,8 +37,8 @@ const configurationKeys: readonly string[] = ["servers", "cluster", "user", "nat
 const credentialKeys = ["user", "pass", "token", "creds", "nkey"] as const;
 const natsKeys: readonly string[] = [...credentialKeys, "tls"];
 /**
- * These options of the NATS client change neither where nor as whom it connects. They are accepted and ignored, so that a program can pass the
- * object of its own connection.
+ * These options of the NATS client affect neither the server nor the identity of a connection. They are accepted and ignored, so that a program can
+ * pass the options object of its own NATS connection as `nats`.
  */
 const ignoredNatsKeys: readonly string[] = [
   ...["name", "debug", "verbose", "pedantic", "noEcho", "noRandomize", "noAsyncTraces", "inboxPrefix"],
@@ -63,7 +64,7 @@ export function natsTarget(options: ConnectionOptions, env: Environment = proces
       ...defined({ user, pass, token }),
       ...(creds === undefined ? {} : { creds: credentialReader("creds", creds) }),
       ...(nkey === undefined ? {} : { nkeySeed: credentialReader("nkey", nkey) }),
-      // With these options, even empty ones, the NATS client refuses a server without TLS.
+      // If `tls` is set, even to an empty object, the NATS client refuses a server without TLS.
       ...(tls || urls.some((url) => url.startsWith("tls:")) ? { tls: tlsOptions(tls || {}) } : {}),
     },
   };
@@ -79,9 +80,13 @@ function hasCredentials(source: NatsOptions): boolean {
   return credentialKeys.some((key) => source[key] !== undefined);
 }
 
-/** Returns the configured user, or else the NATS user, or else `any`. */
+/**
+ * Returns the configured user `named`. Without one, it returns the NATS user, or `any` if that is missing, is not a valid name, or is the nodes'
+ * reserved user `nodes`.
+ * @throws QuorateError CONFIG if `named` is invalid or is `nodes`, or if either name contains an nkey seed.
+ */
 export function userOf(named: string | undefined, natsUser: string | undefined): string {
-  // The user's name appears in subjects, and those appear in logs.
+  // Reject an nkey seed, because the user's name appears in NATS subjects, and so would leak into logs.
   if (seedIn(`${named} ${natsUser}`) !== undefined)
     refuse("user takes a name, not the seed of an nkey: pass that as nkey");
   if (named === undefined) return isName(natsUser) && natsUser !== nodesUser ? natsUser : anyUser;

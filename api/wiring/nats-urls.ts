@@ -30,7 +30,8 @@ function parseList(servers: unknown): Server[] {
   const urls = servers.split(",").map((url) => url.trim());
   return urls.map((url, at) => {
     const [, scheme, userinfo, host, port] = serverPattern.exec(url) ?? [];
-    // In nats://to,ken@host, the part before the comma would be taken for a host name, and be shown.
+    // Detect a credential that contains a comma. In nats://to,ken@host, the part before the comma would be taken for a host name, and leak into error
+    // messages.
     const isSplit = at > 0 && scheme === undefined && userinfo !== undefined && !urls[at - 1]?.includes("@");
     const isPort = Number(port ?? 1) >= 1 && Number(port ?? 1) <= 65_535;
     if (host === undefined || redact(host) !== host || !isPort || isSplit)

@@ -16,7 +16,7 @@ export function testClusters(): Map<string, Connect> {
 }
 
 /**
- * @returns undefined unless `servers`, or else NATS_URL, is the URL of a test cluster.
+ * Returns the function that connects to a test cluster, if `servers` (or else NATS_URL) is the URL of one. Otherwise returns undefined.
  * @throws QuorateError CLOSED if that cluster does not run in this thread.
  */
 export function findTestCluster(options: ClientOptions): Connect | undefined {

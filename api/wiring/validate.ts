@@ -81,7 +81,7 @@ export function checkShape(call: string, options: unknown, keys: readonly string
 
 export function checkName(option: string, value: unknown): void {
   if (!isName(value)) refuse(`${option} takes ${nameRule}, not ${formatOption(value)}`);
-  // Names appear in every log line.
+  // Reject an nkey seed, because names appear in every log line and would leak it.
   if (seedIn(value) !== undefined) refuse(`${option} takes a name, not the seed of an nkey`);
 }
 
