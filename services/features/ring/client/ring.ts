@@ -162,14 +162,26 @@ async function request<T>(
   const beganMs = clock.now();
   const timeoutMs = (): number => call?.timeoutMs ?? ports.defaultTimeoutMs();
   const deadlineMs = (): number => beganMs + timeoutMs();
+  let mayBeApplied = false;
   for (let attempt = 1; ; attempt += 1) {
     const command: RingCommand = { ...target, ...counts, stamp: isWrite ? stamps.next() : null };
     const result = await requests.request(command, deadlineMs, call?.signal);
     for (const { body } of result?.replies ?? []) if ("stamp" in body && body.stamp !== null) stamps.saw(body.stamp);
     if (result?.end === "met") return answersOf<T>(target, result);
     const isStale = result?.replies.some(({ body }) => body.kind === "error" && body.reason === "stale") === true;
-    if (!isWrite || !isStale || result?.end !== "outOfReach" || attempt === maxAttempts || clock.now() >= deadlineMs())
-      throw toRingError<T>(target, counts, result, timeoutMs());
+    if (
+      !isWrite ||
+      !isStale ||
+      result?.end !== "outOfReach" ||
+      attempt === maxAttempts ||
+      clock.now() >= deadlineMs()
+    ) {
+      const error = toRingError<T>(target, counts, result, timeoutMs());
+      if (!mayBeApplied || error.code === "UNKNOWN_OUTCOME") throw error;
+      const message = `${error.message}; some vnodes may have applied an earlier attempt`;
+      throw new RingError("UNKNOWN_OUTCOME", message, error.replies, error.missing);
+    }
+    mayBeApplied ||= codeOf(target.op, result) === "UNKNOWN_OUTCOME";
   }
 }
 
