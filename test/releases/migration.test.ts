@@ -53,7 +53,9 @@ const whole = { versions, trusted: true, distrusted: [], hasDamage: false };
 
 function filesIn(dir: string) {
   const names = readdirSync(dir, { recursive: true, encoding: "utf8" });
-  const files = names.filter((name) => statSync(join(dir, name)).isFile() && !/(LOCK|owner\.lock)$/.test(name));
+  const files = names.filter(
+    (name) => statSync(join(dir, name)).isFile() && !/(LOCK|owner\.lock|migrated)$/.test(name),
+  );
   return Object.fromEntries(files.map((name) => [name, readFileSync(join(dir, name), "latin1")]));
 }
 
@@ -111,6 +113,21 @@ it("keeps the old data as a directory of format 2, logs, and migrates once", asy
   rmSync(join(dir, "format-2"), { recursive: true });
   expect(await opened(dir, more)).toMatchObject(whole);
   expect(said).toHaveLength(3);
+});
+
+it("refuses to start after a rollback, in which the old version may have acknowledged writes", async () => {
+  const dir = copyOf("format-2");
+  await expectMigrated(dir);
+  // Every election of the old version saves a promise.
+  const rolledBack = new MetadataFile(nodeFiles, join(dir, "format-2"));
+  await rolledBack.save((await rolledBack.load()).blob!);
+  await rolledBack.close();
+  await expect(opened(dir)).rejects.toMatchObject({
+    code: "CONFIG",
+    message: expect.stringContaining("has been used"),
+  });
+  rmSync(join(dir, "format-2"), { recursive: true });
+  expect(await opened(dir)).toMatchObject(whole);
 });
 
 it("does not replace the old data of an earlier migration", async () => {

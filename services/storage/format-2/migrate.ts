@@ -29,6 +29,8 @@ import { type Copied, copyStore, type PreviousStore } from "./copy.ts";
 
 const stagingName = "format-3.tmp";
 const archiveName = "format-2";
+/** This file in the archive holds the generation that the archive's metadata file had at the migration. */
+const stampName = "migrated";
 
 export interface Migration extends StorageOptions {
   readonly files: Files;
@@ -51,8 +53,9 @@ export async function migrate(migration: Migration): Promise<ReadonlyMap<string,
     const metadata = decodeOwnMetadata(newest.blob, migration.cluster, migration.node);
     const mark = await readMark(files, `${dir}/high-water`);
     checkGeneration(dir, newest.generation, mark);
-    ({ distrusted } = await withMigrationError(dir, () => prepare(migration, metadata, mark)));
+    ({ distrusted } = await withMigrationError(dir, () => prepare(migration, metadata, mark, newest.generation)));
   }
+  if (format !== undefined && format !== formats.previous) await checkArchives(files, dir);
   if (format === formats.previous || format === formats.swapping) await withMigrationError(dir, () => swap(migration));
   if (format !== undefined && (await files.list(dir)).includes(stagingName)) {
     // One copy of the metadata may still have the format `swapping`, which needs the staging directory. Loading the metadata file repairs that copy,
@@ -64,9 +67,35 @@ export async function migrate(migration: Migration): Promise<ReadonlyMap<string,
 }
 
 /**
+ * Refuses a directory whose archive has been used as a data directory since the migration. After such a rollback, the archive has acknowledged writes
+ * that the migrated store lacks. A node saves its metadata file in every election, so the file's generation reveals the use.
+ */
+async function checkArchives(files: Files, dir: string): Promise<void> {
+  for (const name of await files.list(dir)) {
+    if (name !== archiveName && !/^format-2\.\d+$/.test(name)) continue;
+    const archive = `${dir}/${name}`;
+    // An archive that cannot be read proves no rollback, and the node does not need it.
+    const stamp = await files.read(`${archive}/${stampName}`).catch(() => undefined);
+    if (stamp === undefined) continue;
+    const { newest } = await inspectMetadataFile(files, archive);
+    if (newest === undefined || !(newest.generation > Number.parseInt(Buffer.from(stamp).toString(), 10))) continue;
+    throw new QuorateError(
+      "CONFIG",
+      `${archive} has been used since the migration, and may have writes that ${dir} lacks. To keep them, make ${archive} ` +
+        `the data directory of this node. To discard them, move it out of ${dir}. Do the same on every node`,
+    );
+  }
+}
+
+/**
  * Builds the staging directory, then sets the format to `swapping`, after which the migration cannot be rolled back.
  */
-async function prepare(migration: Migration, metadata: Metadata, mark: Mark | undefined): Promise<Copied> {
+async function prepare(
+  migration: Migration,
+  metadata: Metadata,
+  mark: Mark | undefined,
+  generation: number,
+): Promise<Copied> {
   const { dir, files, onEvent } = migration;
   const staging = `${dir}/${stagingName}`;
   // Take LevelDB's lock, the only lock that a format 2 node respects. If such a node ran during the migration, its writes would be lost.
@@ -77,7 +106,7 @@ async function prepare(migration: Migration, metadata: Metadata, mark: Mark | un
     try {
       await files.remove(staging);
       copied = await buildNew(migration, staging, metadata, mark);
-      await copyOld(files, dir, `${staging}/old`);
+      await copyOld(files, dir, `${staging}/old`, generation);
     } catch (error) {
       // Free the space: the disk may be full, and the old version may have to keep running on it.
       await files.remove(staging).catch(() => undefined);
@@ -145,17 +174,21 @@ async function openSource(
 }
 
 /** Copies the files that the node overwrites in place. `objects/` is not copied, because the swap moves it. */
-async function copyOld(files: Files, dir: string, old: string): Promise<void> {
+async function copyOld(files: Files, dir: string, old: string, generation: number): Promise<void> {
+  const write = async (path: string, bytes: Uint8Array): Promise<void> => {
+    const file = await files.open(path);
+    await runAll([() => file.write(bytes, 0), () => file.datasync(), () => file.close()]);
+  };
   const copy = async (from: string, to: string, names: readonly string[]): Promise<void> => {
     await files.makeDirectory(to);
     for (const name of names) {
       const bytes = await files.read(`${from}/${name}`);
-      if (bytes === undefined) continue;
-      const file = await files.open(`${to}/${name}`);
-      await runAll([() => file.write(bytes, 0), () => file.datasync(), () => file.close()]);
+      if (bytes !== undefined) await write(`${to}/${name}`, bytes);
     }
     await files.syncDirectory(to);
   };
+  await files.makeDirectory(old);
+  await write(`${old}/${stampName}`, Buffer.from(`${generation}\n`));
   await copy(dir, old, [...metadataFileNames, "high-water"]);
   const ring = (await files.list(`${dir}/ring`)).filter((name) =>
     /^(CURRENT$|MANIFEST-|\d+\.(ldb|sst|log)$)/.test(name),
