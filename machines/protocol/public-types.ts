@@ -509,7 +509,7 @@ export interface Transactions<T = unknown> {
    * Runs `work`, and commits its writes if nothing that it has read has changed. After a conflict it runs `work` again, until the timeout, so `work`
    * must have no other effects. An error of `work` is passed on only if its reads were still current. `work` is never repeated after UNKNOWN_OUTCOME.
    * @returns the result of the attempt that was committed.
-   * @throws QuorateError PRECONDITION_FAILED if conflicts last until the timeout, TIMEOUT if the first attempt does, CANCELLED, and the errors of
+   * @throws QuorateError PRECONDITION_FAILED if conflicts last until the timeout, TIMEOUT if one attempt does, CANCELLED, and the errors of
    * `Atomic.commit`.
    * @example
    * await accounts.transaction(async (tx) => {

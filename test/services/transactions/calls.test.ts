@@ -67,6 +67,7 @@ describe("atomic", () => {
       first().put("b", 1, { ttlMs: -1 }),
       first().put("b", 1, { guard: {} } as never),
       first().check("b", ""),
+      Reflect.apply(first().delete, first(), ["b", { guard: {} }]),
       first().check("b", null as never),
     ])
       expect(await codeOf(commit.commit())).toBe("INVALID_ARGUMENT");
@@ -169,6 +170,31 @@ describe("transaction", () => {
     expect(await codeOf(store.transaction(slow, { signal: stop.signal }))).toBe("CANCELLED");
     await cluster.clock.advance(1000);
     expect(await balances()).toEqual([100, 100]);
+  });
+
+  it("writes nothing if the function has misplaced an option, or has not awaited a read", async () => {
+    const { store, codeOf, balances } = await bank();
+    expect(() => Reflect.apply(store.atomic, store, [{ guard: {} }])).toThrow(/takes no argument/);
+    const misplaced = store.transaction((tx) => Reflect.apply(tx.delete, tx, ["a", { guard: {} }]));
+    expect(await codeOf(misplaced)).toBe("INVALID_ARGUMENT");
+    const forgetful = store.transaction((tx) => {
+      tx.put("a", 80);
+      tx.get("b")
+        .then((b) => tx.put("b", b!.value + 20))
+        .catch(() => undefined);
+    });
+    expect([await codeOf(forgetful), await balances()]).toEqual(["INVALID_ARGUMENT", [100, 100]]);
+  });
+
+  it("reports an outage as such, also after a conflict", async () => {
+    const { cluster, store, codeOf } = await bank();
+    let runs = 0;
+    const interrupted = store.transaction(async (tx) => {
+      if ((runs += 1) === 2) for (const name of ["n1", "n2", "n3"]) cluster.kill(name);
+      await tx.get("a");
+      if (runs === 1) await store.put("a", 1);
+    });
+    expect([await codeOf(interrupted), runs]).toEqual(["UNAVAILABLE", 2]);
   });
 
   it("is not repeated after an unknown outcome", async () => {

@@ -6,7 +6,7 @@ import type { CallOptions, Entry, EntryOptions, Transaction } from "#machines/pr
 import { checkedStoredKey, invalid } from "../../../rpc/arguments.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import { entryOf } from "../../../rpc/values/entry.ts";
-import { checkEntryCount, encodePut, type TransactionPorts } from "./commit.ts";
+import { checkEntryCount, encodePut, refuseSurplus, type TransactionPorts } from "./commit.ts";
 
 type StoredEntry = Pick<ClientResponse, "value" | "version">;
 
@@ -19,6 +19,10 @@ export class Attempt<T> {
   readonly #ports: TransactionPorts;
   readonly #callOptions: () => CallOptions;
   #isOver = false;
+  /** The number of reads that have no response yet. */
+  pendingReads = 0;
+  /** The error of the first read that has failed, or null. */
+  readError: unknown = null;
 
   /** The object that the transaction's function receives. Its methods do not use `this`, so they can be destructured. */
   readonly tx: Transaction<T> = {
@@ -28,9 +32,14 @@ export class Attempt<T> {
       if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
       return Promise.all(keys.map((key: string) => this.#get(key)));
     },
-    put: (key, value, options?: EntryOptions) =>
-      this.#write(key, () => encodePut(this.#ensemble, value, options, this.#ports.maxValueBytes)),
-    delete: (key) => this.#write(key, () => null),
+    put: (key, value, options?: EntryOptions, surplus?: unknown) => {
+      refuseSurplus("put", surplus);
+      this.#write(key, () => encodePut(this.#ensemble, value, options, this.#ports.maxValueBytes));
+    },
+    delete: (key, surplus?: unknown) => {
+      refuseSurplus("delete", surplus);
+      this.#write(key, () => null);
+    },
   };
 
   /** @param callOptions returns the signal and the remaining time of the whole transaction. */
@@ -68,6 +77,14 @@ export class Attempt<T> {
       return response;
     });
     this.#reads.set(key, read);
+    this.pendingReads += 1;
+    read.then(
+      () => (this.pendingReads -= 1),
+      (error: unknown) => {
+        this.pendingReads -= 1;
+        this.readError ??= error;
+      },
+    );
     return read;
   }
 

@@ -18,7 +18,11 @@ export function loadTransactions(): Promise<typeof import("./transaction.ts")> {
 
 export function transactionCalls<T>(ensemble: EnsembleName, ports: TransactionPorts): Transactions<T> {
   return {
-    atomic: () => new AtomicCommit<T>(ensemble, ports),
+    atomic: (surplus?: unknown) => {
+      if (surplus !== undefined)
+        throw invalid("atomic takes no argument: pass options to its commit(), and a function to transaction()");
+      return new AtomicCommit<T>(ensemble, ports);
+    },
     transaction: async <R>(...args: unknown[]) => {
       const usage = "transaction takes a function, which gets a tx to read and write with";
       const [work, options] = inEitherOrder<(tx: Transaction<T>) => R | Promise<R>, CommitOptions>(args, usage);

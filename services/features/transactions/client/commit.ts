@@ -44,9 +44,7 @@ export function encodePut(
     throw invalid(`the options must be an object, not ${formatArgument(options)}`);
   const other = givenNames(options ?? {}).find((name) => name !== "ttlMs" && name !== "session");
   if (other !== undefined)
-    throw invalid(
-      `a put in a commit takes only ttlMs and session; ${formatArgument(other)} may be an option of the commit`,
-    );
+    throw invalid(`a put in a commit has no option ${formatArgument(other)}: it takes ttlMs and session`);
   return withOptions(encodeValue(value, maxValueBytes), ensemble, options);
 }
 
@@ -54,6 +52,18 @@ export function encodePut(
 export function checkEntryCount(count: number): void {
   if (count > maxCommitEntries)
     throw invalid(`a commit can have at most ${maxCommitEntries} checks and writes together: split it`);
+}
+
+/**
+ * Refuses an argument after the last one of a call, because ignoring a `guard` or a version there would make the write unconditional. A number is the
+ * index that `forEach` and `map` pass.
+ * @throws QuorateError INVALID_ARGUMENT
+ */
+export function refuseSurplus(call: string, surplus: unknown): void {
+  if (surplus !== undefined && typeof surplus !== "number")
+    throw invalid(
+      `${call} has one argument too many: guard, timeoutMs and signal are options of commit() and transaction()`,
+    );
 }
 
 export async function sendCommit(
@@ -103,19 +113,27 @@ export class AtomicCommit<T> implements Atomic<T> {
     this.#ports = ports;
   }
 
-  check(key: string, version: string | undefined): this {
+  check(key: string, version: string | undefined, surplus?: unknown): this {
     return this.#add(() => {
+      refuseSurplus("check", surplus);
+      if (version === null) throw invalid("check takes undefined, not null, for a key that must be absent");
       if (version !== undefined) checkVersion(version);
       this.#checks.push({ key: checkedStoredKey(key), version: version ?? "" });
     });
   }
 
-  put(key: string, value: T, options?: EntryOptions): this {
-    return this.#add(() => this.#write(key, encodePut(this.#ensemble, value, options, this.#ports.maxValueBytes)));
+  put(key: string, value: T, options?: EntryOptions, surplus?: unknown): this {
+    return this.#add(() => {
+      refuseSurplus("put", surplus);
+      this.#write(key, encodePut(this.#ensemble, value, options, this.#ports.maxValueBytes));
+    });
   }
 
-  delete(key: string): this {
-    return this.#add(() => this.#write(key, null));
+  delete(key: string, surplus?: unknown): this {
+    return this.#add(() => {
+      refuseSurplus("delete", surplus);
+      this.#write(key, null);
+    });
   }
 
   async commit(options?: CommitOptions): Promise<{ readonly versions: ReadonlyMap<string, string> }> {

@@ -5,10 +5,16 @@ import type { TimerHandle } from "#machines/protocol/ports";
 import type { CallOptions, CommitOptions, Transaction } from "#machines/protocol/public-types";
 import { type TransactionEvent, transactionMachine } from "#machines/transaction/machine";
 import { onAbort } from "../../../rpc/abort.ts";
+import { invalid } from "../../../rpc/arguments.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { drawId } from "../../../runtime/draw-id.ts";
 import { Attempt } from "./attempt.ts";
 import { conflictError, sendCommit, type TransactionPorts } from "./commit.ts";
+
+/** How long after its deadline a transaction waits for the error of a pending read. */
+const readGraceMs = 50;
+const unawaitedRead =
+  "the function of transaction() returned before its tx.get had ended: await all its work. Nothing was written";
 
 export class TransactionCall<T, R> {
   readonly #ensemble: EnsembleName;
@@ -22,6 +28,7 @@ export class TransactionCall<T, R> {
   #attemptBeganMs = 0;
   #timer: TimerHandle | null = null;
   #pauseMs = 0;
+  #conflictAtMs = 0;
   #result: R | undefined;
   /** The error with which the call rejects if its chart ends in `failed`. */
   #error: unknown;
@@ -80,7 +87,9 @@ export class TransactionCall<T, R> {
   }
 
   #armTimeout(expire: () => void): void {
-    const check = (): void => (this.#leftMs() > 0 ? this.#armTimeout(expire) : expire());
+    // A pending read ends at the same deadline, and its error names the cause.
+    const isReadDue = (): boolean => this.#attempt.pendingReads > 0 && this.#attempt.readError === null;
+    const check = (): void => (this.#leftMs() > (isReadDue() ? -readGraceMs : 0) ? this.#armTimeout(expire) : expire());
     this.#timer = this.#ports.clock.setTimer(check, Math.max(1, this.#leftMs()));
   }
 
@@ -95,14 +104,15 @@ export class TransactionCall<T, R> {
 
   #interrupt(): void {
     const what = `the transaction in ensemble ${this.#ensemble}`;
-    this.#error =
-      this.#options.signal?.aborted === true
-        ? requestError("CANCELLED", `${what} was cancelled: nothing was written`)
-        : (this.#conflict?.() ??
-          requestError(
-            "TIMEOUT",
-            `${what} did not reach its commit in time: nothing was written. Allow more timeoutMs`,
-          ));
+    const isCancelled = this.#options.signal?.aborted === true;
+    // Contention is the cause only if the earlier attempts have taken most of the time.
+    const nowMs = this.#ports.clock.now();
+    const isContended = this.#conflictAtMs - this.#beganMs >= nowMs - this.#conflictAtMs;
+    this.#error = isCancelled
+      ? requestError("CANCELLED", `${what} was cancelled: nothing was written`)
+      : ((isContended ? this.#conflict?.() : null) ??
+        this.#attempt.readError ??
+        requestError("TIMEOUT", `${what} did not reach its commit in time: nothing was written. Allow more timeoutMs`));
     this.#send("interrupted");
   }
 
@@ -113,6 +123,8 @@ export class TransactionCall<T, R> {
     let error: unknown;
     try {
       this.#result = await this.#work(attempt.tx);
+      // The code that waits for such a read would write after the commit, which would then lack those writes.
+      if (attempt.pendingReads > 0) throw invalid(unawaitedRead);
     } catch (thrown) {
       [end, error] = ["threw", thrown];
     }
@@ -135,7 +147,7 @@ export class TransactionCall<T, R> {
       if ("versions" in outcome) return this.#send("accepted");
       const message = `others kept writing in ensemble ${this.#ensemble} until the transaction's timeout, and nothing was written`;
       this.#conflict = () => conflictError(message, checks, outcome.failed);
-      this.#pauseMs = outcome.pauseMs;
+      [this.#pauseMs, this.#conflictAtMs] = [outcome.pauseMs, this.#ports.clock.now()];
       this.#send("conflict");
       return this.#isInterrupted ? this.#interrupt() : undefined;
     } catch (error) {
