@@ -4,7 +4,10 @@ import { isName, type EnsembleName } from "./identifiers.ts";
 import { isBound } from "./list.ts";
 import { fromJsonBytes } from "./lock.ts";
 
-/** Watches the keys whose prefix is the request's key. The client resends it periodically to keep the watch alive. */
+/**
+ * Starts or renews a watch. The `key` of the enclosing client request is the prefix of the watched keys. The client resends the request periodically
+ * to keep the watch alive.
+ */
 export interface WatchRequest {
   readonly id: string;
   /** The range of watched keys. An empty string means no bound. */
@@ -47,8 +50,8 @@ export interface WatchResponse {
   /** The progress of a watch that has received all changes up to `position`. */
   readonly progress?: Progress;
   /**
-   * The first of the changes that `since` or `inherit` requested. Empty if there are no more, and absent if the leader
-   * no longer has them.
+   * The oldest changes that `since` or `inherit` requested, as many as fit into one response. Empty if there are no more, and absent if the leader
+   * cannot supply them.
    */
   readonly missed?: readonly MissedChange[];
 }

@@ -215,7 +215,7 @@ export function isNamedBy(object: StoredObject, entry: LeafEntry): boolean {
   return sameBallot(object.ballot, entry.ballot) && sameHash(object.hash, entry.hash);
 }
 
-/** Converts damage on a tree path to the result of reading a key below it. */
+/** Builds the `damaged` read result for a key whose lookup has reached a damaged page or segment of the hash tree. */
 export function damagedTree({ level, index, what }: TreeDamage): Extract<ReadResult, { kind: "damaged" }> {
   return { kind: "damaged", part: "tree", what: `${placeName(level, index)}: ${what}` };
 }

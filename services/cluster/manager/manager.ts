@@ -298,7 +298,7 @@ export class Manager {
     }
   }
 
-  /** Tells a removed node that still sends messages of its removal, at most once per gossip interval. */
+  /** Sends a removal notice to a node that was removed but still sends messages. A node gets at most one notice in each gossip interval. */
   notifyRemoved(node: NodeName): void {
     const { state } = this;
     const now = this.#options.clock.now();

@@ -45,7 +45,7 @@ export interface LockSession {
   writable: () => Prefixes;
 }
 
-/** The interval of the timer that expires sessions. A session expires at most this much late. */
+/** The interval of the timer that expires sessions. Pauses of the process and a larger `clockDrift` can delay an expiry beyond this. */
 export const stepMs = 100;
 /** A longer gap between timer ticks means that the process was paused. At most this much of it is counted. */
 const maxStepMs = 3 * stepMs;

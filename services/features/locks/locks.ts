@@ -168,7 +168,11 @@ export class Locks {
     return this.#doubtful.has(key);
   }
 
-  /** Describes the holders and the queue of a lock. @param cursor the cursor of an earlier response, or "" for no missed changes. */
+  /**
+   * Describes the holders and the queue of a lock.
+   * @param cursor the cursor of an earlier response. The result then also lists the election's changes of holder since that response. With "", it
+   * lists none.
+   */
   holdersOf(key: string, value: Uint8Array | null, cursor = ""): LockHolders {
     const record = this.#read(key, value);
     return {

@@ -1,6 +1,6 @@
 /**
- * Runs the ring host as a child of the node's supervisor, with a new host for each start. A host exists even while the ring is stopped, so that
- * requests are refused at once.
+ * Runs the `RingHost`, which serves this node's vnodes and coordinates ring requests, as a child of the node's supervisor. Each start uses a new
+ * `RingHost`. One exists even while the ring is stopped, so that requests are refused at once.
  */
 import type { Child } from "../../runtime/supervision.ts";
 import type { RingHost } from "./ring-host.ts";

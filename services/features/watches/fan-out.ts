@@ -65,7 +65,7 @@ const turnBytes = 128 * 1024;
 const fullBytes = 16 * 1024;
 /** A feed with more unsent bytes than this drops its changes. Its receivers detect that by the gap in their sequence numbers. */
 const maxUnsentBytes = 16 * 2 ** 20;
-/** Responses to writers are delayed while the unsent bytes of all receivers together exceed this. */
+/** Responses to writers are delayed while the unsent bytes of all receivers together exceed this, and at least one feed exceeds `fullBytes`. */
 const behindBytes = 8 * 2 ** 20;
 
 export class FanOut {
@@ -211,7 +211,7 @@ export class FanOut {
       this.#woken.push(receiver);
     }
     if (feed.idle.size > 0) feed.idle.clear();
-    // A frontier message counts as half of `fullBytes`, so the feed soon bypasses the rate limit. A watcher with an outdated frontier would ask the
+    // A frontier message counts as half of `fullBytes`, so the feed soon bypasses the rate limit. If frontiers were delayed, a watcher could ask the
     // next leader for older writes than that leader has kept.
     const bytes = messageBytes + (isFrontier ? fullBytes / 2 : change.key.length + (change.value?.length ?? 0));
     this.#remove(feed, name);
