@@ -255,6 +255,8 @@ export function withText<F extends (...args: never) => unknown>(run: F, text: ()
   return run;
 }
 
+export const hasText = (value: unknown): value is () => unknown => typeof value === "function" && texts.has(value);
+
 const width = 112;
 const plainName = /^[A-Za-z_$][\w$]*$/;
 

@@ -69,8 +69,9 @@ export class Cases {
   outcomeOf({ kind }: SearchMove, one: Case): Outcome {
     const { output, snapshot, error } = (this.payload(one, {}) ?? {}) as Readonly<Record<string, unknown>>;
     if (kind === "done") return { done: output };
-    if (kind === "snapshot") return { snapshot };
-    if (one.samples.has("error")) return { error };
+    // A literal omits an undefined field, which would turn these outcomes into `done`.
+    if (kind === "snapshot") return { snapshot: snapshot ?? {} };
+    if (one.samples.has("error")) return { error: error ?? null };
     return { error: errorLike(typeof error === "object" && error !== null ? { ...error } : {}) };
   }
 

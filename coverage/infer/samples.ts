@@ -1,7 +1,7 @@
 /** Generates candidate payloads: derives a payload's shape from the recorded operations, and lists values to try for each field. */
 import { dateAt, epochMs } from "../freeze.ts";
 import { isPlain, type Use, type Uses } from "./recording-proxy.ts";
-import { literal, withText } from "../values.ts";
+import { hasText, literal, withText } from "../values.ts";
 
 /** A field of a payload, with its inferred type. */
 export interface PayloadSlot {
@@ -243,7 +243,7 @@ export class Template {
 export function valueAt(value: unknown, path: string): unknown {
   let at = value;
   for (const name of path === "" ? [] : path.split(".")) {
-    if (name === "()" && typeof at === "function") at = (at as () => unknown)();
+    if (name === "()" && hasText(at)) at = at();
     else if (typeof at !== "object" || at === null) return undefined;
     else at = (at as Readonly<Record<string, unknown>>)[name === "*" ? "0" : name];
   }

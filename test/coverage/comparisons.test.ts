@@ -3,6 +3,7 @@ import { runInThisContext } from "node:vm";
 import { and, assign, createMachine, fromPromise, not, or, sendTo } from "xstate";
 import { describe, expect, it } from "vitest";
 import { findModel, planTests, type Plan } from "#coverage/coverage";
+import { literal } from "#coverage/values";
 import { instrument, type Hooks } from "#coverage/infer/instrument";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the machines are untyped, as in a JavaScript project
@@ -122,6 +123,18 @@ it("stubs a guard on a child's state, and guards that the application supplies l
     },
   );
   expect(gaps(plan)).toEqual([]);
+});
+
+it("does not call the native methods of a list while it reads a payload's fields", () => {
+  const plan = planOf(guarded(({ event }: Loose) => [...event.items].length > 0 && event.items.lastIndexOf(7) < 0));
+  expect(gaps(plan)).not.toContain("transition a|GO|0");
+});
+
+it("prints a falsy error so that the written outcome is still an error", () => {
+  const onError = [{ guard: ({ event }: Loose) => event.error && true, target: "b" }, "c"];
+  const { model } = planOf({ states: { a: { invoke: { src: "load", onError } }, b: {}, c: {} } });
+  const printed = runInThisContext(`(${literal(model.outcomes)})`);
+  expect(Object.values(printed.load).map((outcome) => Object.keys(outcome as object))).toEqual([["error"], ["error"]]);
 });
 
 it("spends steps in proportion to the effort, and reports its progress", () => {
