@@ -42,6 +42,11 @@ export function addExtensions(...extensions: Parameters<typeof addExtension>[0][
   addExtension({ Class: Uint8Array, type: unusedType, pack: packBytes as never });
 }
 
+/** Replaces the function that decodes an extension. */
+export function setReader(type: number, read: (items: unknown[]) => object): void {
+  addExtension({ type, read });
+}
+
 class NegativeZero {
   readonly value = -0;
 }

@@ -1,5 +1,5 @@
 /** Packs and unpacks values with msgpackr, and registers the extensions of value-format.ts that it lacks or treats differently. */
-import { addExtensions, createPackr, withSpareBoms } from "#machines/protocol/msgpack";
+import { addExtensions, createPackr, setReader, withSpareBoms } from "#machines/protocol/msgpack";
 import { arrayBufferCode, dataViewCode, extensions, subclassCode, typedArrays } from "./value-format.ts";
 import { scanValue } from "./value-scan.ts";
 
@@ -32,13 +32,12 @@ export class PackedView {
   }
 }
 
-/** True while `unpackByDefinition` runs. It decodes objects as Maps, so real Maps must stay wrapped in `PackedMap`. */
-let keepsMapsPacked = false;
-
-function readMap(pairs: unknown[]): object {
+function checkedPairs(pairs: unknown[]): [unknown, unknown][] {
   if (!pairs.every(Array.isArray)) throw new Error("a map without pairs");
-  return keepsMapsPacked ? new PackedMap(pairs) : new Map(pairs as [unknown, unknown][]);
+  return pairs as [unknown, unknown][];
 }
+
+const readMap = (pairs: unknown[]): object => new Map(checkedPairs(pairs));
 
 function unpackView(payload: Uint8Array): object {
   const code = payload[0] as number;
@@ -84,11 +83,12 @@ export function unpackValue(bytes: Uint8Array): unknown {
  * throws for a field name such as `toString` if the application has frozen Object.prototype.
  */
 function unpackByDefinition(buffer: Uint8Array): unknown {
-  keepsMapsPacked = true;
+  // Real Maps stay wrapped meanwhile. The reader is replaced in msgpackr's table, because the one there may belong to another copy of this package.
+  setReader(extensions.map, (pairs) => new PackedMap(checkedPairs(pairs)));
   try {
     return withObjects(mapPackr.unpack(buffer));
   } finally {
-    keepsMapsPacked = false;
+    setReader(extensions.map, readMap);
   }
 }
 

@@ -107,7 +107,10 @@ describe("values come back as they were", () => {
     expect(roundTrip(value)).toEqual({ before: "a", now: { inner: 1 } });
   });
 
-  test("a field may have the name of a read-only property of Object.prototype", () => {
+  test("a field may have the name of a read-only property of Object.prototype", async () => {
+    // A second copy of the package replaces the extensions in the table that both share.
+    const copy = "../../../services/rpc/values/value-pack.ts?copy";
+    await import(copy);
     const value = [{ valueOf: new Map([[{ a: 1 }, new Set([{ valueOf: marked }])]]) }];
     let result: unknown;
     Reflect.defineProperty(Object.prototype, "valueOf", { writable: false });
