@@ -11,13 +11,15 @@ it(
   { timeout: 600_000 },
   async () => {
     const seen = new Set<string>();
-    for (let seed = 1; seed <= seeds; seed += 1) {
+    const reads = ["read-only transaction", "page", "snapshot", "mirror", "watched put"];
+    const wanted = ["transaction: ok", "atomic: ok", "single key: ok", ...reads];
+    // The faults of one seed can keep a kind of call from ever succeeding, so a few more seeds may follow.
+    for (let seed = 1; seed <= seeds || (seed <= seeds + 5 && !wanted.every((name) => seen.has(name))); seed += 1) {
       const { violations, stats } = await simulate({ seed, minutes: 0.1, nodes: 3, tellers: 3 });
       expect([violations, stats.undecidedKeys], `seed ${seed}`).toEqual([[], 0]);
       for (const name of Object.keys(stats.bank)) seen.add(name);
     }
-    const reads = ["read-only transaction", "page", "snapshot", "mirror", "watched put"];
-    expect([...seen]).toEqual(expect.arrayContaining(["transaction: ok", "atomic: ok", "single key: ok", ...reads]));
+    expect([...seen]).toEqual(expect.arrayContaining(wanted));
   },
 );
 

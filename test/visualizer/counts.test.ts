@@ -78,6 +78,7 @@ describe.skipIf(findChromium() === undefined)("quorate inspect --counts", () => 
       const page = await browser.context.newPage();
       await page.goto(await url);
       await page.locator('[data-view="chart"]').click();
+      await page.getByRole("button", { name: "Details" }).click();
       await page.getByLabel("how often seen").check();
       const inBoth = counted["peer"]?.transitions[elected] ?? 0;
       await eventually("the counts of both", async () => (await seen(page, "probe.asking->election")) === inBoth);

@@ -313,6 +313,16 @@ it("a report names the holder and the queue in its order, within its limits", ()
   expect(desk.locks.report()).toEqual({
     sessions: 20,
     held: 1,
-    locks: [{ kind: "lock", name: "job", holders: ["of-101"], holding: 1, queue, waiting: 18 }],
+    locks: [
+      {
+        kind: "lock",
+        name: "job",
+        holders: ["of-101"],
+        holding: 1,
+        queue,
+        waiting: 18,
+        details: [{ grantedAtMs: expect.any(Number), host: "" }],
+      },
+    ],
   });
 });
