@@ -4,9 +4,56 @@ import type { NodeOptions, QuorateNode, WithServers } from "#machines/protocol/p
 import { natsBus } from "./wiring/client-wiring.ts";
 import { checkNodeOptions } from "./wiring/validate.ts";
 
-export { atom, connect, QuorateError, RingError } from "./client.ts";
-// oxlint-disable-next-line layers/imports -- client.ts lists these types by name, and TypeScript has no other way to share that list.
-export type * from "./client.ts";
+export { atom, connect, type ErrorCode, QuorateError, RingError } from "./client.ts";
+export type {
+  AccessRules,
+  AdminClient,
+  Atomic,
+  CallOptions,
+  ClientOptions,
+  ClusterStatus,
+  CommitOptions,
+  ConnectionEvent,
+  ConnectionOptions,
+  Counter,
+  Election,
+  EnsembleClient,
+  EnsembleConfig,
+  EnsembleStatus,
+  Entry,
+  EntryOptions,
+  Leader,
+  LeaderChange,
+  LeaderEvent,
+  ListOptions,
+  Listing,
+  Lock,
+  LockOptions,
+  Logger,
+  MemberChange,
+  MembershipStatus,
+  Mirror,
+  NatsOptions,
+  NewEnsemble,
+  QuorateClient,
+  RingCallOptions,
+  RingClient,
+  RingOptions,
+  Selector,
+  Semaphore,
+  Session,
+  SessionOptions,
+  Snapshot,
+  Term,
+  Transaction,
+  Transactions,
+  UserRights,
+  VnodeAnswer,
+  Watch,
+  WatchEvent,
+  WatchOptions,
+  WriteOptions,
+} from "./client.ts";
 export type { Modifier, NodeOptions, NodeStatus, QuorateNode } from "#machines/protocol/public-types";
 export type { Settings } from "#machines/protocol/settings";
 
