@@ -65,6 +65,9 @@ type Settled =
 /** Responds to the client, and starts the next operation on the key. */
 type Finish = (result: Result) => void;
 
+/** The shortest timeout of one round for a key that a feature holds. Slow disks extend it. */
+const minHeldRoundMs = 3000;
+
 export class KvLeader {
   readonly #ports: LeaderPorts;
   readonly #replicationPorts: ReplicationPorts;
@@ -444,14 +447,21 @@ export class KvLeader {
     return object;
   }
 
-  #replicateHeld(object: StoredObject, done: (hasQuorum: boolean) => void): void {
+  /**
+   * Repeats the round until it has a quorum. One round without a deadline would not do: it keeps needing every view that it has seen (PROTOCOL R13),
+   * also one whose members have been removed since. A new round counts under the current views.
+   */
+  #replicateHeld(object: StoredObject, done: (hasQuorum: boolean) => void, isStored = false): void {
     if (this.#stopped) return done(false);
     const { expiry } = this.#features;
     expiry.written(object.key, object.value);
-    return this.#replicate(object, Infinity, "held", (end) => {
+    const ended = (end: ReplicationResult): void => {
+      if (end === "unknown") return this.#replicateHeld(object, done, true);
       if (end === "quorum") expiry.written(object.key, object.value);
-      done(end === "quorum");
-    });
+      return done(end === "quorum");
+    };
+    const timeoutMs = Math.max(minHeldRoundMs, 4 * this.#ports.timeouts().quorumTimeoutMs);
+    return this.#replicate(object, this.#ports.clock.now() + timeoutMs, "held", ended, isStored);
   }
 
   /** The ballot that the next write in this turn will get. */
@@ -547,6 +557,7 @@ export class KvLeader {
     deadline: number,
     purpose: WritePurpose,
     then: (end: ReplicationResult) => void,
+    isStored = purpose === "resend",
   ): void {
     const { key, ballot } = object;
     const { objects, epoch, budget } = this.#ports;
@@ -554,7 +565,7 @@ export class KvLeader {
     invariant(!this.#stopped, "R6: nothing is written after the epoch has ended");
     invariant(this.#queues.isBusy(key), "R2: a write runs in the queue of its key");
     invariant(ballot.epoch === epoch && ballot.seq <= this.#seq, "R5, R17: a leader sends only its own ballots");
-    const present = purpose === "resend" ? null : objects.leaf(key);
+    const present = isStored ? null : objects.leaf(key);
     if (present !== null && !objects.write(object, present)) {
       then("damaged");
       return this.#ports.reports.treeDamaged(`the segment of key ${JSON.stringify(key)}`);
