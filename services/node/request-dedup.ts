@@ -12,7 +12,7 @@
 import { decodeCommit } from "#machines/protocol/commit";
 import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
 import type { Clock } from "#machines/protocol/ports";
-import { sharedName } from "../runtime/quota.ts";
+import { maxUsers } from "../runtime/quota.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 
 interface ClientMemory {
@@ -61,22 +61,39 @@ export function nodeTimeOf(clock: Clock): number {
 
 type MemoryLimits = () => { readonly maxClients: number; readonly clientMemoryMs: number };
 
+/** The deduplication tables of all users. Users beyond `maxUsers` share one table. */
 export class RequestMemories {
   readonly #users = new Map<string, RequestDedup>();
   readonly #make: () => RequestDedup;
+  #shared: RequestDedup | undefined;
+  /** The node time of the latest write in any evicted table. */
+  #forgottenAt = -Infinity;
 
   constructor(make: () => RequestDedup) {
     this.#make = make;
   }
 
   of(user: string): RequestDedup {
-    const name = sharedName(this.#users, user);
-    let memory = this.#users.get(name);
-    if (memory === undefined) {
-      memory = this.#make();
-      this.#users.set(name, memory);
-    }
+    const own = this.#users.get(user);
+    if (own !== undefined) return own;
+    // The shared table may hold writes of this user, whose duplicates a table of its own would run again.
+    if (this.#shared?.isIdle === false) return this.#shared;
+    if (this.#users.size >= maxUsers) this.#evictIdle();
+    const memory = this.#make();
+    memory.ignoreUpTo(this.#forgottenAt);
+    if (this.#users.size >= maxUsers) this.#shared = memory;
+    else this.#users.set(user, memory);
     return memory;
+  }
+
+  #evictIdle(): void {
+    this.#forgottenAt = Math.max(this.#forgottenAt, this.#shared?.lastWriteAt ?? -Infinity);
+    this.#shared = undefined;
+    for (const [user, memory] of this.#users) {
+      if (!memory.isIdle) continue;
+      this.#forgottenAt = Math.max(this.#forgottenAt, memory.lastWriteAt);
+      this.#users.delete(user);
+    }
   }
 }
 
@@ -86,6 +103,7 @@ const firstSweep = 256;
 /** The deduplication table for the clients of one user. */
 export class RequestDedup {
   #sweepAt: number;
+  #lastWriteAt: number;
   #sweptAt = -Infinity;
   #forgottenAt = -Infinity;
   /** The node time up to which unknown clients were refused for lack of capacity. Their requests up to that time are never run. */
@@ -100,11 +118,28 @@ export class RequestDedup {
     this.#clock = clock;
     this.#limits = limits;
     this.#sweepAt = Math.min(firstSweep, limits().maxClients);
+    this.#lastWriteAt = nodeTimeOf(clock);
+  }
+
+  /** The node time at which the last write or `settle` arrived, or else at which the table was created. */
+  get lastWriteAt(): number {
+    return this.#lastWriteAt;
+  }
+
+  /** Whether the duplicates of all writes in this table are too old to run. */
+  get isIdle(): boolean {
+    return (nodeTimeOf(this.#clock) - this.#lastWriteAt) * 1000 > this.#limits().clientMemoryMs;
+  }
+
+  /** Makes a new table ignore the writes up to this node time, which an evicted table may have admitted. */
+  ignoreUpTo(nodeTime: number): void {
+    this.#forgottenAt = nodeTime;
   }
 
   /** Decides whether an arriving write may run. After `run`, the caller must pass the write's response to `record`. */
   admit(client: string, request: ClientRequest): Admission {
-    const ageMs = (nodeTimeOf(this.#clock) - request.nodeTime) * 1000;
+    this.#lastWriteAt = nodeTimeOf(this.#clock);
+    const ageMs = (this.#lastWriteAt - request.nodeTime) * 1000;
     if (ageMs > this.#limits().clientMemoryMs) return { kind: "ignore" };
     // An unknown client's request from before the last eviction or refusal can never run, so no record is created for that client.
     if (!this.#clients.has(client) && request.nodeTime <= Math.max(this.#forgottenAt, this.#refusedAt))
@@ -127,6 +162,7 @@ export class RequestDedup {
 
   /** Blocks all earlier writes of this client to the request's key, including those that are still in the network. */
   settle(client: string, request: ClientRequest): void {
+    this.#lastWriteAt = nodeTimeOf(this.#clock);
     const memory = this.#recordOf(client, request);
     if (memory === null) return void this.#refuseUnknown(request);
     const place = placeOf(request);

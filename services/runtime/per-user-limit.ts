@@ -18,8 +18,11 @@ export class PerUserLimit {
     return true;
   }
 
+  /** A user may hold units under its own name and under the shared one. Its own are released first. */
   release(user: string): void {
-    const name = sharedName(this.#counts, user);
-    this.#counts.set(name, (this.#counts.get(name) ?? 1) - 1);
+    const name = this.#counts.has(user) ? user : "";
+    const count = (this.#counts.get(name) ?? 0) - 1;
+    if (count > 0) this.#counts.set(name, count);
+    else this.#counts.delete(name);
   }
 }

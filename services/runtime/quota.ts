@@ -31,10 +31,10 @@ const maxWorkMs = 50;
 /** A user counts as active for this time after the start of its last accounting interval (`Interval`). */
 const activeUserMs = 1000;
 /**
- * The maximum number of users that are tracked separately. A NATS server may let clients choose any user name, so the
+ * The maximum number of active users that are tracked separately. A NATS server may let clients choose any user name, so the
  * count must be bounded.
  */
-const maxUsers = 256;
+export const maxUsers = 256;
 
 interface Interval {
   sinceMs: number;
@@ -59,6 +59,7 @@ export class Quota {
   #loadBytes = 0;
   #loadSinceMs = -Infinity;
   #busyUntilMs = -Infinity;
+  #evictedAtMs = -Infinity;
 
   /** @param flush resolves when the NATS server has received every message that was published before the call. */
   constructor(clock: Clock, flush: () => Promise<void>) {
@@ -85,7 +86,11 @@ export class Quota {
     const open = users.get(name) ?? 0;
     if (open + bytes > maxOpenBytes) return null;
     users.set(name, open + bytes);
-    return () => void users.set(name, (users.get(name) ?? 0) - bytes);
+    return () => {
+      const left = (users.get(name) ?? 0) - bytes;
+      if (left > 0) users.set(name, left);
+      else users.delete(name);
+    };
   }
 
   /** Records that the node spent `ms` processing messages of this user. */
@@ -148,12 +153,19 @@ export class Quota {
 
   #interval(user: string): Interval {
     const now = this.#clock.now();
+    if (this.#intervals.size >= maxUsers && !this.#intervals.has(user)) this.#evictInactive(now);
     const name = sharedName(this.#intervals, user);
     const known = this.#intervals.get(name);
     if (known !== undefined && now - known.sinceMs < intervalMs) return known;
     const fresh = { sinceMs: now, responseBytes: 0, lookups: 0, workMs: 0 };
     this.#intervals.set(name, fresh);
     return fresh;
+  }
+
+  #evictInactive(now: number): void {
+    if (now - this.#evictedAtMs < intervalMs) return;
+    this.#evictedAtMs = now;
+    for (const [name, { sinceMs }] of this.#intervals) if (now - sinceMs >= activeUserMs) this.#intervals.delete(name);
   }
 }
 

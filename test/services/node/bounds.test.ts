@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import type { Clock } from "#machines/protocol/ports";
 import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
+import { PerUserLimit } from "#services/runtime/per-user-limit";
 import { Quota } from "#services/runtime/quota";
 import { RequestMemories, RequestDedup } from "#services/node/request-dedup";
 
@@ -104,4 +105,42 @@ it("a write of a client that was forgotten does not run again when the memory is
   expect(memory.admit("d", write(1, 3)).kind).toBe("run");
   clientMemoryMs = 60_000;
   expect(memory.admit("c", write(1, 0)).kind).toBe("ignore");
+});
+
+it("users who have left make room, so that later users get limits of their own", () => {
+  const time = new Time();
+  const [quota, places] = [new Quota(time.clock, () => Promise.resolve()), new PerUserLimit(1)];
+  const memories = new RequestMemories(() => new RequestDedup(time.clock, limits));
+  const [peer, value] = [{}, new Uint8Array(64 * 2 ** 20)];
+  for (let n = 0; n < 300; n += 1) {
+    quota.begin(peer, `u${n}`, value)?.();
+    quota.mayLocate(`u${n}`);
+    places.acquire(`u${n}`);
+    places.release(`u${n}`);
+    memories.of(`u${n}`).admit("c", write(1, 0));
+  }
+  time.ms += 60_000;
+  for (let n = 0; n < 1000; n += 1) quota.mayLocate("eve");
+  expect.soft(quota.mayLocate("alice")).toBe(true);
+  expect.soft(["eve", "alice"].map((user) => quota.begin(peer, user, value))).not.toContain(null);
+  expect.soft(["eve", "alice"].map((user) => places.acquire(user))).toEqual([true, true]);
+  expect.soft(memories.of("eve")).not.toBe(memories.of("alice"));
+});
+
+it("no write runs twice when the table of its user is evicted, or is no longer shared", () => {
+  const time = new Time();
+  let clientMemoryMs = 30_000;
+  const memories = new RequestMemories(
+    () => new RequestDedup(time.clock, () => ({ maxClients: 1000, clientMemoryMs })),
+  );
+  const admit = (user: string, nodeTime: number) => memories.of(user).admit(user, write(1, nodeTime)).kind;
+  for (let n = 0; n < 256; n += 1) admit(`u${n}`, 0);
+  time.ms = 20_000;
+  expect(admit("late", 20)).toBe("run");
+  time.ms = 40_000;
+  expect(admit("late", 20)).toBe("ignore");
+  time.ms = 100_000;
+  expect(admit("new", 100)).toBe("run");
+  clientMemoryMs = 600_000;
+  expect([admit("u1", 0), admit("late", 20)]).toEqual(["ignore", "ignore"]);
 });
