@@ -32,6 +32,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       cluster,
       node: name,
       restartWaitMs: restartWaitMs(settings),
+      clock: systemClock,
       backend: options.backend ?? "level",
       onEvent: (event) => log.write("warn", event.what, { type: event.type }),
     });

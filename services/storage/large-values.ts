@@ -1,10 +1,11 @@
 /** Stores large values in the value log, verifies them at a start, and compacts the log. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { WriteBatch } from "#machines/protocol/ports";
-import { records } from "./level-scan.ts";
+import type { Clock, TimerHandle, WriteBatch } from "#machines/protocol/ports";
+import { KeyFilter } from "./key-filter.ts";
+import { recordLists } from "./level-scan.ts";
 import type { LevelBatch } from "./tree/level-pages.ts";
-import type { Db } from "./level-db.ts";
+import { type Db, isCorruption } from "./level-db.ts";
 import { encodeObject, setValuePlace, objectKeyOf, objectKind, placeIn, decodeVerified } from "./object-codec.ts";
 import type { ValueLog, ValuePlace } from "./value-log.ts";
 
@@ -14,16 +15,10 @@ const minValueBytes = 8192;
 const minBatchBytes = 32 * 1024;
 /** A compaction moves values in steps of about this many bytes, so that commits can run between the steps. */
 const movedBytes = 2 ** 20;
-/**
- * A compaction scans all object records. It starts only when the value log has this many bytes of garbage per record, so that the scan stays a small
- * share of the total work.
- */
-const minGarbagePerRecord = 2048;
-/**
- * The bytes of garbage that each write is assumed to leave in the value log, in case it replaces a large value. The estimate is low, because a small
- * value rarely replaces a large one.
- */
-const garbageOfSmallValue = 128;
+/** A compaction starts when the garbage fills this many files, and is at least half as large as the live values. */
+const minGarbageFiles = 4;
+/** A compaction scans all object records. The next one waits this many times the scan's duration, so that scans stay a small share of the work. */
+const restFactor = 10;
 
 /** This LevelDB key exists if the store has ever used its value log. */
 const usedKey = Buffer.from("v");
@@ -36,6 +31,11 @@ function isLarge(value: Uint8Array | null): value is Uint8Array {
   return value !== null && value.length >= minValueBytes;
 }
 
+function namesIn(objectKey: Buffer): [ensemble: EnsembleName, key: string] {
+  const keyAt = 2 + (objectKey[1] ?? 0);
+  return [objectKey.toString("utf8", 2, keyAt), objectKey.toString("utf8", keyAt)];
+}
+
 /** Whether a batch has enough bytes in large values to justify a write to the value log. */
 export function hasLargeValues(objects: Objects): boolean {
   return objects.reduce((sum, { object: { value } }) => sum + (isLarge(value) ? value.length : 0), 0) >= minBatchBytes;
@@ -44,6 +44,7 @@ export function hasLargeValues(objects: Objects): boolean {
 export interface LargeValuePorts {
   readonly db: Db;
   readonly log: ValueLog;
+  readonly clock?: Clock | undefined;
   /** Runs `write` between two commits. If `write` fails, all later commits fail too. */
   serialize<T>(write: () => Promise<T>): Promise<T>;
   compactionFailed(error: unknown): void;
@@ -53,10 +54,13 @@ export class LargeValues {
   readonly #ports: LargeValuePorts;
   /** The ensembles in which `check` found a damaged value. */
   readonly damaged = new Set<EnsembleName>();
-  /** Totals from the last scan of all object records. */
-  #counted = { records: 0, values: 0, bytes: 0 };
-  /** The estimated bytes of garbage in the value log. */
+  /** The keys that may have a value in the log. Each compaction fills `#nextKeys`, which then replaces the filter. */
+  #keys = new KeyFilter();
+  #nextKeys: KeyFilter | null = null;
+  /** The bytes of live values, and of the garbage since the last compaction. They decide only when a compaction starts, never what it deletes. */
+  #liveBytes = 0;
   #garbageBytes = 0;
+  #restTimer: TimerHandle | null = null;
   #compaction: Promise<void> | null = null;
   #isStopped = false;
 
@@ -68,18 +72,19 @@ export class LargeValues {
   async check(): Promise<void> {
     const { db, log } = this.#ports;
     const files = await log.sealed();
-    if (files.length === 0 && (await db.get(usedKey)) === undefined) return;
+    if (files.length === 0 && db.getSync(usedKey) === undefined) return;
     try {
-      for await (const [key, record] of this.#references()) {
-        const keyAt = 2 + (key[1] ?? 0);
-        if (!decodeVerified(key.toString("utf8", keyAt), key, record, db.readValue).ok)
-          this.damaged.add(key.toString("utf8", 2, keyAt));
+      for await (const [objectKey, record, { length }] of this.#references()) {
+        const [ensemble, key] = namesIn(objectKey);
+        this.#keys.add(key);
+        this.#liveBytes += length;
+        if (!decodeVerified(key, objectKey, record, db.readValue).ok) this.damaged.add(ensemble);
       }
     } catch (error) {
       // Ignore a scan that LevelDB cannot finish. Reads of the affected keys report the damage.
       if (!(error instanceof QuorateError)) throw error;
     }
-    this.#garbageBytes = files.length * log.fileBytes - this.#counted.bytes;
+    this.#garbageBytes = files.length * log.fileBytes - this.#liveBytes;
   }
 
   /** Durably appends the large values to the log, then adds the records of all objects to `writes`. */
@@ -88,29 +93,52 @@ export class LargeValues {
     for (const { ensemble, object } of objects) {
       const key = objectKeyOf(ensemble, object.key);
       const place = isLarge(object.value) ? places.next().value : undefined;
-      this.#garbageBytes += place?.length ?? 0;
       writes.put(key, encodeObject(key, object, place));
+      if (place === undefined) continue;
+      this.#liveBytes += place.length;
+      this.#keys.add(object.key);
+      this.#nextKeys?.add(object.key);
     }
     writes.put(usedKey, usedKey);
   }
 
-  /** Called after each commit. Starts a compaction if the estimated garbage is large enough. */
-  committed({ objects, removed }: WriteBatch): void {
-    const { records: all, values, bytes } = this.#counted;
-    if (values > 0) {
-      const deleted = removed.length + objects.filter(({ object }) => object.value === null).length;
-      this.#garbageBytes += (deleted * bytes) / all + objects.length * garbageOfSmallValue;
+  /** Counts the values in the log that a batch turns into garbage. Call this after the previous batch is written, and before this one. */
+  countReplaced({ objects, removed }: WriteBatch): void {
+    if (this.#keys.isEmpty) return;
+    for (const { ensemble, object } of objects) this.#countReplaced(ensemble, object.key);
+    for (const { ensemble, key } of removed) this.#countReplaced(ensemble, key);
+  }
+
+  #countReplaced(ensemble: EnsembleName, key: string): void {
+    if (!this.#keys.mayHave(key)) return;
+    const objectKey = objectKeyOf(ensemble, key);
+    try {
+      const record = this.#ports.db.getSync(objectKey);
+      const bytes = record === undefined ? 0 : (placeIn(objectKey, record)?.length ?? 0);
+      this.#liveBytes -= bytes;
+      this.#garbageBytes += bytes;
+    } catch (error) {
+      // The write may be the repair of this record, so it must not fail.
+      if (!isCorruption(error)) throw error;
     }
-    const thresholdBytes = Math.max(4 * this.#ports.log.fileBytes, bytes / 2, all * minGarbagePerRecord);
-    if (this.#garbageBytes < thresholdBytes || this.#compaction !== null || this.#isStopped) return;
+  }
+
+  /** Starts a compaction if there is enough garbage. The store calls this after each commit. */
+  compactIfDue(): void {
+    if (this.#garbageBytes < Math.max(minGarbageFiles * this.#ports.log.fileBytes, this.#liveBytes / 2)) return;
+    if (this.#compaction !== null || this.#restTimer !== null || this.#isStopped) return;
     this.#garbageBytes = 0;
     this.#compaction = this.#compact()
       .catch((error: unknown) => (this.#isStopped ? undefined : this.#ports.compactionFailed(error)))
-      .finally(() => (this.#compaction = null));
+      .finally(() => {
+        this.#compaction = null;
+        this.compactIfDue();
+      });
   }
 
   async stopCompaction(): Promise<void> {
     this.#isStopped = true;
+    if (this.#restTimer !== null) this.#ports.clock?.clearTimer(this.#restTimer);
     await this.#compaction;
   }
 
@@ -120,15 +148,32 @@ export class LargeValues {
 
   /** Moves the live values out of each file in which they take less than half of `fileBytes`, then deletes the file. */
   async #compact(): Promise<void> {
-    const { log, serialize } = this.#ports;
+    const { log, serialize, clock } = this.#ports;
+    const keys = new KeyFilter();
     // List the files while no commit is running. Otherwise a file could hold values whose records are not in LevelDB yet, and the scan below would
     // count these values as garbage.
-    const sealed = await serialize(() => log.sealed());
+    const sealed = await serialize(() => {
+      this.#nextKeys = keys;
+      return log.sealed();
+    });
+    const startMs = clock?.now() ?? 0;
     const used = new Map<number, number>();
-    for await (const [, , { file, length }] of this.#references()) used.set(file, (used.get(file) ?? 0) + length);
+    for await (const [objectKey, , { file, length }] of this.#references()) {
+      used.set(file, (used.get(file) ?? 0) + length);
+      keys.add(namesIn(objectKey)[1]);
+    }
+    [this.#keys, this.#nextKeys] = [keys, null];
+    if (clock !== undefined && !this.#isStopped) this.#rest(clock, restFactor * (clock.now() - startMs));
     const sparse = new Set(sealed.filter((file) => (used.get(file) ?? 0) < log.fileBytes / 2));
     if ([...sparse].some((file) => used.has(file))) await this.#evacuate(sparse);
     for (const file of sparse) await log.remove(file);
+  }
+
+  #rest(clock: Clock, delayMs: number): void {
+    this.#restTimer = clock.setTimer(() => {
+      this.#restTimer = null;
+      this.compactIfDue();
+    }, delayMs);
   }
 
   /**
@@ -162,18 +207,14 @@ export class LargeValues {
     await writes.write({ sync: true });
   }
 
-  /** Yields all object records that refer to the value log, and updates `#counted`. */
+  /** Yields all object records that refer to the value log. */
   async *#references(): AsyncGenerator<Reference> {
-    const counted = { records: 0, values: 0, bytes: 0 };
-    for await (const [key, record] of records(this.#ports.db, allObjects)) {
+    for await (const list of recordLists(this.#ports.db, allObjects)) {
       if (this.#isStopped) throw new QuorateError("CLOSED", "the store is closed");
-      counted.records += 1;
-      const place = placeIn(key, record);
-      if (place === undefined) continue;
-      counted.values += 1;
-      counted.bytes += place.length;
-      yield [key, record, place];
+      for (const [key, record] of list) {
+        const place = placeIn(key, record);
+        if (place !== undefined) yield [key, record, place];
+      }
     }
-    this.#counted = counted;
   }
 }

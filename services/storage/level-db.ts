@@ -47,7 +47,29 @@ export async function openLevel(path: string, createIfMissing: boolean, original
   });
   db.readValue = valueReader(dirname(original));
   await db.open();
+  withoutHeldSnapshots(db);
   return db;
+}
+
+/**
+ * Makes the iterators of `db` release their snapshots at once. While a snapshot is held, a compaction keeps several versions of a key, and LevelDB
+ * 1.20 can then move the newer one to a deeper level, so that reads return the older one permanently (google/leveldb issue 320).
+ *
+ * A LevelDB iterator copies the snapshot's sequence number when it is created, and pins the tables and memtables that it reads. So it keeps its
+ * view without the snapshot. The asynchronous `get`, `getMany`, `has` and `clear` hold a snapshot too, and must not run beside writes.
+ */
+function withoutHeldSnapshots(db: Db): void {
+  const open = db.iterator.bind(db);
+  db.iterator = ((options?: object) => {
+    // Each read of the iterator calls `ref`, which would refuse a closed snapshot.
+    const snapshot = Object.assign(db.snapshot(), { ref: () => undefined, unref: () => undefined });
+    try {
+      return open({ ...options, snapshot });
+    } finally {
+      // classic-level releases the snapshot synchronously, before another write can start.
+      void snapshot.close();
+    }
+  }) as Db["iterator"];
 }
 
 /**

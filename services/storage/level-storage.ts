@@ -54,6 +54,7 @@ import { scanObjects } from "./level-scan.ts";
 import {
   checkEnsemble,
   closeTrees,
+  isUnreferenced,
   type LevelForest,
   type OpenedTrees,
   openTrees,
@@ -262,7 +263,9 @@ export class LevelStorage implements Storage {
       return this.read(ensemble, key);
     };
     const { report, unreferenced, orphans } = await checkEnsemble(db, forest, ensemble, read);
-    this.#unreferencedKeys.push(...unreferenced);
+    // A key may have been written since the scan passed it. A commit after this check deletes the record before it writes the key again.
+    const tree = forest.tree(ensemble);
+    for (const key of unreferenced) if (isUnreferenced(tree, ensemble, key)) this.#unreferencedKeys.push(key);
     this.#orphans.set(ensemble, orphans);
     return report;
   }
@@ -279,11 +282,12 @@ export class LevelStorage implements Storage {
     const entered = this.#overlay.add(batch);
     await this.#serialize(async () => {
       if (blob !== undefined) await opened.metadataFile.save(blob);
+      opened.large.countReplaced(batch);
       if (writes !== undefined && isLarge) await opened.large.write(batch.objects, writes);
       if (writes !== undefined) await writes.write({ sync: true });
       opened.highWater.write({ turn: turn.turn, chain: turn.chain, generation: opened.metadataFile.generation });
     });
-    opened.large.committed(batch);
+    opened.large.compactIfDue();
     this.#overlay.markDurable(entered);
     opened.forest.markDurable(applied);
   }
@@ -400,7 +404,7 @@ export class LevelStorage implements Storage {
       problem === undefined && !isSalvaged ? marker.trees : undefined,
       problem === undefined && known ? chainReport.sums : undefined,
     );
-    this.#unreferencedKeys.push(...trees.unreferenced);
+    this.#unreferencedKeys = [...trees.unreferenced];
     const metadataFile = new MetadataFile(files, dir);
     const load = async (): Promise<OpenReport> => {
       const { blob, generation, damaged } = await metadataFile.load();
@@ -432,9 +436,10 @@ export class LevelStorage implements Storage {
   }
 
   async #openLargeValues(db: Db): Promise<LargeValues> {
-    const { files, dir, valueFileBytes, onEvent } = this.#options;
+    const { files, dir, valueFileBytes, onEvent, clock } = this.#options;
     const large = new LargeValues({
       db,
+      clock,
       log: new ValueLog(files, dir, valueFileBytes),
       serialize: (write) => this.#serialize(write),
       compactionFailed: (error) => onEvent?.({ type: "compactionFailed", what: String(error) }),

@@ -198,7 +198,7 @@ export async function checkEnsemble(
     if (++steps % stepsPerPause === 0) await pages.pause();
     if (level < treeHeight) continue;
     if (what !== undefined) damaged.add(index);
-    else keys.push(...damagedKeys(tree, index, read));
+    else for (const key of damagedKeys(tree, index, read)) keys.push(key);
   }
   const { unreferenced, orphans, salvaged } = await checkObjects(db, tree, ensemble, damaged);
   const segments = [...damaged].map((segment) => ({ segment, objects: salvaged.get(segment) ?? [] }));
@@ -219,15 +219,20 @@ async function checkObjects(db: Db, tree: Tree, ensemble: EnsembleName, damaged:
   const orphans = new Map<number, Buffer[]>();
   const salvaged = new Map<number, StoredObject[]>();
   for await (const [key, objectKey, record] of objectRecords(db, ensemble)) {
-    const isKey = objectKeyOf(ensemble, key).equals(objectKey);
     const segment = segmentOf(key);
-    if (isKey && damaged.has(segment)) {
+    if (damaged.has(segment) && objectKeyOf(ensemble, key).equals(objectKey)) {
       push(orphans, segment, objectKey);
       const decoded = decodeVerified(key, objectKey, record, db.readValue);
       if (decoded.ok) push(salvaged, segment, decoded.value);
-    } else if (!isKey || tree.get(key).kind === "absent") unreferenced.push(objectKey);
+    } else if (isUnreferenced(tree, ensemble, objectKey)) unreferenced.push(objectKey);
   }
   return { unreferenced, orphans, salvaged };
+}
+
+/** Whether the key of an object record is malformed, or has no entry in the tree at this moment. */
+export function isUnreferenced(tree: Tree, ensemble: EnsembleName, objectKey: Buffer): boolean {
+  const key = userKeyBytes(ensemble, objectKey).toString();
+  return !objectKeyOf(ensemble, key).equals(objectKey) || tree.get(key).kind === "absent";
 }
 
 async function* objectRecords(db: Db, ensemble: EnsembleName) {

@@ -36,8 +36,8 @@ export function openStorage(options: OpenStorageOptions): Storage {
     const defer = options.memory?.defer ?? ((callback) => void later(callback));
     return new MemoryStorage({ cluster, node, onEvent, disk, defer });
   }
-  const { files = nodeFiles, lock, restartWaitMs } = options;
-  return new LevelStorage({ dir, cluster, node, onEvent, files, lock, restartWaitMs, processId: process.pid });
+  const { files = nodeFiles, lock, restartWaitMs, clock } = options;
+  return new LevelStorage({ dir, cluster, node, onEvent, files, lock, restartWaitMs, clock, processId: process.pid });
 }
 
 export interface OpenVnodesOptions extends Pick<OpenStorageOptions, "backend" | "files" | "lock"> {

@@ -1,4 +1,5 @@
 import type { NodeName } from "#machines/protocol/identifiers";
+import type { Clock } from "#machines/protocol/ports";
 
 /** An event that a store reports for the log. `what` is a human-readable description. */
 export interface StorageEvent {
@@ -31,5 +32,7 @@ export interface StorageOptions {
   readonly dir: string;
   readonly cluster: string;
   readonly node: NodeName;
+  /** Paces the compactions of the value log. Without a clock, each starts as soon as it is due. */
+  readonly clock?: Clock | undefined;
   readonly onEvent?: ((event: StorageEvent) => void) | undefined;
 }

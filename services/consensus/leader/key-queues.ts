@@ -69,7 +69,7 @@ export class KeyQueues<T> {
   takeWaiting(): T[] {
     const waiting: T[] = [];
     for (const queue of this.#queues.values()) {
-      if (queue.waiting !== null) waiting.push(...queue.waiting.slice(queue.head));
+      for (const operation of queue.waiting?.slice(queue.head) ?? []) waiting.push(operation);
       queue.waiting = null;
       queue.head = 0;
     }

@@ -124,9 +124,9 @@ export class LevelPages implements TreePages {
     }
   }
 
-  /** Yields to the event loop by awaiting a read on the thread pool. */
+  /** Yields to the event loop by awaiting a read on the thread pool. It uses an iterator, because `get` holds a snapshot (level-db.ts). */
   async pause(): Promise<void> {
-    await this.#db.get(this.#nodePrefix);
+    await this.#db.iterator({ gte: this.#nodePrefix, lt: this.#nodePrefix }).all();
   }
 
   /**
@@ -152,7 +152,9 @@ export class LevelPages implements TreePages {
 
   /** Deletes all stored inner pages. The deletion is not durable until the next synced write. */
   async clearNodes(): Promise<void> {
-    await this.#db.clear(rangeOf(this.#nodePrefix));
+    // `db.clear` would hold a snapshot while it deletes (level-db.ts).
+    for await (const list of recordLists(this.#db, rangeOf(this.#nodePrefix)))
+      await this.#db.batch(list.map(([key]) => ({ type: "del", key })));
   }
 
   #read(key: Buffer): PageRead {

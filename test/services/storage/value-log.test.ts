@@ -2,7 +2,8 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { systemClock } from "#api/wiring/system-ports";
 import type { ScannedKey } from "#machines/protocol/ports";
 import { checkStore } from "#services/storage/check/store-check";
 import type { Files } from "#services/storage/files";
@@ -12,7 +13,7 @@ import { LevelStorage } from "#services/storage/level-storage";
 import { nodeFiles } from "#services/storage/node-files";
 import { objectKeyOf } from "#services/storage/object-codec";
 import { ValueLog } from "#services/storage/value-log";
-import { makeObject, makeRecord } from "#test/suites/storage-parts";
+import { type BatchParts, makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
 
 let dir: string;
 let store: LevelStorage;
@@ -84,7 +85,7 @@ it("a compaction does not bring back a record that was removed after its pass", 
   await large.check();
   await new Promise<void>((resolve) => {
     moved = resolve;
-    large.committed({ records: new Map(), objects: [], removed: [] });
+    large.compactIfDue();
   });
   await large.stopCompaction();
   expect([turns, db.getSync(key)]).toEqual([2, undefined]);
@@ -126,4 +127,48 @@ it("a scan gives their keys and ballots without reading them, in both directions
     return found.map(({ key }) => key).join("");
   };
   expect([await scan("a", "z", false), await scan("b", "e", true)]).toEqual(["abcdefg", "dcb"]);
+});
+
+it.each(["tombstone", "removal", "small value"])(
+  "frees a large value's space after a %s, among many small keys",
+  async (way) => {
+    const commit = (parts: BatchParts) => store.commit({ ...makeBatch(parts), mayUseValueLog: true });
+    await commit({ objects: Array.from({ length: 3000 }, (_, n) => ["demo", makeObject(`small${n}`, "1")]) });
+    const keys = Array.from({ length: 60 }, (_, n) => `large${n}`);
+    await Promise.all(keys.map((key) => put(key, key)));
+    await store.close();
+    await open();
+    for (const key of keys.slice(1)) {
+      const object = makeObject(key, way === "tombstone" ? null : "1", 2);
+      await commit(way === "removal" ? { removed: [["demo", key]] } : { objects: [["demo", object]] });
+    }
+    await vi.waitUntil(() => readdirSync(join(dir, "values")).length <= 6, { timeout: 20_000 });
+    expect(get("large0")).toBe("large0");
+  },
+);
+
+it("rests between compactions, and then catches up without another write", async () => {
+  await store.close();
+  const timers: (() => void)[] = [];
+  const clock = {
+    ...systemClock,
+    setTimer: (callback: () => void) => timers.push(callback),
+    clearTimer: () => undefined,
+  };
+  store = new LevelStorage({
+    dir,
+    cluster: "c",
+    node: "n1",
+    files: nodeFiles,
+    processId: 1,
+    valueFileBytes: 200_000,
+    clock,
+  });
+  await store.open();
+  while (timers.length === 0) await put("hot", "1");
+  for (let n = 0; n < 50; n += 1) await put("hot", "2");
+  expect(readdirSync(join(dir, "values")).length).toBeGreaterThanOrEqual(10);
+  timers[0]?.();
+  await vi.waitUntil(() => readdirSync(join(dir, "values")).length <= 2, { timeout: 20_000 });
+  expect(get("hot")).toBe("2");
 });
