@@ -222,8 +222,8 @@ export class CommitModel implements SearchModel<Move, CommitFault> {
 
   /** R10: services/consensus/leader/reaper.ts. The order to remove the tombstone may not reach every member. */
   #reap(state: CommitState, key: number): void {
-    if (state.statuses[key] !== status.copied || valueOf(state, key) !== absent || countHolders(state, key) < 3) return;
-    if (state.recovery !== recovery.done && this.#has("reaping")) return;
+    if (!isSettled(state, key) || valueOf(state, key) !== absent || countHolders(state, key) < 3) return;
+    if (state.recovery !== recovery.done ? this.#has("reaping") : this.#isNamed(state, key)) return;
     for (let reached = 1; reached < 8; reached += 1)
       this.#step(
         state,
@@ -234,6 +234,14 @@ export class CommitModel implements SearchModel<Move, CommitFault> {
           next.statuses[key] = status.old;
         },
       );
+  }
+
+  /** services/features/transactions/commit-record.ts `names`. Whether a later leader may find a record that writes this key. */
+  #isNamed(state: CommitState, key: number): boolean {
+    if (!this.#has("named")) return false;
+    if (writes(state, listedCommit(state), key)) return true;
+    const isListed = (found: number): boolean => writes(state, operationOf(found), key);
+    return !isSettled(state, record) && this.#has("replaced") && newestOfQuorums(state, record).some(isListed);
   }
 
   // ----------------------------------------------------------------------------------------------------------- commits

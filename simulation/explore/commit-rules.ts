@@ -15,6 +15,8 @@ export const commitParts = {
   empty: "6: it empties the record on a quorum",
   expiry: "6: expiry waits for the recovery",
   reaping: "6: the reaping of tombstones waits for the recovery",
+  named: "no tombstone is reaped while the record names its key",
+  replaced: "... nor before a record that leaves the key out has a quorum",
   finalize: "no commit begins while a node of an older version could lead",
   dump: "a dump applies the record to the keys that it exports",
 } as const;

@@ -10,7 +10,7 @@
  * - A message that is lost is a step that does not happen. A member that crashes without loss does nothing for a while.
  * - A write is acknowledged, and an object is judged, as soon as that is possible. This asks the most of later leaders.
  *
- * The code is stricter in two places. It removes a tombstone only while all members are trusted and copy nothing. It sends a write only to
+ * The code is stricter in two places. It removes a tombstone only while all members are trusted. It sends a write only to
  * members that have accepted the views in force. Nothing goes wrong here without that.
  *
  * One long file: the rules are about each other.
@@ -24,6 +24,7 @@ import {
   describeObject,
   epochOf,
   fetchedNothing,
+  floorOf,
   has,
   hasQuorum,
   isAbsent,
@@ -150,30 +151,41 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
         for (const [b, voter] of next.members.entries()) if (has(voters, b)) this.#promise(voter, b, epoch);
         const leader = next.members[a] as Member;
         this.#accept(leader, epoch, fact);
-        Object.assign(leader, { leads: leads.reading, votes: 1 << a });
+        Object.assign(leader, { leads: leads.reading, votes: 1 << a, base: leader.copiedEpoch });
         this.#serveOnceRead(a, leader);
       });
     }
   }
 
-  /** R16, R20, R21: machines/peer/guards.ts `exchangeRefusal`. The new leader `a` reads `b`. */
+  /** R16, R20, R21, R24: machines/peer/guards.ts `exchangeRefusal`. The new leader `a` reads `b`. */
   #read(state: State, a: number, leader: Member, b: number, member: Member): void {
     if (has(leader.votes, b) || !this.#readViews(leader).some((view) => has(view, b))) return;
     if (member.promised !== leader.promised && this.#has("R20")) return;
     if (!this.#isTrusted(member, b, leader) && this.#has("R21 read")) return;
-    const isFetched = member.object > leader.object || (!this.#has("R18") && member.object > 0);
+    const isFetched = this.#isTakenInSync(leader, member) || (!this.#has("R18") && member.object > 0);
     if (isFetched && member.damaged) return;
     this.#step(state, "{a} reads {b}", a, b, (next) => {
       const reader = next.members[a] as Member;
       if (isFetched) store(reader, member.object);
       reader.votes |= 1 << b;
+      reader.base = Math.max(reader.base, member.copiedEpoch);
       this.#serveOnceRead(a, reader);
     });
   }
 
+  /** R24: machines/protocol/copied-epoch.ts `supersedes`. Whether a new leader takes the object of a member that it reads. */
+  #isTakenInSync(leader: Member, { object, copiedEpoch }: Member): boolean {
+    if (object === 0 || object === leader.object) return false;
+    if (copiedEpoch > leader.base)
+      return object > leader.object || (epochOf(leader.object) < copiedEpoch && this.#has("R24 yields"));
+    if (copiedEpoch < leader.base && !this.#has("R24 later")) return false;
+    return object > leader.object && (epochOf(object) >= leader.base || !this.#has("R24 ignores"));
+  }
+
   #serveOnceRead(a: number, leader: Member): void {
-    if (hasQuorum(leader.votes, this.#readViews(leader)) || !this.#has("R16"))
-      Object.assign(leader, { leads: leads.serving, votes: 1 << a });
+    if (!hasQuorum(leader.votes, this.#readViews(leader)) && this.#has("R16")) return;
+    Object.assign(leader, { leads: leads.serving, votes: 1 << a, base: 0 });
+    if (this.#options.isFinalized && this.#has("R24 leader")) leader.copiedEpoch = leader.promised;
   }
 
   /** R3: machines/peer/context.ts `acceptCommit`. `b` accepts the fact of the leader `a`: its epoch, and its views. */
@@ -221,7 +233,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
       });
   }
 
-  /** R3, R18: services/consensus/follower.ts `replicate`. `b` stores what its leader `a` sends, now or late. */
+  /** R3, R18, R23: services/consensus/follower.ts `replicate`. `b` stores what its leader `a` sends, now or late. */
   #replicate(state: State, a: number, leader: Member, b: number, member: Member): void {
     const { object, late } = leader;
     if (!this.#dataViews(state, leader).some((view) => has(view, b))) return;
@@ -232,6 +244,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
         if (isNew) store(next.members[b] as Member, object);
         (next.members[a] as Member).votes |= 1 << b;
       });
+    if (member.object === 0 && late <= member.floor && this.#has("R23 refuses")) return;
     if (late !== 0 && (member.object < late || (member.object > late && !this.#has("R18"))))
       this.#step(state, "{b} stores what {a} sent before", a, b, (next) => store(next.members[b] as Member, late));
   }
@@ -254,18 +267,19 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     });
   }
 
-  /** R17: machines/peer/members.ts `isCopiedByAll`. `b` says that it has copied the leader, so it holds the leader's old object. */
+  /** R17: machines/peer/members.ts `isCopiedBy`. `b` says that it has copied the leader, so it holds the leader's old object. */
   #compare(state: State, a: number, leader: Member, b: number, member: Member): void {
     const { object, promised, votes, damaged } = leader;
     if (leader.leads !== leads.serving || damaged || has(votes, b)) return;
     if (object === 0 || epochOf(object) === promised || member.promised !== promised) return;
-    if (member.object !== object || !member.trusted) return;
+    if (!member.trusted || (this.#options.isFinalized ? member.copiedEpoch !== promised : member.object !== object)) return;
     this.#step(state, "{b} holds what {a} holds", a, b, (next) => void ((next.members[a] as Member).votes |= 1 << b));
   }
 
   #isHeldByEnough(state: State, leader: Member): boolean {
     const views = this.#dataViews(state, leader);
-    if (!this.#has("R17 all")) return hasQuorum(leader.votes, views);
+    if (!this.#has("R17 quorum")) return true;
+    if (this.#options.isFinalized || !this.#has("R17 all")) return hasQuorum(leader.votes, views);
     return views.every((view) => (view & ~leader.votes) === 0);
   }
 
@@ -273,17 +287,22 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
   #reap(state: State, a: number, leader: Member): void {
     const { object, promised, stage, damaged } = leader;
     if (object === 0 || damaged || !isAbsent(state, object)) return;
-    if (epochOf(object) === promised && this.#has("R10 epoch")) return;
+    const isOfThisEpoch = epochOf(object) === promised;
+    if (isOfThisEpoch && !this.#options.isFinalized && this.#has("R10 epoch")) return;
     if (!(phaseOf(stage) === 0 && this.#isCommitted(state, leader)) && this.#has("R10 change")) return;
     const view = this.#viewOf(stage);
     const holds = (m: Member): boolean => (m.object === object && m.damaged === 0) || !this.#has("R10 holds");
-    if ((view & ~membersThat(state, (m) => m.promised === promised && holds(m))) !== 0) return;
+    const isIdle = (m: Member): boolean => m.fetched === 0 || !this.#has("R10 copying");
+    if ((view & ~membersThat(state, (m) => m.promised === promised && holds(m) && isIdle(m))) !== 0) return;
     for (const reached of this.#sets)
       if (has(reached, a) && (reached & ~view) === 0)
         this.#step(state, "{set} remove the tombstone", a, reached, (next) => {
           takeEffect(next, object);
-          for (const [b, member] of next.members.entries())
+          for (const [b, member] of next.members.entries()) {
+            // R23: each member has confirmed that it stores the floor.
+            if (has(view, b) && isOfThisEpoch && this.#options.isFinalized) member.floor = floorOf(object);
             if (has(reached, b) && member.object === object) store(member, 0);
+          }
         });
   }
 
@@ -293,8 +312,14 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     if (leader.leads !== leads.serving && this.#has("serves")) return;
     const isNeeded = leader.object > member.object || member.damaged === 1 || this.#givesUp(member, leader.object);
     if (isNeeded && leader.damaged) return;
-    if (!isNeeded && member.trusted && (has(leader.copied, b) || !this.#isCopyCounted(leader, member))) return;
-    const fetch = (next: State): void => void ((next.members[b] as Member).fetched = leader.object || fetchedNothing);
+    const isRecorded = member.copiedEpoch === leader.promised || !this.#options.isFinalized;
+    const isCounted = has(leader.copied, b) || !this.#isCopyCounted(leader, member);
+    if (!isNeeded && member.trusted && isRecorded && isCounted) return;
+    const fetch = (next: State): void => {
+      const follower = next.members[b] as Member;
+      follower.fetched = leader.object || fetchedNothing;
+      if (this.#has("R23 copied")) follower.floor = Math.max(follower.floor, leader.floor);
+    };
     this.#step(state, "{b} copies {a}", a, b, (next) => {
       fetch(next);
       this.#store(next, b);
@@ -316,9 +341,10 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     const { promised, object, damaged, trusted } = follower;
     const fetched = follower.fetched === fetchedNothing ? 0 : follower.fetched;
     const isSurplus = fetched === 0 && !trusted && this.#has("deletes");
-    if (fetched > object || this.#givesUp(follower, fetched) || (epochOf(object) < promised && (damaged || isSurplus)))
-      store(follower, fetched);
-    Object.assign(follower, { trusted: 1, fetched: 0 });
+    const isReaped = isSurplus && object <= follower.floor && this.#has("R23 deletes");
+    const isObsolete = isReaped || (epochOf(object) < promised && (damaged === 1 || isSurplus));
+    if (fetched > object || this.#givesUp(follower, fetched) || isObsolete) store(follower, fetched);
+    Object.assign(follower, { trusted: 1, fetched: 0, copiedEpoch: this.#options.isFinalized ? promised : 0 });
     const leader = state.members.find((member) => member.leads !== leads.no && member.promised === promised);
     if (leader !== undefined && this.#isCopyCounted(leader, follower)) leader.copied |= 1 << b;
   }
@@ -343,7 +369,9 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
       const isMajority =
         hasQuorum(set, this.#dataViews(state, leader).slice(-1)) && copies.every((m) => m.trusted === 1);
       if (!isSame && !isMajority) continue;
-      const newest = Math.max(...copies.map(({ object }) => object));
+      const base = this.#has("R24 repair") ? Math.max(...copies.map(({ copiedEpoch }) => copiedEpoch)) : 0;
+      const counted = copies.filter(({ object, copiedEpoch }) => copiedEpoch >= base || epochOf(object) >= base);
+      const newest = Math.max(...counted.map(({ object }) => object));
       this.#step(state, "{a} restores its object from {set}", a, set, (next) =>
         send(next.members[a] as Member, a, writeOf(newest)),
       );
@@ -351,7 +379,13 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
   }
 
   /** What can happen to the disk of `a`. The checksums, the hash tree and its sum show it: services/storage. */
-  #hurt(state: State, a: number, { object, older, damaged }: Member): void {
+  #hurt(state: State, a: number, { object, older, damaged, floor }: Member): void {
+    if (floor !== 0 && !this.#has("R23 stored"))
+      this.#step(state, "{a} restarts", a, 0, (next) => {
+        const restarted = next.members[a] as Member;
+        stop(restarted);
+        restarted.floor = 0;
+      });
     if (state.damages > 0 && object !== 0 && damaged === 0)
       this.#step(state, "the object of {a} is damaged", a, 0, (next) => {
         next.damages -= 1;
@@ -362,7 +396,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
         const restarted = next.members[a] as Member;
         next.losses -= 1;
         stop(restarted);
-        Object.assign(restarted, { object: older, older: 0, damaged: 0, trusted: 0 });
+        Object.assign(restarted, { object: older, older: 0, damaged: 0, trusted: 0, floor: 0 });
       });
   }
 
@@ -414,6 +448,8 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     if (member.promised === 0 && !has(this.#viewOf(0), b)) member.joined = epoch;
     stop(member);
     member.promised = epoch;
+    // A floor of an earlier epoch has no effect, because the member refuses that epoch's writes anyway.
+    member.floor = 0;
   }
 
   /** machines/peer/guards.ts `isTrustedBy`. A newer fact may show that the member `b` was outside. */

@@ -5,6 +5,7 @@ const makeObject = (epoch: number, seq: number, write: number): number => (epoch
 export const epochOf = (object: number): number => object >> 5;
 const seqOf = (object: number): number => (object >> 3) & 3;
 export const writeOf = (object: number): number => object & 7;
+export const floorOf = (object: number): number => object | 7;
 /** Highest number of a ballot. */
 const lastSeq = 3;
 
@@ -24,6 +25,10 @@ const newMember = {
   older: 0,
   /** The object fails its checksum. The hash tree still names its ballot. */
   damaged: 0,
+  /** The latest epoch in which it has finished a copy of the leader, or has led with a quorum read. */
+  copiedEpoch: 0,
+  /** The ballot up to which tombstones of the promised epoch may have been reaped, as the highest object with that ballot. */
+  floor: 0,
   // ----------------------------------------------------------------------------------------------- in memory
   /** What it has fetched from its leader and not stored yet; `fetchedNothing` where the leader has none. 0: it copies nobody. */
   fetched: 0,
@@ -34,6 +39,8 @@ const newMember = {
   votes: 0,
   /** ... the members that have copied it since they accepted both views. */
   copied: 0,
+  /** While it reads a quorum: the highest `copiedEpoch` so far, including its own. */
+  base: 0,
 };
 export type Member = typeof newMember;
 export const leads = { no: 0, reading: 1, serving: 2 } as const;
@@ -126,8 +133,8 @@ function permutations(items: readonly number[]): number[][] {
 
 /** What a member forgets when it restarts, or follows another leader. */
 export function stop(member: Member): void {
-  const { leads: no, late, votes, copied, fetched } = newMember;
-  Object.assign(member, { leads: no, late, votes, copied, fetched });
+  const { leads: no, late, votes, copied, fetched, base } = newMember;
+  Object.assign(member, { leads: no, late, votes, copied, fetched, base });
 }
 
 export function store(member: Member, object: number): void {
@@ -138,8 +145,8 @@ export function store(member: Member, object: number): void {
 
 /** The leader gives the key a new ballot. @returns false beyond the bound of ballots. */
 export function send(leader: Member, a: number, write: number): boolean {
-  const { promised, object, late } = leader;
-  const last = Math.max(...[object, late].map((one) => (epochOf(one) === promised ? seqOf(one) : 0)));
+  const { promised, object, late, floor } = leader;
+  const last = Math.max(...[object, late, floor].map((one) => (epochOf(one) === promised ? seqOf(one) : 0)));
   if (last === lastSeq) return false;
   if (epochOf(object) === promised) leader.late = object;
   store(leader, makeObject(promised, last + 1, write));
@@ -205,6 +212,8 @@ export function describeMember(m: Member, state: State): string {
   if (m.factEpoch > 0) words.push(`stage ${m.stage} of epoch ${m.factEpoch}`);
   if (m.leads === leads.reading) words.unshift("reads a quorum");
   if (m.leads === leads.serving) words.unshift("leads");
+  if (m.copiedEpoch > 0) words.push(`copied epoch ${m.copiedEpoch}`);
+  if (m.floor > 0) words.push(`reap floor ${epochOf(m.floor)}.${seqOf(m.floor)}`);
   if (m.damaged) words.push("which is damaged");
   if (!m.trusted) words.push("not trusted");
   if (m.fetched !== 0) words.push(`has fetched ${describeObject(m.fetched === fetchedNothing ? 0 : m.fetched, state)}`);

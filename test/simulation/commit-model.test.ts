@@ -36,6 +36,8 @@ describe("without one part", { timeout: 600_000 }, () => {
     empty: { only: ["check A, put B", "delete B"] },
     expiry: transferAndDelete,
     reaping: { only: ["check A, put B", "delete B"] },
+    named: { only: ["check A, put B", "delete B"] },
+    replaced: { only: ["check A, put B", "delete B"] },
   };
 
   it.each(Object.entries(commitParts) as [CommitPart, string][])("%s, %s", (part) => {
