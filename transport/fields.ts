@@ -51,6 +51,13 @@ export function since<T>(field: Field<T>, missing: T): Field<T> {
   };
 }
 
+/** A counter that a later version has added. It is 0 if the sender is older, or has left it out. */
+export const addedUint: Field<number | undefined> = {
+  encode: (value) => value ?? 0,
+  decode: (wire) => (wire === undefined ? 0 : uint.decode(wire)),
+  isNew: true,
+};
+
 /** The place of a removed field. Older versions still read it, so `sent` is sent there. A received value is ignored. */
 export function retired(sent: string): Field<undefined> {
   return { encode: () => sent, decode: () => undefined };

@@ -82,12 +82,17 @@ const bodies = {
   promise: { fact: f.fact },
   ok: {},
   granted: { leaseMs: f.ms, seq: f.uint, copied: f.uint },
-  exchanging: {},
+  exchanging: { copiedEpoch: f.addedUint, reapFloor: f.addedUint },
   pages: { pages: f.list(f.innerPage, maxPages) },
   segments: { pages: f.list(f.segmentPage, maxPages) },
-  objects: { trusted: f.bool, objects: f.list(f.object, maxListed), missing: f.list(f.key, maxListed) },
+  objects: {
+    trusted: f.bool,
+    objects: f.list(f.object, maxListed),
+    missing: f.list(f.key, maxListed),
+    copiedEpoch: f.addedUint,
+  },
   stored: { seq: f.uint },
-  holding: { keys: f.list(f.key, maxListed) },
+  holding: { keys: f.list(f.key, maxListed), reapFloor: f.addedUint },
 } satisfies { readonly [K in ReplyBody["kind"]]: f.MessageFields<ReplyBodyOf<K>> };
 
 const body = f.tagged<ReplyBody>("a reply body", "kind", bodies);

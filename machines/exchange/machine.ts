@@ -140,7 +140,7 @@ const exchangeSetup = base.extend({
     ),
     compare: assign(by(steps.compare)),
     noteStored: assign(by(steps.noteStored)),
-    nextPeer: assign({ peers: ({ context }) => context.peers.slice(1) }),
+    nextPeer: assign(({ context }) => steps.nextPeer(context)),
   },
 });
 

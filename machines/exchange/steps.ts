@@ -1,5 +1,6 @@
 /** How the exchange machine's memory changes: plain functions of context and event. */
 import { type Ballot, compareBallots, sameBallot } from "#machines/protocol/ballot";
+import { supersedes } from "#machines/protocol/copied-epoch";
 import { invariant } from "#machines/protocol/errors";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { QuorumReply } from "#machines/protocol/quorum";
@@ -14,6 +15,8 @@ export function initialContext(input: ExchangeInput): ExchangeContext {
     input,
     round: null,
     peers: [],
+    offers: [],
+    base: input.copiedEpoch ?? 0,
     comparison: beginComparison(),
     question: null,
     remote: null,
@@ -39,7 +42,16 @@ export function isFromPartner(context: ExchangeContext, event: ExchangeReplyEven
 }
 
 export function choosePeers({ round }: ExchangeContext): ExchangeUpdate {
-  return { peers: round === null ? [] : round.replies.map(({ from }) => from), round: null };
+  const replies = round?.replies ?? [];
+  const offers = replies.map(({ body }) => {
+    const { copiedEpoch = 0, reapFloor = 0 } = body.kind === "exchanging" ? body : {};
+    return { copiedEpoch, reapFloor };
+  });
+  return { peers: replies.map(({ from }) => from), offers, round: null };
+}
+
+export function nextPeer({ peers, offers, base }: ExchangeContext): ExchangeUpdate {
+  return { peers: peers.slice(1), offers: offers.slice(1), base: Math.max(base, offers[0]?.copiedEpoch ?? 0) };
 }
 
 /** A peer that has lost its trust since it showed its tree may have older objects now (PROTOCOL R21). */
@@ -82,33 +94,36 @@ export function compare(context: ExchangeContext, event: ExchangeEvent): Exchang
     comparison: state,
     answers: context.answers + (state.answers - context.comparison.answers),
     bytes: context.bytes + (state.bytes - context.comparison.bytes),
-    wanted: differences.filter((one) => isWanted(context.input, one)).map(({ key }) => key),
-    surplus: [...context.surplus, ...surplusIn(context.input, differences)],
+    wanted: differences.filter((one) => isWanted(context, one)).map(({ key }) => key),
+    surplus: [...context.surplus, ...surplusIn(context, differences)],
     remote: null,
   };
 }
 
-function isWanted(input: ExchangeInput, { local, remote }: Difference): boolean {
-  return remote !== null && (local === null || isReplaced(input, local.ballot, remote.ballot));
+function isWanted(context: ExchangeContext, { local, remote }: Difference): boolean {
+  return remote !== null && (local === null || isReplaced(context, local.ballot, remote.ballot));
 }
 
 /**
  * PROTOCOL R18: a newer ballot replaces an older one. A follower also gives up a write of an earlier epoch that is newer than its leader's object.
- * The leader has read a quorum without finding that write, so no quorum has it.
+ * The leader has read a quorum without finding that write, so no quorum has it. A new leader goes by the copied epochs (R24).
  */
-export function isReplaced({ sync, epoch }: ExchangeInput, local: Ballot, remote: Ballot): boolean {
+export function isReplaced({ input, base, offers }: ExchangeContext, local: Ballot, remote: Ballot): boolean {
+  if (input.sync) return supersedes(remote, local, base, offers[0]?.copiedEpoch ?? 0);
   const order = compareBallots(remote, local);
-  return order > 0 || (order < 0 && !sync && local.epoch < epoch);
+  return order > 0 || (order < 0 && local.epoch < input.epoch);
 }
 
 /**
  * Entries that the leader does not have. A quorum has promised its epoch, so no older write can be acknowledged any more; and it has read
- * everything that was. Newer ones are its own, on their way to this peer.
+ * everything that was. The leader has stored each of its own writes up to its reap floor, so a missing one was deleted and reaped (PROTOCOL R23).
+ * Newer ones are on their way to this peer.
  */
-function surplusIn({ trusted, epoch }: ExchangeInput, differences: readonly Difference[]): ExchangeEntry[] {
+function surplusIn({ input, offers }: ExchangeContext, differences: readonly Difference[]): ExchangeEntry[] {
+  const floor = { epoch: input.epoch, seq: offers[0]?.reapFloor ?? 0 };
   const found: ExchangeEntry[] = [];
   for (const { key, local, remote } of differences)
-    if (!trusted && local !== null && remote === null && local.ballot.epoch < epoch)
+    if (!input.trusted && local !== null && remote === null && compareBallots(local.ballot, floor) <= 0)
       found.push({ key, ballot: local.ballot });
   return found;
 }

@@ -18,7 +18,9 @@ export interface ExchangeInput {
   readonly joined: readonly Joined[];
   /** A peer that is not trusted deletes old entries that the other does not have: docs/decisions/0015. */
   readonly trusted: boolean;
-  /** Segments with damaged objects: compared in any case, as their hashes are equal. */
+  /** A new leader's own copied epoch (PROTOCOL R24). A follower's copy leaves it out. */
+  readonly copiedEpoch?: number;
+  /** The segments that are compared first, whatever their hashes: those with damaged objects, and an untrusted peer's segment of the reap floor. */
   readonly damaged: readonly number[];
   readonly timeoutMs: number;
   /** Most pages of the tree in one question. */
@@ -33,19 +35,29 @@ export interface ExchangeEntry {
   readonly ballot: Ballot;
 }
 
+/** What a peer has reported when it agreed to be read. */
+export interface ExchangeOffer {
+  readonly copiedEpoch: number;
+  readonly reapFloor: number;
+}
+
 export interface ExchangeContext {
   /** What it was started with. */
   readonly input: ExchangeInput;
   readonly round: Round<ReplyBody> | null;
   /** Peers still to be compared with; the first is being compared. */
   readonly peers: readonly PeerId[];
+  /** The offers of `peers`, in the same order. */
+  readonly offers: readonly ExchangeOffer[];
+  /** The highest copied epoch among the input and the peers whose comparison has ended. */
+  readonly base: number;
   readonly comparison: Comparison;
   readonly question: Question | null;
   /** The pages that the present question got, until the host has read its own. */
   readonly remote: TreeAnswer | null;
   /** Keys of the present pages that are newer there and not pulled yet. */
   readonly wanted: readonly string[];
-  /** Entries of earlier epochs that the leader does not have. */
+  /** Obsolete entries that the leader does not have. */
   readonly surplus: readonly ExchangeEntry[];
   readonly req: number;
   readonly pulled: number;

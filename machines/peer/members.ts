@@ -114,6 +114,11 @@ export function isCopiedByAll(context: PeerContext): boolean {
   return isStable(context) && views.newestView(context.fact).every((peer) => hasCopied(context, peer));
 }
 
+/** Whether a quorum has copied this leader. With copied epochs, every later leader then finds its objects of earlier epochs (PROTOCOL R24). */
+export function isCopiedByQuorum(context: PeerContext): boolean {
+  return isStable(context) && hasQuorum(views.newestView(context.fact), (peer) => hasCopied(context, peer));
+}
+
 /** Whether this leader needs no commits of its own: beats stand for them at a quorum, and the nodes of all other members are silent. */
 export function isCarried(context: PeerContext): boolean {
   const { self, fact } = context;

@@ -53,6 +53,8 @@ export interface PeerRecord {
    * stored instead of computed from the settings, because those can change between two starts (PROTOCOL R11, HAZARDS P5).
    */
   readonly restartWaitMs: number;
+  /** See copied-epoch.ts. It is missing or 0 until the cluster uses the feature `copied-epochs`. */
+  readonly copiedEpoch?: number;
 }
 
 export const noPromise: Promised = { epoch: 0, candidate: "" };

@@ -16,16 +16,18 @@ export interface Versions {
  * fields and messages.
  *
  * The features:
+ * - `copied-epochs`: members store the last epoch whose leader they have copied, and new leaders go by it (decision 0017).
  * - `exact-copies`: a follower that copies its leader discards writes of earlier epochs that the leader does not have.
  * - `expiry`: entries that expire, by time or with a session.
  * - `nul-keys`: user keys that start with U+0000 (stored-key.ts).
  * - `parts`: messages larger than a frame.
+ * - `reap-floor`: tombstones are reaped within their own epoch (decision 0029).
  * - `transactions`: commits of several keys, which every new leader must complete (decision 0028).
  * - `value-log`: large values are stored in separate files.
  */
 export const ownVersions: Versions = {
   oldest: 3,
   newest: 3,
-  features: ["exact-copies", "expiry", "nul-keys", "parts", "transactions", "value-log"],
+  features: ["copied-epochs", "exact-copies", "expiry", "nul-keys", "parts", "reap-floor", "transactions", "value-log"],
   release: "0.2.0",
 };

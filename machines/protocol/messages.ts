@@ -140,8 +140,11 @@ export type ReplyBody =
    * (PROTOCOL R12).
    */
   | { readonly kind: "granted"; readonly leaseMs: number; readonly seq: number; readonly copied: number }
-  /** The replier's data may be read, in the epoch of the reply. */
-  | { readonly kind: "exchanging" }
+  /**
+   * The replier's data may be read, in the epoch of the reply. `copiedEpoch` is explained in copied-epoch.ts. `reapFloor` is the seq of the replier's
+   * reap floor in that epoch (reap-floor.ts). Older versions send neither, here and below.
+   */
+  | { readonly kind: "exchanging"; readonly copiedEpoch?: number; readonly reapFloor?: number }
   /** The requested pages, in request order. The reply may have only a prefix of them, but has at least one. */
   | { readonly kind: "pages"; readonly pages: readonly InnerPage[] }
   | { readonly kind: "segments"; readonly pages: readonly SegmentPage[] }
@@ -154,9 +157,10 @@ export type ReplyBody =
       readonly trusted: boolean;
       readonly objects: readonly StoredObject[];
       readonly missing: readonly string[];
+      readonly copiedEpoch?: number;
     }
   | { readonly kind: "stored"; readonly seq: number }
-  | { readonly kind: "holding"; readonly keys: readonly string[] };
+  | { readonly kind: "holding"; readonly keys: readonly string[]; readonly reapFloor?: number };
 
 export const nackReasons = ["offline", "epoch", "state", "leader", "lease", "untrusted", "storage", "foreign"] as const;
 export type NackReason = (typeof nackReasons)[number];

@@ -6,6 +6,7 @@ import { compareBallots, sameBallot } from "#machines/protocol/ballot";
 import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
+import { reapFloorKey } from "#machines/protocol/reap-floor";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { TreeAnswer, Question } from "#machines/exchange/comparison";
 import { exchangeMachine } from "#machines/exchange/machine";
@@ -31,13 +32,16 @@ export interface ExchangeRunnerPorts {
   /** The keys of objects that fail their checksums. An exchange fetches them again, and removes them from this set. */
   readonly damagedKeys: Set<string>;
   timeoutMs(): number;
+  /** This peer's copied epoch (PROTOCOL R24). */
+  copiedEpoch(): number;
   ask(params: ExchangeAsk): void;
   whenDurable(callback: () => void): void;
   /** Called when a damaged object has been replaced by a fetched copy. */
   repaired?(): void;
   /** Called with the objects that have arrived from another member. */
   fetched?(objects: readonly StoredObject[]): void;
-  complete(job: number): void;
+  /** @param base the highest copied epoch of the members that were read, including a new leader's own. */
+  complete(params: ExchangeParams, base: number): void;
   failed(job: number, reason: string): void;
   damaged(reason: string): void;
   crashed(error: unknown): void;
@@ -85,6 +89,9 @@ export class ExchangeRunner {
     // A new leader's sync skips damaged objects, because an exchange fetches from a single member, whose copy may be outdated. The leader repairs
     // them through leader/fetch-newest.ts instead.
     const damagedKeys = new Set(params.sync ? [] : ports.damagedKeys);
+    // An untrusted peer may have lost its reap floor. It fetches the floor first, so that no late write can bring back a key in a part of the tree
+    // that it has already compared (PROTOCOL R23).
+    const firstKeys = params.trusted ? [...damagedKeys] : [...damagedKeys, reapFloorKey];
     let running: ExchangeJob | null = null;
     const isRunning = () => running !== null && this.#running === running;
     const machine = hosted(exchangeMachine, {
@@ -116,7 +123,8 @@ export class ExchangeRunner {
         sync: params.sync,
         trusted: params.trusted,
         joined: params.joined,
-        damaged: [...new Set([...damagedKeys].map(segmentOf))],
+        copiedEpoch: params.sync ? ports.copiedEpoch() : 0,
+        damaged: [...new Set(firstKeys.map(segmentOf))],
         timeoutMs: ports.timeoutMs(),
         pages,
         firstReq: firstReqOf(this.#firstReq, this.#count),
@@ -129,7 +137,7 @@ export class ExchangeRunner {
         const { value, context } = actor.getSnapshot();
         if (value === "complete") {
           this.#forgetDamaged(damagedKeys, params.epoch);
-          ports.complete(job);
+          ports.complete(params, context.base);
         } else if (value === "corrupted") ports.damaged(context.reason);
         else ports.failed(job, context.reason);
       },
@@ -257,9 +265,9 @@ export class ExchangeRunner {
   /** Whether a fetched object should replace the local one. */
   #isWanted({ key, ballot }: StoredObject): boolean {
     const leaf = this.#ports.objects.leaf(key);
-    const input = this.#running?.actor.getSnapshot().context.input;
+    const context = this.#running?.actor.getSnapshot().context;
     if (leaf.kind !== "found") return leaf.kind === "absent";
-    return input !== undefined && isReplaced(input, leaf.entry.ballot, ballot);
+    return context !== undefined && isReplaced(context, leaf.entry.ballot, ballot);
   }
 
   /**

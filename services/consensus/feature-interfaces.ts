@@ -69,8 +69,8 @@ export interface ReplicationState {
   readonly unsettled: Pick<InFlight<string, number>, "keys" | "values">;
   /** Whether a read may return this object without replicating it first (PROTOCOL R1, R17). */
   isSettled(object: StoredObject): boolean;
-  /** Whether all members have copied this leader, which settles the objects of earlier epochs (PROTOCOL R17). */
-  isCopiedByAll(): boolean;
+  /** Whether enough members have copied this leader for its objects of earlier epochs to be settled (PROTOCOL R17). */
+  isCopied(): boolean;
   /** Whether the leader has synced with a quorum, and no membership change is in progress. */
   isStable(): boolean;
 }
@@ -98,6 +98,8 @@ export interface LeaderFeatures {
    * No tombstone is reaped until then. The first call comes after the leader has synced with a quorum.
    */
   startupRefusal(): Result | null;
+  /** Returns the keys whose tombstones must not be reaped yet. */
+  pinnedKeys(): ReadonlySet<string>;
   close(): void;
 }
 
@@ -186,6 +188,7 @@ export const noFeatures: PeerFeatures = {
     },
     expiry: { isExpired: () => false, visibleValue: ({ value }) => value, delaysWrite: () => false, written: ignore },
     startupRefusal: () => null,
+    pinnedKeys: () => new Set(),
     close: ignore,
   }),
   close: ignore,

@@ -3,6 +3,7 @@ import { compareBallots } from "#machines/protocol/ballot";
 import { invariant } from "#machines/protocol/errors";
 import type { CheckEpoch, Fetch, Put, Reap, ReapCheck, ReplyBody, TreeRequest } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
+import { reapFloorKey } from "#machines/protocol/reap-floor";
 import { treeHeight, treeWidth, type SegmentPage, type TreeDamage } from "#machines/protocol/tree";
 import type { ReadResult } from "#machines/protocol/ports";
 import { hasContentHash, sameHash } from "../storage/content-hash.ts";
@@ -28,7 +29,7 @@ export function hasHash(object: StoredObject): boolean {
   return hasContentHash(object.key, object.version, object.value, object.hash);
 }
 
-/** Stores an object from the leader. The ack names the ballot, and is sent after object and leaf are durable (PROTOCOL R3, R18; HAZARDS P10, P15). */
+/** Stores an object from the leader. The ack names the ballot, and is sent after object and leaf are durable (PROTOCOL R3, R18, R23; HAZARDS P10, P15). */
 export function replicate(ports: FollowerPorts, message: Put): void {
   const { from, req, epoch, object } = message;
   const refusal = rejectLeaderReason(ports.gate(), from, epoch);
@@ -37,6 +38,7 @@ export function replicate(ports: FollowerPorts, message: Put): void {
     return ports.reply(from, req, { kind: "nack", reason: "foreign" });
   const present = ports.objects.leaf(object.key);
   if (present.kind === "damaged") return refuseDamaged(ports, message, present);
+  if (present.kind === "absent" && ports.objects.reapFloor.covers(object.ballot)) return refuseReaped(ports, message);
   const order = present.kind === "absent" ? 1 : compareBallots(object.ballot, present.entry.ballot);
   if (order < 0) return ports.reply(from, req, { kind: "nack", reason: "state" });
   // A ballot identifies one object for ever (PROTOCOL R5). An ack for other content under the same ballot would be a vote for data that is not
@@ -58,6 +60,13 @@ export function replicate(ports: FollowerPorts, message: Put): void {
 function refuseDamaged(ports: FollowerPorts, { from, req, object }: Put, damaged: Damaged): void {
   ports.reply(from, req, { kind: "nack", reason: "storage" });
   reportDamage(ports, object.key, damaged);
+}
+
+/** Refuses a write that may be older than a reaped tombstone. A damaged floor refuses more writes than it must, so its repair is started. */
+function refuseReaped(ports: FollowerPorts, { from, req }: Put): void {
+  ports.reply(from, req, { kind: "nack", reason: "state" });
+  const damage = ports.objects.reapFloor.damage();
+  if (damage !== null) reportDamage(ports, reapFloorKey, damage);
 }
 
 /** Starts the repair of one object or, if the damage is in the tree, of the whole tree. */
@@ -141,7 +150,8 @@ export function checkReap(ports: FollowerPorts, message: ReapCheck): void {
   const gate = ports.gate();
   const refusal = rejectLeaderReason(gate, from, epoch) ?? (gate.exchanging || !gate.trusted ? "state" : null);
   if (refusal !== null) return ports.reply(from, req, { kind: "nack", reason: refusal });
-  return ports.reply(from, req, { kind: "holding", keys: heldOf(ports.objects, tombstones) });
+  const reapFloor = ports.objects.reapFloor.seqIn(epoch);
+  return ports.reply(from, req, { kind: "holding", keys: heldOf(ports.objects, tombstones), reapFloor });
 }
 
 /**

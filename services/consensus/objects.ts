@@ -12,10 +12,12 @@ import type {
   SpillHandle,
   Storage,
 } from "#machines/protocol/ports";
+import { reapFloorKey } from "#machines/protocol/reap-floor";
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/tree";
 import type { Outbox } from "../runtime/outbox.ts";
 import { listEntries } from "../storage/tree/listing.ts";
 import { segmentOf } from "../storage/tree/shape.ts";
+import { ReapFloor } from "./reap-floor.ts";
 
 /** Observes the objects of one peer, whether it leads, follows or copies. */
 export interface ObjectObserver {
@@ -26,6 +28,7 @@ export interface ObjectObserver {
 }
 
 export class PeerObjects {
+  readonly reapFloor: ReapFloor = new ReapFloor(this);
   readonly #ensemble: EnsembleName;
   readonly #storage: Storage;
   readonly #outbox: Outbox;
@@ -77,11 +80,13 @@ export class PeerObjects {
   replace(object: StoredObject, present = this.leaf(object.key)): void {
     this.#observer?.changed(object.key, present, object);
     this.#outbox.writeObject(this.#ensemble, object);
+    if (object.key === reapFloorKey) this.reapFloor.invalidate();
   }
 
   remove(key: string): void {
     this.#observer?.changed(key, this.leaf(key), null);
     this.#outbox.removeObject(this.#ensemble, key);
+    if (key === reapFloorKey) this.reapFloor.invalidate();
   }
 
   /** Returns the tree's entry for a key even if the object is damaged or lost; undefined if there is no entry, or the segment is damaged. */
@@ -98,6 +103,11 @@ export class PeerObjects {
   replaceSegment(segment: number, objects: readonly StoredObject[]): void {
     this.#outbox.dropSegment(this.#ensemble, segment);
     for (const object of objects) this.#outbox.writeObject(this.#ensemble, object);
+    this.#reset();
+  }
+
+  #reset(): void {
+    this.reapFloor.invalidate();
     this.#observer?.reset(false);
   }
 
@@ -138,7 +148,7 @@ export class PeerObjects {
   /** Verifies all objects and the tree, after all earlier writes are durable, and reports the damage. */
   verify(): Promise<DamageReport> {
     // The verification may rebuild the tree from older segments, so the observer must discard what it has derived from the objects.
-    return this.#durably(() => this.#storage.verify(this.#ensemble).finally(() => this.#observer?.reset(false)));
+    return this.#durably(() => this.#storage.verify(this.#ensemble).finally(() => this.#reset()));
   }
 
   /**

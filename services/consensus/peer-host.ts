@@ -7,7 +7,7 @@
 import type { Actor } from "xstate";
 import { leaseMachine } from "#machines/lease/machine";
 import { peerMachine } from "#machines/peer/machine";
-import { holdsViews, isCopiedByAll, isStable, successorOf } from "#machines/peer/members";
+import { holdsViews, isCopiedByAll, isCopiedByQuorum, isStable, successorOf } from "#machines/peer/members";
 import type {
   AskParams,
   AnswerParams,
@@ -131,6 +131,8 @@ export class PeerHost {
   #committed: Fact | null = null;
   /** The epoch of the newest fact that this peer had before it became the leader. */
   #previousEpoch = 0;
+  /** See machines/protocol/copied-epoch.ts. It is stored in the peer's record. */
+  #copiedEpoch = 0;
   #nextKvReq: number;
   #stopped = false;
 
@@ -445,6 +447,7 @@ export class PeerHost {
     const promised = members.includes(this.self) ? { ...noPromise, epoch: firstEpoch } : noPromise;
     const record = found ?? { promised, fact: initialFact(members), trusted: isEmpty, restartWaitMs: 0 };
     this.#saved = record;
+    this.#copiedEpoch = found?.copiedEpoch ?? 0;
     this.#send({ type: "ready", record: distrusted === null ? record : { ...record, trusted: false } });
     const isChecked =
       found !== undefined && (settings().treeValidation === "always" || storage.hasDamage?.(this.ensemble) === true);
@@ -455,12 +458,12 @@ export class PeerHost {
   /** Adds the peer's record to the write batch, if it differs from the last saved one. */
   #saveRecord(context: PeerContext): void {
     const { promised, fact, trusted, restartWaitMs } = context;
-    const saved = this.#saved;
+    const [saved, copiedEpoch] = [this.#saved, this.#copiedEpoch];
     invariant(promised.epoch >= (saved?.promised.epoch ?? 0), "R3, R15: the promised epoch never falls");
     const isSaved = saved !== null && saved.promised === promised && saved.fact === fact && saved.trusted === trusted;
     // A decrease of `restartWaitMs` alone is not saved, because waiting for the longer stored time after a restart is safe.
-    if (isSaved && restartWaitMs <= saved.restartWaitMs) return;
-    this.#saved = { promised, fact, trusted, restartWaitMs };
+    if (isSaved && restartWaitMs <= saved.restartWaitMs && copiedEpoch === (saved.copiedEpoch ?? 0)) return;
+    this.#saved = { promised, fact, trusted, restartWaitMs, copiedEpoch };
     this.#options.outbox.saveRecord(this.label, this.#saved);
   }
 
@@ -472,7 +475,12 @@ export class PeerHost {
     for (const peer of to) outbox.send({ ensemble, from, to: peer, req, ...ask });
   }
 
-  #reply(to: PeerId, req: number, epoch: number, body: ReplyBody): void {
+  #reply(to: PeerId, req: number, epoch: number, answer: ReplyBody): void {
+    let body = answer;
+    // A member that reads this peer's data needs to know how to weigh it. The chart holds neither number.
+    if (body.kind === "objects") body = { ...body, copiedEpoch: this.#copiedEpoch };
+    else if (body.kind === "exchanging")
+      body = { ...body, copiedEpoch: this.#copiedEpoch, reapFloor: this.#objects.reapFloor.seqIn(epoch) };
     this.#options.outbox.send({ type: "reply", ensemble: this.ensemble, from: this.self, to, req, epoch, body });
   }
 
@@ -509,7 +517,10 @@ export class PeerHost {
       chart: {
         knowsViews: (peer) => holdsViews(this.context, peer),
         isStable: () => this.#gate.serving && isStable(this.context),
-        isCopiedByAll: () => isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
+        isCopied: () =>
+          this.#copiedEpoch === epoch
+            ? isCopiedByQuorum(this.context)
+            : isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
         higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
         leaseLost: () => this.#send({ type: "leaseLost", epoch }),
       },
@@ -528,6 +539,7 @@ export class PeerHost {
         repaired: () => void (metrics.repairs += 1),
         reaped: (count) => log.write("debug", "reaped tombstones", { peer: this.label, count }),
       },
+      uses: (feature) => this.#options.uses(feature),
       settings: () => this.#options.settings(),
       timeouts: () => this.timeouts,
       createFeatures: (leader) => this.#features.lead(leader, this.#previousEpoch),
@@ -568,6 +580,7 @@ export class PeerHost {
         damagedKeys: this.#damage.keys,
         tracer: options.tracer,
         timeoutMs: () => this.timeouts.exchangeTimeoutMs,
+        copiedEpoch: () => this.#copiedEpoch,
         ask: (params: ExchangeAsk) => {
           for (const to of params.to)
             options.outbox.send({ ensemble: this.ensemble, from: this.self, to, req: params.req, ...params.ask });
@@ -575,10 +588,7 @@ export class PeerHost {
         whenDurable: (callback) => this.#whenDurable(callback),
         repaired: () => void (options.metrics.repairs += 1),
         fetched: (objects) => this.#copy.fetched(objects),
-        complete: (job) => {
-          this.#copy.finished();
-          this.#send({ type: "exchangeComplete", job });
-        },
+        complete: (params, base) => this.#completeExchange(params, base),
         failed: (job, reason) => {
           options.log.write("debug", "exchange failed", { peer: this.label, reason });
           this.#send({ type: "exchangeFailed", job, reason });
@@ -588,6 +598,19 @@ export class PeerHost {
       },
       options.firstReq + exchangeReqs,
     );
+  }
+
+  /**
+   * Stores the copied epoch before the chart reports the copy, or serves (PROTOCOL R24). A follower stores it exactly if its leader has, and a leader
+   * if any member that it has read has one. So it does not matter when each node learns that the feature is enabled.
+   */
+  #completeExchange({ job, epoch, sync }: ExchangeParams, base: number): void {
+    if (sync ? base > 0 || this.#options.uses("copied-epochs") : base === epoch) {
+      this.#copiedEpoch = epoch;
+      this.#saveRecord(this.context);
+    }
+    this.#copy.finished();
+    this.#send({ type: "exchangeComplete", job });
   }
 
   #wantExchange(params: ExchangeParams): void {

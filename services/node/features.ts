@@ -70,6 +70,7 @@ export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (pee
           writes: writeObserver(features),
           expiry: features.expiries,
           startupRefusal: () => features.recovery.refusal(),
+          pinnedKeys: () => features.record.namedKeys(),
           close() {
             locks = null;
             features.record.close();

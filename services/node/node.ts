@@ -125,7 +125,9 @@ class Node implements RunningNode {
       maxFrameBytes: () => bus.maxFrameBytes,
       isBusy: () => this.#quota.isBusy,
       // Ensembles with fixed members use no optional feature, because no cluster state records their members' versions.
-      uses: (ensemble, feature) => !this.#isFixed(ensemble) && this.#manager?.uses(feature) === true,
+      // Fixed members have no list of enabled features. Reap floors need none, because each member reports its floor before a tombstone is reaped.
+      uses: (ensemble, feature) =>
+        this.#isFixed(ensemble) ? feature === "reap-floor" : this.#manager?.uses(feature) === true,
       report: () => this.#report,
       changed: () => this.#peersChanged(),
       removed: (ensemble, peer) => this.want(ensemble, { peer, members: [] }, "stop"),

@@ -4,7 +4,7 @@
  * that earlier versions cannot read.
  *
  * Layout: format (16 bits), cluster, node, count (32 bits), then for each peer: label, `trustedFromTurn`, record; then
- * the manager's state. Strings have a 16-bit length, the manager's state has a 32-bit length, and numbers are doubles.
+ * the manager's state. Format 4 appends the copied epoch of each peer, in the same order. Strings have a 16-bit length, the manager's state has a 32-bit length, and numbers are doubles.
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { invariant, QuorateError } from "#machines/protocol/errors";
@@ -32,8 +32,11 @@ export interface Metadata {
 /**
  * The formats that this version opens. `previous` is migrated (format-2/migrate.ts), and `swapping` marks the last
  * steps of that migration. No release has written format 1.
+ *
+ * `withCopiedEpochs` differs from `current` only in this blob. It is written only when a peer has a copied epoch, which is after the upgrade has been
+ * finalized. So a node can be rolled back until then.
  */
-export const formats = { previous: 2, current: 3, swapping: 0x8203 } as const;
+export const formats = { previous: 2, current: 3, withCopiedEpochs: 4, swapping: 0x8203 } as const;
 
 /** The whole content of the metadata file while the directory has the format `swapping`: only the format number. */
 export const swappingBlob: Uint8Array = Uint8Array.of(formats.swapping >> 8, formats.swapping & 255);
@@ -138,12 +141,15 @@ function encodePeer(label: string, peer: PeerMetadata): Uint8Array {
 
 export function encodeMetadata(metadata: Metadata): Buffer {
   const writer = new Writer();
-  writer.count(formats.current, 2);
+  const copiedEpochs = Array.from(metadata.peers.values(), ({ record }) => record.copiedEpoch ?? 0);
+  const hasCopiedEpochs = copiedEpochs.some((epoch) => epoch > 0);
+  writer.count(hasCopiedEpochs ? formats.withCopiedEpochs : formats.current, 2);
   writer.text(metadata.cluster);
   writer.text(metadata.node);
   writer.count(metadata.peers.size, 4);
   for (const [label, peer] of metadata.peers) writer.raw(encodePeer(label, peer));
   writer.bytes(metadata.manager);
+  if (hasCopiedEpochs) for (const epoch of copiedEpochs) writer.number(epoch);
   return writer.take();
 }
 
@@ -262,11 +268,11 @@ export function checkFormat(bytes: Uint8Array): void {
   );
 }
 
-/** Reads the current format and the previous one. Never throws. */
+/** Reads the formats 2, 3 and 4. Never throws. */
 export function decodeMetadata(bytes: Uint8Array): Decoded<Metadata> {
   const reader = new Reader(bytes);
   const found = reader.count(2);
-  if (found !== formats.current && found !== formats.previous)
+  if (found !== formats.current && found !== formats.previous && found !== formats.withCopiedEpochs)
     return { ok: false, what: `format ${found} is not known to this version` };
   const cluster = reader.text();
   const node = reader.text();
@@ -274,12 +280,17 @@ export function decodeMetadata(bytes: Uint8Array): Decoded<Metadata> {
   for (const [label, peer] of reader.list(reader.count(4), () => {
     const label = reader.text();
     const trustedFromTurn = reader.number();
-    const record = found === formats.current ? reader.record() : reader.previousRecord();
+    const record = found === formats.previous ? reader.previousRecord() : reader.record();
     return [label, { record, trustedFromTurn }] as const;
   })) {
     peers.set(label, peer);
   }
   const manager = reader.bytes();
+  if (found === formats.withCopiedEpochs)
+    for (const [label, peer] of peers) {
+      const copiedEpoch = reader.number();
+      if (copiedEpoch > 0) peers.set(label, { ...peer, record: { ...peer.record, copiedEpoch } });
+    }
   if (reader.failed || !reader.ended) return { ok: false, what: "the records are malformed" };
   return { ok: true, value: { cluster, node, peers, manager } };
 }

@@ -245,6 +245,8 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
         (next.members[a] as Member).votes |= 1 << b;
       });
     if (member.object === 0 && late <= member.floor && this.#has("R23 refuses")) return;
+    // A new member without the floor was added after the reaping, so no frame from before the reaping is addressed to it.
+    if (!has(this.#viewOf(0), b) && member.trusted && member.floor < late && late <= leader.floor) return;
     if (late !== 0 && (member.object < late || (member.object > late && !this.#has("R18"))))
       this.#step(state, "{b} stores what {a} sent before", a, b, (next) => store(next.members[b] as Member, late));
   }
@@ -272,7 +274,8 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     const { object, promised, votes, damaged } = leader;
     if (leader.leads !== leads.serving || damaged || has(votes, b)) return;
     if (object === 0 || epochOf(object) === promised || member.promised !== promised) return;
-    if (!member.trusted || (this.#options.isFinalized ? member.copiedEpoch !== promised : member.object !== object)) return;
+    if (!member.trusted || (this.#options.isFinalized ? member.copiedEpoch !== promised : member.object !== object))
+      return;
     this.#step(state, "{b} holds what {a} holds", a, b, (next) => void ((next.members[a] as Member).votes |= 1 << b));
   }
 

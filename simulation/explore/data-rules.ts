@@ -24,7 +24,8 @@ export const parts = {
   "R23 stored": "... also after a restart",
   "R23 copied": "a copy takes the leader's reap floor first",
   "R23 deletes": "a member that is not trusted deletes writes up to the floor that its leader does not have",
-  "R24 ignores": "a new leader ignores ballots below the highest copied epoch, except from the member that has that epoch",
+  "R24 ignores":
+    "a new leader ignores ballots below the highest copied epoch, except from the member that has that epoch",
   "R24 yields": "... and gives up its own object with such a ballot",
   "R24 later": "... and takes ballots from that epoch on from every member",
   "R24 leader": "a leader stores its epoch as its copied epoch when it has read a quorum",

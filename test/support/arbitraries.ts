@@ -138,7 +138,7 @@ export const replyBody: fc.Arbitrary<ReplyBody> = oneof(
   record({ kind: constant("promise" as const), fact }),
   record({ kind: constant("ok" as const) }),
   record({ kind: constant("granted" as const), leaseMs: milliseconds, seq: count, copied: count }),
-  record({ kind: constant("exchanging" as const) }),
+  record({ kind: constant("exchanging" as const), copiedEpoch: count, reapFloor: count }),
   record({
     kind: constant("pages" as const),
     pages: fc.array(innerPage, { maxLength: 5 }),
@@ -149,12 +149,13 @@ export const replyBody: fc.Arbitrary<ReplyBody> = oneof(
   }),
   record({
     kind: constant("objects" as const),
+    copiedEpoch: count,
     trusted: fc.boolean(),
     objects: fc.array(storedObject, { maxLength: 10 }),
     missing: fc.array(key, { maxLength: 10 }),
   }),
   record({ kind: constant("stored" as const), seq: count }),
-  record({ kind: constant("holding" as const), keys: fc.array(key, { maxLength: 5 }) }),
+  record({ kind: constant("holding" as const), reapFloor: count, keys: fc.array(key, { maxLength: 5 }) }),
 );
 
 const json: fc.Arbitrary<Json> = fc.letrec<{ node: Json }>((tie) => ({

@@ -98,7 +98,7 @@ describe("round trip", () => {
 
 describe("bytes", () => {
   it("of a fetched object are a copy: neither alias the network buffer nor keep it alive", () => {
-    const body = { kind: "objects", trusted: true, objects: [object], missing: [] } as const;
+    const body = { kind: "objects", trusted: true, objects: [object], missing: [], copiedEpoch: 0 } as const;
     const objects = { type: "reply", ensemble: "demo", from: "n1", to: "n2", req: 1, epoch: 1, body } as const;
     const [bytes] = encode([objects]);
     const network = Buffer.from(bytes as Uint8Array);

@@ -1,11 +1,12 @@
 /**
- * Fetches an object whose local copy is damaged (PROTOCOL R21).
+ * Fetches an object whose local copy is damaged (PROTOCOL R21, R24).
  *
  * If the local tree still has the key's ballot and hash, any member's copy that matches them ends the fetch. Otherwise the fetch takes the newest
  * copy from a majority of the other members, since only that is sure to include every acknowledged write. Damaged copies and untrusted members do not
  * count towards that majority.
  */
-import { compareBallots, sameBallot } from "#machines/protocol/ballot";
+import { sameBallot } from "#machines/protocol/ballot";
+import { newestOf, type Replica } from "#machines/protocol/copied-epoch";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Electorate } from "#machines/protocol/quorum";
 import { sameHash } from "../../storage/content-hash.ts";
@@ -22,7 +23,8 @@ export function fetchNewest(
   ended: (end: RoundResult, newest: StoredObject | null) => void,
 ): void {
   const named = objects.named(key);
-  let newest: StoredObject | null = null;
+  let exact: StoredObject | undefined;
+  const replicas: Replica<StoredObject>[] = [];
   const isSound = (object: StoredObject): boolean => object.key === key && hasHash(object);
   const isNamed = (object: StoredObject): boolean =>
     named !== undefined &&
@@ -38,16 +40,14 @@ export function fetchNewest(
     ignoresViewChanges: true,
     send: (to, req) => messages.sendFetch(to, req, key),
     decides: (body) => {
-      const found = body.kind === "objects" ? body.objects.find(isNamed) : undefined;
-      if (found !== undefined) newest = found;
-      return found !== undefined;
+      exact = body.kind === "objects" ? body.objects.find(isNamed) : undefined;
+      return exact !== undefined;
     },
     isVote: (body) => body.kind === "objects" && body.trusted && body.objects.some(isSound),
     onReply: (_, body) => {
       if (body.kind !== "objects") return;
-      for (const object of body.objects)
-        if (isSound(object) && (newest === null || compareBallots(object.ballot, newest.ballot) > 0)) newest = object;
+      for (const object of body.objects.filter(isSound)) replicas.push({ object, copiedEpoch: body.copiedEpoch ?? 0 });
     },
-    ended: (end) => ended(end, newest),
+    ended: (end) => ended(end, exact ?? newestOf(replicas)),
   });
 }

@@ -29,6 +29,8 @@ export interface LeaderPorts {
   readonly messages: LeaderMessages;
   readonly turn: LeaderTurn;
   readonly reports: LeaderReports;
+  /** Whether all members support this protocol feature. See machines/protocol/features.ts. */
+  uses(feature: string): boolean;
   settings(): Settings;
   /** Returns the settings with the adaptive timeouts of services/consensus/timeouts.ts. A call costs more than one of `settings`. */
   timeouts(): Settings;
@@ -44,8 +46,8 @@ export interface LeaderChart {
   knowsViews(peer: PeerId): boolean;
   /** Whether the leader has synced, has a single view, and no membership change is pending (PROTOCOL R10). */
   isStable(): boolean;
-  /** Whether every member holds exactly this leader's objects of earlier epochs (PROTOCOL R17). */
-  isCopiedByAll(): boolean;
+  /** Whether enough members have copied this leader for its objects of earlier epochs to be settled (PROTOCOL R17). */
+  isCopied(): boolean;
   higherEpochSeen(epoch: number): void;
   leaseLost(): void;
 }

@@ -5,7 +5,7 @@
  * one epoch is acted on in another (PROTOCOL R6).
  *
  * Operations on one key run one at a time, reads included (R2). A response is based only on a _settled_ object: one whose ballot a quorum has
- * acknowledged in this epoch (R1). An object of an earlier epoch is first replicated under a new ballot, unless all members hold it (R17). An object
+ * acknowledged in this epoch (R1). An object of an earlier epoch is first replicated under a new ballot, unless enough members have copied this leader (R17). An object
  * whose round failed is replicated again.
  *
  * Source: riak_ensemble "Get path", "Put path", "Overwrite path".
@@ -19,6 +19,7 @@ import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import { isCoreOp, isWriteOp } from "#machines/protocol/operations";
 import { type Electorate, makeElectorate, targetsOf } from "#machines/protocol/quorum";
+import { encodeReapFloor, reapFloorKey } from "#machines/protocol/reap-floor";
 import { drainTimeoutMs } from "#machines/protocol/settings";
 import { exchangeViews } from "#machines/protocol/views";
 import { objectOverheadBytes } from "../../runtime/byte-budget.ts";
@@ -128,8 +129,11 @@ export class KvLeader {
       objects: ports.objects,
       rounds: this.#rounds,
       electorate: () => (chart.isStable() && this.#features.startupRefusal() === null ? this.#electorate : null),
+      usesFloor: () => ports.uses("reap-floor"),
+      raiseFloor: (done) => this.#raiseReapFloor(done),
       isBusy: (key) => this.#queues.isBusy(key) || this.#unsettled.has(key),
-      pauseMs: () => ports.settings().tickMs,
+      pinnedKeys: () => this.#features.pinnedKeys(),
+      tickMs: () => ports.settings().tickMs,
       timeoutMs,
       sendCheck: messages.sendReapCheck,
       sendReap: messages.sendReap,
@@ -147,7 +151,7 @@ export class KvLeader {
         seq: () => this.#seq,
         unsettled: this.#unsettled,
         isSettled: (object) => this.#settlementOf(object) === "settled",
-        isCopiedByAll: chart.isCopiedByAll,
+        isCopied: chart.isCopied,
         isStable: chart.isStable,
       },
       submit: (request, respond) => this.#submitInternal(request, respond),
@@ -215,6 +219,17 @@ export class KvLeader {
     if (this.#repairing.has(key)) return;
     this.#repairing.add(key);
     this.#submitInternal({ key }, () => void this.#repairing.delete(key));
+  }
+
+  /** Replicates a reap floor below every write that may have to be sent again (PROTOCOL R1, R23). */
+  #raiseReapFloor(done: () => void): void {
+    let seq = this.#seq;
+    for (const unsettledSeq of this.#unsettled.values()) seq = Math.min(seq, unsettledSeq - 1);
+    // A write whose round has failed would hold the floor down until a client reads its key.
+    const abandoned = [...this.#unsettled.keys()].filter((key) => !this.#queues.isBusy(key));
+    for (const key of abandoned) this.repairKey(key);
+    const value = encodeReapFloor({ epoch: this.#ports.epoch, seq });
+    this.#submitInternal({ op: "put", key: reapFloorKey, value }, () => done());
   }
 
   /** Ends the epoch. Writes in replication end with an unknown outcome, and queued operations as not applied (PROTOCOL R6, R8). */
@@ -512,11 +527,12 @@ export class KvLeader {
 
   /**
    * Returns what the object needs before it may be read.
-   * @param needsOwnBallot true for a read repair, which sends the object to members. They accept only ballots of this epoch.
+   * @param needsOwnBallot true for a read repair, which sends the object to members. They accept only ballots of this epoch above the reap floor.
    */
   #settlementOf({ key, ballot }: StoredObject, needsOwnBallot = false): Settlement {
     const settlement = settlementOf(ballot, this.#ports.epoch, this.#unsettled.has(key));
-    return settlement === "restamp" && !needsOwnBallot && this.#ports.chart.isCopiedByAll() ? "settled" : settlement;
+    if (needsOwnBallot) return this.#ports.objects.reapFloor.covers(ballot) ? "restamp" : settlement;
+    return settlement === "restamp" && this.#ports.chart.isCopied() ? "settled" : settlement;
   }
 
   #settleWith(object: StoredObject, deadline: number, purpose: WritePurpose, then: (settled: Settled) => void): void {
@@ -579,6 +595,7 @@ export class KvLeader {
       this.#releaseBudget(bytes);
       if (end === "quorum") {
         this.#unsettled.delete(key);
+        if (object.value === null) this.#reaper.deleted(key);
         writes.reachedQuorum(object, purpose);
       } else writes.outcomeUnknown(key);
       then(end === "quorum" ? "quorum" : "unknown");

@@ -1,20 +1,18 @@
 /**
- * The reaper removes tombstones that no member needs any more (PROTOCOL R10; HAZARDS P7, P21).
+ * The reaper removes tombstones that no member needs any more (PROTOCOL R10, R23; HAZARDS P7, P21; decision 0029).
  *
- * It removes only tombstones of earlier epochs, and none during a membership change. Every member must be trusted, must not be copying, and must
- * confirm in this epoch that it holds exactly that tombstone. Then no member holds an older object that could bring the key back (decision 0015). A
- * member that misses the `reap` message keeps its tombstone, which is harmless.
- *
- * The reaper walks the tree once in each epoch, a page at a time. One walk is enough, because later deletions get ballots of this epoch.
+ * Every member must be trusted, must not be copying, and must confirm in this epoch that it holds exactly that tombstone. Then no member holds an
+ * older object that could bring the key back (decision 0015). For a tombstone of this epoch, every member must also store a reap floor that covers
+ * it. Nothing is removed during a membership change. A member that misses the `reap` message keeps its tombstone, which is harmless.
  */
 import { sameBallot, type Ballot } from "#machines/protocol/ballot";
 import type { PeerId } from "#machines/protocol/identifiers";
-import type { LeafEntry } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Electorate } from "#machines/protocol/quorum";
 import type { PeerObjects } from "../objects.ts";
 import { isTombstoneHash } from "../../storage/content-hash.ts";
 import type { QuorumRounds } from "./quorum-rounds.ts";
+import { ReapBacklog } from "./reap-backlog.ts";
 
 /** Identifies a tombstone by its key and ballot. */
 export interface Tombstone {
@@ -30,30 +28,44 @@ export interface ReaperPorts {
   readonly rounds: QuorumRounds;
   /** The members of the single current view; null during a membership change, and before the leader has synced. */
   electorate(): Electorate | null;
+  /** Whether the cluster uses reap floors. Without them, tombstones of this epoch stay. */
+  usesFloor(): boolean;
+  /** Replicates a floor just below the oldest write that has no quorum yet, so that this write can still be sent again (PROTOCOL R1). */
+  raiseFloor(done: () => void): void;
   /** Whether an operation on the key is under way. */
   isBusy(key: string): boolean;
-  pauseMs(): number;
+  /** Returns the keys whose tombstones a feature still needs. */
+  pinnedKeys(): ReadonlySet<string>;
+  tickMs(): number;
   timeoutMs(): number;
   sendCheck(to: PeerId, req: number, tombstones: readonly Tombstone[]): void;
   sendReap(to: PeerId, tombstones: readonly Tombstone[]): void;
   reaped(count: number): void;
 }
 
-/** The number of tree entries that the reaper reads between two pauses. It also limits the tombstones in one round. */
-const pageEntries = 256;
+/** The deletions of this many ticks share one write of the floor. */
+const collectTicks = 5;
+/** The pause doubles after each round that a member has refused or missed, up to this many ticks. */
+const maxPauseTicks = 64;
 
 export class Reaper {
   readonly #ports: ReaperPorts;
-  #after: string | null = null;
+  readonly #backlog: ReapBacklog;
+  /** The lowest floor that the members reported in the last complete round, as a seq of this epoch. */
+  #floor = 0;
+  /** The number of rounds in a row that have failed. */
+  #failures = 0;
   #timer: TimerHandle | null = null;
+  #isIdle = true;
   #isStopped = false;
 
   constructor(ports: ReaperPorts) {
     this.#ports = ports;
+    this.#backlog = new ReapBacklog(ports.objects);
   }
 
   start(): void {
-    this.#schedule();
+    this.#pause(1);
   }
 
   stop(): void {
@@ -61,42 +73,61 @@ export class Reaper {
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
   }
 
-  #schedule(): void {
-    if (this.#isStopped) return;
-    this.#timer = this.#ports.clock.setTimer(() => {
-      this.#timer = null;
-      this.#readPage();
-    }, this.#ports.pauseMs());
+  /** Called when a tombstone of this epoch has reached a quorum. */
+  deleted(key: string): void {
+    this.#backlog.add(key);
+    if (this.#isIdle) this.#pause(collectTicks);
   }
 
-  #readPage(): void {
-    if (this.#ports.electorate() === null) return this.#schedule();
-    this.#ports.objects.leaves(this.#after, pageEntries).then(
-      (entries) => this.#checkPage(entries),
+  #pause(ticks: number): void {
+    if (this.#isStopped) return;
+    this.#isIdle = false;
+    this.#timer = this.#ports.clock.setTimer(() => {
+      this.#timer = null;
+      this.#takePage();
+    }, ticks * this.#ports.tickMs());
+  }
+
+  #takePage(): void {
+    if (this.#ports.electorate() === null) return this.#pause(1);
+    this.#backlog.page().then(
+      (keys) => this.#begin(keys),
       // If the tree is damaged, the reaper just stops. The next read of an affected key detects the damage and starts the repair.
       () => this.stop(),
     );
     return undefined;
   }
 
-  #checkPage(entries: readonly LeafEntry[]): void {
-    if (this.#isStopped || entries.length === 0) return undefined;
-    const { epoch } = this.#ports;
-    const tombstones = entries
-      .filter(({ hash, ballot }) => isTombstoneHash(hash) && ballot.epoch < epoch)
-      .map(({ key, ballot }) => ({ key, ballot }));
-    const next = entries.at(-1)?.key ?? this.#after;
-    if (tombstones.length > 0) return this.#askMembers(tombstones, next);
-    this.#after = next;
-    return this.#schedule();
+  #begin(keys: readonly string[]): void {
+    if (this.#isStopped) return undefined;
+    const { objects, epoch, usesFloor, pinnedKeys, raiseFloor } = this.#ports;
+    const pinned = pinnedKeys();
+    const tombstones: Tombstone[] = [];
+    for (const key of keys) {
+      const leaf = objects.leaf(key);
+      if (leaf.kind !== "found" || !isTombstoneHash(leaf.entry.hash)) continue;
+      const { ballot } = leaf.entry;
+      if (pinned.has(key)) this.#backlog.park(key);
+      else if (ballot.epoch < epoch || usesFloor()) tombstones.push({ key, ballot });
+    }
+    if (tombstones.length === 0) return this.#finishPage(false);
+    // After a failed round the members are asked first. Otherwise each retry would write a floor for as long as one of them is down.
+    if (this.#failures > 0 || tombstones.every((one) => this.#isCovered(one))) return this.#askMembers(tombstones);
+    return raiseFloor(() => this.#askMembers(tombstones));
   }
 
-  #askMembers(tombstones: readonly Tombstone[], next: string | null): void {
-    const { rounds, clock, sendCheck, timeoutMs } = this.#ports;
+  #isCovered({ ballot }: Tombstone): boolean {
+    return ballot.epoch < this.#ports.epoch || ballot.seq <= this.#floor;
+  }
+
+  #askMembers(tombstones: readonly Tombstone[]): void {
+    if (this.#isStopped) return undefined;
+    const { rounds, clock, objects, epoch, sendCheck, timeoutMs } = this.#ports;
     const electorate = this.#ports.electorate();
-    if (electorate === null) return this.#schedule();
+    if (electorate === null) return this.#pause(1);
     /** The keys whose tombstones all replies so far have confirmed. */
     let held = new Set(tombstones.map(({ key }) => key));
+    let floor = objects.reapFloor.seqIn(epoch);
     rounds.start({
       electorate: { ...electorate, required: "all" },
       countsSelf: true,
@@ -105,35 +136,46 @@ export class Reaper {
       send: (to, req) => sendCheck(to, req, tombstones),
       isVote: (body) => body.kind === "holding",
       onReply: (_, body) => {
-        if (body.kind === "holding") held = new Set(body.keys.filter((key) => held.has(key)));
+        if (body.kind !== "holding") return;
+        held = new Set(body.keys.filter((key) => held.has(key)));
+        floor = Math.min(floor, body.reapFloor ?? 0);
       },
       ended: (end) => {
-        if (this.#isStopped || end === "stopped") return;
-        // If a member is down, nothing is reaped, and the same page is tried again later.
-        if (
-          end === "quorum" &&
-          this.#reap(
-            electorate,
-            tombstones.filter(({ key }) => held.has(key)),
-          )
-        )
-          this.#after = next;
-        this.#schedule();
+        if (this.#isStopped || end === "stopped") return undefined;
+        // If a member is down, or the members have changed since the check, nothing is reaped, and the same page is tried again later.
+        if (end !== "quorum" || this.#ports.electorate() !== electorate)
+          return this.#pause(Math.min(2 ** this.#failures++, maxPauseTicks));
+        [this.#floor, this.#failures] = [floor, 0];
+        const confirmed = tombstones.filter(({ key }) => held.has(key));
+        return this.#finishPage(this.#reap(electorate, confirmed) > 0);
       },
     });
     return undefined;
   }
 
-  /** Removes the confirmed tombstones here and on the other members. @returns false if the members have changed since the check. */
-  #reap(electorate: Electorate, held: readonly Tombstone[]): boolean {
-    const { objects, self, isBusy, sendReap, reaped } = this.#ports;
-    if (this.#ports.electorate() !== electorate) return false;
-    const reaping = held.filter(({ key, ballot }) => !isBusy(key) && holdsExactly(objects, key, ballot));
-    if (reaping.length === 0) return true;
+  /** Removes the confirmed tombstones here and on the other members. @returns their number. */
+  #reap(electorate: Electorate, confirmed: readonly Tombstone[]): number {
+    const { objects, self, isBusy, pinnedKeys, sendReap, reaped } = this.#ports;
+    const pinned = pinnedKeys();
+    const reaping: Tombstone[] = [];
+    for (const tombstone of confirmed) {
+      const { key, ballot } = tombstone;
+      if (isBusy(key) || pinned.has(key) || !this.#isCovered(tombstone)) this.#backlog.add(key);
+      else if (holdsExactly(objects, key, ballot)) reaping.push(tombstone);
+    }
+    if (reaping.length === 0) return 0;
     for (const { key } of reaping) objects.remove(key);
     for (const peer of electorate.members) if (peer !== self) sendReap(peer, reaping);
     reaped(reaping.length);
-    return true;
+    return reaping.length;
+  }
+
+  /** Within a pass, a page that has removed tombstones is followed by the next at once, so that the reaper keeps up with any rate of deletions. */
+  #finishPage(hasReaped: boolean): void {
+    const next = this.#backlog.advance();
+    if (next === "nothing") this.#isIdle = true;
+    else if (next === "pass") this.#pause(collectTicks);
+    else this.#pause(hasReaped || next === "keys" ? 0 : 1);
   }
 }
 

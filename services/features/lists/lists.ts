@@ -60,6 +60,11 @@ const characterBytes = 6;
  * would then be empty.
  */
 const maxTries = 8;
+/**
+ * Just after an election, settling a page means writing all its keys again, whereas the followers' copies are about to settle them without a write
+ * (PROTOCOL R17). So a page with this many keys waits for the copies, for a limited time after the first such page.
+ */
+const copyWait = { minKeys: 32, pollMs: 20, maxMs: 2000 };
 
 export class Lists {
   readonly #ports: ListPorts;
@@ -68,6 +73,8 @@ export class Lists {
   readonly #waiting: PageRequest[] = [];
   /** New keys whose first write has no quorum yet. A list treats them as absent instead of waiting. The map is created at the first list. */
   #created: InFlight<string, true> | null = null;
+  /** The time at which pages stop waiting for the followers' copies; null until the first page has waited. */
+  #copyWaitEndMs: number | null = null;
   #isClosed = false;
 
   constructor(ports: ListPorts) {
@@ -175,7 +182,7 @@ export class Lists {
     return {
       ...{ start, end, reverse, limit, maxBytes },
       unsettled: () => [...replication.unsettled.keys()],
-      settledEpoch: () => (replication.isCopiedByAll() ? 0 : epoch),
+      settledEpoch: () => (replication.isCopied() ? 0 : epoch),
     };
   }
 
@@ -195,12 +202,22 @@ export class Lists {
     if (refusal !== null) return end(refusal);
     const first = this.#readPage(wanted, slice, new Map());
     if (first.isWhole) return end(first);
+    if (first.keys.length >= copyWait.minKeys && this.#mayAwaitCopies(operation))
+      return void this.#ports.clock.setTimer(() => this.#collect(wanted, slice, triesLeft, release), copyWait.pollMs);
     return holdAll(this.#ports.leader.hold, first.keys, operation.deadline, (held) => {
       if ("failed" in held) return end(held.failed);
       const page = this.#readPage(wanted, slice, held);
       if (!slice.isStale && (page.isWhole || page.next !== "")) return end(page);
       return this.#collect(wanted, slice, triesLeft - 1, release);
     });
+  }
+
+  /** A request waits for at most half of its timeout, so that it can still settle its keys if the copies do not come. */
+  #mayAwaitCopies({ request, deadline }: Operation): boolean {
+    const { clock, leader } = this.#ports;
+    if (leader.replication.isCopied() || !leader.replication.isStable()) return false;
+    this.#copyWaitEndMs ??= clock.now() + copyWait.maxMs;
+    return clock.now() < Math.min(this.#copyWaitEndMs, deadline - request.timeoutMs / 2);
   }
 
   #respond(wanted: PageRequest, page: ReadPage): void {

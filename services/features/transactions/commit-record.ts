@@ -46,6 +46,9 @@ export class CommitRecord {
   /** The commits that each new version of the commit record must still list, because at least one of their keys has not reached a quorum. */
   readonly #recorded = new Set<RecordedCommit>();
   #recordedBytes = 0;
+  /** The writes in the last version of the record that has reached a quorum, and in the latest version. A later leader finds one of the two. */
+  #settledWrites: readonly StoredObject[] = [];
+  #latestWrites: readonly StoredObject[] = [];
   /** Whether this class holds the record's key, or is about to. */
   #isWriting = false;
   #isClosed = false;
@@ -64,6 +67,11 @@ export class CommitRecord {
   close(): void {
     this.#isClosed = true;
     for (const commit of this.#waiting.splice(0)) commit.respond(steppedDown);
+  }
+
+  /** Returns the keys that a stored record may name. Without such a key's tombstone, a recovery would apply the recorded write again. */
+  namedKeys(): ReadonlySet<string> {
+    return new Set([...this.#settledWrites, ...this.#latestWrites].map(({ key }) => key));
   }
 
   /** Schedules a write of the commit record. The write is deferred, so that all commits of this turn share it. */
@@ -135,7 +143,11 @@ export class CommitRecord {
     const { writer } = this.#ports.leader;
     const objects: StoredObject[] = [];
     for (const one of this.#recorded) objects.push(...one.objects);
-    writer.replicate(writer.reserve(commitRecordKey, encodeCommitRecord(objects)), done);
+    this.#latestWrites = objects;
+    writer.replicate(writer.reserve(commitRecordKey, encodeCommitRecord(objects)), (hasQuorum) => {
+      if (hasQuorum) this.#settledWrites = objects;
+      done(hasQuorum);
+    });
   }
 
   /**

@@ -1,4 +1,4 @@
-/** Tombstones that are reaped too early: PROTOCOL R10; HAZARDS P21. */
+/** Tombstones that are reaped too early: PROTOCOL R10, R23; HAZARDS P21. */
 import type { Message } from "#machines/protocol/messages";
 import { ensembleName } from "#simulation/cluster";
 import type { Gate } from "#services/consensus/gate";
@@ -22,9 +22,9 @@ const comingAndGoing = {
   writes: ["put", "delete", "delete"],
 } as const;
 
-const r10Epoch: Plant = {
-  name: "R10 epoch",
-  what: "tombstones of the present epoch are reaped",
+const r23: Plant = {
+  name: "R23",
+  what: "tombstones of the present epoch are reaped without a floor",
   variant: [
     replace<ReaperModule>("#services/consensus/leader/reaper", (original, ran) => ({
       Reaper: class extends original.Reaper {
@@ -33,7 +33,8 @@ const r10Epoch: Plant = {
             ran();
             ports.reaped(count);
           };
-          super({ ...ports, epoch: ports.epoch + 1, reaped });
+          // The shorter tick makes the reaper act before the late frames arrive.
+          super({ ...ports, epoch: ports.epoch + 1, tickMs: () => ports.tickMs() / 5, reaped });
         }
       },
     })),
@@ -258,4 +259,4 @@ export const p13: Plant = {
   judge: "linearizability",
 };
 
-export const reaping = [r10Epoch, r10Away, r10Exactly, p21, p13];
+export const reaping = [r23, r10Away, r10Exactly, p21, p13];

@@ -48,6 +48,7 @@ export class LeaderHarness {
   readonly unaware = new Set<PeerId>();
   leaseLost = 0;
   isSettled = false;
+  usesFloor = false;
   reaped = 0;
   settings: Settings;
   readonly leader: KvLeader;
@@ -74,12 +75,13 @@ export class LeaderHarness {
       lease: this.lease,
       budget: new ByteBudget(clock),
       modifiers: this.modifiers,
+      uses: () => this.usesFloor,
       settings: () => this.settings,
       timeouts: () => this.settings,
       createFeatures: (context) => features.lead(context, leaderEpoch - 1),
       chart: {
         knowsViews: (member) => !this.unaware.has(member),
-        isCopiedByAll: () => false,
+        isCopied: () => false,
         isStable: () => this.isSettled,
         higherEpochSeen: (epoch) => {
           this.higher.push(epoch);

@@ -1,4 +1,4 @@
-/** Objects of earlier epochs, on whole nodes. Source: PROTOCOL R17, R18; docs/decisions/0017. */
+/** Objects of earlier epochs, on whole nodes. Source: PROTOCOL R17, R18, R24; docs/decisions/0017. */
 import { expect, it } from "vitest";
 import { clientOf, codeOf, ended } from "../locks/clients.ts";
 import { formed } from "../manager/formed.ts";
@@ -19,7 +19,7 @@ async function withData() {
   return { cluster, client, store, leader, writes };
 }
 
-it("are read without a write while all members are there, but for a read repair", async () => {
+it("are read without a write once a quorum has copied the leader, but for a read repair", async () => {
   const { cluster, client, store, leader, writes } = await withData();
   await ended(cluster, client.admin.stepDown("demo"));
   await cluster.clock.advance(4000);
@@ -27,8 +27,41 @@ it("are read without a write while all members are there, but for a read repair"
   expect(await writes(store.get("b", { readRepair: true }))).toBe(true);
   cluster.kill(await leader());
   await cluster.clock.advance(4000);
-  expect(await writes(store.get("a"))).toBe(true);
+  expect(await writes(store.get("a"))).toBe(false);
 });
+
+it("are listed without a write at once after the leader was killed", async () => {
+  const { cluster, store, leader, writes } = await withData();
+  await ended(cluster, Promise.all(Array.from({ length: 100 }, (_, n) => store.put(`k${n}`, n))));
+  cluster.kill(await leader());
+  const listing = store.list().toArray();
+  expect(await writes(listing)).toBe(false);
+  expect(await listing).toHaveLength(102);
+});
+
+it.each(["the member with the stray write", "the member that has copied"])(
+  "outrank a higher ballot that a leader had not found, when the next leader is %s",
+  async (next) => {
+    const { cluster, store, leader, writes } = await withData();
+    const first = await leader();
+    cluster.loses = ({ kind }, { sender }) => kind === "peer" && sender === first;
+    expect(await codeOf(cluster, store.put("a", "never acknowledged"))).toBe("UNKNOWN_OUTCOME");
+    cluster.kill(first);
+    cluster.loses = () => false;
+    await cluster.clock.advance(4000);
+    expect(await writes(store.settle("a"))).toBe(false);
+
+    // Both survivors stop, so the copied epoch has to come from the disk.
+    const second = await leader();
+    const [third = ""] = ["n1", "n2", "n3"].filter((name) => name !== first && name !== second);
+    for (const name of [second, third]) cluster.kill(name);
+    const silenced = next.endsWith("copied") ? first : third;
+    cluster.loses = (_, { sender, messages }) => sender === silenced && messages.some(({ type }) => type === "prepare");
+    cluster.start([first, third]);
+    expect((await cluster.serving()).name).not.toBe(silenced);
+    expect(await ended(cluster, store.get("a"))).toMatchObject({ value: 1 });
+  },
+);
 
 it("replace a write that only the leader before had", async () => {
   const { cluster, store, leader } = await withData();

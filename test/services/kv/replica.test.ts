@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
+import { reapFloorKey } from "#machines/protocol/reap-floor";
 import { treeHeight } from "#machines/protocol/tree";
 import type { Gate } from "#services/consensus/gate";
 import {
@@ -238,6 +239,20 @@ describe("showing the tree", () => {
   });
 });
 
+describe("the reap floor (R23)", () => {
+  const floor = objectOf(reapFloorKey, 6, 9, "6.5");
+
+  it("refuses the writes of absent keys up to it, and no others", () => {
+    put(objectOf("present", 6, 1));
+    put(floor);
+    expect([put(objectOf("k", 6, 5)), put(objectOf("k", 6, 6)), put(objectOf("present", 6, 2))]).toEqual([
+      nack("state"),
+      { kind: "stored", seq: 6 },
+      { kind: "stored", seq: 2 },
+    ]);
+  });
+});
+
 describe("reaping (R10)", () => {
   const dead = (key: string, seq: number) => objectOf(key, 5, seq, null);
   const tombstones = [
@@ -261,7 +276,7 @@ describe("reaping (R10)", () => {
   });
 
   it("says which tombstones it holds exactly so, to its leader, in its epoch, while it runs no exchange", () => {
-    expect(check()).toEqual({ kind: "holding", keys: ["dead"] });
+    expect(check()).toEqual({ kind: "holding", keys: ["dead"], reapFloor: 0 });
     expect(check({ epoch: 5 })).toEqual(nack("epoch"));
     expect(check({ from: "c" })).toEqual(nack("leader"));
     gate = { ...following, exchanging: true };

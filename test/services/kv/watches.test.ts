@@ -26,7 +26,7 @@ it.each([0, 50])(
           unsettled: new Map(),
           seq: () => 0,
           isSettled: () => true,
-          isCopiedByAll: () => true,
+          isCopied: () => true,
           isStable: () => true,
         },
         respondConfirmed: (operation, result) => operation.respond(result),

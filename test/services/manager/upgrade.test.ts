@@ -38,11 +38,11 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   cluster.versions = ownVersions;
   for (const name of ["n1", "n2"]) await replace(name);
   expect(await end(client.status())).toMatchObject({
-    heldBack: ["exact-copies", "expiry", "nul-keys", "parts", "transactions", "value-log"],
+    heldBack: ownVersions.features,
     versions: { n3: olderVersions },
   });
   expect(await end(client.admin.finalize())).toMatch(
-    /node n3 runs an older version, without exact-copies, expiry, nul-keys, parts/,
+    /node n3 runs an older version, without copied-epochs, .*expiry, nul-keys, parts/,
   );
   await replace("n3");
   expect(await put()).toMatch(/entries cannot expire until every node runs this version/);
@@ -54,14 +54,9 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   // The version before the list of features refuses a directory by this number alone.
   const format = () => /"format":\d+/.exec(new TextDecoder().decode(cluster.member("n2").storage.manager()))?.[0];
   const before = format();
-  expect(await end(client.admin.finalize())).toEqual([
-    "exact-copies",
-    "expiry",
-    "nul-keys",
-    "parts",
-    "transactions",
-    "value-log",
-  ]);
+  // An older version cannot read a peer's record that has a copied epoch.
+  expect(cluster.member("n2").storage.record("kv/n2")).toMatchObject({ trusted: true, copiedEpoch: 0 });
+  expect(await end(client.admin.finalize())).toEqual(ownVersions.features);
   await cluster.clock.advance(2000);
   expect(await end(client.status())).toMatchObject({ heldBack: [] });
   expect(await put()).toMatchObject({ value: 1 });
@@ -80,7 +75,5 @@ it("a new cluster uses everything from the beginning", async () => {
   cluster.start();
   await cluster.until(() => nodes.every((name) => cluster.member(name).node.status().membership.id !== null));
   const stored = cluster.member("n2").storage.manager() ?? new Uint8Array();
-  expect(new TextDecoder().decode(stored)).toContain(
-    '"features":["exact-copies","expiry","nul-keys","parts","transactions","value-log"]',
-  );
+  expect(new TextDecoder().decode(stored)).toContain(`"features":${JSON.stringify(ownVersions.features)}`);
 });
