@@ -223,6 +223,7 @@ const r18: Plant = {
         const present = objects.leaf(message.object.key);
         const isLower = present.kind === "found" && compareBallots(message.object.ballot, present.entry.ballot) < 0;
         const blind = {
+          reapFloor: objects.reapFloor,
           read: (key: string) => objects.read(key),
           leaf: (key: string) => (isLower ? ({ kind: "absent" } as const) : objects.leaf(key)),
           write: (object: StoredObject) => {
