@@ -20,6 +20,7 @@ import {
   withTargetOptions,
 } from "../target.ts";
 import { isStdinDrained } from "#api/wiring/input-files";
+import { readLines } from "#api/wiring/lines";
 import { localServer } from "#api/wiring/nats-target";
 import { parseServers, formatCommandLine } from "#api/wiring/nats-urls";
 
@@ -106,16 +107,15 @@ async function converse(
       return { text, ok: code === 0 };
     },
   });
-  const lines = openLines(session, options, input);
+  const editor = input.isTerminal ? openEditor(session, options, input) : undefined;
   const prompt = { count: 1, text: (): string => (session.isOpen ? "... " : `(${cluster})${prompt.count}> `) };
   let failures = 0;
   const ask = (): void => {
-    if (!input.isTerminal) return;
-    lines.setPrompt(prompt.text());
-    lines.prompt();
+    editor?.setPrompt(prompt.text());
+    editor?.prompt();
   };
   ask();
-  for await (const line of lines) {
+  for await (const line of editor ?? readLines("standard input", input.stream)) {
     const evaluated = await session.evaluate(line);
     if (evaluated.kind === "quit") break;
     if (evaluated.kind !== "more") {
@@ -126,21 +126,21 @@ async function converse(
     }
     ask();
   }
-  lines.close();
+  editor?.close();
   if (!session.isOpen || input.isTerminal) return failures;
   terminal.err("* the input ends inside a statement, which was not run: a statement ends with a dot\n");
   return failures + 1;
 }
 
 /** History is kept beside `up.json`, where there is such a directory. */
-function openLines(session: ShellSession, { data = upDirectory }: ShellOptions, input: ShellInput): Interface {
+function openEditor(session: ShellSession, { data = upDirectory }: ShellOptions, input: ShellInput): Interface {
   const file = join(data, "shell-history");
-  const isKept = input.isTerminal && existsSync(data);
+  const isKept = existsSync(data);
   const history = isKept && existsSync(file) ? readFileSync(file, "utf8").trimEnd().split("\n").slice(-keptLines) : [];
   const lines = createInterface({
     input: input.stream,
     output: input.echo,
-    terminal: input.isTerminal,
+    terminal: true,
     history: history.reverse(),
     historySize: keptLines,
     completer: (line: string) => session.complete(line),

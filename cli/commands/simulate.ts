@@ -115,7 +115,7 @@ async function runMany(options: SimulateFlags, terminal: Terminal, version: stri
   const wanted = Array.from({ length: options.seeds }, (_, index) => options.from + index);
   const progress = new ProgressPrinter(terminal, options.json === true, wanted.length);
   const known = new Set<Seed>();
-  for (const done of results?.read() ?? []) {
+  for (const done of (await results?.read()) ?? []) {
     if (Number(done.seed) < options.from || Number(done.seed) >= options.from + options.seeds) continue;
     known.add(done.seed);
     progress.addKnown(done);

@@ -1,20 +1,11 @@
 /** `quorate coverage --merge`: what machines the processes went through that ran with QUORATE_COVERAGE (record.ts). */
-import {
-  existsSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, readdirSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { AnyStateMachine } from "xstate";
 import { CoverageRecorder, type Recorded } from "#coverage/coverage";
 import { seenHtml, seenText } from "#coverage/record/observed-report";
 import { type Terminal, toJson, UsageError } from "../output.ts";
-import { isStream, parseJson, textOf } from "#api/wiring/input-files";
+import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "#api/wiring/input-files";
 
 export interface MergeOptions {
   /** A file of counts: added to, and written again. */
@@ -81,7 +72,7 @@ export function writeCounts(recorder: CoverageRecorder, counts: string | undefin
 
 function readCounts(path: string): Recorded {
   try {
-    const counts = parseJson("it", textOf(readFileSync(path))) as Recorded;
+    const counts = parseJson("it", textOf(readInput(path, maxDocumentBytes))) as Recorded;
     for (const { states, transitions, cells } of Object.values(counts)) {
       for (const part of [states, transitions, cells])
         if (typeof part !== "object" || Object.values(part).some((count) => typeof count !== "number"))

@@ -15,7 +15,8 @@ import { addEarlier, type MergeOptions, reportMerged, writeCounts } from "./merg
 import { makeLog } from "#api/wiring/log";
 import { makeId, systemClock, systemRandom } from "#api/wiring/system-ports";
 import { type Terminal, toJson, UsageError } from "../output.ts";
-import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "#api/wiring/input-files";
+import { isStream, maxDocumentBytes, openInput, parseJson } from "#api/wiring/input-files";
+import { readLines } from "#api/wiring/lines";
 import { describeTarget, findTarget, namedCluster, type NatsFlags, upDirectory } from "../target.ts";
 import { natsBus } from "#api/wiring/client-wiring";
 
@@ -30,7 +31,8 @@ const watchMs = 4000;
 const renewEveryMs = 1000;
 
 export async function reportRecordings(options: RecordingOptions, terminal: Terminal): Promise<void> {
-  const records = (options.recording ?? []).map(readRecording);
+  const records: TraceRecord[][] = [];
+  for (const path of options.recording ?? []) records.push(await readRecording(path));
   if (options.live !== undefined) records.push(await watch(options, options.live, terminal));
   const { release, charts, checks } = await checkAgainstOwnRelease(records);
   if (release !== null) terminal.err(`recorded by release ${release}: this report is about its statecharts\n`);
@@ -88,21 +90,33 @@ export function reportOwnMerged(options: RecordingOptions, terminal: Terminal): 
 }
 
 /** Records as JSON lines, one a line, or batches of them (`{ "records": [...] }`), or one JSON array. */
-export function readRecording(path: string): TraceRecord[] {
+export async function readRecording(path: string): Promise<TraceRecord[]> {
   if (!isStream(path) && !existsSync(path)) throw new UsageError(`there is no file ${path}`);
   let records: TraceRecord[];
   try {
-    const whole = textOf(readInput(path, maxDocumentBytes)).trim();
-    const parsed = whole.startsWith("[")
-      ? (parseJson("it", whole) as unknown[])
-      : whole.split("\n").flatMap((line, at) => (line.trim() === "" ? [] : [parseJson(`line ${at + 1}`, line)]));
-    records = parsed.flatMap(recordsIn);
+    records = (await readValues(path)).flatMap(recordsIn);
   } catch (error) {
     if (error instanceof UsageError) throw error;
     throw new UsageError(`${path} holds no trace records as JSON lines: ${(error as Error).message}`);
   }
   if (records.length === 0) throw new UsageError(`${path} is empty: nothing was recorded`);
   return records;
+}
+
+/** All records are held in memory, so the size of the file is limited too. An array may fill a single line. */
+async function readValues(path: string): Promise<unknown[]> {
+  const values: unknown[] = [];
+  let arrayText: string | undefined;
+  let [number, length] = [0, 0];
+  for await (const line of readLines("it", openInput(path), maxDocumentBytes)) {
+    number += 1;
+    length += line.length + 1;
+    if (length > maxDocumentBytes) throw new Error(`it has more than ${maxDocumentBytes} characters`);
+    if (arrayText !== undefined) arrayText += `\n${line}`;
+    else if (values.length === 0 && line.trimStart().startsWith("[")) arrayText = line;
+    else if (line.trim() !== "") values.push(parseJson(`line ${number}`, line));
+  }
+  return arrayText === undefined ? values : (parseJson("it", arrayText) as unknown[]);
 }
 
 function recordsIn(value: unknown): TraceRecord[] {
@@ -125,7 +139,8 @@ async function watch(options: RecordingOptions, seconds: number, terminal: Termi
   const records: TraceRecord[] = [];
   try {
     bus.subscribeTraces(({ messages }) => {
-      for (const message of messages) if (message.type === "trace") records.push(...message.records);
+      for (const message of messages)
+        if (message.type === "trace") for (const record of message.records) records.push(record);
     });
     const id = makeId("coverage-", systemRandom);
     const untilMs = performance.now() + seconds * 1000;

@@ -1,4 +1,6 @@
 /** Starts the inspector: for a cluster on some NATS server, for a recording, for applications, or for a source file. */
+import { Readable } from "node:stream";
+import { readLines } from "#api/wiring/lines";
 import { catalogue } from "#machines/catalogue";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Bus } from "#machines/protocol/ports";
@@ -80,9 +82,16 @@ async function openFile({
   }
 }
 
+/** A frame of the page can hold thousands of entries, so the lines of a recording may be longer than those of other files. */
+const maxRecordingLineLength = 2 ** 26;
+
+async function* recordingLines(path: string): AsyncGenerator<string> {
+  for await (const line of readLines(path, openInput(path), maxRecordingLineLength)) yield `${line}\n`;
+}
+
 async function openRecording(options: InspectOptions): Promise<OpenedInspector> {
   const path = options.recording ?? "";
-  const recording = await readRecording(path, openInput);
+  const recording = await readRecording(path, () => Readable.from(recordingLines(path)));
   const drawn = recording.definitions?.machines.map(({ name }) => name) ?? Object.keys(catalogue);
   const counts = await readCounts(options.counts, drawn);
   const inspector = await startInspector({

@@ -3,9 +3,11 @@
  * runs of one build add up. A line counts only for the build and the flags that it was made with.
  */
 import { execFileSync } from "node:child_process";
-import { appendFileSync, existsSync, readFileSync, truncateSync } from "node:fs";
+import { appendFileSync, createReadStream, existsSync, statSync, truncateSync } from "node:fs";
+import { buffer, text as textIn } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { UsageError } from "../output.ts";
+import { maxLineLength, readLines } from "#api/wiring/lines";
 import type { SeedFlags, SeedRun } from "#api/simulation-seed";
 
 interface ResultLine {
@@ -48,22 +50,23 @@ export class Results {
    * What this build has found with these flags. A last line that was cut off by a kill does not count.
    * @throws UsageError when it is no results file.
    */
-  read(): SeedRun[] {
+  async read(): Promise<SeedRun[]> {
     if (!existsSync(this.#path)) return [];
-    const bytes = readFileSync(this.#path);
-    const whole = bytes.lastIndexOf(10) + 1;
-    const lines = bytes.toString("utf8", 0, whole).split("\n");
     const runs = new Map<string, SeedRun>();
-    for (const [index, text] of lines.entries()) {
+    const whole = await lengthOfWholeLines(this.#path);
+    let number = 0;
+    const lines = whole === 0 ? [] : readLines(this.#path, createReadStream(this.#path, { end: whole - 1 }));
+    for await (const text of lines) {
+      number += 1;
       if (text === "") continue;
       const line = parse(text);
       if (line === undefined)
-        throw new UsageError(`${this.#path} is no results file: line ${index + 1} is not one of a seed`);
+        throw new UsageError(`${this.#path} is no results file: line ${number} is not one of a seed`);
       if (line.build === this.#build && line.flags === this.#flags) runs.set(String(line.run.seed), line.run);
     }
     // A kill may have left half a line.
-    const rest = bytes.toString("utf8", whole);
-    if (!rest.startsWith(lineStart.slice(0, rest.length)))
+    const rest = await textIn(createReadStream(this.#path, { start: whole, end: whole + lineStart.length - 1 }));
+    if (!lineStart.startsWith(rest))
       throw new UsageError(`${this.#path} is no results file: it does not end with a line of one`);
     if (rest !== "") truncateSync(this.#path, whole);
     return [...runs.values()];
@@ -73,6 +76,15 @@ export class Results {
     const line: ResultLine = { build: this.#build, flags: this.#flags, run };
     appendFileSync(this.#path, `${JSON.stringify(line)}\n`);
   }
+}
+
+/** Returns the position after the last line end. If the last line is too long, it returns the file's size, and `readLines` refuses that line. */
+async function lengthOfWholeLines(path: string): Promise<number> {
+  const { size } = statSync(path);
+  if (size === 0) return 0;
+  const start = Math.max(0, size - maxLineLength);
+  const at = (await buffer(createReadStream(path, { start, end: size - 1 }))).lastIndexOf(10);
+  return at === -1 && start > 0 ? size : start + at + 1;
 }
 
 function parse(text: string): ResultLine | undefined {
