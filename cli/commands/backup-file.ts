@@ -8,6 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
 import { isStream, openInput } from "#api/wiring/input-files";
+import { MalformedText, readLines } from "#api/wiring/lines";
+import type { AccessRules } from "#machines/protocol/public-types";
+import type { Progress } from "./progress-bar.ts";
 import { writeOutput, type WriteText } from "./output-file.ts";
 
 const format = 1;
@@ -18,7 +21,26 @@ function lineOf(value: object): string {
   return `${json.replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029")}\n`;
 }
 
-interface BackupHeader {
+/** The kinds of state that a backup can lack, with their descriptions. */
+export const omissions = {
+  locks: "locks, elections and semaphore sizes",
+  sessions: "entries of sessions",
+  once: "the once keys of counters",
+  ring: "the ring",
+  access: "access rules",
+} as const;
+
+export type Omission = keyof typeof omissions;
+export const allOmissions = Object.keys(omissions) as readonly Omission[];
+
+/** The optional fields of the header. Release 0.1.0 writes none of them, and ignores them. */
+export interface BackupScope {
+  /** What the source had, or may have had, that the file lacks. */
+  readonly omits: readonly Omission[];
+  readonly access?: AccessRules;
+}
+
+interface BackupHeader extends Partial<BackupScope> {
   readonly quorate: "backup";
   readonly format: number;
   readonly cluster: string;
@@ -46,15 +68,26 @@ export type DataLine = EntryLine | { readonly counter: string; readonly count: n
 
 export type BackupLine = EnsembleLine | DataLine;
 
+export function entryLine(key: string, bytes: Uint8Array, ttlMs: number | undefined): EntryLine {
+  const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
+  return { key, value, ...(ttlMs === undefined ? {} : { ttlMs }) };
+}
+
 /** What is written at a time, characters. */
 const blockLength = 2 ** 20;
 
 /** A regular file gets the name `path` only when all of it is on disk. @returns how many lines there were. */
-export function writeBackup(path: string, cluster: string, lines: AsyncIterable<BackupLine>): Promise<number> {
-  return writeOutput(path, (write) => writeLines(write, cluster, lines));
+export function writeBackup(
+  path: string,
+  cluster: string,
+  lines: AsyncIterable<BackupLine>,
+  scope: BackupScope = { omits: [] },
+): Promise<number> {
+  const head: BackupHeader = { quorate: "backup", format, cluster, time: new Date().toISOString(), ...scope };
+  return writeOutput(path, (write) => writeLines(write, head, lines));
 }
 
-async function writeLines(write: WriteText, cluster: string, lines: AsyncIterable<BackupLine>): Promise<number> {
+async function writeLines(write: WriteText, head: BackupHeader, lines: AsyncIterable<BackupLine>): Promise<number> {
   const hash = createHash("sha256");
   let count = 0;
   let block = "";
@@ -63,7 +96,6 @@ async function writeLines(write: WriteText, cluster: string, lines: AsyncIterabl
     await write(block);
     block = "";
   };
-  const head: BackupHeader = { quorate: "backup", format, cluster, time: new Date().toISOString() };
   block = lineOf(head);
   for await (const line of lines) {
     block += lineOf(line);
@@ -75,7 +107,7 @@ async function writeLines(write: WriteText, cluster: string, lines: AsyncIterabl
   return count;
 }
 
-export interface CheckedBackup {
+export interface CheckedBackup extends BackupScope {
   readonly ensembles: readonly EnsembleLine[];
   readonly sha256: string;
   /** Reads the backup again. @throws QuorateError CORRUPT, at the latest after the last line, if the file has changed since its check. */
@@ -87,27 +119,31 @@ export interface CheckedBackup {
  * Reads and checks a whole backup. A stream can be read only once, so it is copied to a temporary file meanwhile.
  * @throws QuorateError CORRUPT, CONFIG (another version has made it, or it is no backup).
  */
-export async function openBackup(path: string): Promise<CheckedBackup> {
+export async function openBackup(path: string, progress?: Progress): Promise<CheckedBackup> {
   const name = path === "-" ? "standard input" : path;
   const isCopied = isStream(path);
   const file = isCopied ? await openTemporary() : await open(path, "r");
   try {
     const ensembles: EnsembleLine[] = [];
     let sha256 = "";
-    const chunks = isCopied ? copying(name, openInput(path), file) : chunksOf(file);
-    for await (const line of checkedLines(name, chunks, (hash) => (sha256 = hash)))
+    let scope: Partial<BackupScope> = {};
+    progress?.begin("checking the backup", isCopied ? undefined : (await file.stat()).size);
+    const chunks = counted(isCopied ? copying(name, openInput(path), file) : chunksOf(file), progress);
+    for await (const line of checkedLines(name, chunks, (hash, head) => ([sha256, scope] = [hash, head])))
       if ("ensemble" in line) ensembles.push(line);
     async function* lines(): AsyncGenerator<BackupLine> {
       let again = "";
+      progress?.begin("restoring", (await file.stat()).size);
       try {
-        yield* checkedLines(name, chunksOf(file), (hash) => (again = hash));
+        yield* checkedLines(name, counted(chunksOf(file), progress), (hash) => (again = hash));
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
       }
       if (again !== sha256)
         throw new QuorateError("CORRUPT", `${name} has changed during the restore, which is not complete`);
     }
-    return { ensembles, sha256, lines, close: () => file.close() };
+    const { omits = allOmissions, access } = scope;
+    return { ensembles, sha256, omits, ...(access && { access }), lines, close: () => file.close() };
   } catch (error) {
     await file.close();
     throw error;
@@ -134,6 +170,13 @@ async function* copying(name: string, chunks: AsyncIterable<Buffer>, copy: FileH
   }
 }
 
+async function* counted(chunks: AsyncIterable<Buffer>, progress: Progress | undefined): AsyncGenerator<Buffer> {
+  for await (const chunk of chunks) {
+    yield chunk;
+    progress?.add(0, chunk.length);
+  }
+}
+
 async function* chunksOf(file: FileHandle): AsyncGenerator<Buffer> {
   for (let position = 0; ;) {
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(blockLength), 0, blockLength, position);
@@ -147,7 +190,7 @@ async function* chunksOf(file: FileHandle): AsyncGenerator<Buffer> {
 async function* checkedLines(
   name: string,
   chunks: AsyncIterable<Buffer>,
-  verified: (sha256: string) => void,
+  verified: (sha256: string, head: Partial<BackupHeader>) => void,
 ): AsyncGenerator<BackupLine> {
   const hash = createHash("sha256");
   let head: Partial<BackupHeader> | undefined;
@@ -166,30 +209,24 @@ async function* checkedLines(
     else end = line;
   }
   const sha256 = hash.digest("hex");
-  if (end?.sha256 !== sha256) throw damaged(name);
-  verified(sha256);
+  if (head === undefined || end?.sha256 !== sha256) throw damaged(name);
+  verified(sha256, head);
 }
 
-/** The longest line, in characters. It is far above the largest value in base64, and bounds the memory for input without line ends. */
-const maxLineLength = 2 ** 26;
-
-/** Splits UTF-8 into lines. A byte order mark and carriage returns, which editors add, are dropped. */
+/** Invalid text is damage if the file begins like a backup. */
 async function* linesIn(name: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<string> {
-  const decoder = new TextDecoder();
-  let rest = "";
-  let isFirst = true;
-  for await (const chunk of chunks) {
-    if (isFirst && chunk[0] === 0x1f && chunk[1] === 0x8b)
-      throw new QuorateError("CONFIG", `${name} is compressed: use gunzip -c FILE | quorate restore -`);
-    isFirst = false;
-    const parts = decoder.decode(chunk, { stream: true }).split("\n");
-    parts[0] = rest + (parts[0] ?? "");
-    rest = parts.pop() ?? "";
-    if (rest.length > maxLineLength) throw damaged(name);
-    for (const part of parts) yield part.endsWith("\r") ? part.slice(0, -1) : part;
+  let isBackup: boolean | undefined;
+  async function* sniffed(): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      isBackup ??= chunk.subarray(0, 32).includes('{"quorate":"backup"');
+      yield chunk;
+    }
   }
-  rest += decoder.decode();
-  if (rest !== "") yield rest;
+  try {
+    yield* readLines(name, sniffed());
+  } catch (error) {
+    throw error instanceof MalformedText && isBackup === true ? damaged(name, error.message) : error;
+  }
 }
 
 function parsed(path: string, text: string, isFirst: boolean): object {
@@ -202,6 +239,10 @@ function parsed(path: string, text: string, isFirst: boolean): object {
   throw isFirst ? new QuorateError("CONFIG", `${path} is no backup of Quorate`) : damaged(path);
 }
 
-function damaged(path: string): QuorateError {
-  return new QuorateError("CORRUPT", `${path} is damaged or not complete: nothing was written. Use another backup`);
+function damaged(path: string, detail?: string): QuorateError {
+  const why = detail === undefined ? "" : ` (${detail})`;
+  return new QuorateError(
+    "CORRUPT",
+    `${path} is damaged or not complete${why}: nothing was written. Use another backup`,
+  );
 }

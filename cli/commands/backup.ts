@@ -1,34 +1,26 @@
 /** `quorate backup`, `restore` and `dump`: data as a file. */
+import { statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname } from "node:path";
 import type { Command } from "commander";
+import { descriptorOf } from "#api/wiring/input-files";
 import { QuorateError } from "#machines/protocol/errors";
-import { nodeOf } from "#machines/protocol/identifiers";
-import type { QuorateClient } from "#machines/protocol/public-types";
-import { decodeValue, encodeValue } from "#services/rpc/values/values";
-import {
-  type BackupLine,
-  type CheckedBackup,
-  type DataLine,
-  type EntryLine,
-  type EnsembleLine,
-  openBackup,
-  writeBackup,
-} from "./backup-file.ts";
+import { allOmissions, type BackupLine, entryLine, writeBackup } from "./backup-file.ts";
+import { type BackupReport, printReport } from "./backup-report.ts";
+import { ensembleLines } from "./backup-source.ts";
 import { isStandardOutput } from "./output-file.ts";
+import { Progress } from "./progress-bar.ts";
+import { isMark } from "./restore-mark.ts";
+import { restore, type RestoreOptions } from "./restore.ts";
 import { checkUserEnsemble } from "./user-data.ts";
-import { describeError, type Terminal, toJson, UsageError } from "../output.ts";
+import type { Terminal } from "../output.ts";
 import { nameList, renaming } from "../parse.ts";
 import { type Connect, findTarget, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
 
 interface BackupOptions extends TargetOptions {
   readonly timeout: number;
   readonly out: string;
-}
-
-interface RestoreOptions extends TargetOptions {
-  readonly timeout: number;
-  readonly members?: readonly string[];
-  readonly as?: Readonly<Record<string, string>>;
-  readonly continue?: true;
+  readonly access?: true;
 }
 
 interface DumpOptions {
@@ -43,6 +35,7 @@ export function addBackupCommands(program: Command, terminal: Terminal, connect:
     .description("write all entries and counters into a file, while others go on writing")
     .argument("[ensembles...]", "names of ensembles (else: all)")
     .requiredOption("--out <file>", "the file, which is complete as soon as it has this name; - is standard output")
+    .option("--access", "save the access rules too")
     .addHelpText(
       "after",
       "\nExamples:\n  quorate backup --out monday.backup\n  quorate backup accounts --out accounts.backup\n  quorate backup --out - | gzip > monday.backup.gz\n",
@@ -58,6 +51,7 @@ export function addBackupCommands(program: Command, terminal: Terminal, connect:
     )
     .option("--as <old=new>", "another name for an ensemble; repeatable", renaming)
     .option("--continue", "go on with a restore of this file that was interrupted")
+    .option("--access", "restore the file's access rules too, for users who have no rule yet")
     .addHelpText(
       "after",
       "\nExamples:\n  quorate restore monday.backup\n  quorate restore monday.backup --as accounts=accounts2\n  gunzip -c monday.backup.gz | quorate restore -\n",
@@ -90,28 +84,29 @@ async function backup(
     if (ensembles.length === 0 && !(await client.status({ timeoutMs })).enabled)
       throw new QuorateError("NOT_ENABLED", "no node that answered is in a cluster: no backup was written");
     const unfinished = new Set<string>();
-    const lines = await writeBackup(out, cluster, notingMarks(linesOf(client, ensembles, timeoutMs), unfinished));
+    const access = options.access === true ? await client.admin.access({ timeoutMs }) : undefined;
+    const scope = { omits: allOmissions.filter((kind) => kind !== "access" || !access), ...(access && { access }) };
+    const progress = new Progress(terminal, options);
+    async function* all(): AsyncGenerator<BackupLine> {
+      const source = { timeoutMs, progress, spoolDirectory: spoolDirectoryFor(out, terminal.env) };
+      for (const ensemble of ensembles) yield* ensembleLines(client, ensemble, source);
+    }
+    const lines = await progress.during(() => writeBackup(out, cluster, notingMarks(all(), unfinished), scope));
     printReport(await reportTerminal(terminal, out), options, {
       file: out,
       ensembles,
       entries: lines - ensembles.length,
+      ...(access && { accessRules: Object.keys(access) }),
       ...warnOfUnfinished(terminal, unfinished),
     });
   });
 }
 
-async function* linesOf(
-  client: QuorateClient,
-  ensembles: readonly string[],
-  timeoutMs: number,
-): AsyncGenerator<BackupLine> {
-  for (const ensemble of ensembles) {
-    const { entries, counters, epoch } = await client.ensemble(ensemble).snapshot({ timeoutMs });
-    const { views = [] } = (await client.status({ timeoutMs })).ensembles[ensemble] ?? {};
-    yield { ensemble, members: (views[0] ?? []).map(nodeOf), epoch };
-    for (const [counter, count] of Object.entries(counters)) yield { counter, count };
-    for (const { key, value, expiresInMs } of entries) yield lineOf(key, encodeValue(value, Infinity), expiresInMs);
-  }
+/** Unless TMPDIR is set, the spool lies beside the backup, because the default temporary directory is often held in memory. */
+function spoolDirectoryFor(out: string, { TMPDIR = "" }: Terminal["env"]): string {
+  if (TMPDIR !== "") return TMPDIR;
+  const isFile = descriptorOf(out, 1) === undefined && statSync(out, { throwIfNoEntry: false })?.isFile() !== false;
+  return isFile ? dirname(out) : tmpdir();
 }
 
 /** Passes all lines on, and adds to `unfinished` each ensemble that has the mark of a restore. */
@@ -134,249 +129,35 @@ function warnOfUnfinished(terminal: Terminal, ensembles: ReadonlySet<string>): P
   return ensembles.size === 0 ? {} : { unfinished: [...ensembles] };
 }
 
-function lineOf(key: string, bytes: Uint8Array, ttlMs: number | undefined): EntryLine {
-  return { key, value: toBase64(bytes), ...(ttlMs === undefined ? {} : { ttlMs }) };
-}
-
-function toBase64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
-}
-
-// ------------------------------------------------------------------------------------------------------------- restore
-
-/** A restore has at most so many writes in flight, with so many bytes of keys and values. A larger value is written alone. */
-const maxWritesInFlight = 500;
-const maxBytesInFlight = 2 * 2 ** 20;
-const pauseMs = 200;
-const startOf2020 = Date.UTC(2020, 0, 1);
-
-async function restore(file: string, options: RestoreOptions, terminal: Terminal, connect: Connect): Promise<void> {
-  const checked = await openBackup(file);
-  try {
-    await restoreFrom(checked, file, options, terminal, connect);
-  } finally {
-    await checked.close();
-  }
-}
-
-async function restoreFrom(
-  checked: CheckedBackup,
-  file: string,
-  options: RestoreOptions,
-  terminal: Terminal,
-  connect: Connect,
-): Promise<void> {
-  const { as: names = {}, timeout: timeoutMs } = options;
-  const { ensembles: found, sha256 } = checked;
-  const unknown = Object.keys(names).find((name) => !found.some(({ ensemble }) => ensemble === name));
-  if (unknown !== undefined) throw new UsageError(`${file} has no ensemble ${unknown}`);
-  await withClient(connect, options, terminal.env, async (client) => {
-    const nameOf = (ensemble: string): string => new Map(Object.entries(names)).get(ensemble) ?? ensemble;
-    const targets = found.map(({ ensemble }) => nameOf(ensemble));
-    const twice = targets.find((name, at) => targets.indexOf(name) !== at);
-    if (twice !== undefined) throw new UsageError(`two ensembles would get the name ${twice}: nothing was written`);
-    const present = await client.ensembles({ timeoutMs });
-    const existing = targets.filter((name) => present.includes(name));
-    if (options.continue === true) await checkUnfinished(client, existing, file, sha256, timeoutMs);
-    else if (existing[0] !== undefined) throw exists(existing[0]);
-    const missing = found.filter(({ ensemble }) => !existing.includes(nameOf(ensemble)));
-    const unfinished = new Set(existing);
-    try {
-      for (const line of missing) {
-        await create(client, line, nameOf(line.ensemble), options);
-        unfinished.add(nameOf(line.ensemble));
-      }
-      // Where it stands, the restore has not ended. Nothing else is written before all have it.
-      const mark = { key: unfinishedKey(sha256), value: toBase64(encodeValue(sha256, Infinity)) };
-      await Promise.all(targets.map((target) => write(client, target, mark, timeoutMs)));
-      for (const target of existing) await removeOlderMark(client, target, sha256, timeoutMs);
-      const entries = await writeAll(client, checked.lines(), nameOf, timeoutMs);
-      await Promise.all(
-        targets.map(async (target) => {
-          await repeat(() => client.ensemble(target).delete(mark.key), timeoutMs);
-          unfinished.delete(target);
-        }),
-      );
-      printReport(terminal, options, { file, ensembles: targets, entries });
-    } catch (error) {
-      throw unfinished.size === 0 ? error : notFinished(error, [...unfinished]);
-    }
-  });
-}
-
-/** @returns how many entries and counters were written. */
-async function writeAll(
-  client: QuorateClient,
-  lines: AsyncIterable<BackupLine>,
-  nameOf: (ensemble: string) => string,
-  timeoutMs: number,
-): Promise<number> {
-  let written = 0;
-  let target = "";
-  let batch: DataLine[] = [];
-  let batchBytes = 0;
-  const flush = async (): Promise<void> => {
-    await Promise.all(batch.map((line) => write(client, target, line, timeoutMs)));
-    written += batch.length;
-    batch = [];
-    batchBytes = 0;
-  };
-  for await (const line of lines) {
-    if ("ensemble" in line) {
-      await flush();
-      target = nameOf(line.ensemble);
-      continue;
-    }
-    const bytes = "key" in line ? Buffer.byteLength(line.key) + Buffer.byteLength(line.value, "base64") : 0;
-    if (batch.length >= maxWritesInFlight || batchBytes + bytes > maxBytesInFlight) await flush();
-    batch.push(line);
-    batchBytes += bytes;
-  }
-  await flush();
-  return written;
-}
-
-/** The key with which 0.1.0 marks an unfinished restore. Its value is the hash of the file. Users may have an entry of this name. */
-const olderUnfinishedKey = "quorate restore is not finished";
-
-/** The key of an entry that an ensemble has while a restore writes to it. No file contains its own hash, so no restored entry has this key. */
-function unfinishedKey(sha256: string): string {
-  return `${olderUnfinishedKey}: ${sha256}`;
-}
-
-function isMark({ key, value }: EntryLine): boolean {
-  if (!key.startsWith(olderUnfinishedKey)) return false;
-  // The value is a hash as a string, whose encoding ends with its text.
-  const sha256 = Buffer.from(value, "base64").toString("latin1").slice(-64);
-  return /^[0-9a-f]{64}$/.test(sha256) && (key === olderUnfinishedKey || key === unfinishedKey(sha256));
-}
-
-/** The command line was accepted and data may have been written, so the code is never INVALID_ARGUMENT. */
-function notFinished(cause: unknown, ensembles: readonly string[]): QuorateError {
-  const { code, message } = describeError(cause);
-  return new QuorateError(
-    code === "INVALID_ARGUMENT" ? "CONFIG" : code,
-    `${message}. The restore of ${ensembles.join(", ")} is not finished: remove the cause, and repeat the command with --continue`,
-    { cause },
-  );
-}
-
-async function removeOlderMark(
-  client: QuorateClient,
-  ensemble: string,
-  sha256: string,
-  timeoutMs: number,
-): Promise<void> {
-  const store = client.ensemble(ensemble);
-  await repeat(async () => {
-    if ((await store.get(olderUnfinishedKey))?.value === sha256) await store.delete(olderUnfinishedKey);
-  }, timeoutMs);
-}
-
-/**
- * Whoever goes on with a restore writes over what is there. So that has to be from this file, and nobody else's.
- * @throws QuorateError ENSEMBLE_EXISTS
- */
-async function checkUnfinished(
-  client: QuorateClient,
-  ensembles: readonly string[],
-  file: string,
-  sha256: string,
-  timeoutMs: number,
-): Promise<void> {
-  for (const ensemble of ensembles) {
-    const store = client.ensemble(ensemble);
-    const marks = await store.getMany([unfinishedKey(sha256), olderUnfinishedKey], { timeoutMs });
-    if (marks.some((mark) => mark?.value === sha256)) continue;
-    // It was interrupted before it had written anything.
-    if ((await store.list({}, { limit: 1, timeoutMs }).toArray()).length === 0) continue;
-    throw new QuorateError(
-      "ENSEMBLE_EXISTS",
-      `${ensemble} has data that no unfinished restore of ${file} has written: nothing was changed. ` +
-        "To restore into a new ensemble, choose another name with --as, without --continue",
-    );
-  }
-}
-
-function exists(ensemble: string): QuorateError {
-  return new QuorateError(
-    "ENSEMBLE_EXISTS",
-    `an ensemble ${ensemble} exists: nothing was written. Choose another name with --as. ` +
-      "If a restore of this file was interrupted, go on with --continue",
-  );
-}
-
-/** Versions and fencing tokens go on above all that were ever given, also since the backup: nobody elects a leader each second for years. */
-async function create(
-  client: QuorateClient,
-  { members: before, epoch }: EnsembleLine,
-  name: string,
-  { members, timeout: timeoutMs }: RestoreOptions,
-): Promise<void> {
-  const seconds = Math.floor((Date.now() - startOf2020) / 1000);
-  const firstEpoch = epoch < seconds ? seconds : epoch + 2 ** 20;
-  const config = { members: members ?? before, firstEpoch };
-  await client.admin.createEnsemble(name, config, { timeoutMs });
-}
-
-async function write(client: QuorateClient, ensemble: string, line: DataLine, timeoutMs: number): Promise<void> {
-  const store = client.ensemble(ensemble);
-  await repeat(async () => {
-    if ("key" in line) {
-      const { key, value, ttlMs } = line;
-      await store.put(key, decodeValue(Buffer.from(value, "base64"), key), ttlMs === undefined ? {} : { ttlMs });
-    } else {
-      const missing = line.count - (await store.counter(line.counter).get());
-      // With an id it is added once, however often it is asked for.
-      if (missing !== 0) await store.counter(line.counter).add(missing, { once: `restore to ${line.count}` });
-    }
-  }, timeoutMs).catch((cause: unknown) => {
-    const { code, message } = describeError(cause);
-    const name = JSON.stringify("key" in line ? line.key : line.counter);
-    if (message.includes(name)) throw cause;
-    throw new QuorateError(code, `writing ${name} to ${ensemble} failed: ${message}`, { cause });
-  });
-}
-
-/** Nobody else writes here yet. So it does no harm to repeat a write whose outcome is not known. */
-async function repeat(act: () => Promise<unknown>, timeoutMs: number): Promise<void> {
-  const untilMs = performance.now() + timeoutMs;
-  for (;;) {
-    try {
-      await act();
-      return;
-    } catch (error) {
-      const isPassing = error instanceof QuorateError && passing.has(error.code);
-      if (!isPassing || performance.now() > untilMs) throw error;
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
-    }
-  }
-}
-
-const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT", "NO_SUCH_ENSEMBLE"]);
-
 // ---------------------------------------------------------------------------------------------------------------- dump
 
 async function dump(dir: string, options: DumpOptions, terminal: Terminal): Promise<void> {
   const { mayHaveLostKeys, readDirectory } = await import("#services/storage/check/dump");
   const directory = await readDirectory(dir);
   const ensembles: string[] = [];
+  const progress = new Progress(terminal, options);
   let damaged = 0;
   async function* lines(): AsyncGenerator<BackupLine> {
     for await (const found of directory.read()) {
       if ("ensemble" in found) {
         ensembles.push(found.ensemble);
+        progress.begin(`writing ${found.ensemble}`);
         yield found;
       } else if ("damaged" in found) {
         damaged += 1;
+        progress.erase();
         terminal.err(`left out, since it is damaged: ${found.damaged}\n`);
-      } else if ("count" in found) yield found;
-      else yield lineOf(found.key, found.value, found.ttlMs);
+      } else {
+        yield "count" in found ? found : entryLine(found.key, found.value, found.ttlMs);
+        progress.add(1, "count" in found ? 0 : found.key.length + found.value.length);
+      }
     }
   }
   try {
     const unfinished = new Set<string>();
-    const count = await writeBackup(options.out, directory.cluster, notingMarks(lines(), unfinished));
+    const count = await progress.during(() =>
+      writeBackup(options.out, directory.cluster, notingMarks(lines(), unfinished), { omits: allOmissions }),
+    );
     printReport(await reportTerminal(terminal, options.out), options, {
       file: options.out,
       ensembles,
@@ -387,30 +168,17 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
   } finally {
     await directory.close();
   }
-  if (damaged > 0 || (await mayHaveLostKeys(dir)))
+  progress.begin("checking the directory");
+  const onProgress = (stage: string, share: number): void =>
+    progress.show((stage === "tables" ? share : 1 + share) / 2);
+  if (damaged > 0 || (await progress.during(() => mayHaveLostKeys(dir, { onProgress }))))
     throw new QuorateError(
       "CORRUPT",
       `${dir} is damaged, so keys in ${options.out} may be missing or old. You can restore the file. For details run: quorate verify ${dir}`,
     );
 }
 
-interface BackupReport {
-  readonly file: string;
-  readonly ensembles: readonly string[];
-  readonly entries: number;
-  readonly damaged?: number;
-  /** The ensembles whose restore had not ended; absent if there are none. */
-  readonly unfinished?: readonly string[];
-}
-
 /** Where the backup itself goes to standard output, its report goes to standard error. */
 async function reportTerminal(terminal: Terminal, out: string): Promise<Terminal> {
   return (await isStandardOutput(out)) ? { ...terminal, out: terminal.err } : terminal;
-}
-
-function printReport(terminal: Terminal, { json }: { readonly json?: true }, report: BackupReport): void {
-  const { file, ensembles, entries } = report;
-  terminal.out(
-    json === true ? `${toJson(report)}\n` : `${file}: ${entries} entries of ${ensembles.join(", ") || "no ensemble"}\n`,
-  );
 }

@@ -7,6 +7,7 @@ import { type Terminal, table } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 import { parseValue, showText, showValue, valueJson } from "../value-text.ts";
+import { addKvClear } from "./kv-clear.ts";
 import { addKvCommit } from "./kv-commit.ts";
 import { checkUserEnsemble } from "./user-data.ts";
 
@@ -133,6 +134,7 @@ export function addKvCommand(program: Command, terminal: Terminal, connect: Conn
   kv.addHelpText("after", `\nExamples:\n${commands.map((one) => `  ${one.example}\n`).join("")}`);
   for (const one of commands) addOne(kv, one, terminal, connect);
   addKvCommit(kv, terminal, connect);
+  addKvClear(kv, terminal, connect);
   addList(kv, terminal, connect);
   addWatch(kv, terminal, connect);
 }

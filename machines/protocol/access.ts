@@ -44,7 +44,8 @@ export function scopeOf(pattern: string): string | null {
 
 /** Formats a scope as the pattern that a user would write. */
 export function patternOf(scope: string): string {
-  return scope === "" || scope === ringScope || /^[^/]*\/$/.test(scope) ? `${scope}*` : scope;
+  // `scopeOf` removes one trailing `*`, so a prefix that ends in `*` needs a second one.
+  return scope === "" || scope === ringScope || /^[^/]*\/$|\*$/.test(scope) ? `${scope}*` : scope;
 }
 
 /**

@@ -6,13 +6,16 @@ import type { CallOptions, EnsembleClient } from "#machines/protocol/public-type
 import { listingOf } from "../features/lists/client/list.ts";
 import { mirrorOf } from "../features/watches/client/mirror.ts";
 import { type ClientWatchPorts, OpenWatch } from "../features/watches/client/watch.ts";
-import { snapshotOf } from "../features/lists/client/snapshot.ts";
+import { readSnapshot, snapshotOf } from "../features/lists/client/snapshot.ts";
 import { checkOptions, invalid } from "../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../rpc/shared-options.ts";
 import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
+import { type BulkCalls, bulkCallsKey } from "./bulk-calls.ts";
 
 /** The default timeout of `snapshot` and `mirror`. */
 const copyTimeoutMs = 60_000;
+/** A backup starts an ensemble over this many times, however long the interrupted attempts took. */
+const lateRestarts = 3;
 
 /** `clear` sends this many deletes concurrently, so that they share frames and disk writes. */
 const deleteBatchSize = 200;
@@ -25,7 +28,28 @@ export function multiKeyCalls<T>(
   ports: MultiKeyPorts,
   get: EnsembleClient<T>["get"],
   remove: (key: string, options?: CallOptions) => Promise<void>,
-): Pick<EnsembleClient<T>, MultiKeyCalls> {
+): Pick<EnsembleClient<T>, MultiKeyCalls> & { readonly [bulkCallsKey]: BulkCalls } {
+  const clear: BulkCalls["clear"] = async (selector, options, onDeleted) => {
+    checkOptions(options, 1);
+    if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
+    if (Object.values<unknown>(selector ?? {}).includes(undefined))
+      throw invalid("a field of the selector is undefined: for an open range, leave it out");
+    let count = 0;
+    const keys: string[] = [];
+    // Wait for all deletes of a batch before throwing an error, so that no delete is sent after `clear` has rejected.
+    const removeKeys = async (): Promise<void> => {
+      const results = await Promise.allSettled(keys.splice(0).map((key) => remove(key, options)));
+      const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason as QuorateError] : []));
+      const error = errors.find(({ code }) => code === "UNKNOWN_OUTCOME") ?? errors[0];
+      if (error !== undefined) throw error;
+      count += results.length;
+      onDeleted(results.length);
+    };
+    for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false }, { clears: true }))
+      if (keys.push(key) === deleteBatchSize) await removeKeys();
+    await removeKeys();
+    return count;
+  };
   return {
     getMany: async (keys, options) => {
       if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
@@ -35,27 +59,10 @@ export function multiKeyCalls<T>(
     list: (selector, options) => listingOf<T>(ports, name, selector, options),
     snapshot: async (options) =>
       snapshotOf<T>(name, ports, checkOptions(options, copyTimeoutMs, [], ignoredByRangeReads), options?.signal),
-    clear: async (selector, options) => {
-      checkOptions(options, 1);
-      if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
-      if (Object.values<unknown>(selector ?? {}).includes(undefined))
-        throw invalid("a field of the selector is undefined: for an open range, leave it out");
-      let count = 0;
-      const keys: string[] = [];
-      // Wait for all deletes of a batch before throwing an error, so that no delete is sent after `clear` has rejected.
-      const removeKeys = async (): Promise<void> => {
-        const results = await Promise.allSettled(keys.splice(0).map((key) => remove(key, options)));
-        const errors = results.flatMap((result) =>
-          result.status === "rejected" ? [result.reason as QuorateError] : [],
-        );
-        const error = errors.find(({ code }) => code === "UNKNOWN_OUTCOME") ?? errors[0];
-        if (error !== undefined) throw error;
-        count += results.length;
-      };
-      for await (const { key } of listingOf<T>(ports, name, selector, { ...options, values: false }, { clears: true }))
-        if (keys.push(key) === deleteBatchSize) await removeKeys();
-      await removeKeys();
-      return count;
+    clear: (selector, options) => clear(selector, options, () => undefined),
+    [bulkCallsKey]: {
+      clear,
+      readSnapshot: (begin, timeoutMs) => readSnapshot(name, ports, { timeoutMs, lateRestarts }, begin),
     },
     watch: (selector, options = {}, ...surplus: unknown[]) => {
       warnOfSurplus(ports.warn, "watch", surplus, "read its events with for await");

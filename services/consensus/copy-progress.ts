@@ -50,6 +50,9 @@ export class CopyProgress {
   }
 
   #report(message: string, { keys, bytes, sinceMs }: RunningCopy): void {
-    this.#log.write("info", message, { keys, bytes, ms: Math.round(this.#clock.now() - sinceMs) });
+    const ms = Math.round(this.#clock.now() - sinceMs);
+    const perSecond = (count: number): number => Math.round((1000 * count) / ms);
+    const rates = ms === 0 ? {} : { keysPerSecond: perSecond(keys), bytesPerSecond: perSecond(bytes) };
+    this.#log.write("info", message, { keys, bytes, ms, ...rates });
   }
 }

@@ -1,5 +1,5 @@
 /** `quorate backup`, `restore` and `dump` with a real node. */
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -280,4 +280,63 @@ it("the root ensemble is not taken for damaged data", async () => {
   });
   expect(await quorate("kv", "watch", "root")).toMatchObject({ code: 2, err: own });
   expect(await quorate("kv", "list", "root", "--keys")).toMatchObject({ code: 0, out: "cluster\n" });
+});
+
+it("a backup that outgrows its buffers shows one point in time, while a client writes", async () => {
+  await client.admin.ensureEnsemble("busy", { members: ["n1"] });
+  const busy = client.ensemble<Buffer>("busy");
+  const keys = Array.from({ length: 40 }, (_, n) => `k${String(n).padStart(2, "0")}`);
+  const write = (n: number) => busy.put(keys[n % 40] ?? "", Buffer.alloc(300_000, Math.floor(n / 40)));
+  for (let n = 0; n < 40; n += 1) await write(n);
+  const file = join(directory, "busy.backup");
+  const state = { isDone: false };
+  const backup = quorate("backup", "busy", "--out", file).finally(() => (state.isDone = true));
+  for (let n = 40; !state.isDone; n += 1) await write(n);
+  expect((await backup).out).toContain("40 entries");
+  const lines = readFileSync(file, "utf8").split("\n").slice(2, -2);
+  const rounds = lines.map((line) => Buffer.from(JSON.parse(line).value, "base64").at(-1) ?? 0);
+  // The writer goes through the keys in order, so at any time the first keys are one round ahead of the others.
+  expect(rounds).toEqual(rounds.toSorted((a, b) => b - a));
+  expect((rounds[0] ?? 0) - (rounds.at(-1) ?? 0)).toBeLessThanOrEqual(1);
+});
+
+it("kv clear deletes a prefix, and everything only on request", async () => {
+  for (const prefix of [[], [""], ["k", "--all"]])
+    expect((await quorate("kv", "clear", "busy", ...prefix)).code).toBe(2);
+  expect((await quorate("kv", "clear", "busy", "k1")).out).toBe("deleted 10 entries\n");
+  expect((await quorate("kv", "clear", "busy", "--all", "--json")).out).toBe('{"deleted":30}\n');
+  expect(await client.ensemble("busy").list().toArray()).toEqual([]);
+});
+
+it.each(["", '{"quorate":"backup","format":1}\n'])("a file without line ends after %j is refused", async (start) => {
+  const file = join(directory, "disk.img");
+  writeFileSync(file, start);
+  truncateSync(file, 2 ** 30);
+  expect((await quorate("restore", file)).err).toMatch(
+    new RegExp(`at most 16777216 characters.*\\(${start === "" ? "CONFIG" : "CORRUPT"}\\)`),
+  );
+});
+
+it("access rules are saved and restored on request, and a restore says what it has left out", async () => {
+  const [plain, file] = [join(directory, "orders.backup"), join(directory, "access.backup")];
+  expect((await quorate("restore", plain, "--as", "orders=r1")).out).toMatch(
+    /\nnot restored: locks.*ring; access rules\n$/,
+  );
+  expect((await quorate("restore", plain, "--as", "orders=r2", "--access")).err).toContain("has no access rules");
+
+  await client.admin.setAccess("any", { write: ["*"] });
+  await client.admin.setAccess("alice", { read: ["orders/a**", "orders2"], write: ["orders", "ring:*"] });
+  await client.admin.setAccess("bob", { write: ["orders"] });
+  expect((await quorate("backup", "orders", "--access", "--out", file)).out).toContain("rules of alice, any, bob");
+  await client.admin.setAccess("alice", null);
+  await client.admin.setAccess("bob", { read: ["other"] });
+
+  expect((await quorate("restore", file, "--as", "orders=r2")).out).toContain("access rules, which the file has");
+  expect(Object.keys(await client.admin.access())).toEqual(["any", "bob"]);
+  const report = JSON.parse((await quorate("restore", file, "--as", "orders=r3", "--access", "--json")).out);
+  expect([report.accessRules, report.notRestored.at(-1)]).toEqual([["alice"], expect.stringContaining("rule of bob")]);
+  expect(await client.admin.access()).toMatchObject({
+    alice: { read: ["r3/a**", "orders2/*"], write: ["r3/*", "ring:*"] },
+    bob: { read: ["other/*"], write: [] },
+  });
 });

@@ -110,7 +110,7 @@ describe("docs/CLI.md", () => {
     ["lock"],
     ["elect"],
     ["nats-config"],
-    ...["get", "put", "create", "update", "delete", "safe-delete", "commit", "list", "watch"].map((name) => [
+    ...["get", "put", "create", "update", "delete", "safe-delete", "commit", "clear", "list", "watch"].map((name) => [
       "kv",
       name,
     ]),

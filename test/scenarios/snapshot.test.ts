@@ -1,5 +1,6 @@
 /** A snapshot is one moment of the history, whoever writes meanwhile, and whatever happens to leaders. */
 import { beforeAll, expect, test } from "vitest";
+import { bulkCallsOf } from "#services/client/bulk-calls";
 import { loadLocks } from "#services/features/locks/client/calls";
 import type { Snapshot } from "#machines/protocol/public-types";
 import { Story } from "./story.ts";
@@ -97,4 +98,25 @@ test.each([
     expect(moments.indexOf(taken)).toBeGreaterThanOrEqual(0);
   }
   writer.stop();
+});
+
+test("a backup starts over after a change of leader, even if reading has taken longer than its timeout", async () => {
+  const s = new Story("late restart", { nodes: 3 });
+  const { ensemble } = s.client();
+  for (let n = 0; n < 20; n += 1) await s.settle(ensemble.put(`k${n}`, padding), 600_000);
+  const nodes = ["n1", "n2", "n3"];
+  const attempts: number[] = [];
+  const begin = () => {
+    const at = attempts.push(0) - 1;
+    const page = ({ length }: { length: number }) => {
+      if (at === 0 && attempts[0] === 0) for (const node of nodes) s.cluster.crash(node);
+      attempts[at] = (attempts[at] ?? 0) + length;
+    };
+    return { page, change: () => undefined };
+  };
+  const reading = bulkCallsOf(ensemble).readSnapshot(begin, 5000);
+  await s.wait(6000);
+  for (const node of nodes) s.cluster.start(node);
+  const epoch = await s.settle(reading, 600_000);
+  expect([epoch > 1, attempts.length > 1, attempts.at(-1)]).toEqual([true, true, 20]);
 });

@@ -14,7 +14,7 @@ import { objectRange, decodeVerified, userKeyBytes } from "../object-codec.ts";
 import type { Metadata } from "../record-codec.ts";
 import { checkPromises } from "./promises.ts";
 import { openReadCopy, openTempDirectory, type ReadCopy } from "./read-copy.ts";
-import { checkStore, isStore } from "./store-check.ts";
+import { type CheckOptions, checkStore, isStore } from "./store-check.ts";
 
 export type DumpItem =
   | { readonly ensemble: string; readonly members: readonly string[]; readonly epoch: number }
@@ -65,8 +65,8 @@ function noMetadataError(dir: string): QuorateError {
 }
 
 /** Whether the store has damage that can hide keys from `Directory.read`. Call this while the directory is not open. */
-export async function mayHaveLostKeys(dir: string): Promise<boolean> {
-  const { findings } = await checkStore(dir);
+export async function mayHaveLostKeys(dir: string, options?: CheckOptions): Promise<boolean> {
+  const { findings } = await checkStore(dir, options);
   return findings.some(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
 }
 

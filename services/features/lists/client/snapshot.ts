@@ -19,7 +19,7 @@ import { isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import { entryOf } from "../../../rpc/values/entry.ts";
 import { readPage } from "./list.ts";
-import type { CallOptions, Snapshot } from "#machines/protocol/public-types";
+import type { CallOptions, Entry, Snapshot } from "#machines/protocol/public-types";
 import type { Requests } from "../../../rpc/requests.ts";
 import type { OpenWatches } from "../../watches/client/open-watches.ts";
 
@@ -45,65 +45,122 @@ const requestTimeoutMs = 5000;
 const allKeys = { prefix: "", start: countersStart, end: "" };
 
 /**
- * Takes a snapshot. It starts over if the leader changes or a message is lost.
+ * Receives the parts of a snapshot. The snapshot is the pages with the changes applied in their order, whichever of the two arrived first. Keys and
+ * values are in their stored form.
+ */
+export interface SnapshotSink {
+  page(entries: readonly ListedEntry[]): void;
+  /** A null value means that the key was deleted. */
+  change(entry: ListedEntry): void;
+}
+
+export interface SnapshotOptions {
+  /** The time after which no further attempt starts. An attempt that makes progress is never cut off. */
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+  /** The number of times to start over even after the timeout, if the failed attempt has read pages. A large ensemble takes long to read. */
+  readonly lateRestarts?: number;
+}
+
+/**
+ * Streams a snapshot into a sink. It starts over with a new sink if the leader changes or a message is lost.
+ * @returns the leader's epoch.
  * @throws QuorateError the last attempt's error if the time runs out; any error that is not transient.
  */
+export async function readSnapshot(
+  ensemble: EnsembleName,
+  ports: SnapshotPorts,
+  { timeoutMs, signal, lateRestarts = 0 }: SnapshotOptions,
+  begin: () => SnapshotSink,
+): Promise<number> {
+  let untilMs = ports.clock.now() + timeoutMs;
+  let failure = new QuorateError("UNAVAILABLE", `ensemble ${ensemble}: its leader changes all the time; ask again`);
+  for (let restartsLeft = lateRestarts; ports.clock.now() < untilMs;) {
+    const call = { timeoutMs: Math.min(requestTimeoutMs, timeoutMs), ...(signal && { signal }) };
+    const attempt = new SnapshotAttempt(ensemble, ports, call, begin());
+    const epoch = await attempt.take().catch((error: unknown) => {
+      if (!isRetryable(error)) throw error;
+      failure = error as QuorateError;
+      return null;
+    });
+    if (epoch !== null) return epoch;
+    if (!attempt.hasReadPage || restartsLeft === 0) continue;
+    restartsLeft -= 1;
+    untilMs = ports.clock.now() + timeoutMs;
+  }
+  throw failure;
+}
+
+/** Takes a snapshot into memory. @throws QuorateError like `readSnapshot`. */
 export async function snapshotOf<T>(
   ensemble: EnsembleName,
   ports: SnapshotPorts,
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Snapshot<T>> {
-  const untilMs = ports.clock.now() + timeoutMs;
-  let failure = new QuorateError("UNAVAILABLE", `ensemble ${ensemble}: its leader changes all the time; ask again`);
-  while (ports.clock.now() < untilMs) {
-    const call = { timeoutMs: Math.min(requestTimeoutMs, timeoutMs), ...(signal && { signal }) };
-    const result = await new SnapshotAttempt(ensemble, ports, call).take().catch((error: unknown) => {
-      if (!isRetryable(error)) throw error;
-      failure = error as QuorateError;
-      return null;
-    });
-    if (result === null) continue;
-    const { epoch, entries } = result;
-    const counters = entries.filter(({ key }) => isLockKey(key));
+  const found = new Map<string, ListedEntry>();
+  const epoch = await readSnapshot(ensemble, ports, { timeoutMs, signal }, () => {
+    found.clear();
     return {
-      epoch,
-      counters: Object.fromEntries(counters.map(({ key, value }) => [nameOfLock(key), countIn(value)])),
-      // Entries of a session are omitted, because they end with that session and must not be restored.
-      entries: entries
-        .slice(counters.length)
-        .filter(({ value }) => (expiryIn(value)?.session ?? "") === "")
-        .map(({ key, version, value }) => entryOf<T>(ensemble, userKeyOf(key), value ?? emptyBytes, version)),
+      page: (page) => {
+        for (const entry of page) if (!found.has(entry.key)) found.set(entry.key, entry);
+      },
+      change: (entry) => void found.set(entry.key, entry),
     };
+  });
+  const counters: [string, number][] = [];
+  const entries: Entry<T>[] = [];
+  for (const { key, version, value } of [...found.values()].sort((a, b) => compareKeys(a.key, b.key))) {
+    if (!isInSnapshot(value)) continue;
+    if (isLockKey(key)) counters.push([nameOfLock(key), countIn(value)]);
+    else entries.push(entryOf<T>(ensemble, userKeyOf(key), value, version));
   }
-  throw failure;
+  return { epoch, counters: Object.fromEntries(counters), entries };
+}
+
+/** Excludes deletions, and the entries of a session, which end with that session and must not be restored. */
+export function isInSnapshot(value: Uint8Array | null): value is Uint8Array {
+  return value !== null && (expiryIn(value)?.session ?? "") === "";
+}
+
+export function countIn(value: Uint8Array): number {
+  return (fromJsonBytes(value) as { readonly count: number }).count;
 }
 
 const emptyBytes = new Uint8Array();
 
-function countIn(value: Uint8Array | null): number {
-  return (fromJsonBytes(value) as { readonly count: number }).count;
-}
-
 class SnapshotAttempt {
   readonly id: string;
+  hasReadPage = false;
   readonly #ensemble: EnsembleName;
   readonly #ports: SnapshotPorts;
   readonly #call: CallOptions;
-  /** The received changes, keyed by their sequence number (`count`), so that a duplicate message is stored only once. */
-  readonly #changes = new Map<number, Change>();
+  readonly #sink: SnapshotSink;
+  /** The changes that the sink does not have yet, keyed by their sequence number (`count`), so that a duplicate is stored only once. */
+  readonly #waiting = new Map<number, Change>();
+  /** The last change that the sink has. It is null until the watch is registered. */
+  #passed: WatchProgress | null = null;
+  /** Later changes than this one must wait, because they may be after the snapshot's point in time. */
+  #lastWanted = Infinity;
   #error: Error | null = null;
   #wake: () => void = () => undefined;
 
-  constructor(ensemble: EnsembleName, ports: SnapshotPorts, call: CallOptions) {
+  constructor(ensemble: EnsembleName, ports: SnapshotPorts, call: CallOptions, sink: SnapshotSink) {
     this.id = drawId(ports.random, 16);
     this.#ensemble = ensemble;
     this.#ports = ports;
     this.#call = call;
+    this.#sink = sink;
   }
 
   receive(change: Change): void {
-    this.#changes.set(change.count, change);
+    if (this.#error !== null || change.count <= (this.#passed?.count ?? -1)) return;
+    this.#waiting.set(change.count, change);
+    try {
+      this.#passChanges();
+    } catch (error) {
+      this.#error = error as Error;
+    }
     this.#wake();
   }
 
@@ -112,21 +169,17 @@ class SnapshotAttempt {
     this.#wake();
   }
 
-  /** Runs the attempt. Returns null if the leader has changed or a change was lost. */
-  async take(): Promise<{ readonly epoch: number; readonly entries: readonly ListedEntry[] } | null> {
+  /** Runs the attempt. Returns the leader's epoch, or null if the leader has changed or a change was lost. */
+  async take(): Promise<number | null> {
     const { watches } = this.#ports;
     watches.add(this);
     try {
-      const first = await this.#renew(false);
-      const entries = await this.#readPages();
+      this.#passed = await this.#renew(false);
+      if (!(await this.#readPages())) return null;
+      this.#lastWanted = this.#passed.count;
       const last = await this.#renew(false);
-      if (last.epoch !== first.epoch || !(await this.#awaitChanges(first, last))) return null;
-      for (let count = first.count + 1; count <= last.count; count += 1) {
-        const { key, version, value, isDeleted } = this.#changes.get(count) as Change;
-        if (isDeleted) entries.delete(key);
-        else entries.set(key, { key, version, value });
-      }
-      return { epoch: last.epoch, entries: [...entries.values()].sort((a, b) => compareKeys(a.key, b.key)) };
+      this.#lastWanted = last.count;
+      return (await this.#awaitChanges(last)) ? last.epoch : null;
     } finally {
       watches.delete(this);
       // A failure does not matter here, because the leader also drops a watch that is not renewed.
@@ -134,30 +187,42 @@ class SnapshotAttempt {
     }
   }
 
-  async #readPages(): Promise<Map<string, ListedEntry>> {
+  /** Returns false as soon as a renewal shows that the attempt has failed. That also bounds the changes that wait behind a lost one. */
+  async #readPages(): Promise<boolean> {
     const { requests, clock } = this.#ports;
-    const entries = new Map<string, ListedEntry>();
     let renewedAtMs = clock.now();
     for (let after = ""; ;) {
       const options = { after, reverse: false, limit: maxListed, values: true };
       const page = await readPage(requests, this.#ensemble, allKeys, options, this.#call);
-      for (const entry of page.entries) entries.set(entry.key, entry);
-      if (page.next === "") return entries;
+      if (this.#error !== null) throw this.#error;
+      this.hasReadPage = true;
+      this.#sink.page(page.entries);
+      if (page.next === "") return true;
       after = page.next;
       if (clock.now() - renewedAtMs < renewMs) continue;
-      await this.#renew(false);
+      if (!(await this.#awaitChanges(await this.#renew(false)))) return false;
       renewedAtMs = clock.now();
     }
   }
 
-  /** Waits for all changes after `first` up to `last`. Returns false if some do not arrive in time. */
-  async #awaitChanges(first: WatchProgress, last: WatchProgress): Promise<boolean> {
+  /** Passes the waiting changes to the sink in order, up to the first gap. */
+  #passChanges(): void {
+    while (this.#passed !== null && this.#passed.count < this.#lastWanted) {
+      const change = this.#waiting.get(this.#passed.count + 1);
+      if (change?.epoch !== this.#passed.epoch) return;
+      const { key, version, value, isDeleted, count } = change;
+      this.#waiting.delete(count);
+      this.#passed = change;
+      this.#sink.change({ key, version, value: isDeleted ? null : (value ?? emptyBytes) });
+    }
+  }
+
+  /** Waits until the sink has all changes up to `last`. Returns false if the leader has changed, or if some do not arrive in time. */
+  async #awaitChanges(last: WatchProgress): Promise<boolean> {
     const { clock } = this.#ports;
-    const isComplete = (): boolean => {
-      for (let count = first.count + 1; count <= last.count; count += 1)
-        if (this.#changes.get(count)?.epoch !== last.epoch) return false;
-      return true;
-    };
+    if (last.epoch !== this.#passed?.epoch) return false;
+    if (this.#error === null) this.#passChanges();
+    const isComplete = (): boolean => (this.#passed?.count ?? -1) >= last.count;
     let isLate = false;
     const timer = clock.setTimer(() => {
       isLate = true;

@@ -1,0 +1,24 @@
+/** The report with which `backup`, `restore` and `dump` end. */
+import { type Terminal, toJson } from "../output.ts";
+
+export interface BackupReport {
+  readonly file: string;
+  readonly ensembles: readonly string[];
+  readonly entries: number;
+  readonly damaged?: number;
+  /** The ensembles whose restore had not ended; absent if there are none. */
+  readonly unfinished?: readonly string[];
+  /** The users whose access rules were saved or restored; absent without `--access`. */
+  readonly accessRules?: readonly string[];
+  /** Describes what a restore has left out. */
+  readonly notRestored?: readonly string[];
+}
+
+export function printReport(terminal: Terminal, { json }: { readonly json?: true }, report: BackupReport): void {
+  if (json === true) return terminal.out(`${toJson(report)}\n`);
+  const { file, ensembles, entries, accessRules, notRestored = [] } = report;
+  const lines = [`${file}: ${entries} entries of ${ensembles.join(", ") || "no ensemble"}`];
+  if (accessRules !== undefined) lines.push(`access rules of ${accessRules.join(", ") || "no user"}`);
+  if (notRestored.length > 0) lines.push(`not restored: ${notRestored.join("; ")}`);
+  return terminal.out(`${lines.join("\n")}\n`);
+}

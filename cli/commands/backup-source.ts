@@ -1,0 +1,67 @@
+/**
+ * Reads an ensemble for a backup, in bounded memory. The pages and the concurrent changes of a snapshot go into two spools, whose merge is the
+ * ensemble at one point in time (docs/decisions/0021-backups.md).
+ */
+import { expiryIn, valueIn } from "#machines/protocol/expiry";
+import { nodeOf } from "#machines/protocol/identifiers";
+import { isLockKey, nameOfLock } from "#machines/protocol/lock";
+import type { QuorateClient } from "#machines/protocol/public-types";
+import { userKeyOf } from "#machines/protocol/stored-key";
+import { bulkCallsOf } from "#services/client/bulk-calls";
+import { countIn, isInSnapshot, type SnapshotSink } from "#services/features/lists/client/snapshot";
+import { decodeValue } from "#services/rpc/values/values";
+import { type BackupLine, type DataLine, entryLine } from "./backup-file.ts";
+import type { Progress } from "./progress-bar.ts";
+import { merged, SortedSpool } from "./sorted-spool.ts";
+
+export interface SourceOptions {
+  readonly timeoutMs: number;
+  readonly spoolDirectory: string;
+  readonly progress: Progress;
+}
+
+export async function* ensembleLines(
+  client: QuorateClient,
+  ensemble: string,
+  { timeoutMs, spoolDirectory, progress }: SourceOptions,
+): AsyncGenerator<BackupLine> {
+  let spools: SortedSpool[] = [];
+  let totalBytes = 0;
+  const begin = (): SnapshotSink => {
+    for (const spool of spools) spool.close();
+    const [pages, changes] = [new SortedSpool(spoolDirectory), new SortedSpool(spoolDirectory)];
+    [spools, totalBytes] = [[pages, changes], 0];
+    progress.begin(`reading ${ensemble}`);
+    return {
+      page: (entries) => {
+        for (const { key, value } of entries) pages.set(key, value);
+        const bytes = entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+        totalBytes += bytes;
+        progress.add(entries.length, bytes);
+      },
+      change: ({ key, value }) => changes.set(key, value),
+    };
+  };
+  try {
+    const epoch = await bulkCallsOf(client.ensemble(ensemble)).readSnapshot(begin, timeoutMs);
+    const { views = [] } = (await client.status({ timeoutMs })).ensembles[ensemble] ?? {};
+    yield { ensemble, members: (views[0] ?? []).map(nodeOf), epoch };
+    progress.begin(`writing ${ensemble}`, totalBytes);
+    for (const entry of merged(spools.map((spool) => spool.entries()))) {
+      const value = entry.value();
+      if (!isInSnapshot(value)) continue;
+      yield dataLine(entry.key, value);
+      progress.add(1, entry.key.length + value.length);
+    }
+  } finally {
+    for (const spool of spools) spool.close();
+  }
+}
+
+/** @throws QuorateError CORRUPT for a value that a restore could not decode. */
+function dataLine(storedKey: string, stored: Uint8Array): DataLine {
+  if (isLockKey(storedKey)) return { counter: nameOfLock(storedKey), count: countIn(stored) };
+  const [key, value] = [userKeyOf(storedKey), valueIn(stored)];
+  decodeValue(value, key, true);
+  return entryLine(key, value, expiryIn(stored)?.ttlMs);
+}

@@ -1,0 +1,23 @@
+/** The calls of an ensemble that only the command line uses. They are not part of the public interface, so they are kept under a symbol. */
+import { invariant } from "#machines/protocol/errors";
+import type { CallOptions, Selector } from "#machines/protocol/public-types";
+import type { SnapshotSink } from "../features/lists/client/snapshot.ts";
+
+export interface BulkCalls {
+  /**
+   * Streams a snapshot into a sink, and returns the leader's epoch.
+   * @param begin returns an empty sink. It is called again if the snapshot has to start over.
+   */
+  readSnapshot(begin: () => SnapshotSink, timeoutMs: number): Promise<number>;
+  /** Like `EnsembleClient.clear`. @param onDeleted receives the number of entries in each deleted batch. */
+  clear(selector: Selector, options: CallOptions | undefined, onDeleted: (count: number) => void): Promise<number>;
+}
+
+/** A registered symbol, because the command line's bundle and the library each have a copy of this module. */
+export const bulkCallsKey: unique symbol = Symbol.for("quorate.bulkCalls");
+
+export function bulkCallsOf(ensemble: object): BulkCalls {
+  const calls = (ensemble as { readonly [bulkCallsKey]?: BulkCalls })[bulkCallsKey];
+  invariant(calls !== undefined, "the ensemble of a client has bulk calls");
+  return calls;
+}

@@ -1,0 +1,49 @@
+/** The parts that bulk commands share: the external sort, and the progress display. */
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { Progress } from "#cli/commands/progress-bar";
+import { SortedSpool } from "#cli/commands/sorted-spool";
+import { compareKeys } from "#machines/protocol/key-order";
+
+it("a spool gives the last write of each key in key order, and leaves no file", () => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-spool-"));
+  const key = fc.string({ unit: fc.constantFrom("a", "\u0000", "\ufeff", "\uffff", "😀"), maxLength: 3 });
+  const write = fc.tuple(key, fc.option(fc.oneof(fc.nat(10), fc.nat(9000))));
+  fc.assert(
+    fc.property(fc.array(write, { size: "medium" }), fc.nat(20_000), (sizes, bufferBytes) => {
+      const writes = sizes.map(([name, size], n) => [name, size === null ? null : Buffer.alloc(size, n)] as const);
+      const spool = new SortedSpool(directory, bufferBytes + 1);
+      for (const [name, value] of writes) spool.set(name, value);
+      const found = Array.from(spool.entries(), (entry) => [entry.key, entry.value()?.toString()]);
+      const expected = [...new Map(writes)].sort(([a], [b]) => compareKeys(a, b));
+      expect(found).toEqual(expected.map(([name, value]) => [name, value?.toString()]));
+      expect(readdirSync(directory)).toEqual([]);
+      spool.close();
+    }),
+  );
+  rmSync(directory, { recursive: true });
+  expect(() => new SortedSpool(directory, 1).set("k", null)).toThrow("set TMPDIR");
+});
+
+async function progressOn(isInteractive: boolean, options = {}) {
+  const printed: string[] = [];
+  let nowMs = 0;
+  const print = (text: string) => void printed.push(text);
+  const progress = new Progress({ out: print, err: print, env: {}, isInteractive }, options, () => nowMs);
+  progress.begin("restoring", 8e6);
+  await progress.during(async () => {
+    for (nowMs = 1000; nowMs <= 4000; nowMs += 1000) progress.add(500, 2e6);
+  });
+  return printed;
+}
+
+it("progress is a bar on a terminal, an occasional line in a log, and absent beside JSON errors", async () => {
+  const bars = await progressOn(true);
+  expect(bars[1]).toBe("\r\u001b[K[########-------]  50 % restoring: 1,000 entries, 4 MB, 2.0 MB/s");
+  expect(bars.at(-1)).toBe("\r\u001b[K");
+  expect(await progressOn(false)).toEqual(["restoring: 1,500 entries, 6 MB, 2.0 MB/s (75 %)\n"]);
+  expect(await progressOn(false, { json: true })).toEqual([]);
+});
