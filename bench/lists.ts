@@ -1,14 +1,14 @@
 /**
  * Lists and watches over real processes.
  *
- *   npm run bench:lists -- [PART...]     default: list failover watchers clients absence
+ *   npm run bench:lists -- [PART...]     default: list failover outage watchers clients absence
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { forEachOf, measure, median, round } from "#cli/commands/bench-load";
 import type { WatcherTask } from "./list-watcher.ts";
-import { keepApart, residentOf, untilQuiet } from "./processes.ts";
+import { keepApart, residentOf, untilQuiet, writtenBytesOf } from "./processes.ts";
 import { systems } from "./systems/all.ts";
 import { type RunningQuorate, startQuorate } from "./systems/quorate.ts";
 import { type Running, type System, untilItWorks, value, withSystem } from "./systems/system.ts";
@@ -107,6 +107,28 @@ async function failover(): Promise<void> {
     console.log(
       `${keys} first reads after a failover: ${first} ms; later ones: ${later} ms; ${round(first / later)} times`,
     );
+  });
+}
+
+/** Compares the first list of a leader with all three members to the first list of its successor, while the killed leader stays away. */
+async function outage(): Promise<void> {
+  await withQuorate(async (running) => {
+    const { cluster, store } = running;
+    const count = 2 * keys;
+    const listAll = async (): Promise<void> => {
+      if ((await store.list?.("list.")) !== count) throw new Error("the list is incomplete");
+    };
+    await fill(running, count);
+    const whole = await timed(listAll);
+    const leader = await cluster.leader();
+    await leader.end("SIGKILL");
+    await untilItWorks(() => cluster.put("ready"));
+    const survivors = cluster.members.flatMap((member) => (member === leader ? [] : member.pid));
+    const before = await writtenBytesOf(survivors);
+    const degraded = await timed(listAll);
+    const writtenKb = Math.round(((await writtenBytesOf(survivors)) - before) / 1024);
+    console.log(`the first list of ${count} keys: ${whole} ms with three members, ${degraded} ms with two`);
+    console.log(`  ${round(degraded / whole)} times; the two wrote ${writtenKb} kB meanwhile`);
   });
 }
 
@@ -214,6 +236,7 @@ const parts = new Map(
   Object.entries({
     list,
     failover,
+    outage,
     watchers: () => watchers(1, [1, 8]),
     clients: () => watchers(1000, [1]),
     absence,

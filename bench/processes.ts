@@ -48,6 +48,14 @@ export async function peakMegabytesOf(pids: readonly number[]): Promise<number> 
   return all.reduce((sum, kilobytes) => sum + kilobytes, 0) / 1024;
 }
 
+/** The bytes that these processes have written to files since they began. */
+export async function writtenBytesOf(pids: readonly number[]): Promise<number> {
+  const all = await Promise.all(
+    pids.map(async (pid) => Number(/^write_bytes: (\d+)$/m.exec(await readProc(pid, "io"))?.[1] ?? Number.NaN)),
+  );
+  return all.reduce((sum, bytes) => sum + bytes, 0);
+}
+
 /** What `/proc/PID/smaps_rollup` and `/proc/PID/status` say. */
 export function residentIn(rollup: string, status: string): Resident {
   const of = (text: string, field: string) =>
