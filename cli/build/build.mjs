@@ -74,6 +74,8 @@ async function build() {
     node("cli/build/commonjs.mjs"),
     vite("cli/build/bundle.config.ts"),
   );
+  // This step comes last, because it overwrites a file that the CommonJS build reads.
+  await vite("cli/build/testing.config.ts");
   // npm sets this mode only when it links the command, and a link to this folder may exist already.
   chmodSync(join(root, "dist/cli/main.js"), 0o755);
 }

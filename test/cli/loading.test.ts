@@ -82,7 +82,7 @@ it("quorate/testing loads neither NATS nor LevelDB, and quorate loads no part of
   const loaded = (entry: string) => loadedByNode("--input-type=module", "--eval", `import "${entry}"`);
   const testing = loaded("quorate/testing");
   expect(packagesOf(testing)).toEqual(["msgpackr", "xstate"]);
-  expect(testing.filter((url) => /\/dist\/.*(level|nats-bus|simulation\/)/.test(url))).toEqual([]);
+  expect(testing.filter((url) => /\/dist\//.test(url) && !url.includes("/node_modules/"))).toHaveLength(1);
   expect(loaded("quorate").filter((url) => /\/dist\/.*(test-cluster\/|memory-|services\/node\/)/.test(url))).toEqual(
     [],
   );
