@@ -122,5 +122,7 @@ export function inEitherOrder<Work, Options>(
 ): [work: Work, options: Options | undefined] {
   const [work, options] = typeof first === "function" ? [first, second] : [second, first];
   if (typeof work !== "function") throw invalid(usage);
+  if (Object.prototype.toString.call(work).endsWith("GeneratorFunction]"))
+    throw invalid(`the body of a generator function would never run: ${usage}`);
   return [work as Work, options as Options | undefined];
 }

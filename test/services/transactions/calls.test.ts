@@ -172,6 +172,15 @@ describe("transaction", () => {
     expect(await balances()).toEqual([100, 100]);
   });
 
+  it("refuses a generator function, whose body would never run", async () => {
+    const { store, codeOf } = await bank();
+    async function* work() {
+      yield 1;
+    }
+    expect(await codeOf(store.transaction(work))).toBe("INVALID_ARGUMENT");
+    expect(await codeOf(store.lock("job", work as never))).toBe("INVALID_ARGUMENT");
+  });
+
   it("writes nothing if the function has misplaced an option, or has not awaited a read", async () => {
     const { store, codeOf, balances } = await bank();
     expect(() => Reflect.apply(store.atomic, store, [{ guard: {} }])).toThrow(/takes no argument/);
