@@ -53,10 +53,23 @@ export const layerTable = [
     packages: ["xstate", "abstract-level", "node:crypto", "node:zlib", "node:path", "node:buffer"],
   },
   {
+    name: "transport/nats",
+    path: /^transport\/nats\//,
+    layers: ["#machines/protocol/"],
+    packages: [
+      "@nats-io/transport-node",
+      "node:buffer",
+      "node:dns/promises",
+      "node:fs/promises",
+      "node:net",
+      "node:tls",
+    ],
+  },
+  {
     name: "transport",
     path: /^transport\//,
     layers: ["#machines/protocol/"],
-    packages: ["@nats-io/nats-core", "@nats-io/transport-node", "node:buffer", "node:diagnostics_channel"],
+    packages: ["@nats-io/transport-node", "node:buffer", "node:diagnostics_channel"],
   },
   {
     name: "visualizer/page",

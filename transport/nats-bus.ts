@@ -2,21 +2,10 @@
  * The bus over core NATS: lossy, duplicating, and fast. Nothing is stored; JetStream is no part of it (docs/decisions).
  *
  * A frame to a node carries a reply subject that names it. When nobody subscribes, the server answers there with an empty
- * message of status 503, which becomes `undelivered`.
+ * message of status 503, which becomes `undelivered`. The folder nats/ provides the connection.
  */
 import { channel as diagnostics } from "node:diagnostics_channel";
-import {
-  type Authenticator,
-  credsAuthenticator,
-  errors,
-  type Msg,
-  type NatsConnection,
-  nkeyAuthenticator,
-  type PermissionViolationError,
-  type Subscription as NatsSubscription,
-} from "@nats-io/nats-core";
-import { connect, type NodeConnectionOptions } from "@nats-io/transport-node";
-import { QuorateError } from "#machines/protocol/errors";
+import type { Msg, NatsConnection, PermissionViolationError } from "@nats-io/transport-node";
 import type { Message } from "#machines/protocol/messages";
 import type {
   Batch,
@@ -30,24 +19,15 @@ import type {
   Subscription,
 } from "#machines/protocol/ports";
 import { encodeFrame, FrameReader, splitMessages } from "./codec.ts";
+import type { NatsCredentials } from "./nats/credentials.ts";
+import type { NatsClientOptions } from "./nats/dialer.ts";
+import { drainMs, type Link, succeedsWithin } from "./nats/link.ts";
+import { openLink } from "./nats/own-link.ts";
+import { shareLink } from "./nats/shared-link.ts";
 import { maxMessageBytes } from "./parts.ts";
 import { addressOf, checkName, isAnswerable, isReported, Subjects } from "./subjects.ts";
 
-export interface NatsCredentials {
-  readonly user?: string;
-  readonly pass?: string;
-  readonly token?: string;
-  /** Reads a `.creds` file. Called at each connection. */
-  readonly creds?: () => Uint8Array;
-  /** Reads a file with the seed of an nkey. Called at each connection. */
-  readonly nkeySeed?: () => Uint8Array;
-  /** With it, even if it is empty, a server without TLS is refused. */
-  readonly tls?: object;
-}
-
-export interface NatsBusOptions {
-  /** Without credentials: errors and logs show them. */
-  readonly servers: string | readonly string[];
+export interface BusOptions {
   readonly cluster: string;
   /** The sender's name in every frame: a node's name or a client's id. */
   readonly name: string;
@@ -58,141 +38,65 @@ export interface NatsBusOptions {
   readonly clock: Clock;
   /** Strangers must not be able to guess what it gives. */
   readonly random: Random;
-  readonly credentials?: NatsCredentials;
   /** Each loss and return of the connection, and each permission that is missing. */
   readonly onWarning?: (message: string, fields: Readonly<Record<string, unknown>>) => void;
-  /** Milliseconds for the first connection; default 5,000. */
-  readonly connectTimeoutMs?: number;
   /** At most once a minute for each sender subject, with how many came since. */
   readonly onMalformed?: (subject: string, reason: string, count: number) => void;
   /** As `onMalformed`, of frames with messages or fields of a newer version, which were skipped. */
   readonly onNewer?: (subject: string, count: number) => void;
 }
 
+export interface NatsBusOptions extends BusOptions {
+  /** The URLs, without credentials, because errors and logs show them. */
+  readonly servers: string | readonly string[];
+  readonly credentials?: NatsCredentials;
+  readonly client?: NatsClientOptions;
+}
+
 /** Gets the length of each frame that this process sends. */
 export const sentFrameBytes = diagnostics("quorate:sent-frame-bytes");
 
-/** Largest frame we send, whatever more the server allows. */
+/** The largest frame that is sent or accepted. A server's `max_payload` limits only what its own clients publish, not what they receive. */
 const largestFrame = 4 * 1024 * 1024;
 /** Room for subject, reply subject and protocol line in the server's count. */
 const slackBytes = 512;
 const reportEveryMs = 60_000;
 /** Subjects whose frames are counted apart: with a wildcard, strangers choose them. */
 const maxCountedSubjects = 1000;
-/** A drain waits for an answer; a server that hangs must not hold a stopping node. */
-const drainMs = 2000;
-/** A refused subscription is tried again after this time: the server's permissions may have been changed. */
-const resubscribeMs = 2000;
 
 /**
- * Connects once; afterwards the client reconnects by itself, for ever.
+ * Connects once. Afterwards the bus reconnects by itself until it is closed.
  * @throws QuorateError CONFIG when the URL or the credentials are refused, UNAVAILABLE when no server answers.
  */
 export async function connectNatsBus(options: NatsBusOptions): Promise<Bus> {
-  const subjects = new Subjects(options.cluster, options.user);
-  checkName("sender", options.name);
-  checkName("boot", options.boot);
-  const servers = typeof options.servers === "string" ? [options.servers] : [...options.servers];
-  if (servers.length === 0) throw new QuorateError("CONFIG", "no NATS server is named: give at least one URL");
-  return new NatsBus(options, subjects, await open(options, servers));
-}
-
-async function open(options: NatsBusOptions, servers: readonly string[]): Promise<NatsConnection> {
-  const { user, pass, token, tls } = options.credentials ?? {};
-  const settings: NodeConnectionOptions = {
-    name: `quorate ${options.cluster} ${options.name}`,
-    noAsyncTraces: true,
-    maxReconnectAttempts: -1,
-    // Else two refusals in a row close the connection for ever, as when an authentication service is slow for a while.
-    ignoreAuthErrorAbort: true,
-    reconnectTimeWait: 100,
-    reconnectJitter: 50,
-    timeout: options.connectTimeoutMs ?? (servers.length === 1 ? 5000 : 2000),
-    maxPingOut: 2,
-    ...(servers.length === 1 ? { servers: [...servers], pingInterval: 10_000 } : several(servers, options.random)),
-    ...(user !== undefined && { user }),
-    ...(pass !== undefined && { pass }),
-    ...(token !== undefined && { token }),
-    ...(tls !== undefined && { tls }),
-    authenticator: authenticatorsOf(options.credentials ?? {}),
-  };
-  try {
-    // When all that fails is a server that accepts and says nothing, the client (3.3.1) leaves that socket open, out of our
-    // reach: it keeps the process alive until the server closes it. Commands therefore end by themselves.
-    return await connect(settings);
-  } catch (error) {
-    throw connectError(error, servers);
-  }
+  const { cluster, name, credentials = {}, clock, random } = options;
+  const subjects = subjectsOf(options);
+  const servers = typeof options.servers === "string" ? [options.servers] : options.servers;
+  const client = { name: `quorate ${cluster} ${name}`, ...options.client };
+  return new NatsBus(options, subjects, await openLink({ servers, credentials, client, clock, random }));
 }
 
 /**
- * Another server is tried soon after one hangs: it has left two pings without an answer when a third is due. Each is named twice, since the NATS
- * client forgets those that are down when it first connects.
+ * Makes a bus on a connection of the application, and never closes that connection.
+ * @throws QuorateError CONFIG when the connection is closed, UNAVAILABLE when its server does not answer.
  */
-function several(servers: readonly string[], random: Random): Partial<NodeConnectionOptions> {
-  const order = servers.map((server) => ({ server, at: random.below(2 ** 32) })).sort((a, b) => a.at - b.at);
-  const names = order.map(({ server }) => server);
-  return { servers: [...names, ...names], noRandomize: true, pingInterval: 700 };
+export async function shareNatsBus(connection: NatsConnection, options: BusOptions): Promise<Bus> {
+  const subjects = subjectsOf(options);
+  return new NatsBus(options, subjects, await shareLink(connection, options.clock));
 }
 
-/** @throws QuorateError CONFIG when a file holds no credentials. */
-function authenticatorsOf({ creds, nkeySeed }: NatsCredentials): Authenticator[] {
-  return [
-    ...(creds === undefined ? [] : [renewed("creds", creds, credsAuthenticator)]),
-    ...(nkeySeed === undefined ? [] : [renewed("nkey", nkeySeed, (seed) => nkeyAuthenticator(withoutSpace(seed)))]),
-  ];
+function subjectsOf({ cluster, user, name, boot }: BusOptions): Subjects {
+  const subjects = new Subjects(cluster, user);
+  checkName("sender", name);
+  checkName("boot", boot);
+  return subjects;
 }
 
-/** Reads the file for each connection. While it cannot be used, what it held before counts: an error here would end the connection for ever. */
-function renewed(option: string, read: () => Uint8Array, make: (bytes: Uint8Array) => Authenticator): Authenticator {
-  let good: Authenticator;
-  const renew = (): Authenticator => {
-    const next = make(read());
-    next("test");
-    return next;
-  };
-  try {
-    good = renew();
-  } catch {
-    throw new QuorateError("CONFIG", `the file of nats.${option} holds no credentials that can be used`);
-  }
-  return (nonce) => {
-    try {
-      good = renew();
-    } catch {
-      // Half written, or gone.
-    }
-    return good(nonce);
-  };
-}
-
-function withoutSpace(seed: Uint8Array): Uint8Array {
-  return seed.filter((byte) => byte > 32);
-}
-
-/** What a change of configuration would mend, and waiting would not. */
-const configProblems = [
-  errors.AuthorizationError,
-  errors.UserAuthenticationExpiredError,
-  errors.InvalidArgumentError,
-  errors.ProtocolError,
-];
-
-function connectError(error: unknown, servers: readonly string[]): QuorateError {
-  const text = error instanceof Error ? error.message : String(error);
-  const shown = servers.join(", ");
-  const isConfig =
-    !/timeout/i.test(text) &&
-    (configProblems.some((kind) => error instanceof kind) || /certificate|tls|url/i.test(text));
-  if (isConfig) {
-    return new QuorateError("CONFIG", `NATS at ${shown} refused the connection: ${text}. Check URL and credentials.`, {
-      cause: error,
-    });
-  }
-  return new QuorateError("UNAVAILABLE", `no NATS server answers at ${shown}: ${text}. Is nats-server running there?`, {
-    cause: error,
-  });
-}
+const statusWarnings: Readonly<Record<BusStatus, string>> = {
+  connected: "connected to NATS again",
+  disconnected: "the connection to NATS is lost",
+  closed: "the application's connection to NATS is closed",
+};
 
 const anyTrace: Channel = { kind: "trace", node: "" };
 
@@ -231,17 +135,19 @@ function drawConnection(random: Random): string {
 
 class NatsBus implements Bus {
   readonly address: string;
-  readonly #options: NatsBusOptions;
+  readonly #options: BusOptions;
   readonly #subjects: Subjects;
-  readonly #connection: NatsConnection;
+  readonly #link: Link;
   readonly #lost: string;
-  readonly #reports: Pick<NatsSubscription, "unsubscribe">;
   readonly #id: string;
   readonly #listeners = new Set<Partial<BusEvents>>();
   readonly #malformed: FrameCounter;
   readonly #newer: FrameCounter;
   readonly #refusals: FrameCounter;
-  #maxPayload: number;
+  /** The callers that wait in `flush`. The NATS client never answers them if their connection closes. */
+  readonly #flushes = new Set<() => void>();
+  readonly #traffic = { sent: 0, received: 0 };
+  #maxPayload = 1024 * 1024;
   #cluster = "";
   #frame = 0;
   #status: BusStatus = "connected";
@@ -249,24 +155,32 @@ class NatsBus implements Bus {
   #lastError = "";
   #closing: Promise<void> | null = null;
 
-  constructor(options: NatsBusOptions, subjects: Subjects, connection: NatsConnection) {
+  constructor(options: BusOptions, subjects: Subjects, link: Link) {
     this.#options = options;
     this.#subjects = subjects;
-    this.#connection = connection;
+    this.#link = link;
     this.#malformed = new FrameCounter(options.clock);
     this.#newer = new FrameCounter(options.clock);
     this.#refusals = new FrameCounter(options.clock);
     this.#id = drawConnection(options.random);
     this.address = addressOf(subjects.user, this.#id);
     this.#lost = subjects.lost(this.#id);
-    this.#maxPayload = connection.info?.max_payload ?? 1024 * 1024;
-    this.#reports = this.#listenTo(`${this.#lost}.>`, (message) => this.#report(message));
-    void this.#follow();
+    link.subscriptions.add(`${this.#lost}.>`, (message) => this.#report(message));
+    link.start({
+      status: (status, server) => this.#onStatus(status, server),
+      moved: (from, to) => {
+        this.#warn("left a NATS server that is in lame duck mode", { from, server: to });
+        this.#endFlushes();
+      },
+      error: (error) => this.#hearError(error),
+    });
   }
 
   readonly maxMessageBytes = maxMessageBytes;
 
   get maxFrameBytes(): number {
+    // The limit changes with the server, and a server announces a lower limit of the account after the login.
+    this.#maxPayload = this.#link.connection.info?.max_payload ?? this.#maxPayload;
     return Math.min(largestFrame, this.#maxPayload - slackBytes);
   }
 
@@ -295,10 +209,10 @@ class NatsBus implements Bus {
         ? { reply: this.#subjects.lostFrame(this.#lost, channel, frame + index) }
         : undefined;
       try {
-        this.#connection.publish(subject, bytes, reply);
+        this.#link.connection.publish(subject, bytes, reply);
+        this.#traffic.sent += bytes.length;
       } catch {
-        // Closed or draining since: lost, like anything else on this network.
-        this.#setStatus(this.#connection.isClosed() ? "closed" : this.#status);
+        // The connection is closed or draining, and the link reports that. The frame is lost.
       }
     }
     return { frame, frames: split.length };
@@ -314,13 +228,23 @@ class NatsBus implements Bus {
   }
 
   traffic(): { readonly sent: number; readonly received: number } {
-    const { outBytes: sent, inBytes: received } = this.#connection.stats();
-    return { sent, received };
+    return { ...this.#traffic };
   }
 
   async flush(): Promise<void> {
     if (this.#status !== "connected") return;
-    await this.#connection.flush().catch(() => undefined);
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        this.#flushes.delete(end);
+        resolve();
+      };
+      this.#flushes.add(end);
+      this.#link.connection.flush().then(end, end);
+    });
+  }
+
+  #endFlushes(): void {
+    for (const end of this.#flushes) end();
   }
 
   close(): Promise<void> {
@@ -329,20 +253,18 @@ class NatsBus implements Bus {
   }
 
   async #close(): Promise<void> {
-    // Without a server there is nothing to drain.
-    if (this.#status === "connected") await this.#inTime(this.#connection.drain());
-    this.#reports.unsubscribe();
-    await this.#connection.close().catch(() => undefined);
+    await this.#link.close();
     this.#setStatus("closed");
   }
 
   #subscribe(pattern: string, channel: Channel, onBatch: (batch: Batch) => void): Inbox {
     const reader = new FrameReader(this.#options.clock);
-    const subscription = this.#listenTo(pattern, (message) => {
+    const subscription = this.#link.subscriptions.add(pattern, (message) => {
       const { subject, data } = message;
+      this.#traffic.received += data.length;
       const user = this.#subjects.userIn(channel, subject);
       if (user === null) return undefined;
-      const decoded = reader.read(data, this.maxFrameBytes + slackBytes, user);
+      const decoded = reader.read(data, largestFrame + slackBytes, user);
       // A malformed frame names nobody that can be believed: the subject has to do.
       if (!decoded.ok)
         return this.#malformed.add(subject, (count) => this.#options.onMalformed?.(subject, decoded.reason, count));
@@ -351,65 +273,12 @@ class NatsBus implements Bus {
       return onBatch(decoded.batch);
     });
     return {
-      close: () => subscription.unsubscribe(),
-      drain: () => (this.#status === "connected" ? this.#inTime(subscription.drain()) : Promise.resolve()),
-    };
-  }
-
-  /** Waits for an answer of the server, but not for ever. */
-  async #inTime(answer: Promise<void>): Promise<void> {
-    const { clock } = this.#options;
-    await new Promise<void>((resolve) => {
-      const timer = clock.setTimer(resolve, drainMs);
-      const end = (): void => {
-        clock.clearTimer(timer);
-        resolve();
-      };
-      answer.then(end, end);
-    });
-  }
-
-  #listenTo(subject: string, onMessage: (message: Msg) => void): Pick<NatsSubscription, "unsubscribe" | "drain"> {
-    const { clock } = this.#options;
-    let isClosed = false;
-    let timer: unknown;
-    const open = (): NatsSubscription =>
-      this.#connection.subscribe(subject, {
-        callback: (error, message) => {
-          if (error === null) this.#handle(onMessage, message);
-          else if (!isClosed) timer = clock.setTimer(again, resubscribeMs);
-        },
-      });
-    const again = (): void => {
-      timer = undefined;
-      if (!this.#connection.isClosed() && !this.#connection.isDraining()) subscription = open();
-    };
-    let subscription = open();
-    const end = (): void => {
-      isClosed = true;
-      if (timer !== undefined) clock.clearTimer(timer);
-    };
-    return {
-      unsubscribe: () => {
-        end();
-        subscription.unsubscribe();
-      },
-      drain: () => {
-        end();
-        return subscription.drain();
+      close: () => subscription.close(),
+      drain: async () => {
+        if (this.#status === "connected") await succeedsWithin(this.#options.clock, drainMs, subscription.drain());
+        subscription.close();
       },
     };
-  }
-
-  /** An error thrown into the NATS client would end its reading for ever, in silence: it is thrown outside instead. */
-  #handle(onMessage: (message: Msg) => void, message: Msg): void {
-    try {
-      onMessage(message);
-    } catch (thrown) {
-      this.#options.clock.defer(() => {
-        throw thrown;
-      });
-    }
   }
 
   #report(message: Msg): void {
@@ -420,32 +289,25 @@ class NatsBus implements Bus {
     for (const listener of this.#listeners) listener.undelivered?.(lost.channel, lost.frame);
   }
 
-  async #follow(): Promise<void> {
-    const server = (): string => this.#connection.getServer();
-    for await (const status of this.#connection.status()) {
-      if (status.type === "disconnect" || status.type === "staleConnection") {
-        if (this.#status === "connected") this.#warn("the connection to NATS is lost", { server: server() });
-        this.#setStatus("disconnected");
-      } else if (status.type === "reconnect") {
-        // It may be another server, with another limit.
-        this.#maxPayload = this.#connection.info?.max_payload ?? this.#maxPayload;
-        if (this.#status !== "connected") this.#warn("connected to NATS again", { server: server() });
-        this.#lastError = "";
-        this.#setStatus("connected");
-      } else if (status.type === "close") this.#setStatus("closed");
-      else if (status.type === "error") this.#hearError(status.error);
-    }
+  #onStatus(status: BusStatus, server: string): void {
+    if (status === this.#status) return;
+    if (status === "connected") this.#lastError = "";
+    this.#warn(statusWarnings[status], { server });
+    this.#setStatus(status);
   }
 
   /** The same error comes with each attempt to connect: it is told once. */
   #hearError(error: Error): void {
-    if (error instanceof errors.PermissionViolationError) return this.#refused(error);
+    // A shared connection may come from another copy of the NATS client, so `instanceof` would fail.
+    if (error.name === "PermissionViolationError") return this.#refused(error as PermissionViolationError);
     if (error.message === this.#lastError) return;
     this.#lastError = error.message;
     this.#warn("the NATS server reports an error", { error: error.message });
   }
 
   #refused({ operation, subject }: PermissionViolationError): void {
+    const isOwn = operation === "publish" ? this.#subjects.isPublished(subject) : this.#link.subscriptions.has(subject);
+    if (this.#link.isShared && !isOwn) return;
     const kind = this.#subjects.kindOf(subject);
     const refusal = { operation: operation === "publish" ? "publish" : "subscribe", subject, kind } as const;
     this.#refusals.add(`${operation} ${subject}`, (count) =>
@@ -461,6 +323,7 @@ class NatsBus implements Bus {
   #setStatus(status: BusStatus): void {
     if (this.#status === status || this.#status === "closed") return;
     this.#status = status;
+    this.#endFlushes();
     for (const listener of this.#listeners) listener.status?.(status);
   }
 }

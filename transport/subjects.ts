@@ -126,6 +126,14 @@ export class Subjects {
     return channelKinds.includes(kind) ? kind : null;
   }
 
+  /** Whether this user's role publishes on `subject`, as opposed to another user or the application on the same connection. */
+  isPublished(subject: string): boolean {
+    const kind = this.kindOf(subject);
+    if (kind === "client" || kind === "admin" || kind === "discover" || kind === "watch")
+      return subject.endsWith(`.${this.user}`);
+    return kind !== null && this.user === nodesUser;
+  }
+
   /** Every node's trace. */
   allTraces(): string {
     return `${this.#prefix}.trace.*`;

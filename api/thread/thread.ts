@@ -42,8 +42,10 @@ type ReplyHandler = (reply: Omit<FromThread, "id">) => void;
 
 /** @throws QuorateError as `startNode` does. */
 export async function startInThread({ thread: _thread, ...options }: NodeOptions): Promise<QuorateNode> {
-  for (const option of ["modifiers", "log"] as const)
-    if (options[option] !== undefined)
+  const { modifiers, log, connection, nats } = options;
+  const withFunctions = { modifiers, log, connection, nats: holdsFunction(nats) ? nats : undefined };
+  for (const [option, value] of Object.entries(withFunctions))
+    if (value !== undefined)
       throw new QuorateError(
         "CONFIG",
         `no other thread can run the functions of ${option}: leave out thread or ${option}`,
@@ -51,6 +53,13 @@ export async function startInThread({ thread: _thread, ...options }: NodeOptions
   const node = new ThreadNode(options);
   await node.started;
   return node;
+}
+
+/** Looks at `nats` and its fields, such as `authenticator` and `tls.checkServerIdentity`. */
+function holdsFunction(nats: object | undefined): boolean {
+  const fields = (value: unknown): unknown[] =>
+    ArrayBuffer.isView(value) ? [] : Object.values(Object(value) as object);
+  return fields(nats).some((value) => [value, ...fields(value)].some((one) => typeof one === "function"));
 }
 
 class ThreadNode implements QuorateNode {

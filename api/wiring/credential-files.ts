@@ -2,17 +2,11 @@
 import { createSecureContext } from "node:tls";
 import { QuorateError } from "#machines/protocol/errors";
 import { seedIn } from "#machines/protocol/secrets";
+import { tlsFiles } from "#machines/protocol/tls-files";
 import { isStream, readInput, textOf } from "./input-files.ts";
 
 /** The maximum size of a configuration, credentials or certificate file. */
 const maxFileBytes = 4 * 2 ** 20;
-
-/** The options of the NATS client that name a file, each with the option that takes its contents. */
-export const tlsFiles: ReadonlyMap<string, string> = new Map([
-  ["caFile", "ca"],
-  ["certFile", "cert"],
-  ["keyFile", "key"],
-]);
 
 /** Whether `value` is a PEM file, a .creds file or an nkey seed itself, and not a path. */
 export function isContents(value: string): boolean {
@@ -60,7 +54,7 @@ export function credentialReader(option: string, value: string): () => Uint8Arra
 }
 
 /**
- * Returns the TLS options for the NATS client, which reads files at each connection.
+ * Returns the TLS options for the transport, which reads files at each connection.
  * @throws QuorateError CONFIG if a file cannot be read, or OpenSSL rejects a key or a certificate.
  */
 export function tlsOptions(given: object): object {

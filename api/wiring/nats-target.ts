@@ -5,15 +5,19 @@
  * Credentials are removed from URLs before the URLs are passed on, so that no error, log or file shows them.
  */
 import { dirname, resolve } from "node:path";
+import type { Authenticator } from "@nats-io/transport-node";
 import { QuorateError } from "#machines/protocol/errors";
 import { anyUser, isName, nodesUser } from "#machines/protocol/identifiers";
 import { seedIn } from "#machines/protocol/secrets";
+import { tlsFiles } from "#machines/protocol/tls-files";
 import type { ConnectionOptions, NatsOptions } from "#machines/protocol/public-types";
-import { givenNames } from "#services/rpc/shared-options";
-import type { NatsCredentials } from "#transport/nats-bus";
-import { credentialReader, isContents, readNamedFile, tlsFiles, tlsOptions } from "./credential-files.ts";
+import type { NatsCredentials } from "#transport/nats/credentials";
+import type { NatsClientOptions } from "#transport/nats/dialer";
+import { credentialReader, isContents, readNamedFile, tlsOptions } from "./credential-files.ts";
 import { descriptorOf, parseJson, textOf } from "./input-files.ts";
+import { checkKeys, checkNatsOptions, clientOptionsOf, hasCredentials } from "./nats-options.ts";
 import { parseServers } from "./nats-urls.ts";
+import { optionsOfConnection } from "./shared-connection.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -23,6 +27,7 @@ export interface NatsTarget {
   /** The user name that appears in the client's NATS subjects. */
   readonly user: string;
   readonly credentials: NatsCredentials;
+  readonly client: NatsClientOptions;
 }
 
 /** The contents of a configuration file. */
@@ -34,18 +39,6 @@ export interface NatsConfiguration extends Pick<ConnectionOptions, "servers" | "
 
 export const localServer = "nats://127.0.0.1:4222";
 const configurationKeys: readonly string[] = ["servers", "cluster", "user", "nats", "node"];
-const credentialKeys = ["user", "pass", "token", "creds", "nkey"] as const;
-const natsKeys: readonly string[] = [...credentialKeys, "tls"];
-/**
- * These options of the NATS client affect neither the server nor the identity of a connection. They are accepted and ignored, so that a program can
- * pass the options object of its own NATS connection as `nats`.
- */
-const ignoredNatsKeys: readonly string[] = [
-  ...["name", "debug", "verbose", "pedantic", "noEcho", "noRandomize", "noAsyncTraces", "inboxPrefix"],
-  ...["timeout", "pingInterval", "maxPingOut", "waitOnFirstConnect", "ignoreAuthErrorAbort"],
-  ...["reconnect", "maxReconnectAttempts", "reconnectTimeWait", "reconnectDelayHandler"],
-  ...["reconnectJitter", "reconnectJitterTLS"],
-];
 
 /** @throws QuorateError CONFIG. Its message never contains a secret. */
 export function natsTarget(options: ConnectionOptions, env: Environment = process.env): NatsTarget {
@@ -55,7 +48,7 @@ export function natsTarget(options: ConnectionOptions, env: Environment = proces
   for (const source of sources) checkNatsOptions(source);
   // All credentials come from the first source that has any. A user from one source would not match a password from another.
   const named = sources.find(hasCredentials) ?? {};
-  const { user, pass, token, creds, nkey } = named;
+  const { user, pass, token, creds, nkey, authenticator } = named;
   const tls = sources.find((source) => source.tls !== undefined)?.tls;
   return {
     servers: urls,
@@ -64,20 +57,24 @@ export function natsTarget(options: ConnectionOptions, env: Environment = proces
       ...defined({ user, pass, token }),
       ...(creds === undefined ? {} : { creds: credentialReader("creds", creds) }),
       ...(nkey === undefined ? {} : { nkeySeed: credentialReader("nkey", nkey) }),
-      // If `tls` is set, even to an empty object, the NATS client refuses a server without TLS.
+      ...(authenticator === undefined ? {} : { authenticators: [authenticator].flat() as Authenticator[] }),
+      // If `tls` is set, even to an empty object, a server without TLS is refused.
       ...(tls || urls.some((url) => url.startsWith("tls:")) ? { tls: tlsOptions(tls || {}) } : {}),
     },
+    client: clientOptionsOf(sources),
   };
+}
+
+/** Returns the user of a client on the application's own connection. @throws QuorateError CONFIG */
+export function userOnConnection(options: ConnectionOptions, env: Environment = process.env): string {
+  const named = options.user ?? readVariable(env, "QUORATE_USER") ?? readConfiguration(options.config, env).user;
+  return userOf(named, optionsOfConnection(options.connection).user);
 }
 
 /** A program may pass the options of its own NATS connection, which include `servers`. That field is accepted if it equals the option `servers`. */
 function withoutOwnServers({ nats, servers }: ConnectionOptions): NatsOptions | undefined {
   const { servers: repeated, ...rest } = (nats ?? {}) as NatsOptions & Pick<ConnectionOptions, "servers">;
   return repeated !== undefined && String(repeated) === String(servers) ? rest : nats;
-}
-
-function hasCredentials(source: NatsOptions): boolean {
-  return credentialKeys.some((key) => source[key] !== undefined);
 }
 
 /**
@@ -157,28 +154,6 @@ function environmentOptions(env: Environment): NatsOptions {
     nkey: readVariable(env, "NATS_NKEY"),
     tls: Object.keys(tls).length > 0 ? tls : undefined,
   });
-}
-
-// -------------------------------------------------------------------------------------------------------------- checks
-
-/** @throws QuorateError CONFIG */
-function checkNatsOptions(nats: unknown): void {
-  checkKeys("nats", nats, natsKeys, ignoredNatsKeys);
-  const fields = nats as Readonly<Record<string, unknown>>;
-  const wrong = credentialKeys.find((key) => fields[key] !== undefined && typeof fields[key] !== "string");
-  if (wrong !== undefined) refuse(`nats.${wrong} takes a string`);
-  if (!["undefined", "object", "boolean"].includes(typeof fields["tls"]))
-    refuse("nats.tls takes an object, true or false");
-}
-
-function checkKeys(what: string, value: unknown, known: readonly string[], ignored: readonly string[] = []): void {
-  if (typeof value !== "object" || value === null || Array.isArray(value))
-    refuse(`${what} takes an object with ${known.join(", ")}`);
-  const unknown = givenNames(value as object).find((key) => !known.includes(key) && !ignored.includes(key));
-  if (unknown === undefined) return;
-  // A field name that is not a plain word may be a misplaced secret, so it is not quoted.
-  const shown = /^[A-Za-z_]{1,24}$/.test(unknown) ? JSON.stringify(unknown) : "such field";
-  refuse(`${what} has no ${shown}; it takes ${known.join(", ")}`);
 }
 
 function refuse(message: string): never {

@@ -20,6 +20,7 @@ export function testClusters(): Map<string, Connect> {
  * @throws QuorateError CLOSED if that cluster does not run in this thread.
  */
 export function findTestCluster(options: ClientOptions): Connect | undefined {
+  if (options.connection !== undefined) return undefined;
   const servers: unknown = options.servers ?? process.env["NATS_URL"];
   const url: unknown = Array.isArray(servers) && servers.length === 1 ? servers[0] : servers;
   if (typeof url !== "string" || !url.startsWith(testClusterScheme)) return undefined;

@@ -5,11 +5,13 @@ import { isName } from "#machines/protocol/identifiers";
 import { redact, seedIn } from "#machines/protocol/secrets";
 import type { ClientOptions, EnsembleConfig, NodeOptions } from "#machines/protocol/public-types";
 import { givenNames } from "#services/rpc/shared-options";
+import { checkConnection } from "./shared-connection.ts";
 
 const nodeKeys = [
   "name",
   "cluster",
   "servers",
+  "connection",
   "dataDir",
   "members",
   "join",
@@ -23,7 +25,7 @@ const nodeKeys = [
   "log",
   "thread",
 ];
-const clientKeys = ["cluster", "servers", "user", "timeoutMs", "maxValueBytes", "nats", "config", "log"];
+const clientKeys = ["cluster", "servers", "connection", "user", "timeoutMs", "maxValueBytes", "nats", "config", "log"];
 const backends = ["level", "memory"];
 const logLevels = ["debug", "info", "warn", "error", "silent"];
 const nameRule = "1 to 64 letters, digits, - or _, beginning with a letter or digit";
@@ -33,6 +35,7 @@ export function checkNodeOptions(options: NodeOptions): void {
   checkShape("startNode", options, nodeKeys);
   checkName("name", options.name);
   checkName("cluster", options.cluster);
+  checkConnection(options, "node");
   if (typeof options.dataDir !== "string" || options.dataDir === "") refuse("dataDir takes the path of a directory");
   if (redact(options.dataDir) !== options.dataDir) refuse("dataDir takes the path of a directory, not credentials");
   if (options.members !== undefined) checkMembers("members", options.members);
@@ -50,6 +53,7 @@ export function checkNodeOptions(options: NodeOptions): void {
 export function checkClientOptions(options: ClientOptions): void {
   checkShape("connect", options, clientKeys);
   checkName("cluster", options.cluster);
+  checkConnection(options, "client");
   checkLogger(options.log);
   const { timeoutMs, maxValueBytes } = options;
   if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0 && Number.isFinite(timeoutMs)))

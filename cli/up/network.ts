@@ -6,6 +6,7 @@ import type { ConnectionOptions } from "#machines/protocol/public-types";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { findNatsServer, startNatsServer } from "./nats-server.ts";
 import { installCommand, ownProcessGroup } from "./platform.ts";
+import { hasCredentials } from "#api/wiring/nats-options";
 import { type Environment, isInlineConfiguration, natsTarget, readConfiguration } from "#api/wiring/nats-target";
 import { isStream } from "#api/wiring/input-files";
 import type { Terminal } from "../output.ts";
@@ -62,7 +63,7 @@ export async function chooseNetwork(
 function environmentOfNodes({ servers, nats, config }: ConnectionOptions, env: Environment): Environment {
   const source = config ?? env["QUORATE_CONFIG"] ?? "";
   const overridden = [
-    ...(Object.keys(nats ?? {}).some((key) => key !== "tls") ? credentialVariables : []),
+    ...(hasCredentials(nats ?? {}) ? credentialVariables : []),
     ...(nats?.tls === undefined ? [] : tlsVariables),
   ];
   // A pipe has been read to its end, so the nodes get what it held.

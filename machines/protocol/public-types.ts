@@ -39,7 +39,7 @@ export interface NewEnsemble {
   readonly options?: Readonly<Record<string, unknown>>;
 }
 
-/** Credentials and TLS options for the NATS server. Use a user with a password, a token, `creds` or `nkey`. */
+/** Credentials, TLS and other options of the NATS client. Log in with a user and a password, a token, `creds`, `nkey` or `authenticator`. See docs/NATS.md. */
 export interface NatsOptions {
   readonly user?: string;
   readonly pass?: string;
@@ -50,6 +50,44 @@ export interface NatsOptions {
   readonly nkey?: string;
   /** `{ caFile, certFile, keyFile }`, each a path or PEM text, and other TLS options. If this is set, even to `{}`, a server without TLS is refused. */
   readonly tls?: object;
+  /** One or more authenticators of the NATS client, such as `jwtAuthenticator(...)`. They are called at each connection. */
+  readonly authenticator?: ((nonce?: string) => unknown) | readonly ((nonce?: string) => unknown)[];
+  /** The connection's name in the server's monitoring. Default: `quorate`, the cluster, and the node's name or the client's id. */
+  readonly name?: string;
+  /** The prefix of the NATS client's inboxes. Quorate's replies do not use inboxes. */
+  readonly inboxPrefix?: string;
+  /** Connects only to the configured servers, and never to those that they advertise. Default: false. */
+  readonly ignoreClusterUpdates?: boolean;
+  /** Tries the servers in the given order. Default: false. */
+  readonly noRandomize?: boolean;
+  /** Milliseconds for one attempt to connect. Default: 5,000. */
+  readonly timeout?: number;
+  /** Milliseconds between pings. Default: 700. */
+  readonly pingInterval?: number;
+  /** The number of unanswered pings after which another server is tried. Default: 2. */
+  readonly maxPingOut?: number;
+  /** Milliseconds between two attempts to reach the same server. Default: 100. */
+  readonly reconnectTimeWait?: number;
+  /** The most milliseconds that are randomly added to `reconnectTimeWait`. Default: 50. */
+  readonly reconnectJitter?: number;
+  /** Returns the milliseconds before the next attempt, in place of `reconnectTimeWait` and `reconnectJitter`. */
+  readonly reconnectDelayHandler?: () => number;
+  /** Makes the server acknowledge each protocol message. Default: false. */
+  readonly verbose?: boolean;
+  /** Makes the server check subjects strictly. Default: false. */
+  readonly pedantic?: boolean;
+}
+
+/** The part of `NatsConnection` that Quorate uses. A connection of any version of the NATS client fits. */
+interface SharedConnection {
+  publish(subject: string, payload: Uint8Array): void;
+  subscribe(subject: string): unknown;
+  flush(): Promise<void>;
+  rtt(): Promise<number>;
+  status(): AsyncIterable<unknown>;
+  isClosed(): boolean;
+  isDraining(): boolean;
+  getServer(): string;
 }
 
 /** Your application's logger, for example `(level, message, fields) => pino[level](fields, message)`. */
@@ -66,6 +104,11 @@ export interface ConnectionOptions {
   /** The user name that access rules and NATS permissions refer to. Default: QUORATE_USER, the NATS user, or `any`. */
   readonly user?: string;
   readonly nats?: NatsOptions;
+  /**
+   * An open `NatsConnection` of your application, which is used in place of `servers` and `nats`. Quorate never closes it. docs/NATS.md lists what
+   * it must provide.
+   */
+  readonly connection?: SharedConnection;
   /** The path of a JSON file with `servers`, `user` and `nats`. Default: QUORATE_CONFIG. */
   readonly config?: string;
   /** Receives the log entries. Without it, a node logs to stderr. Exceptions from the logger are ignored. */
@@ -99,7 +142,7 @@ export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
   /** `level` (default) stores objects in LevelDB under `dataDir`. `memory` loses them when the process ends. */
   readonly backend?: "level" | "memory";
   readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent";
-  /** Runs the node in a worker thread, which your code cannot block. It cannot be combined with `modifiers` or `log`. */
+  /** Runs the node in a worker thread, which your code cannot block. It cannot be combined with `modifiers`, `log`, `connection`, or a function in `nats`. */
   readonly thread?: boolean;
 }
 

@@ -2,8 +2,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { errors, type NatsConnection } from "@nats-io/nats-core";
-import { connect as connectNats } from "@nats-io/transport-node";
+import { connect as connectNats, errors, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { natsConfig } from "#cli/commands/nats-config";
 import { connect, type QuorateClient, type QuorateNode, startNode } from "#api/quorate";

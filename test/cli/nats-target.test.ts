@@ -34,12 +34,32 @@ describe("the options of a program's own NATS connection", () => {
     expect(target({ servers: local, nats: { user: "app", ...more } as never }).credentials).toEqual({ user: "app" });
   });
 
+  it("reach the NATS client, each from the first source that sets it, unless they would end the reconnects", () => {
+    const config = file("client.json", `{ "nats": { "name": "file", "ignoreClusterUpdates": true } }`);
+    const nats = { name: "mine", pingInterval: 0, timeout: 9000, reconnect: false, noEcho: true, debug: true };
+    expect(target({ config, nats }).client).toEqual({ name: "mine", ignoreClusterUpdates: true, timeout: 9000 });
+  });
+
+  it("override the credentials of the environment with an authenticator, but not with a name", () => {
+    const authenticator = () => ({});
+    const env = { NATS_TOKEN: "t" };
+    expect(target({ nats: { authenticator } }, env).credentials).toEqual({ authenticators: [authenticator] });
+    expect(target({ nats: { name: "mine" } }, env).credentials).toEqual({ token: "t" });
+  });
+
+  it.each([{ authenticator: "secret" }, { timeout: -1 }, { pingInterval: "1s" }, { inboxPrefix: "a.>" }])(
+    "are refused with a wrong value: %j",
+    (nats) => {
+      expect(() => target({ nats: nats as never })).toThrow(`nats.${Object.keys(nats)[0]} takes`);
+    },
+  );
+
   it("require TLS with tls: true, and with a tls:// URL even beside tls: false", () => {
     expect(target({ nats: { tls: true } as never }).credentials).toEqual({ tls: {} });
     expect(target({ servers: "tls://127.0.0.1", nats: { tls: false } as never }).credentials).toEqual({ tls: {} });
   });
 
-  it.each([{ port: 4223 }, { servers: "nats://127.0.0.1:4223" }, { authenticator: () => ({}) }, { password: "x" }])(
+  it.each([{ port: 4223 }, { servers: "nats://127.0.0.1:4223" }, { password: "x" }])(
     "are refused where ignoring them would change the server or the login: %j",
     (nats) => {
       expect(() => target({ servers: local, nats: nats as never })).toThrow(/nats has no/);

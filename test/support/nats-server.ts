@@ -6,6 +6,8 @@ export interface TestNats {
   readonly port: number;
   /** Of the server that runs now. */
   readonly pid: number;
+  /** Resolves when the server that runs now has ended. */
+  readonly ended: Promise<unknown>;
   /** Kills the server (kill -9) and waits until it is gone. */
   kill(): Promise<void>;
   /** Starts it again on the same port, after `kill`. */
@@ -14,6 +16,10 @@ export interface TestNats {
 }
 
 export interface TestNatsOptions {
+  /** Default: 127.0.0.1. */
+  readonly host?: string;
+  /** Default: a free one. */
+  readonly port?: number;
   readonly maxPayloadBytes?: number;
   readonly args?: readonly string[];
   /** What it writes, line by line. */
@@ -34,6 +40,9 @@ export async function startTestNats(options: TestNatsOptions = {}): Promise<Test
     port,
     get pid() {
       return server.pid;
+    },
+    get ended() {
+      return server.ended;
     },
     kill: async () => {
       process.kill(server.pid, "SIGKILL");

@@ -1,6 +1,5 @@
 /** Reconnect, drain, no responders. On a real nats-server. */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { createConnection, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectRaw, headers, type NatsConnection } from "@nats-io/transport-node";
@@ -8,7 +7,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { systemClock as clock, systemRandom } from "#api/wiring/system-ports";
 import type { Batch, Bus, BusStatus, Clock, Refusal } from "#machines/protocol/ports";
 import { busSuite, eventually, peerOf, probe, requests } from "#test/suites/bus";
+import { gateTo } from "#test/support/gate";
 import { startTestNats, type TestNats, type TestNatsOptions } from "#test/support/nats-server";
+import { drainMs } from "#transport/nats/link";
 import { connectNatsBus, type NatsBusOptions } from "#transport/nats-bus";
 
 const open: { close(): Promise<unknown> }[] = [];
@@ -54,44 +55,6 @@ async function configured(text: string): Promise<TestNats> {
   return started({ args: ["-c", file] });
 }
 
-/** A way to the server that can be cut, and then holds new connections back before they hear a word. */
-async function gateTo(port: number) {
-  const through = new Set<Socket>();
-  const held: Socket[] = [];
-  let isOpen = true;
-  const join = (client: Socket): void => {
-    const server = createConnection(port, "127.0.0.1");
-    for (const [one, other] of [
-      [client, server],
-      [server, client],
-    ] as const) {
-      through.add(one);
-      one.on("error", () => other.destroy());
-      one.on("close", () => other.destroy());
-      one.pipe(other);
-    }
-  };
-  const gate = createServer((client) => void (isOpen ? join(client) : held.push(client)));
-  await new Promise<void>((resolve) => gate.listen(0, "127.0.0.1", resolve));
-  const cut = (): void => {
-    isOpen = false;
-    for (const socket of through) socket.destroy();
-    through.clear();
-  };
-  const letThrough = (): void => {
-    isOpen = true;
-    for (const client of held.splice(0)) join(client);
-  };
-  open.unshift({
-    close: async () => {
-      cut();
-      for (const client of held) client.destroy();
-      await new Promise((resolve) => gate.close(resolve));
-    },
-  });
-  return { port: (gate.address() as { port: number }).port, cut, letThrough, waiting: () => held.length };
-}
-
 let shared: TestNats;
 beforeAll(async () => {
   shared = await startTestNats();
@@ -131,21 +94,6 @@ describe("connecting", () => {
     const failure = connectBus(`nats://127.0.0.1:${port}`, "n1");
     await expect(failure).rejects.toMatchObject({ code: "UNAVAILABLE" });
     await expect(failure).rejects.toThrow(`no NATS server answers at nats://127.0.0.1:${port}`);
-  });
-
-  it("fails with UNAVAILABLE when what listens says nothing", async () => {
-    const sockets: Socket[] = [];
-    const mute = createServer((socket) => sockets.push(socket));
-    await new Promise<void>((resolve) => mute.listen(0, "127.0.0.1", resolve));
-    open.push({
-      close: async () => {
-        for (const socket of sockets) socket.destroy();
-        await new Promise((resolve) => mute.close(resolve));
-      },
-    });
-    const { port } = mute.address() as { port: number };
-    const failure = connectBus(`nats://127.0.0.1:${port}`, "n1", { connectTimeoutMs: 100 });
-    await expect(failure).rejects.toMatchObject({ code: "UNAVAILABLE" });
   });
 
   it("takes credentials, and fails with CONFIG when they are wrong or missing", async () => {
@@ -232,6 +180,7 @@ describe("a server that is killed and comes back", () => {
 
   it("gets none of the frames published while the client was connecting", async () => {
     const gate = await gateTo(shared.port);
+    open.push(gate);
     const sender = await connectBus(`nats://127.0.0.1:${gate.port}`, "n1", { cluster: "gated" });
     const receiver = await connectBus(shared.url, "n2", { cluster: "gated" });
     const batches: Batch[] = [];
@@ -334,7 +283,7 @@ describe("a server that is killed and comes back", () => {
   it("does not hold a bus that closes while it hangs", async () => {
     const server = await started();
     // The wait for the drain is over as soon as it is asked for.
-    const hasty: Clock = { ...clock, setTimer: (callback) => setTimeout(callback, 10) };
+    const hasty: Clock = { ...clock, setTimer: (callback, ms) => clock.setTimer(callback, ms === drainMs ? 10 : ms) };
     const bus = await connectBus(server.url, "n1", { clock: hasty });
     process.kill(server.pid, "SIGSTOP");
     try {

@@ -1,0 +1,100 @@
+/** Keeps the subscriptions of a bus on each of its connections. A bus has two connections while it moves to another server. */
+import type { Msg, NatsConnection, Subscription } from "@nats-io/transport-node";
+import type { Clock, TimerHandle } from "#machines/protocol/ports";
+
+/** A refused subscription is tried again after this time, because the server's permissions may have changed. */
+const resubscribeMs = 2000;
+
+export interface SubjectSubscription {
+  close(): void;
+  /** Resolves when the servers have confirmed the end of the subscription, which a hung server never does. */
+  drain(): Promise<unknown>;
+}
+
+interface Entry {
+  readonly subject: string;
+  readonly onMessage: (message: Msg) => void;
+  readonly active: Map<NatsConnection, Subscription>;
+  readonly retries: Set<TimerHandle>;
+}
+
+export class Subscriptions {
+  readonly #clock: Clock;
+  readonly #entries = new Set<Entry>();
+  readonly #connections = new Set<NatsConnection>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  add(subject: string, onMessage: (message: Msg) => void): SubjectSubscription {
+    const entry: Entry = { subject, onMessage, active: new Map(), retries: new Set() };
+    this.#entries.add(entry);
+    for (const connection of this.#connections) this.#subscribe(entry, connection);
+    return { close: () => this.#close(entry), drain: () => this.#drain(entry) };
+  }
+
+  has(subject: string): boolean {
+    return [...this.#entries].some((entry) => entry.subject === subject);
+  }
+
+  attach(connection: NatsConnection): void {
+    this.#connections.add(connection);
+    for (const entry of this.#entries) this.#subscribe(entry, connection);
+  }
+
+  /** Forgets a connection that has closed. */
+  detach(connection: NatsConnection): void {
+    this.#connections.delete(connection);
+    for (const { active } of this.#entries) active.delete(connection);
+  }
+
+  /** Ends all subscriptions. No message is delivered once `wait` has resolved, even if it has not waited for the drain. */
+  async closeAll(wait: (drained: Promise<unknown>) => Promise<unknown>): Promise<void> {
+    const entries = [...this.#entries];
+    await wait(Promise.all(entries.map((entry) => this.#drain(entry))));
+    for (const entry of entries) this.#close(entry);
+  }
+
+  #close(entry: Entry): void {
+    this.#remove(entry);
+    for (const subscription of entry.active.values()) if (!subscription.isClosed()) subscription.unsubscribe();
+  }
+
+  #drain(entry: Entry): Promise<unknown> {
+    this.#remove(entry);
+    return Promise.allSettled([...entry.active.values()].map((subscription) => subscription.drain()));
+  }
+
+  #remove(entry: Entry): void {
+    this.#entries.delete(entry);
+    for (const timer of entry.retries) this.#clock.clearTimer(timer);
+  }
+
+  #subscribe(entry: Entry, connection: NatsConnection): void {
+    if (connection.isClosed() || connection.isDraining()) return;
+    const callback = (error: Error | null, message: Msg): void =>
+      error === null ? this.#deliver(entry, message) : this.#retry(entry, connection);
+    entry.active.set(connection, connection.subscribe(entry.subject, { callback }));
+  }
+
+  #retry(entry: Entry, connection: NatsConnection): void {
+    if (!this.#entries.has(entry)) return;
+    const timer = this.#clock.setTimer(() => {
+      entry.retries.delete(timer);
+      this.#subscribe(entry, connection);
+    }, resubscribeMs);
+    entry.retries.add(timer);
+  }
+
+  /** An error thrown into the NATS client would silently end its reading, so it is rethrown in a later turn. */
+  #deliver({ onMessage }: Entry, message: Msg): void {
+    try {
+      onMessage(message);
+    } catch (thrown) {
+      this.#clock.defer(() => {
+        throw thrown;
+      });
+    }
+  }
+}
