@@ -94,6 +94,7 @@ const base = setup({
     },
     hasPeers: ({ context }: { context: ExchangeContext }) => context.peers.length > 0,
     hasSurplus: ({ context }: { context: ExchangeContext }) => context.surplus.length > 0,
+    hasSurplusBatch: ({ context }: { context: ExchangeContext }) => context.surplus.length >= context.input.pages,
     isStillWanting: ({ context }: { context: ExchangeContext }) => context.wanted.length > 0,
     hasOpenPages: ({ context }: { context: ExchangeContext }) => context.comparison.open.length > 0,
   },
@@ -132,7 +133,7 @@ const exchangeSetup = base.extend({
     noteMissing: assign(({ context }) => ({
       reason: `${context.peers[0] ?? "a peer"} lost an object that its tree lists`,
     })),
-    noteDeleted: assign(({ context }) => ({ deleted: context.surplus.length, surplus: [] })),
+    noteDeleted: assign(({ context }) => ({ deleted: context.deleted + context.surplus.length, surplus: [] })),
     beginPeer: assign(({ context }) => steps.beginPeer(context)),
     takeQuestion: assign(({ context }) => steps.takeQuestion(context)),
     notePages: assign(
@@ -239,6 +240,7 @@ export const exchangeMachine = exchangeSetup.createMachine({
         turning: {
           always: [
             { guard: "isStillWanting", target: "#exchange.pulling" },
+            { guard: "hasSurplusBatch", target: "#exchange.deleting" },
             { guard: "hasOpenPages", target: "questioning" },
             { target: "#exchange.choosing", actions: ["nextPeer"] },
           ],
@@ -276,7 +278,12 @@ export const exchangeMachine = exchangeSetup.createMachine({
       description: "deletes what its leader does not have",
       entry: [{ type: "deleteSurplus", params: ({ context }): DeleteParams => ({ surplus: context.surplus }) }],
       after: timesOut,
-      on: { surplusDeleted: { target: "complete", actions: ["noteDeleted"] } },
+      on: {
+        surplusDeleted: [
+          { guard: "hasPeers", target: "comparing.turning", actions: ["noteDeleted"] },
+          { target: "complete", actions: ["noteDeleted"] },
+        ],
+      },
     },
     complete: { type: "final" },
     failed: { type: "final" },

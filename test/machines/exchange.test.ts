@@ -86,6 +86,23 @@ describe("a follower", () => {
     expect(x.context().deleted).toBe(1);
   });
 
+  it("deletes many such entries in batches, and does not collect them all", () => {
+    const x = make({ sync: false, trusted: false, views: [["c"]], damaged: [0] });
+    x.ready("c");
+    x.verified();
+    x.segments("c", [{}], [{ entries: [old, { ...old, key: "other" }] }]);
+    expect(x.state()).toBe("deleting");
+    x.actor.send({ type: "surplusDeleted" });
+    x.descend("c");
+    x.segments("c", [{}], [{ entries: [{ ...old, key: "last" }] }]);
+    x.actor.send({ type: "surplusDeleted" });
+    expect([x.state(), x.deleted.map(({ surplus }) => surplus.length), x.context().deleted]).toEqual([
+      "complete",
+      [2, 1],
+      3,
+    ]);
+  });
+
   it("that is trusted deletes nothing", () => {
     const x = copy(true);
     x.ready("c");

@@ -110,6 +110,7 @@ export const exchangeModel = defineModel(exchangeMachine, {
       nothing: (at) => own(0, [])(at) ?? { answer: unasked },
       older: own(7, [leaf("k1", 1)]),
       more: own(7, [leaf("k1", 3), leaf("k2", 3), leaf("k9", 1)]),
+      muchMore: own(7, [leaf("k1", 3), leaf("k2", 3), leaf("k8", 1), leaf("k9", 1)]),
     },
     stored: {
       all: ({ context }) => ({ keys: context.wanted }),
