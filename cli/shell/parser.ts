@@ -29,6 +29,11 @@ export interface Statement {
 export class Unfinished extends Error {}
 export class SyntaxFault extends Error {}
 
+/** The limits of a statement. An unfinished one is parsed again with each line, and the tokenizer and the parser use the stack. */
+const maxStatementLength = 2 ** 22;
+const maxStatementLines = 2000;
+const maxDepth = 100;
+
 interface ShellToken {
   readonly kind: "atom" | "variable" | "number" | "string" | "sign";
   readonly text: string;
@@ -76,6 +81,10 @@ function unescaped(text: string): string {
 
 /** @throws Unfinished, SyntaxFault. Several statements of one text are carried out in order. */
 export function parseStatements(text: string): Statement[] {
+  if (text.length > maxStatementLength)
+    throw new SyntaxFault(`a statement has at most ${maxStatementLength} characters`);
+  if (text.split("\n", maxStatementLines + 2).length > maxStatementLines + 1)
+    throw new SyntaxFault(`a statement has at most ${maxStatementLines} lines`);
   const parser = new Parser(tokensOf(text));
   const statements: Statement[] = [];
   while (!parser.isAtEnd) statements.push(parser.statement());
@@ -85,6 +94,7 @@ export function parseStatements(text: string): Statement[] {
 class Parser {
   readonly #tokens: readonly ShellToken[];
   #at = 0;
+  #depth = 0;
 
   constructor(tokens: readonly ShellToken[]) {
     this.#tokens = tokens;
@@ -123,6 +133,15 @@ class Parser {
   }
 
   #expression(): ShellExpression {
+    // A call, and the innermost term, each add a level to those of a value.
+    if (this.#depth >= maxDepth + 2) throw new SyntaxFault(`a term has at most ${maxDepth} levels`);
+    this.#depth += 1;
+    const expression = this.#term();
+    this.#depth -= 1;
+    return expression;
+  }
+
+  #term(): ShellExpression {
     const { kind, text } = this.#next();
     switch (kind) {
       case "number":

@@ -2,12 +2,12 @@
 import type { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";
-import type { CallOptions, EnsembleClient } from "#machines/protocol/public-types";
+import type { CallOptions, EnsembleClient, Entry } from "#machines/protocol/public-types";
 import { listingOf } from "../features/lists/client/list.ts";
 import { mirrorOf } from "../features/watches/client/mirror.ts";
 import { type ClientWatchPorts, OpenWatch } from "../features/watches/client/watch.ts";
 import { readSnapshot, snapshotOf } from "../features/lists/client/snapshot.ts";
-import { checkOptions, invalid } from "../rpc/arguments.ts";
+import { checkKey, checkOptions, invalid } from "../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../rpc/shared-options.ts";
 import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
 import { type BulkCalls, bulkCallsKey } from "./bulk-calls.ts";
@@ -16,6 +16,10 @@ import { type BulkCalls, bulkCallsKey } from "./bulk-calls.ts";
 const copyTimeoutMs = 60_000;
 /** A backup starts an ensemble over this many times, however long the interrupted attempts took. */
 const lateRestarts = 3;
+
+const maxKeysToGet = 1_000_000;
+/** `getMany` sends this many reads concurrently. Each read has its own timeout, which must not run out in the client's queue. */
+const getBatchSize = 1000;
 
 /** `clear` sends this many deletes concurrently, so that they share frames and disk writes. */
 const deleteBatchSize = 200;
@@ -54,7 +58,15 @@ export function multiKeyCalls<T>(
     getMany: async (keys, options) => {
       if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
       checkOptions(options, 1, ["readRepair"], ignoredByRangeReads);
-      return Promise.all(keys.map((key: string) => get(key, options)));
+      if (keys.length > maxKeysToGet)
+        throw invalid(`getMany takes at most ${maxKeysToGet} keys, not ${keys.length}: use list, or several calls`);
+      for (const key of keys) checkKey(key);
+      const entries: (Entry<T> | undefined)[] = [];
+      // The copy keeps the result correct if the caller changes its array meanwhile.
+      const wanted: readonly string[] = keys.slice();
+      for (let at = 0; at < wanted.length; at += getBatchSize)
+        entries.push(...(await Promise.all(wanted.slice(at, at + getBatchSize).map((key) => get(key, options)))));
+      return entries;
     },
     list: (selector, options) => listingOf<T>(ports, name, selector, options),
     snapshot: async (options) =>

@@ -16,7 +16,7 @@ import {
 import { isData, toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import { type Result, unavailable, versionOf } from "../../consensus/leader/results.ts";
+import { type Result, versionOf } from "../../consensus/leader/results.ts";
 import { FanOut, type Receiver, applyFilter, type WatchFilter } from "./fan-out.ts";
 import { History } from "./history.ts";
 import type { Operation } from "../../consensus/leader/operation.ts";
@@ -42,6 +42,13 @@ interface Watcher extends Receiver {
 const watcherTimeoutMs = 10_000;
 /** The most watchers that one user may have at a leader. */
 const maxWatchers = 10_000;
+/** The code ends the watch. A client would retry UNAVAILABLE without telling its reader. */
+const tooManyWatchers: Result = {
+  code: "INVALID_ARGUMENT",
+  value: null,
+  version: "",
+  message: `a user may have at most ${maxWatchers} watches in an ensemble: close some, or watch a common prefix`,
+};
 /** The history is kept for this long after the last renewal, because a watcher may resume with a cursor. */
 const historyMs = 600_000;
 /** Watchers are sent the frontier after this many bytes of writes, so that the next leader still has all writes after it in its RecentWrites. */
@@ -94,7 +101,7 @@ export class Watches {
     if (isOver) this.#drop(id);
     else {
       const watcher = this.#watchers.get(id) ?? this.#add(id, user, operation.sendChange);
-      if (watcher === null) return operation.respond(unavailable("there are too many watchers"));
+      if (watcher === null) return operation.respond(tooManyWatchers);
       // Send the pending changes through the watcher's previous callback first. This request may come from another client, and the count in its
       // response includes those changes.
       this.#fanOut.send(watcher);

@@ -46,12 +46,12 @@ it.each([0, 50])(
     });
     const told: string[] = [];
     const answers: Result[] = [];
-    const watch = (prefix: string): void =>
+    const watch = (prefix: string, id = "w"): void =>
       watches.watch({
         request: {
           ...internalGet,
           key: prefix,
-          value: Buffer.from(JSON.stringify({ id: "w", start: "", end: "", values: true, isOver: false, lingerMs })),
+          value: Buffer.from(JSON.stringify({ id, start: "", end: "", values: true, isOver: false, lingerMs })),
         },
         deadline: 1000,
         respond: (answer) => void answers.push(answer),
@@ -66,6 +66,13 @@ it.each([0, 50])(
     expect([told, answers.map(({ code }) => code)]).toEqual([
       ["secret/ gets secret/1", "public/ gets public/1"],
       ["ok", "ok", "ok"],
+    ]);
+
+    // A client retries UNAVAILABLE in silence, so the refusal at the limit must have a code that ends the watch.
+    for (let n = 0; n < 10_000; n += 1) watch("many/", `w${n}`);
+    expect(answers.slice(-2)).toMatchObject([
+      { code: "ok" },
+      { code: "INVALID_ARGUMENT", message: expect.stringContaining("10000") },
     ]);
   },
 );

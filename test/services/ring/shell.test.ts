@@ -39,6 +39,19 @@ const replies = (text: string): string[] =>
     .split(",\n     ")
     .sort((one, other) => (one < other ? -1 : 1));
 
+it.each([
+  ["100 levels", `${"[".repeat(100_000)}.`],
+  ["2000 lines", `[${"1,\n".repeat(2001)}`],
+  ["4194304 characters", `"${"x".repeat(2 ** 24)}`],
+])("a statement of more than %s is refused", (limit, text) => {
+  expect(() => parseStatements(text)).toThrow(SyntaxFault);
+  expect(() => parseStatements(text)).toThrow(limit);
+});
+
+it("a statement of the greatest length is read", () => {
+  expect(parseStatements(`"${"x".repeat(2 ** 22 - 3)}".`)).toHaveLength(1);
+});
+
 describe("the seed's session", () => {
   it("can be typed, and answers as there", async () => {
     const { type } = await open();

@@ -30,7 +30,9 @@ export class Attempt<T> {
     getMany: async (keys) => {
       this.#checkOpen();
       if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
-      return Promise.all(keys.map((key: string) => this.#get(key)));
+      const distinct = new Set<unknown>();
+      for (const key of keys) checkEntryCount(distinct.add(key).size);
+      return Promise.all(Array.from(keys, (key: string) => this.#get(key)));
     },
     put: (key, value, options?: EntryOptions, surplus?: unknown) => {
       refuseSurplus("put", surplus);
