@@ -11,6 +11,7 @@ import { checkClientOptions } from "./wiring/validate.ts";
 
 export { type ErrorCode, QuorateError } from "#machines/protocol/errors";
 export type { LeaderChange } from "#machines/protocol/leader-change";
+export type { EnsembleSize } from "#machines/protocol/size";
 export { atom } from "#machines/protocol/ring-key";
 export type {
   AccessRules,

@@ -19,6 +19,7 @@ export type {
   Election,
   EnsembleClient,
   EnsembleConfig,
+  EnsembleSize,
   EnsembleStatus,
   Entry,
   EntryOptions,

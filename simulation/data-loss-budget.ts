@@ -5,6 +5,7 @@
  */
 import { compareBallots } from "#machines/protocol/ballot";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
+import { ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { compareFacts, type PeerRecord, type View } from "#machines/protocol/fact";
 import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import { includesPeer } from "#machines/protocol/views";
@@ -157,12 +158,13 @@ export class DataLossBudget {
    * or newer versions.
    */
   #hasRecovered(label: string, { node, ensemble, record }: Loss): boolean {
+    const name = ensembleNameOf(ensemble);
     const status = this.#cluster
       .node(node)
       ?.status()
-      .peers.find((peer) => `${ensemble}/${peer.peer}` === label);
-    const isTrusted = this.#cluster.node(node)?.isTrusted(ensemble) === true;
-    if (status?.ensemble !== ensemble || !isTrusted || !["leading", "following"].includes(status.state)) return false;
+      .peers.find((peer) => peer.ensemble === name && `${ensemble}/${peer.peer}` === label);
+    const isTrusted = this.#cluster.node(node)?.isTrusted(name) === true;
+    if (status === undefined || !isTrusted || !["leading", "following"].includes(status.state)) return false;
     const now = this.#cluster.host(node).disk.record(label);
     if (now === undefined) return false;
     if (record !== undefined && (compareFacts(now.fact, record.fact) < 0 || now.promised.epoch < record.promised.epoch))

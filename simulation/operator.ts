@@ -2,8 +2,10 @@
  * Whoever runs the cluster: forms it as users do, changes it when the plan says so, and gives a node that was removed an empty directory.
  * Calls may fail, and are not repeated unless the cluster could not come back otherwise.
  */
+import { type EnsembleId, ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { QuorateError } from "#machines/protocol/errors";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import { type EnsembleName, nodeOf, type NodeName, type PeerId } from "#machines/protocol/identifiers";
+import { isDeletedEnsemble, storedKnowledge } from "#machines/protocol/obsolete-copy";
 import type { AdminClient } from "#machines/protocol/public-types";
 import type { Cluster, SimulatedClient } from "./cluster.ts";
 import type { DataLossBudget } from "./data-loss-budget.ts";
@@ -21,8 +23,8 @@ export class SimulatedOperator {
   readonly counts: Record<string, number> = {};
   /** Ensembles that were deleted, or may have been. */
   readonly deleted = new Set<EnsembleName>();
-  /** Told of an ensemble that was deleted and made again, and when that began. */
-  onRecreated: (ensemble: EnsembleName, sinceMs: number) => void = () => undefined;
+  /** Called when a deleted ensemble can no longer serve, with the time at which its deletion began. */
+  onDeleted: (ensemble: EnsembleName, sinceMs: number) => void = () => undefined;
   readonly #cluster: Cluster;
   readonly #losses: DataLossBudget;
   /** Made when it is needed: each client changes what others draw. */
@@ -116,20 +118,62 @@ export class SimulatedOperator {
     );
   }
 
-  /** Deletes it, and makes another one under its name. */
+  /** Deletes the ensemble, and creates another one under its name. Each step is repeated until it succeeds. */
   recreate(ensemble: EnsembleName, members: readonly NodeName[]): void {
-    const sinceMs = this.#cluster.nowMs;
+    if (this.deleted.has(ensemble)) return this.#count("deleteEnsemble", "nothing to do");
+    const { nowMs: sinceMs, ledger } = this.#cluster;
+    const oldId = ledger.idOf(ensemble);
     this.deleted.add(ensemble);
-    const created = (code: string): void => {
-      if (code !== "ok") return;
-      this.deleted.delete(ensemble);
-      this.onRecreated(ensemble, sinceMs);
-    };
-    this.#ask(
-      "deleteEnsemble",
-      (admin) => admin.deleteEnsemble(ensemble),
-      () => this.#ask("createEnsemble", (admin) => admin.createEnsemble(ensemble, { members }), created),
+    return this.#askUntil(
+      () => this.#hasEnded(oldId),
+      ["deleteEnsemble", (admin) => admin.deleteEnsemble(ensemble)],
+      () => {
+        this.onDeleted(ensemble, sinceMs);
+        this.#reuse(oldId, members);
+      },
     );
+  }
+
+  #reuse(oldId: EnsembleId, members: readonly NodeName[]): void {
+    const { ledger, time } = this.#cluster;
+    const ensemble = ensembleNameOf(oldId);
+    const end = this.#losses.expect([[`${ensemble}.next`, members.map((node) => this.#cluster.peerAt(node))]]);
+    if (end === null) return void time.after(lookEveryMs * 1000, () => this.#reuse(oldId, members));
+    return this.#askUntil(
+      () => ledger.idOf(ensemble) !== oldId,
+      ["createEnsemble", (admin) => admin.createEnsemble(ensemble, { members, reuseName: true })],
+      () => {
+        end();
+        this.deleted.delete(ensemble);
+      },
+    );
+  }
+
+  /**
+   * Whether a deleted ensemble can never serve again, because it has no leader, and no quorum of its members is unaware of the deletion. The other
+   * members may still be down or cut off when the name is reused.
+   */
+  #hasEnded(id: EnsembleId): boolean {
+    const isUnaware = (peer: PeerId): boolean => {
+      const known = storedKnowledge(this.#cluster.host(nodeOf(peer)).disk.manager);
+      return known.state !== null && !isDeletedEnsemble(known, id);
+    };
+    const views = [...this.#cluster.ledger.viewsOf(id), ...this.#cluster.ledger.viewsAhead(id)];
+    const hasQuorum = views.some((view) => 2 * view.filter(isUnaware).length > view.length);
+    return !hasQuorum && this.#cluster.leader(ensembleNameOf(id)) === undefined;
+  }
+
+  #askUntil(
+    isDone: () => boolean,
+    call: readonly [string, (admin: AdminClient) => Promise<void>],
+    then: () => void,
+  ): void {
+    const { time } = this.#cluster;
+    const wait = (code: string): void => {
+      if (isDone()) then();
+      else time.after(lookEveryMs * 1000, () => (code === "ok" ? wait(code) : this.#askUntil(isDone, call, then)));
+    };
+    this.#ask(...call, wait);
   }
 
   // ---------------------------------------------------------------------------------------------------- standing orders

@@ -1,4 +1,5 @@
 /** One run of a simulated cluster: plan the faults, apply them, heal, and check. The seed and the options determine the whole run. */
+import { ensembleNameOf } from "#machines/protocol/ensemble-id";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Batch } from "#machines/protocol/ports";
 import type { TraceRecord } from "#machines/protocol/trace";
@@ -115,7 +116,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
     await nemesis.operator.form({ [ensembleName]: setup.members, [spareEnsemble]: setup.members });
     cluster.nowMs = warmUpMs;
   }
-  nemesis.operator.onRecreated = (ensemble, sinceMs) => workload.emptied(ensemble, setup.keys, sinceMs);
+  nemesis.operator.onDeleted = (ensemble, sinceMs) => workload.emptied(ensemble, setup.keys, sinceMs);
   if (upgradedAtMs > 0) cluster.at(upgradedAtMs, () => nemesis.operator.finalize());
   workload.schedule(schedule.operations);
   nemesis.schedule(schedule.faults);
@@ -164,14 +165,14 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
 
 /** All ensembles that should be there. */
 function ensemblesOf({ ledger }: Cluster, { operator }: Nemesis): readonly EnsembleName[] {
-  return ledger.ensembles.filter((ensemble) => !operator.deleted.has(ensemble));
+  return ledger.ensembles.map(ensembleNameOf).filter((ensemble) => !operator.deleted.has(ensemble));
 }
 
 function watchService(cluster: Cluster, nemesis: Nemesis, withinMs: number): ServiceChecker {
   const witness: ServiceWitness = {
     ensembles: () => ensemblesOf(cluster, nemesis),
     nowMs: () => cluster.nowMs,
-    hasQuorum: (ensemble) => nemesis.losses.hasQuorumOf(ensemble, (node) => nemesis.isWell(node)),
+    hasQuorum: (ensemble) => nemesis.losses.hasQuorumOf(cluster.ledger.idOf(ensemble), (node) => nemesis.isWell(node)),
     isServed: (ensemble) => {
       const leader = cluster.leader(ensemble);
       return leader !== undefined && nemesis.isWell(leader);
@@ -228,7 +229,7 @@ async function judgeProgress(
   }
   const unsettled = (): EnsembleName | undefined =>
     ensemblesOf(cluster, nemesis).find(
-      (ensemble) => !cluster.ledger.isStable(ensemble) || cluster.leader(ensemble) === undefined,
+      (ensemble) => !cluster.ledger.isStable(cluster.ledger.idOf(ensemble)) || cluster.leader(ensemble) === undefined,
     );
   const isDone = (): boolean => waiting.size === 0 && unsettled() === undefined;
   await cluster.runUntil(fromMs + withinMs, isDone);

@@ -60,10 +60,16 @@ export class SimulatedStorage implements Storage {
 
   record(label: string): PeerRecord | undefined {
     for (let index = this.#pending.length - 1; index >= 0; index -= 1) {
+      if (this.#pending[index]?.batch.deletedRecords?.includes(label) === true) return undefined;
       const record = this.#pending[index]?.batch.records.get(label);
       if (record !== undefined) return record;
     }
     return this.#disk.record(label);
+  }
+
+  labels(): readonly string[] {
+    const labels = new Set([...this.#disk.labels, ...this.#pending.flatMap(({ batch }) => [...batch.records.keys()])]);
+    return [...labels].filter((label) => this.record(label) !== undefined);
   }
 
   manager(): Uint8Array | undefined {
@@ -262,8 +268,11 @@ export class SimulatedStorage implements Storage {
 }
 
 /** The real store syncs its two metadata files one after the other, and then the objects. */
-function fsyncsOf({ records, manager, objects, removed }: WriteBatch): number {
-  return (records.size > 0 || manager !== undefined ? 2 : 0) + (objects.length + removed.length > 0 ? 1 : 0);
+function fsyncsOf({ records, deletedRecords, manager, objects, removed }: WriteBatch): number {
+  return (
+    (records.size > 0 || deletedRecords !== undefined || manager !== undefined ? 2 : 0) +
+    (objects.length + removed.length > 0 ? 1 : 0)
+  );
 }
 
 function findIn(batch: WriteBatch, ensemble: EnsembleName, key: string): StoredObject | undefined {

@@ -70,7 +70,7 @@ const puts: Run<Put> = {
     2 * numberBytes + textBytes(key) + valueBytes(value) + textBytes(version) + lengthBytes + hash.length,
   decode: (wire, into) => {
     const list = messageListOf(wire, 5, 6);
-    const ensemble = f.name.decode(wire[1]);
+    const ensemble = f.ensembleId.decode(wire[1]);
     const from = f.peer.decode(wire[2]);
     const to = f.peer.decode(wire[3]);
     const epoch = f.uint.decode(wire[4]);
@@ -97,7 +97,7 @@ const stored: Run<Stored> = {
   bytesOf: () => 2 * numberBytes,
   decode: (wire, into) => {
     const list = messageListOf(wire, 4, 2);
-    const ensemble = f.name.decode(wire[1]);
+    const ensemble = f.ensembleId.decode(wire[1]);
     const from = f.peer.decode(wire[2]);
     const to = f.peer.decode(wire[3]);
     const epoch = f.uint.decode(wire[4]);

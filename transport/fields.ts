@@ -3,6 +3,7 @@
  * has not looked at.
  */
 import type { Ballot } from "#machines/protocol/ballot";
+import { isEnsembleId } from "#machines/protocol/ensemble-id";
 import type { Fact, Joined, Views } from "#machines/protocol/fact";
 import { isName, isPeerId } from "#machines/protocol/identifiers";
 import { hashBytes, maxKeyBytes, type LeafEntry, type StoredObject } from "#machines/protocol/object";
@@ -58,6 +59,15 @@ export const addedUint: Field<number | undefined> = {
   isNew: true,
 };
 
+/** An optional property at the end. It travels as null if it is absent, and older versions do not send it. */
+export function optional<T>(field: Field<T>): Field<T | undefined> {
+  return {
+    encode: (value) => (value === undefined ? null : field.encode(value)),
+    decode: (wire) => (wire === undefined || wire === null ? undefined : field.decode(wire)),
+    isNew: true,
+  };
+}
+
 /** The place of a removed field. Older versions still read it, so `sent` is sent there. A received value is ignored. */
 export function retired(sent: string): Field<undefined> {
   return { encode: () => sent, decode: () => undefined };
@@ -78,6 +88,7 @@ const isCount = (wire: unknown): wire is number => typeof wire === "number" && N
 export const uint = checked<number>("a whole number", isCount);
 export const bool = checked<boolean>("a boolean", (wire) => typeof wire === "boolean");
 export const name = checked<string>("a name", isName);
+export const ensembleId = checked<string>("an ensemble", isEnsembleId);
 export const nameOrEmpty = checked<string>("a name or nothing", (wire) => wire === "" || isName(wire));
 export const nameOrNull = checked<string | null>("a name or null", (wire) => wire === null || isName(wire));
 export const peer = checked<string>("a peer", isPeerId);

@@ -6,6 +6,8 @@ import type {
   ClusterRing,
   ClusterState,
   EnsembleInfo,
+  Horizon,
+  PendingViews,
 } from "#machines/protocol/cluster-state";
 import { validateState, legacyBackend, maxOptionsLength } from "#machines/protocol/cluster-state";
 import {
@@ -59,6 +61,7 @@ import type { LockGranted } from "#machines/protocol/lock";
 import { maxMembers } from "#machines/protocol/quorum";
 import { maxPartitions } from "#machines/protocol/ring";
 import type { Versions } from "#machines/protocol/features";
+import type { EnsembleSize } from "#machines/protocol/size";
 import type { ViewChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
 import { type LeaderChange, maxCauseLength } from "#machines/protocol/leader-change";
@@ -66,7 +69,7 @@ import * as f from "./fields.ts";
 import { ringShapes } from "./ring-fields.ts";
 import { traceRecord } from "./trace-field.ts";
 
-const header = { ensemble: f.name, from: f.peer, to: f.peer };
+const header = { ensemble: f.ensembleId, from: f.peer, to: f.peer };
 const maxListed = 65_536;
 /** Of the tree, in one question and in its answer. */
 const maxPages = 4096;
@@ -106,6 +109,7 @@ const peerStatus = f.tuple<PeerStatus>({
   trusted: f.bool,
   serving: f.bool,
   views: f.views,
+  size: f.optional(f.tuple<EnsembleSize>({ keys: f.uint, tombstones: f.uint, bytes: f.uint })),
 });
 
 const leaderChange = f.tuple<LeaderChange>({
@@ -132,6 +136,7 @@ interface LegacyBackend {
   readonly backend?: undefined;
 }
 
+const generation = f.optional(f.uint);
 const ensembleInfo = f.tuple<EnsembleInfo & LegacyBackend>({
   name: f.name,
   vsn: f.ballot,
@@ -141,6 +146,8 @@ const ensembleInfo = f.tuple<EnsembleInfo & LegacyBackend>({
   backend: f.retired(legacyBackend),
   options: f.text(maxOptionsLength),
   deleted: f.bool,
+  generation,
+  deletions: f.optional(f.uint),
 });
 const clusterRing = f.tuple<ClusterRing>({
   version: f.uint,
@@ -166,9 +173,12 @@ const clusterState = f.judged<ClusterState>(
       access: f.list(f.tuple<AccessRule>({ name: f.name, read: scopes, write: scopes }), maxListed),
     }),
     ensembles: f.list(ensembleInfo, maxListed),
-    pending: f.list(f.tuple({ name: f.name, vsn: f.ballot, views: f.views }), maxListed),
+    pending: f.list(f.tuple<PendingViews>({ name: f.name, vsn: f.ballot, views: f.views, generation }), maxListed),
     removed: f.list(fence, maxListed),
     features: f.since(names, []),
+    horizon: f.optional(
+      f.tuple<Horizon>({ deletions: f.uint, epoch: f.uint, survivors: f.list(f.ensembleId, maxListed) }),
+    ),
   }),
   validateState,
 );
@@ -176,9 +186,13 @@ const clusterState = f.judged<ClusterState>(
 const clusterDigest = f.tuple<ClusterDigest>({
   id: f.name,
   members: f.ballot,
-  ensembles: f.list(f.tuple({ name: f.name, vsn: f.ballot, deleted: f.bool }), maxListed),
-  pending: f.list(f.tuple({ name: f.name, vsn: f.ballot }), maxListed),
+  ensembles: f.list(
+    f.tuple<ClusterDigest["ensembles"][number]>({ name: f.name, vsn: f.ballot, deleted: f.bool, generation }),
+    maxListed,
+  ),
+  pending: f.list(f.tuple<ClusterDigest["pending"][number]>({ name: f.name, vsn: f.ballot, generation }), maxListed),
   removed: f.list(fence, maxListed),
+  horizon: f.optional(f.uint),
 });
 
 const start = f.tuple<Start>({ boot: f.name, age: f.uint });
@@ -244,6 +258,7 @@ const shapes = {
         nodes: f.list(f.name, maxListed),
         features: f.since(names, []),
         ensembles: f.since(f.list(f.name, maxListed), []),
+        generation,
       }),
     ),
     versions: f.since(f.orNull(versions), null),

@@ -9,6 +9,7 @@ import { type Connect, type TargetOptions, withClient, within, withTargetOptions
 
 interface ClusterFlags extends TargetOptions {
   readonly members?: readonly string[];
+  readonly reuseName?: boolean;
   readonly backend?: string;
   readonly options?: Readonly<Record<string, unknown>>;
   readonly add?: readonly string[];
@@ -91,21 +92,26 @@ const commands: readonly ClusterCommand[] = [
   {
     name: "create-ensemble",
     does: "create an ensemble with a peer on each of the nodes",
-    takes: [["ensemble", "its name, which no other ever had"]],
+    takes: [["ensemble", "its name"]],
     shape: (command) =>
       command
         .requiredOption("--members <nodes>", "nodes that hold a peer each, like n1,n2,n3", nameList)
+        .option("--reuse-name", "take the name even if a deleted ensemble had it")
         .option("--backend <name>", "the kind of ensemble; kv is the only one", "kv")
         .option("--options <json>", "a JSON object for the backend; kv ignores it", jsonObject),
     example: "quorate cluster create-ensemble accounts --members n1,n2,n3",
-    run: async (client, [ensemble = ""], { members = [], backend = "kv", options = {}, timeout }) => {
-      await client.admin.createEnsemble(ensemble, { members, backend, options }, within(timeout));
+    run: async (client, [ensemble = ""], { members = [], backend = "kv", options = {}, reuseName, timeout }) => {
+      await client.admin.createEnsemble(
+        ensemble,
+        { members, backend, options, ...(reuseName && { reuseName }) },
+        within(timeout),
+      );
       return done(`${ensemble} was created`);
     },
   },
   {
     name: "delete-ensemble",
-    does: "delete an ensemble and its data, for ever: its name is not used again",
+    does: "delete an ensemble and its data, for ever",
     takes: [["ensemble", "its name"]],
     example: "quorate cluster delete-ensemble accounts",
     run: async (client, [ensemble = ""], { timeout }) => {
@@ -290,16 +296,17 @@ function showStatus(status: ClusterStatus): string {
   ]);
   const rows = Object.entries(status.ensembles).flatMap(([name, { leader, peers }]) => {
     if (peers.length === 0) return [[name, "no member answers"]];
-    return peers.map(({ id, node, state, epoch, trusted }) => [
+    return peers.map(({ id, node, state, epoch, trusted, size }) => [
       name,
       id,
       node,
       state,
       state === "offline" ? "-" : String(epoch),
       state === "offline" ? "-" : trusted ? "yes" : "no",
+      ...[size?.keys, size?.tombstones, size?.bytes].map((count) => String(count ?? "-")),
       node === leader ? "leader" : "",
     ]);
   });
   if (rows.length === 0) return head;
-  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", ""], ...rows])}`;
+  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ""], ...rows])}`;
 }

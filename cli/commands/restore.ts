@@ -1,4 +1,5 @@
 /** `quorate restore`: creates ensembles from a backup file. */
+import { deletedName } from "#machines/protocol/root-operations";
 import { QuorateError } from "#machines/protocol/errors";
 import type { QuorateClient } from "#machines/protocol/public-types";
 import { decodeValue, encodeValue } from "#services/rpc/values/values";
@@ -221,7 +222,17 @@ async function create(
   const seconds = Math.floor((Date.now() - startOf2020) / 1000);
   const firstEpoch = epoch < seconds ? seconds : epoch + 2 ** 20;
   const config = { members: members ?? before, firstEpoch };
-  await client.admin.createEnsemble(name, config, { timeoutMs });
+  try {
+    await client.admin.createEnsemble(name, config, { timeoutMs });
+  } catch (error) {
+    if (!(error instanceof QuorateError && error.message.includes(deletedName))) throw error;
+    // `reuseName` is sent only where it is needed, because nodes of an older version refuse the option.
+    await client.admin.createEnsemble(name, { ...config, reuseName: true }, { timeoutMs }).catch((cause: unknown) => {
+      throw cause instanceof QuorateError && cause.code === "INVALID_ARGUMENT" && cause.message.includes("reuseName")
+        ? error
+        : cause;
+    });
+  }
 }
 
 async function write(client: QuorateClient, ensemble: string, line: DataLine, timeoutMs: number): Promise<void> {

@@ -14,6 +14,7 @@
  */
 import { type AccessRule, validateAccess } from "./access.ts";
 import { type Ballot, compareBallots, zeroBallot } from "./ballot.ts";
+import { type EnsembleId, ensembleIdOf, isEnsembleId } from "./ensemble-id.ts";
 import { claim } from "./ring-claim.ts";
 import { membersOf, type View, type Views } from "./fact.ts";
 import {
@@ -58,8 +59,22 @@ export interface EnsembleInfo {
   readonly created: View;
   /** JSON. Only `firstEpoch` is read (recovery.ts). Older versions may have stored other properties. */
   readonly options: string;
-  /** Whether the ensemble was deleted. The entry stays forever, so that the name is never reused, because old peers may still hold data. */
+  /** Whether the ensemble was deleted. The entry stays until the horizon passes it, or a new generation takes the name. */
   readonly deleted: boolean;
+  /** An epoch above those of all earlier ensembles of this name, and part of the ensemble's id. Absent if the name was never used before. */
+  readonly generation?: number;
+  /** The cluster's count of deletions when the ensemble was created or, if it is deleted, right after that. Absent if it is 0. */
+  readonly deletions?: number;
+}
+
+/** Stands for all deleted ensembles whose entries were dropped, so that gossip from a node that was offline cannot bring one back. */
+export interface Horizon {
+  /** An entry with a lower count of `deletions` is obsolete, unless it is one of the `survivors`. */
+  readonly deletions: number;
+  /** The highest known epoch of the forgotten ensembles. */
+  readonly epoch: number;
+  /** The ensembles from before the horizon that existed when it was set. */
+  readonly survivors: readonly EnsembleId[];
 }
 
 /** The proposed views of an ensemble. Managers use them to start the new peers. */
@@ -67,6 +82,8 @@ export interface PendingViews {
   readonly name: EnsembleName;
   readonly vsn: Ballot;
   readonly views: Views;
+  /** See `EnsembleInfo`. */
+  readonly generation?: number;
 }
 
 /** Records that all incarnations of a node, up to and including this one, were removed. */
@@ -103,6 +120,8 @@ export interface ClusterState {
   readonly removed: readonly Fence[];
   /** The enabled features, sorted (features.ts). The list only grows, because stored data may depend on a feature. */
   readonly features: readonly string[];
+  /** Absent until the cluster forgets a deleted ensemble. */
+  readonly horizon?: Horizon;
 }
 
 /** Older versions require a `backend` in each stored or sent ensemble. This is the only value that they accept. */
@@ -248,7 +267,8 @@ export function placedAt(state: ClusterState, info: EnsembleInfo): Ballot {
 
 function pendingOf(state: ClusterState, info: EnsembleInfo): PendingViews | undefined {
   const pending = find(state.pending, info.name);
-  return pending !== undefined && compareBallots(pending.vsn, info.vsn) > 0 ? pending : undefined;
+  const isAhead = pending !== undefined && compareBallots(pending.vsn, info.vsn) > 0;
+  return isAhead && pending.generation === info.generation ? pending : undefined;
 }
 
 export interface WantedPeer {
@@ -283,8 +303,15 @@ export function mergeStates(a: ClusterState, b: ClusterState): ClusterState {
   if (a.id !== b.id) return a;
   const enabled = a.enabled || b.enabled;
   const members = newer(a.members, b.members, compareMembers);
-  const ensembles = mergeLists(a.ensembles, b.ensembles, compareEnsembles);
-  const pending = mergeLists(a.pending, b.pending, comparePending);
+  const horizon = newer(a.horizon, b.horizon, compareHorizons);
+  const own = horizon === a.horizon ? a.ensembles : notForgotten(a.ensembles, horizon);
+  const offered = horizon === b.horizon ? b.ensembles : notForgotten(b.ensembles, horizon);
+  const ensembles = mergeLists(own, offered, compareEnsembles);
+  const pending = mergeLists(
+    pendingIn(ensembles, a.pending, horizon),
+    pendingIn(ensembles, b.pending, horizon),
+    comparePending,
+  );
   const removed = mergeLists(a.removed, b.removed, compareFences);
   const features = withFeatures(a.features, b.features);
   const isSame =
@@ -293,8 +320,34 @@ export function mergeStates(a: ClusterState, b: ClusterState): ClusterState {
     ensembles === a.ensembles &&
     pending === a.pending &&
     removed === a.removed &&
-    features === a.features;
-  return isSame ? a : { id: a.id, enabled, members, ensembles, pending, removed, features };
+    features === a.features &&
+    horizon === a.horizon;
+  return isSame
+    ? a
+    : { id: a.id, enabled, members, ensembles, pending, removed, features, ...(horizon && { horizon }) };
+}
+
+/** Sets a higher horizon, and drops the entries that it makes obsolete. */
+export function withHorizon(state: ClusterState, horizon: Horizon): ClusterState {
+  return mergeStates(state, { ...emptyState(state.id, state.enabled), horizon });
+}
+
+function notForgotten(ensembles: readonly EnsembleInfo[], horizon: Horizon | undefined): readonly EnsembleInfo[] {
+  if (horizon === undefined || ensembles.length === 0) return ensembles;
+  const survivors = new Set(horizon.survivors);
+  return ensembles.filter(
+    (info) => (info.deletions ?? 0) >= horizon.deletions || (!info.deleted && survivors.has(ensembleIdOf(info))),
+  );
+}
+
+/** Drops the pending views of forgotten ensembles. Returns `pending` itself if it has none. */
+function pendingIn(
+  ensembles: readonly EnsembleInfo[],
+  pending: readonly PendingViews[],
+  horizon: Horizon | undefined,
+): readonly PendingViews[] {
+  const hasEntry = ({ name }: PendingViews): boolean => find(ensembles, name) !== undefined;
+  return horizon === undefined || pending.every(hasEntry) ? pending : pending.filter(hasEntry);
 }
 
 /** Returns the sorted union of two feature lists, or `known` itself if `more` adds nothing. */
@@ -337,12 +390,33 @@ function memberText({ name, incarnation, instance, leaving }: ClusterMember): un
   return [name, incarnation, instance, leaving];
 }
 
-/** Orders two versions of an ensemble's entry. A deletion wins over any version. */
+function compareHorizons(a: Horizon | undefined, b: Horizon | undefined): number {
+  if (a === b) return 0;
+  const text = (horizon: Horizon | undefined): unknown => [horizon?.epoch, horizon?.survivors];
+  return (a?.deletions ?? 0) - (b?.deletions ?? 0) || compareTexts(text(a), text(b));
+}
+
+/** The version of an ensemble's entry, or of its pending views. */
+interface EntryVersion extends Named {
+  readonly vsn: Ballot;
+  readonly deleted?: boolean;
+  readonly generation?: number;
+}
+
+/** A later generation wins over an earlier one. Within a generation, a deletion wins over any ballot. */
+function compareEntryVersions(a: EntryVersion, b: EntryVersion): number {
+  return (
+    (a.generation ?? 0) - (b.generation ?? 0) ||
+    Number(a.deleted === true) - Number(b.deleted === true) ||
+    compareBallots(a.vsn, b.vsn)
+  );
+}
+
 function compareEnsembles(a: EnsembleInfo, b: EnsembleInfo): number {
   if (a === b) return 0;
   return (
-    Number(a.deleted) - Number(b.deleted) ||
-    compareBallots(a.vsn, b.vsn) ||
+    compareEntryVersions(a, b) ||
+    (a.deletions ?? 0) - (b.deletions ?? 0) ||
     (isSameInfo(a, b) ? 0 : compareTexts(infoText(a), infoText(b)))
   );
 }
@@ -365,7 +439,7 @@ function infoText({ leader, views, created, options }: EnsembleInfo): unknown {
 }
 
 function comparePending(a: PendingViews, b: PendingViews): number {
-  return compareBallots(a.vsn, b.vsn) || compareTexts(a.views, b.views);
+  return compareEntryVersions(a, b) || compareTexts(a.views, b.views);
 }
 
 function compareFences(a: Fence, b: Fence): number {
@@ -386,18 +460,26 @@ function mergeLists<T extends Named>(a: readonly T[], b: readonly T[], compare: 
 export interface ClusterDigest {
   readonly id: string;
   readonly members: Ballot;
-  readonly ensembles: readonly { readonly name: EnsembleName; readonly vsn: Ballot; readonly deleted: boolean }[];
-  readonly pending: readonly { readonly name: EnsembleName; readonly vsn: Ballot }[];
+  readonly ensembles: readonly Pick<EnsembleInfo, "name" | "vsn" | "deleted" | "generation">[];
+  readonly pending: readonly Pick<PendingViews, "name" | "vsn" | "generation">[];
   readonly removed: readonly Fence[];
+  /** The `deletions` of the horizon, if there is one. */
+  readonly horizon?: number;
 }
 
-export function digestOf({ id, members, ensembles, pending, removed }: ClusterState): ClusterDigest {
+/** Returns an object to spread into an entry, which has the property `generation` only if there is one. */
+export function generationOf({ generation }: Pick<EnsembleInfo, "generation">): Pick<EnsembleInfo, "generation"> {
+  return generation === undefined ? {} : { generation };
+}
+
+export function digestOf({ id, members, ensembles, pending, removed, horizon }: ClusterState): ClusterDigest {
   return {
     id,
     members: members.vsn,
-    ensembles: ensembles.map(({ name, vsn, deleted }) => ({ name, vsn, deleted })),
-    pending: pending.map(({ name, vsn }) => ({ name, vsn })),
+    ensembles: ensembles.map((one) => ({ name: one.name, vsn: one.vsn, deleted: one.deleted, ...generationOf(one) })),
+    pending: pending.map((one) => ({ name: one.name, vsn: one.vsn, ...generationOf(one) })),
     removed,
+    ...(horizon && { horizon: horizon.deletions }),
   };
 }
 
@@ -408,12 +490,11 @@ export function digestOf({ id, members, ensembles, pending, removed }: ClusterSt
 export function deltaSince(state: ClusterState, digest: ClusterDigest): ClusterState | null {
   if (state.id !== digest.id) return null;
   const hasMembers = compareBallots(state.members.vsn, digest.members) > 0;
-  const ensembles = newerIn(state.ensembles, digest.ensembles, (a, b) =>
-    a.deleted === b.deleted ? compareBallots(a.vsn, b.vsn) : Number(a.deleted) - Number(b.deleted),
-  );
-  const pending = newerIn(state.pending, digest.pending, (a, b) => compareBallots(a.vsn, b.vsn));
+  const hasHorizon = (state.horizon?.deletions ?? 0) > (digest.horizon ?? 0);
+  const ensembles = newerIn(state.ensembles, digest.ensembles, compareEntryVersions);
+  const pending = newerIn(state.pending, digest.pending, compareEntryVersions);
   const removed = newerIn(state.removed, digest.removed, compareFences);
-  if (!hasMembers && ensembles.length + pending.length + removed.length === 0) return null;
+  if (!hasMembers && !hasHorizon && ensembles.length + pending.length + removed.length === 0) return null;
   const members = hasMembers ? state.members : noMembers;
   // Features are always included. They have no version of their own: a write that adds one raises the version of the
   // members.
@@ -426,10 +507,9 @@ export function hasNews(digest: ClusterDigest, state: ClusterState): boolean {
   return (
     digest.id === state.id &&
     (compareBallots(digest.members, members.vsn) > 0 ||
-      newerIn(digest.ensembles, ensembles, (a, b) =>
-        a.deleted === b.deleted ? compareBallots(a.vsn, b.vsn) : Number(a.deleted) - Number(b.deleted),
-      ).length > 0 ||
-      newerIn(digest.pending, pending, (a, b) => compareBallots(a.vsn, b.vsn)).length > 0 ||
+      (digest.horizon ?? 0) > (state.horizon?.deletions ?? 0) ||
+      newerIn(digest.ensembles, ensembles, compareEntryVersions).length > 0 ||
+      newerIn(digest.pending, pending, compareEntryVersions).length > 0 ||
       newerIn(digest.removed, removed, compareFences).length > 0)
   );
 }
@@ -456,6 +536,7 @@ export function splitState(state: ClusterState, maxEntries: number): readonly Cl
     members: state.members,
     removed: state.removed,
     features: state.features,
+    ...(state.horizon && { horizon: state.horizon }),
   };
   const pieces: ClusterState[] = [];
   for (let at = 0; at < Math.max(state.ensembles.length, state.pending.length, 1); at += maxEntries) {
@@ -490,6 +571,10 @@ export function validateState(state: ClusterState): string | null {
     validateNames("the user of an access rule", state.members.access) ??
     validateAccess(state.members.access) ??
     first(state.ensembles, validateEnsemble) ??
+    first([...state.ensembles, ...state.pending], ({ name, generation = 1 }) =>
+      isIncarnation(generation) ? null : `the generation of ${name} is no count`,
+    ) ??
+    validateHorizon(state.horizon) ??
     first(state.pending, ({ name, views }) => (views.length === 0 ? null : validateViews(name, views))) ??
     first(state.removed, ({ name, incarnation }) =>
       isIncarnation(incarnation) ? null : `the fence of ${name} is no count`,
@@ -545,8 +630,16 @@ function validateRing({ nodes, ring }: Members): string | null {
   return owners.every((owner) => names.has(owner)) ? null : "a partition of the ring is owned by no member";
 }
 
+function validateHorizon(horizon: Horizon | undefined): string | null {
+  if (horizon === undefined) return null;
+  const { deletions, epoch, survivors } = horizon;
+  const isValid = isIncarnation(deletions) && isBallot({ epoch, seq: 0 }) && survivors.every(isEnsembleId);
+  return isValid ? null : "the horizon of forgotten ensembles is malformed";
+}
+
 function validateEnsemble(info: EnsembleInfo): string | null {
-  const { name, leader, views, created, options, deleted } = info;
+  const { name, leader, views, created, options, deleted, deletions = 1 } = info;
+  if (!isIncarnation(deletions)) return `the deletions before ${name} are no count`;
   if (leader !== "" && !isPeerId(leader)) return `the leader of ${name} is no peer`;
   if (typeof options !== "string" || options.length > maxOptionsLength) return `the options of ${name} are too long`;
   return deleted ? null : (validateViews(name, views) ?? validateViews(name, [created]));

@@ -17,6 +17,8 @@ export interface Versions {
  *
  * The features:
  * - `copied-epochs`: members store the last epoch whose leader they have copied, and new leaders go by it (decision 0017).
+ * - `counter-receipts`: the ids of a counter's additions move to objects of their own.
+ * - `ensemble-ids`: the names of deleted ensembles are reused and forgotten (decision 0031).
  * - `exact-copies`: a follower that copies its leader discards writes of earlier epochs that the leader does not have.
  * - `expiry`: entries that expire, by time or with a session.
  * - `nul-keys`: user keys that start with U+0000 (stored-key.ts).
@@ -28,6 +30,17 @@ export interface Versions {
 export const ownVersions: Versions = {
   oldest: 3,
   newest: 3,
-  features: ["copied-epochs", "exact-copies", "expiry", "nul-keys", "parts", "reap-floor", "transactions", "value-log"],
+  features: [
+    "copied-epochs",
+    "counter-receipts",
+    "ensemble-ids",
+    "exact-copies",
+    "expiry",
+    "nul-keys",
+    "parts",
+    "reap-floor",
+    "transactions",
+    "value-log",
+  ],
   release: "0.2.0",
 };

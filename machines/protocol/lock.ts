@@ -164,6 +164,8 @@ export interface Renewed {
    * rejected.
    */
   readonly oversized?: readonly string[];
+  /** The ensemble's id, if it differs from its name. A session ends when the id changes, because its locks were deleted with the old ensemble. */
+  readonly ensembleId?: string;
 }
 
 const encoder = new TextEncoder();

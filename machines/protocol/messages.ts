@@ -16,6 +16,7 @@ import type { ClientOp } from "./operations.ts";
 import type { RingRequest, RingResponse, VnodeCommand, VnodeReply } from "./ring-messages.ts";
 import type { TraceRecord } from "./trace.ts";
 import type { InnerPage, SegmentPage } from "./tree.ts";
+import type { EnsembleSize } from "./size.ts";
 import type { Versions } from "./features.ts";
 import type { Change } from "./watch.ts";
 import type { ViewChange } from "./views.ts";
@@ -309,6 +310,8 @@ export interface PeerStatus {
   /** Whether the peer currently serves key/value requests. */
   readonly serving: boolean;
   readonly views: Views;
+  /** The size of this peer's copy. Absent while it is being counted, and if the node is too old to report it. */
+  readonly size?: EnsembleSize;
 }
 
 export interface Located {
@@ -346,6 +349,8 @@ export interface Membership {
   readonly features: readonly string[];
   /** The requested ensembles that exist, even if none of their members is running. Empty from an older version. */
   readonly ensembles: readonly EnsembleName[];
+  /** In the reply about one ensemble: its generation, if it has one (ensemble-id.ts). */
+  readonly generation?: number;
 }
 
 export const adminCommands = [

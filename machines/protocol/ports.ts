@@ -7,6 +7,7 @@ import type { NodeName, EnsembleName } from "./identifiers.ts";
 import type { LeafEntry, StoredObject } from "./object.ts";
 import type { PeerRecord } from "./fact.ts";
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "./tree.ts";
+import type { EnsembleSize } from "./size.ts";
 import type { Message } from "./messages.ts";
 
 // ---------------------------------------------------------------------------------------------------------------- time
@@ -137,6 +138,8 @@ export type WritesByKey = ReadonlyMap<EnsembleName, ReadonlyMap<string, StoredOb
 export interface WriteBatch {
   /** Peer records by label (`demo/n1`). Each replaces the peer's whole previous record. */
   readonly records: ReadonlyMap<string, PeerRecord>;
+  /** The labels of the peer records to delete. Only the peers of a deleted ensemble may lose their promises. */
+  readonly deletedRecords?: readonly string[];
   /** Objects to write, each together with its tree entry. */
   readonly objects: readonly { readonly ensemble: EnsembleName; readonly object: StoredObject }[];
   /** Objects to remove with their tree entries, because they are damaged or are reaped tombstones. */
@@ -209,11 +212,16 @@ export interface DamageReport {
   }[];
 }
 
-/** A node's store. Reads see every resolved and every pending `commit`. One commit is in progress at a time. */
+/**
+ * A node's store. Reads see every resolved and every pending `commit`. One commit is in progress at a time. The store knows an ensemble by its id
+ * (ensemble-id.ts), also in the labels of peers.
+ */
 export interface Storage {
   /** @throws QuorateError LOCKED, CORRUPT, CONFIG. */
   open(): Promise<OpenReport>;
   record(peerLabel: string): PeerRecord | undefined;
+  /** The labels of all peer records. */
+  labels(): readonly string[];
   manager(): Uint8Array | undefined;
   /**
    * Reads an object, and verifies the tree's hashes from the top down, and the object's checksum, ballot and content
@@ -231,6 +239,8 @@ export interface Storage {
   spill?(bytes: Uint8Array): SpillHandle | null;
   /** Whether `open` found damaged objects under an intact tree. `verify` identifies them. */
   hasDamage?(ensemble: EnsembleName): boolean;
+  /** The size of the ensemble's objects, or undefined while they are being counted. */
+  size?(ensemble: EnsembleName): EnsembleSize | undefined;
   /** The hash of the whole tree. It is all zeros if the tree is empty. */
   topHash(ensemble: EnsembleName): Uint8Array;
   /** Reads inner pages (tree.ts). They reflect every `commit` that has been called. */
@@ -244,6 +254,11 @@ export interface Storage {
    * entry. The caller must not write to the ensemble meanwhile.
    */
   verify(ensemble: EnsembleName): Promise<DamageReport>;
+  /**
+   * Frees the disk space and the memory that an ensemble without objects still takes. It does nothing if the ensemble has an object.
+   * @param hasRemoved the caller has just removed its last objects.
+   */
+  release?(ensemble: EnsembleName, hasRemoved: boolean): Promise<void>;
   /** Resolves when the batch is durable. @throws the disk's error, after which the node stops serving. */
   commit(batch: WriteBatch): Promise<void>;
   close(): Promise<void>;

@@ -9,6 +9,7 @@ import type { Views } from "./fact.ts";
 import type { PeerStatus } from "./messages.ts";
 import type { Settings } from "./settings.ts";
 import type { RingTerm } from "./ring-key.ts";
+import type { EnsembleSize } from "./size.ts";
 import type { Versions } from "./features.ts";
 import type { LeaderChange } from "./leader-change.ts";
 
@@ -33,6 +34,11 @@ export interface NewEnsemble {
   readonly members: readonly NodeName[];
   /** All versions and fencing tokens of the new ensemble are greater than those of this epoch. A restore sets it. Default: 0. */
   readonly firstEpoch?: number;
+  /**
+   * Takes the name even if a deleted ensemble had it. The new ensemble is empty, and its versions and fencing tokens are above the old one's.
+   * Default: false, which refuses the last 1,000 deleted names with ENSEMBLE_EXISTS.
+   */
+  readonly reuseName?: boolean;
   /** The kind of ensemble. The only one is `kv`, the default. */
   readonly backend?: string;
   /** Options for the backend. The backend `kv` has none, so they are ignored. */
@@ -213,7 +219,7 @@ export interface QuorateNode {
   /** Creates the ensemble unless it exists, and resolves when it serves requests. See `AdminClient.ensureEnsemble` for details and errors. */
   ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
   /**
-   * Deletes an ensemble and its data. Its name cannot be used again.
+   * Deletes an ensemble. Its members delete their copies in the background. A new ensemble needs `reuseName` to take its name.
    * @throws QuorateError NOT_ENABLED, NO_SUCH_ENSEMBLE, UNAVAILABLE, UNKNOWN_OUTCOME.
    */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
@@ -734,8 +740,8 @@ export interface EnsembleClient<T = unknown> extends Transactions<T> {
    */
   election(name: string): Election;
   /**
-   * Returns a handle for the semaphore of this name, without sending a request. The first caller sets `permits`, and only `resize` changes it. A
-   * handle with another number fails when it is used.
+   * Returns a handle for the semaphore of this name, without sending a request. The first caller sets `permits`, which holds until the semaphore is
+   * idle, or for good after `resize`. Meanwhile a handle with another number fails when it is used.
    * @throws QuorateError INVALID_ARGUMENT
    */
   semaphore(name: string, permits: number): Semaphore;
@@ -768,7 +774,11 @@ export interface EnsembleStatus {
     readonly state: string;
     readonly epoch: number;
     readonly trusted: boolean;
+    /** The size of this member's copy. Absent if the member has not reported one. */
+    readonly size?: EnsembleSize;
   }[];
+  /** The size of the leader's copy. Absent without a leader, or if it has not reported one. */
+  readonly size?: EnsembleSize;
 }
 
 export interface ClusterStatus {
@@ -884,13 +894,13 @@ export interface AdminClient {
   /**
    * Creates the ensemble unless it exists, and resolves when it serves requests. An existing ensemble keeps its members. Many processes may call it
    * at once, and at every start. It waits for the cluster to form, by default for 60,000 ms. Only the creation needs an operator's rights.
-   * @throws QuorateError TIMEOUT (the message says what was missing), ENSEMBLE_EXISTS (a deleted ensemble had this name), NOT_IN_CLUSTER.
+   * @throws QuorateError TIMEOUT (the message says what was missing), ENSEMBLE_EXISTS (a deleted name without `reuseName`), NOT_IN_CLUSTER.
    * @example
    * await client.admin.ensureEnsemble("orders", { members: ["n1", "n2", "n3"] });
    */
   ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
   /**
-   * Deletes an ensemble and its data. Its name cannot be used again.
+   * Deletes an ensemble. Its members delete their copies in the background. A new ensemble needs `reuseName` to take its name.
    * @throws QuorateError NO_SUCH_ENSEMBLE
    */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;

@@ -5,6 +5,11 @@ import type { PeerId } from "./identifiers.ts";
 /** A recovery raises the epoch by this much, to exceed any epoch that the other members may have promised meanwhile. */
 const epochJump = 2 ** 20;
 
+/** Whether `epoch` is so far above the peer's that a recovery lies in between. The recovered member may have been some epochs behind this peer. */
+export function isRecoveredSince({ promised, fact }: PeerRecord, epoch: number): boolean {
+  return epoch - Math.max(promised.epoch, fact.epoch) >= epochJump / 2;
+}
+
 /** The upper limit of `firstEpoch`. Fencing tokens have 31 bits for the epoch, and the margin is for later leaders. */
 export const maxFirstEpoch = 2 ** 31 - 2 ** 28;
 

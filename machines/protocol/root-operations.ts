@@ -28,6 +28,8 @@ import {
   type EnsembleInfo,
   type Fence,
 } from "./cluster-state.ts";
+import { countDeletions, forgetOldDeletions, lastEpochOf, maxGeneration, nextGeneration } from "./deleted-ensembles.ts";
+import { ensembleIdsFeature } from "./ensemble-id.ts";
 import type { ErrorCode } from "./errors.ts";
 import type { View } from "./fact.ts";
 import type { EnsembleName, NodeName, PeerId } from "./identifiers.ts";
@@ -39,6 +41,14 @@ import { firstEpochIn } from "./recovery.ts";
  * in messages of earlier releases.
  */
 export const deletedName = "was deleted, and names are not used again";
+
+/** What the caller of a deletion has seen of the ensemble. Older versions send neither number. */
+export interface Sighting {
+  /** A later generation is not deleted, because a delayed request must not hit an ensemble that has taken the name since. */
+  readonly generation?: number;
+  /** The highest epoch, which the root ensemble may not have stored yet. */
+  readonly epoch?: number;
+}
 
 export type RootCommand =
   /**
@@ -56,8 +66,10 @@ export type RootCommand =
       readonly members: readonly NodeName[];
       /** See `EnsembleInfo`. */
       readonly options: string;
+      /** Whether the ensemble may take the name of a deleted one. */
+      readonly reuseName?: boolean;
     }
-  | { readonly type: "deleteEnsemble"; readonly name: EnsembleName }
+  | ({ readonly type: "deleteEnsemble"; readonly name: EnsembleName } & Sighting)
   /** Replaces a user's rights. Null removes the user's rule. */
   | { readonly type: "setAccess"; readonly user: string; readonly rights: Rights | null }
   /** Permanently enables these features. */
@@ -92,7 +104,7 @@ export function applyRootCommand(state: ClusterState, command: RootCommand, vsn:
     case "createEnsemble":
       return create(state, command);
     case "deleteEnsemble":
-      return destroy(state, command.name);
+      return destroy(state, command.name, command);
     case "setAccess":
       return setAccess(state, command.user, command.rights, vsn);
     case "finalize": {
@@ -219,12 +231,21 @@ function remove(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
 }
 
 function create(state: ClusterState, command: Extract<RootCommand, { type: "createEnsemble" }>): RootOutcome {
-  const { name, members, options } = command;
+  const { name, members, options, reuseName = false } = command;
   const present = find(state.ensembles, name);
-  if (present !== undefined) {
-    const why = present.deleted ? deletedName : "exists";
-    return refused("ENSEMBLE_EXISTS", `an ensemble ${name} ${why}: choose another name`);
+  if (present?.deleted === false) return refused("ENSEMBLE_EXISTS", `an ensemble ${name} exists: choose another name`);
+  if (present !== undefined && !(reuseName && state.features.includes(ensembleIdsFeature))) {
+    const remedy = reuseName
+      ? "until every node runs this version. Then call: quorate cluster finalize"
+      : "without reuseName (--reuse-name): set that option, or choose another name";
+    return refused("ENSEMBLE_EXISTS", `an ensemble ${name} ${deletedName} ${remedy}`);
   }
+  const generation = nextGeneration(state, present);
+  if (generation !== undefined && generation > maxGeneration)
+    return refused(
+      "INVALID_ARGUMENT",
+      `an ensemble ${name} would have to start above epoch ${maxGeneration}, which is the limit`,
+    );
   if (members.length === 0) return refused("INVALID_ARGUMENT", "an ensemble has at least one member");
   if (members.length > maxMembers)
     return refused("INVALID_ARGUMENT", `an ensemble has at most ${maxMembers} members, not ${members.length}`);
@@ -238,6 +259,7 @@ function create(state: ClusterState, command: Extract<RootCommand, { type: "crea
   if (foreign.length > 0)
     return refused("NOT_IN_CLUSTER", `${formatList(foreign)}: no such node in the cluster, or it is being removed`);
   const view = nodes.flatMap((member) => (member === undefined ? [] : [peerOf(member)]));
+  const deletions = countDeletions(state);
   const info: EnsembleInfo = {
     name,
     vsn: { epoch: 0, seq: 0 },
@@ -246,17 +268,29 @@ function create(state: ClusterState, command: Extract<RootCommand, { type: "crea
     created: view,
     options,
     deleted: false,
+    ...(generation !== undefined && { generation }),
+    ...(deletions > 0 && { deletions }),
   };
   return done({ ...state, ensembles: upsertByName(state.ensembles, info) });
 }
 
-function destroy(state: ClusterState, name: EnsembleName): RootOutcome {
+function destroy(state: ClusterState, name: EnsembleName, { generation = Infinity, epoch = 0 }: Sighting): RootOutcome {
   if (name === rootEnsemble) return refused("INVALID_ARGUMENT", "the root ensemble keeps the cluster: it stays");
   const info = find(state.ensembles, name);
   if (info === undefined) return refused("NO_SUCH_ENSEMBLE", `there is no ensemble ${name}`);
   if (info.deleted) return done(state);
-  const gone: EnsembleInfo = { ...info, leader: "", views: [], created: [], options: "{}", deleted: true };
-  return done({ ...state, ensembles: upsertByName(state.ensembles, gone) });
+  if ((info.generation ?? 0) > generation)
+    return refused(
+      "UNAVAILABLE",
+      `ensemble ${name} was created again after this deletion was requested: nothing was deleted`,
+    );
+  // The entry keeps the last epoch in its version, because a later ensemble of this name starts above it.
+  const vsn = { ...info.vsn, epoch: Math.max(lastEpochOf(info), epoch) };
+  const gone: EnsembleInfo = { ...info, vsn, leader: "", views: [], created: [], options: "{}", deleted: true };
+  if (!state.features.includes(ensembleIdsFeature))
+    return done({ ...state, ensembles: upsertByName(state.ensembles, gone) });
+  const numbered = { ...gone, deletions: countDeletions(state) + 1 };
+  return done(forgetOldDeletions({ ...state, ensembles: upsertByName(state.ensembles, numbered) }));
 }
 
 /** Formats the first few names of a list, and the number of the others. */

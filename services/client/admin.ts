@@ -9,6 +9,7 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import { type AdminDone, type AdminParts, adminRequest } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "#machines/protocol/public-types";
+import type { Sighting } from "#machines/protocol/root-operations";
 import { checkName, checkOptions } from "../rpc/arguments.ts";
 import { checkChanges, checkNewEnsemble, checkRights, moveTimeoutMs } from "../cluster/cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
@@ -16,7 +17,7 @@ import type { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { ensureEnsemble } from "../cluster/ensure-ensemble.ts";
 import * as callErrors from "../rpc/call-errors.ts";
 import { PendingCalls } from "../rpc/pending-calls.ts";
-import { commonFeatures, membershipIn, type Discovery } from "../rpc/discovery/discovery.ts";
+import { commonFeatures, membershipIn, type Discovery, type SurveyReplies } from "../rpc/discovery/discovery.ts";
 
 /** The client waits this much longer than the timeout, so that it receives the more specific error of a node that has timed out itself. */
 const graceMs = 500;
@@ -61,7 +62,8 @@ export class Admin {
     },
     createEnsemble: async (ensemble, config, options) => {
       checkName("the ensemble", ensemble);
-      const { members, options: json } = checkNewEnsemble(config);
+      const { members, options: stored, reuseName } = checkNewEnsemble(config);
+      const json = JSON.stringify({ ...(JSON.parse(stored) as object), reuseName });
       const parts: AdminParts = { command: "createEnsemble", ensemble, add: members, options: json };
       await this.#requestViaMember(parts, options);
     },
@@ -157,7 +159,8 @@ export class Admin {
     const beganMs = clock.now();
     // A survey of all ensembles lists every peer, which is expensive. Only `remove` needs it, because only that survey also waits for the replies of
     // nodes that have no peer of the root ensemble.
-    const replies = await discovery.survey(parts.command, except === "" ? rootEnsemble : null, options);
+    const deleted = parts.command === "deleteEnsemble" ? parts.ensemble : undefined;
+    const replies = await discovery.survey(parts.command, deleted ?? (except === "" ? rootEnsemble : null), options);
     // Read the timeout only now, because the replies may have changed its default.
     const deadline = beganMs + this.#timeout(options);
     const membership = membershipIn(replies);
@@ -169,7 +172,8 @@ export class Admin {
     const node = membership.nodes.filter((one) => one !== except && replies.has(one)).sort()[0];
     if (node === undefined)
       throw new QuorateError("UNAVAILABLE", "no other member of the cluster answered: nothing was done");
-    return this.#request(node, parts, Math.max(1, deadline - clock.now()), options);
+    const command = deleted === undefined ? parts : { ...parts, options: JSON.stringify(sightingIn(replies)) };
+    return this.#request(node, command, Math.max(1, deadline - clock.now()), options);
   }
 
   #request(node: NodeName, parts: AdminParts, timeoutMs: number, options: CallOptions | undefined): Promise<string> {
@@ -190,6 +194,15 @@ export class Admin {
       );
     });
   }
+}
+
+/** @param replies those of a survey of one ensemble. */
+function sightingIn(replies: SurveyReplies): Sighting {
+  const located = [...replies.values()];
+  return {
+    generation: Math.max(0, ...located.map(({ membership }) => membership?.generation ?? 0)),
+    epoch: Math.max(0, ...located.flatMap(({ peers }) => peers.map(({ epoch }) => epoch))),
+  };
 }
 
 function parseRules(result: string): AccessRules {

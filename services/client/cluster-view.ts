@@ -101,12 +101,13 @@ function ensembleStatus(name: EnsembleName, replies: SurveyReplies): EnsembleSta
   const statuses = [...statusesOf(replies, name)];
   const serving = servingPeer(replies, name);
   const newest = serving ?? statuses.toSorted((one, other) => other.epoch - one.epoch)[0];
-  const peers = statuses.map(({ peer, state, epoch, trusted }) => ({
+  const peers = statuses.map(({ peer, state, epoch, trusted, size }) => ({
     id: peerLabel(name, peer),
     node: nodeOf(peer),
     state,
     epoch,
     trusted,
+    ...(size && { size }),
   }));
   for (const peer of membersOf(newest?.views ?? [])) {
     if (statuses.some((status: PeerStatus) => status.peer === peer)) continue;
@@ -117,6 +118,7 @@ function ensembleStatus(name: EnsembleName, replies: SurveyReplies): EnsembleSta
     leader: serving === undefined ? null : nodeOf(serving.peer),
     epoch: newest?.epoch ?? 0,
     views: newest?.views ?? [],
+    ...(serving?.size && { size: serving.size }),
     peers,
   };
 }

@@ -11,19 +11,24 @@ import type { MemberChange, NewEnsemble, UserRights } from "#machines/protocol/p
 import { checkName, invalid, formatArgument } from "../rpc/arguments.ts";
 import { givenNames } from "../rpc/shared-options.ts";
 
-/** Checks the argument of `createEnsemble`. @returns the members, and the JSON for `EnsembleInfo.options`. */
-export function checkNewEnsemble(config: NewEnsemble): { members: readonly NodeName[]; options: string } {
-  const usage = "createEnsemble takes { members, firstEpoch?, backend?, options? }";
+/** Checks the argument of `createEnsemble`. @returns the members, the JSON for `EnsembleInfo.options`, and `reuseName` if it is true. */
+export function checkNewEnsemble(config: NewEnsemble): {
+  members: readonly NodeName[];
+  options: string;
+  reuseName?: true;
+} {
+  const usage = "createEnsemble takes { members, firstEpoch?, reuseName?, backend?, options? }";
   if (typeof config !== "object" || config === null) throw invalid(usage);
-  const { members, firstEpoch, backend = "kv", options = {}, ...others } = config;
+  const { members, firstEpoch, reuseName = false, backend = "kv", options = {}, ...others } = config;
   checkNames("members", members);
   const [unknown] = givenNames(others);
   if (unknown !== undefined) throw invalid(`${usage}, not ${formatArgument(unknown)}`);
   if (firstEpoch !== undefined && !isFirstEpoch(firstEpoch))
     throw invalid(`firstEpoch takes a whole number from 0 to ${maxFirstEpoch}, not ${formatArgument(firstEpoch)}`);
+  if (typeof reuseName !== "boolean") throw invalid(`reuseName takes true or false, not ${formatArgument(reuseName)}`);
   if (backend !== "kv") throw invalid(`there is no backend ${formatArgument(backend)}: the only one is "kv"`);
   checkBackendOptions(options);
-  return { members, options: JSON.stringify({ firstEpoch }) };
+  return { members, options: JSON.stringify({ firstEpoch }), ...(reuseName && { reuseName }) };
 }
 
 /**

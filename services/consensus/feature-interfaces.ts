@@ -5,6 +5,7 @@
  * makes each one at a fixed point, so a seed of the simulator always gives the same run. docs/ARCHITECTURE.md shows how to add a feature.
  */
 import type { Ballot } from "#machines/protocol/ballot";
+import type { EnsembleId } from "#machines/protocol/ensemble-id";
 import type { ClientRequest } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
@@ -20,12 +21,15 @@ import type { ObjectObserver, PeerObjects } from "./objects.ts";
 export interface PeerEnvironment {
   /** The peer's name in logs and traces: `ensemble/peer`. */
   readonly label: string;
+  readonly ensembleId: EnsembleId;
   /** An exception in a callback of this clock crashes only this peer. */
   readonly clock: Clock;
   readonly objects: PeerObjects;
   settings(): Settings;
   /** The limit on the total size of the values in one reply. */
   maxReplyBytes(): number;
+  /** Whether all members support this feature. See machines/protocol/features.ts. */
+  uses(feature: string): boolean;
 }
 
 /** The request of an operation that the leader issues itself. Fields that are left out are those of a `get`. */

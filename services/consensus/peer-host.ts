@@ -16,6 +16,7 @@ import type {
   PeerContext,
   PeerEvent,
 } from "#machines/peer/types";
+import { type EnsembleId, ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { invariant } from "#machines/protocol/errors";
 import { initialFact, membersOf, noPromise, type Fact, type PeerRecord, type View } from "#machines/protocol/fact";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
@@ -54,7 +55,7 @@ import { isComplete, readinessOf, type Readiness } from "./readiness.ts";
 import { peerDelays } from "./ticks.ts";
 
 export interface PeerHostOptions {
-  readonly ensemble: EnsembleName;
+  readonly ensemble: EnsembleId;
   readonly self: PeerId;
   readonly members: View;
   /** The first members start with this promised epoch, so every leader has a higher one. The default is 0. */
@@ -99,7 +100,10 @@ const sentRounds = 8;
 
 export class PeerHost {
   readonly ensemble: EnsembleName;
+  /** The store and the other peers know the ensemble by its id. */
+  readonly id: EnsembleId;
   readonly self: PeerId;
+  /** The peer's name in logs and traces. */
   readonly label: string;
   /** The event that the chart is handling, or null if a timer has caused the step. */
   cause: PeerEvent | null = null;
@@ -141,14 +145,17 @@ export class PeerHost {
     this.#options = options;
     const clock = guardedClock(options.clock, (run) => this.#guard(run));
     this.#clock = clock;
-    this.ensemble = ensemble;
+    this.ensemble = ensembleNameOf(ensemble);
+    this.id = ensemble;
     this.self = self;
-    this.label = peerLabel(ensemble, self);
+    this.label = peerLabel(this.ensemble, self);
     this.#nextKvReq = options.firstReq + kvReqs;
     this.#objects = new PeerObjects(ensemble, storage, outbox);
-    const { settings, maxReplyBytes } = options;
+    const { settings, maxReplyBytes, uses } = options;
     this.#features = options.createFeatures({
       label: this.label,
+      ensembleId: this.id,
+      uses,
       clock,
       objects: this.#objects,
       settings,
@@ -193,6 +200,8 @@ export class PeerHost {
     const { tracer } = this.#options;
     this.#unfollow.push(
       tracer.follow(`peer:${this.label}`, "peer", this.#actor, () => ({})),
+      // Inspectors of every release accept the machine name `locks` without a chart.
+      tracer.report(`size:${this.label}`, "locks", () => this.#reportSize()),
       tracer.follow(`lease:${this.label}`, "lease", this.#leaseActor, () => ({ leader: this.#gate.leader })),
     );
     this.#leaseActor.start();
@@ -213,6 +222,18 @@ export class PeerHost {
     const serving = this.#gate.serving && this.#kv?.isDraining !== true;
     const { ensemble, self: peer } = this;
     return { ensemble, peer, state, epoch, leader, trusted, serving, views: this.context.fact.views };
+  }
+
+  /** Only the leader reports to inspectors, so that an ensemble takes one record. */
+  #reportSize(): Record<string, number> | undefined {
+    const size = this.#gate.serving ? this.#options.storage.size?.(this.id) : undefined;
+    return size && { ...size };
+  }
+
+  /** Like `status`, for operators. */
+  statusWithSize(): PeerStatus {
+    const size = this.#options.storage.size?.(this.id);
+    return { ...this.status(), ...(size && { size }) };
   }
 
   /**
@@ -353,8 +374,7 @@ export class PeerHost {
           this.#renewLease(req, grantMs),
         handOver: ({ context }, { epoch, successor }: { readonly epoch: number; readonly successor: string }) => {
           const cast = castAll({ type: "handover", epoch, successor } as const, this.self, context.fact.views);
-          for (const to of cast.to)
-            options.outbox.send({ ensemble: this.ensemble, from: this.self, to, ...cast.message });
+          for (const to of cast.to) options.outbox.send({ ensemble: this.id, from: this.self, to, ...cast.message });
         },
         drain: () => this.#kv?.drain(() => this.#send({ type: "drained" })),
         answerChange: (_, answer: ChangeAnswer) => this.#changes.answer(answer),
@@ -439,10 +459,10 @@ export class PeerHost {
    */
   #begin(): void {
     const { storage, members, distrusted, settings, firstEpoch = 0 } = this.#options;
-    const found = storage.record(this.label);
+    const found = storage.record(peerLabel(this.id, this.self));
     // A new peer has acknowledged no write, so it cannot have lost one and starts as trusted. But objects without a peer record mean that the record
     // was lost, and the peer starts as untrusted.
-    const isEmpty = storage.topHash(this.ensemble).every((byte) => byte === 0);
+    const isEmpty = storage.topHash(this.id).every((byte) => byte === 0);
     this.#features.objectObserver.reset(isEmpty);
     const promised = members.includes(this.self) ? { ...noPromise, epoch: firstEpoch } : noPromise;
     const record = found ?? { promised, fact: initialFact(members), trusted: isEmpty, restartWaitMs: 0 };
@@ -450,7 +470,7 @@ export class PeerHost {
     this.#copiedEpoch = found?.copiedEpoch ?? 0;
     this.#send({ type: "ready", record: distrusted === null ? record : { ...record, trusted: false } });
     const isChecked =
-      found !== undefined && (settings().treeValidation === "always" || storage.hasDamage?.(this.ensemble) === true);
+      found !== undefined && (settings().treeValidation === "always" || storage.hasDamage?.(this.id) === true);
     if (distrusted !== null || found?.trusted === false || isChecked || this.#isRecovering)
       this.#send({ type: "treeCorrupted", reason: distrusted ?? "checked at the start" });
   }
@@ -464,12 +484,12 @@ export class PeerHost {
     // A decrease of `restartWaitMs` alone is not saved, because waiting for the longer stored time after a restart is safe.
     if (isSaved && restartWaitMs <= saved.restartWaitMs && copiedEpoch === (saved.copiedEpoch ?? 0)) return;
     this.#saved = { promised, fact, trusted, restartWaitMs, copiedEpoch };
-    this.#options.outbox.saveRecord(this.label, this.#saved);
+    this.#options.outbox.saveRecord(peerLabel(this.id, this.self), this.#saved);
   }
 
   #ask({ req, to, ask }: AskParams): void {
     if (this.#sentAt.push({ req, at: readInstant(this.#options.clock), ask }) > sentRounds) this.#sentAt.shift();
-    const { ensemble, self: from } = this;
+    const { id: ensemble, self: from } = this;
     const { outbox } = this.#options;
     // Keep the spread last. With fields after it, V8 creates a hidden class for each object, which takes 50 times as long.
     for (const peer of to) outbox.send({ ensemble, from, to: peer, req, ...ask });
@@ -481,7 +501,7 @@ export class PeerHost {
     if (body.kind === "objects") body = { ...body, copiedEpoch: this.#copiedEpoch };
     else if (body.kind === "exchanging")
       body = { ...body, copiedEpoch: this.#copiedEpoch, reapFloor: this.#objects.reapFloor.seqIn(epoch) };
-    this.#options.outbox.send({ type: "reply", ensemble: this.ensemble, from: this.self, to, req, epoch, body });
+    this.#options.outbox.send({ type: "reply", ensemble: this.id, from: this.self, to, req, epoch, body });
   }
 
   #receiveReply(message: Reply): void {
@@ -524,7 +544,7 @@ export class PeerHost {
         higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
         leaseLost: () => this.#send({ type: "leaseLost", epoch }),
       },
-      messages: leaderMessages(outbox, { ensemble: this.ensemble, from: this.self, epoch }, () => {
+      messages: leaderMessages(outbox, { ensemble: this.id, from: this.self, epoch }, () => {
         metrics.quorumRounds += 1;
         return this.#nextKvReq++;
       }),
@@ -573,7 +593,7 @@ export class PeerHost {
     return new ExchangeRunner(
       {
         self: this.self,
-        ensemble: this.ensemble,
+        ensemble: this.id,
         label: this.label,
         clock: this.#clock,
         objects: this.#objects,
@@ -583,7 +603,7 @@ export class PeerHost {
         copiedEpoch: () => this.#copiedEpoch,
         ask: (params: ExchangeAsk) => {
           for (const to of params.to)
-            options.outbox.send({ ensemble: this.ensemble, from: this.self, to, req: params.req, ...params.ask });
+            options.outbox.send({ ensemble: this.id, from: this.self, to, req: params.req, ...params.ask });
         },
         whenDurable: (callback) => this.#whenDurable(callback),
         repaired: () => void (options.metrics.repairs += 1),

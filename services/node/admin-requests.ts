@@ -117,8 +117,11 @@ export class AdminRequests {
         return calls.remove(node, call);
       case "createEnsemble":
         return calls.createEnsemble(ensemble, { ...objectIn(options), members: add }, call);
-      case "deleteEnsemble":
-        return calls.deleteEnsemble(ensemble, call);
+      case "deleteEnsemble": {
+        const { generation, epoch } = objectIn(options);
+        const isStamped = typeof generation === "number" && typeof epoch === "number";
+        return calls.deleteEnsemble(ensemble, call, isStamped ? { generation, epoch } : {});
+      }
       case "access": {
         const { user, rights } = objectIn(options) as { user?: string; rights?: Rights | null };
         if (user !== undefined) await calls.setAccess(user, rights ?? null, call);

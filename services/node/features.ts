@@ -90,7 +90,7 @@ export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (pee
 }
 
 function createFeatureSet(
-  { clock, objects, settings, maxReplyBytes }: PeerEnvironment,
+  { ensembleId, clock, objects, settings, maxReplyBytes, uses }: PeerEnvironment,
   { index, recent, pages }: MemberState,
   leader: LeaderContext,
   previousEpoch: number,
@@ -103,6 +103,9 @@ function createFeatureSet(
     leader,
     settings,
     maxReplyBytes,
+    ensembleId,
+    read: (key) => objects.read(key),
+    mayWriteReceipts: () => uses("counter-receipts"),
     entriesOf: (session) => expiries.entriesOf(session),
     readKeys: (...args) => index.readKeys(...args),
   });

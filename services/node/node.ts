@@ -6,11 +6,12 @@
  */
 import { compareBallots } from "#machines/protocol/ballot";
 import { ensembleNamed, rootEnsemble, wantedPeers } from "#machines/protocol/cluster-state";
+import { firstEpochOf } from "#machines/protocol/deleted-ensembles";
+import { type EnsembleId, ensembleIdOf, ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { QuorateError } from "#machines/protocol/errors";
 import { nodeOf, peerLabel, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import { includesPeer } from "#machines/protocol/views";
 import type { OpenReport } from "#machines/protocol/ports";
-import { firstEpochIn } from "#machines/protocol/recovery";
 import type { Settings } from "#machines/protocol/settings";
 import { drainTimeoutMs, makeSettings } from "#machines/protocol/settings";
 import { ownVersions, type Versions } from "#machines/protocol/features";
@@ -27,6 +28,7 @@ import { rootBallotOf, RootClient } from "../cluster/manager/root.ts";
 import { AccessControl } from "./access-control.ts";
 import { NodeWaits } from "./readiness.ts";
 import { Metrics } from "../runtime/metrics.ts";
+import { ObsoleteCopies } from "./obsolete-copies.ts";
 import { Outbox } from "../runtime/outbox.ts";
 import { PeerSet } from "./peer-set.ts";
 import { AdminRequests } from "./admin-requests.ts";
@@ -76,6 +78,8 @@ class Node implements RunningNode {
   /** The peers of ensembles with fixed members that this node has to run: from the configuration, from a leader's invitation, or from `want`. */
   readonly #wanted = new Map<EnsembleName, PeerToRun>();
   #runsPeers = false;
+  /** Null while the manager is not running. */
+  #obsolete: ObsoleteCopies | null = null;
   readonly #sent = new SentFrames();
   #manager: Manager | undefined;
   #outbox: Outbox | null = null;
@@ -130,7 +134,10 @@ class Node implements RunningNode {
         this.#isFixed(ensemble) ? feature === "reap-floor" : this.#manager?.uses(feature) === true,
       report: () => this.#report,
       changed: () => this.#peersChanged(),
-      removed: (ensemble, peer) => this.want(ensemble, { peer, members: [] }, "stop"),
+      removed: (id, peer, fact) => {
+        this.want(ensembleNameOf(id), { peer, members: [] }, "stop");
+        this.#obsolete?.removed(peerLabel(id, peer), fact);
+      },
     });
     this.#waits = new NodeWaits({
       ...{ name, clock, settings, manager, peers: this.#peers },
@@ -244,7 +251,7 @@ class Node implements RunningNode {
     const { cluster, boot } = this.#deps;
     const [node, connected, refused] = [this.name, this.#connected, this.#identity.refusedFrames];
     const versions = Object.fromEntries(this.#identity.versions());
-    const peers = [...this.#peers.hosts()].map((peer) => peer.status());
+    const peers = [...this.#peers.hosts()].map((peer) => peer.statusWithSize());
     const membership = this.#manager?.status() ?? notLoaded;
     const end = this.#finalError?.message ?? (this.#stopping === null ? this.#storeFailure : `${this.name} stops`);
     const problems = end === null ? problemsOf(this.#facts(membership)) : [end];
@@ -464,14 +471,14 @@ class Node implements RunningNode {
    * Starts a local peer that a leader's commit message names as a member. Unless the ensemble has fixed members, the cluster state must list the peer
    * too. This covers a peer that the manager has not started because its stored record shows an earlier removal.
    */
-  #invited(ensemble: EnsembleName, peer: PeerId): void {
+  #invited(id: EnsembleId, peer: PeerId): void {
     if (!this.#runsPeers) return;
-    if (this.#isFixed(ensemble)) return this.want(ensemble, { peer, members: [] }, "start");
+    if (this.#isFixed(id)) return this.want(id, { peer, members: [] }, "start");
     const state = this.#manager?.state ?? null;
-    const info = state === null ? undefined : ensembleNamed(state, ensemble);
-    if (state === null || info === undefined) return;
+    const info = state === null ? undefined : ensembleNamed(state, ensembleNameOf(id));
+    if (state === null || info === undefined || ensembleIdOf(info) !== id) return;
     const [wanted] = wantedPeers({ ...state, ensembles: [info] }, this.name);
-    if (wanted?.peer === peer) this.#peers.start(ensemble, peer, []);
+    if (wanted?.peer === peer) this.#peers.start(id, peer, []);
   }
 
   changeMembers(
@@ -510,12 +517,14 @@ class Node implements RunningNode {
         running: () => new Map([...this.#peers.running].filter(([ensemble]) => !this.#isFixed(ensemble))),
         start: (info, peer, members, vsn) => {
           if (this.#isFixed(info.name)) return;
-          const record = storage.record(peerLabel(info.name, peer));
+          const record = storage.record(peerLabel(ensembleIdOf(info), peer));
           // A removed peer is not restarted by gossip that is older than its removal.
           if (record !== undefined && !includesPeer(record.fact, peer) && compareBallots(vsn, record.fact) <= 0) return;
-          this.#peers.start(info.name, peer, members, firstEpochIn(info.options) ?? 0);
+          this.#peers.start(ensembleIdOf(info), peer, members, firstEpochOf(info));
         },
         stop: (ensemble) => void this.#peers.stop(ensemble).then(() => this.#manager?.apply()),
+        drop: (ensemble) => void (this.#isFixed(ensemble) || this.#peers.drop(ensemble)),
+        applied: () => this.#obsolete?.check(),
         placements: () => this.#placements(),
         hosts: () => this.#peers.hosts(),
       },
@@ -545,9 +554,23 @@ class Node implements RunningNode {
     }
     this.#manager = manager;
     this.#access.managerStarted();
+    this.#startDeletingCopies(outbox);
+  }
+
+  #startDeletingCopies(outbox: Outbox): void {
+    this.#obsolete?.close();
+    const { clock, log, storage } = this.#deps;
+    this.#obsolete = new ObsoleteCopies({
+      ...{ clock, log, storage, outbox, record: this.#identity.record },
+      isSupervised: (id) => this.#peers.isSupervised(id),
+      isFixed: (ensemble) => this.#isFixed(ensemble),
+    });
+    this.#obsolete.check();
   }
 
   #stopManager(): void {
+    this.#obsolete?.close();
+    this.#obsolete = null;
     this.#access.managerStopped();
     this.#manager?.stop();
     this.#manager = undefined;

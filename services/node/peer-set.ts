@@ -1,7 +1,9 @@
 /** Runs the peers of one node. Each has its own supervisor, so that its crash never stops another peer. */
+import { knownFact } from "#machines/peer/guards";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
+import { type EnsembleId, ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { QuorateError } from "#machines/protocol/errors";
-import type { View } from "#machines/protocol/fact";
+import type { Fact, View } from "#machines/protocol/fact";
 import { recoveredRecord } from "#machines/protocol/recovery";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { Clock, Log, OpenReport, Random, Storage } from "#machines/protocol/ports";
@@ -42,13 +44,14 @@ export interface PeerSetOptions {
   /** Returns the outbox, or null while the store is closed. */
   outbox(): Outbox | null;
   report(): OpenReport;
-  /** Called when a peer has learned of its removal, and has stopped. */
-  removed(ensemble: EnsembleName, peer: PeerId): void;
+  /** Called when a peer has learned of its removal, and has stopped. `fact` is the one that excludes it. */
+  removed(id: EnsembleId, peer: PeerId, fact: Fact): void;
   /** Called when a peer's state, leader, epoch, readiness or committed views have changed, or a peer has stopped. */
   changed(): void;
 }
 
 interface SupervisedPeer {
+  readonly id: EnsembleId;
   readonly peer: PeerId;
   readonly supervisor: Supervisor;
 }
@@ -81,6 +84,17 @@ export class PeerSet {
     return this.#hosts.get(ensemble);
   }
 
+  /** Returns the running peer of exactly this ensemble, and never that of another ensemble with the same name. */
+  withId(id: EnsembleId): PeerHost | undefined {
+    const host = this.#hosts.get(ensembleNameOf(id));
+    return host?.id === id ? host : undefined;
+  }
+
+  /** Whether a peer of this ensemble runs, starts or stops. */
+  isSupervised(id: EnsembleId): boolean {
+    return this.#running.get(ensembleNameOf(id))?.id === id;
+  }
+
   /** The last changes of leader that this node's peers have seen, oldest first. */
   get leaderChanges(): readonly LeaderChange[] {
     return this.#leaderChanges;
@@ -109,7 +123,8 @@ export class PeerSet {
    * @param members the initial view of a peer without a stored record.
    * @param firstEpoch its initial promised epoch.
    */
-  start(ensemble: EnsembleName, peer: PeerId, members: View, firstEpoch = 0): void {
+  start(id: EnsembleId, peer: PeerId, members: View, firstEpoch = 0): void {
+    const ensemble = ensembleNameOf(id);
     if (this.#running.has(ensemble)) return;
     const { clock, log, tracer, settings } = this.#options;
     const label = peerLabel(ensemble, peer);
@@ -124,7 +139,7 @@ export class PeerSet {
         {
           name: label,
           start: async () => {
-            host = this.#startHost(ensemble, peer, { members, firstEpoch }, supervisor);
+            host = this.#startHost(id, peer, { members, firstEpoch }, supervisor);
           },
           stop: async () => {
             if (host !== null) this.#stopHost(ensemble, host);
@@ -132,7 +147,7 @@ export class PeerSet {
         },
       ],
     });
-    this.#running.set(ensemble, { peer, supervisor });
+    this.#running.set(ensemble, { id, peer, supervisor });
     supervisor.start();
   }
 
@@ -163,19 +178,19 @@ export class PeerSet {
   recover(ensemble: EnsembleName): void {
     const { storage, random, log } = this.#options;
     const running = this.#running.get(ensemble);
-    const record = running === undefined ? undefined : storage.record(peerLabel(ensemble, running.peer));
+    const record = running === undefined ? undefined : storage.record(peerLabel(running.id, running.peer));
     if (running === undefined || record === undefined)
       throw new QuorateError("NO_SUCH_ENSEMBLE", `this node holds no data of ensemble ${ensemble}`);
     if (this.#hosts.get(ensemble)?.gate.serving === true)
       throw new QuorateError("INVALID_ARGUMENT", `ensemble ${ensemble} is served: there is nothing to recover`);
     this.drop(ensemble);
-    const label = peerLabel(ensemble, running.peer);
+    const label = peerLabel(running.id, running.peer);
     log.write("warn", "recovered an ensemble: this node's data is the truth now", { peer: label });
     // The restarted peer reads this record once it is durable.
     this.#options.outbox()?.saveRecord(label, recoveredRecord(record, running.peer, random.below(2 ** 20)));
     this.#recovered.add(label);
     this.#distrustReasons().delete(label);
-    this.start(ensemble, running.peer, []);
+    this.start(running.id, running.peer, []);
   }
 
   /**
@@ -207,7 +222,7 @@ export class PeerSet {
   }
 
   #startHost(
-    ensemble: EnsembleName,
+    id: EnsembleId,
     self: PeerId,
     first: Pick<PeerHostOptions, "members" | "firstEpoch">,
     supervisor: Supervisor,
@@ -216,10 +231,11 @@ export class PeerSet {
       this.#options;
     const outbox = this.#options.outbox();
     if (outbox === null) throw new QuorateError("CLOSED", "the store is closed");
-    const label = peerLabel(ensemble, self);
+    const ensemble = ensembleNameOf(id);
+    const label = peerLabel(id, self);
     const logLeader = leaderLog(log, clock, (change) => this.#remember(change));
     const host: PeerHost = new PeerHost({
-      ensemble,
+      ensemble: id,
       self,
       ...first,
       clock,
@@ -248,13 +264,13 @@ export class PeerSet {
       settings: () => settingsFor(ensemble, settings()),
       crashed: (error) => {
         this.#hosts.delete(ensemble);
-        supervisor.failed(label, error);
+        supervisor.failed(peerLabel(ensemble, self), error);
       },
       changed: () => {
         logLeader(host);
         this.#options.changed();
       },
-      removed: () => this.#options.removed(ensemble, self),
+      removed: () => this.#options.removed(id, self, knownFact(host.context)),
     });
     this.#hosts.set(ensemble, host);
     host.start();

@@ -195,7 +195,7 @@ export class Router {
         this.#beat(batch, message);
         continue;
       }
-      const peer = peers.get(message.ensemble);
+      const peer = peers.withId(message.ensemble);
       // A message is dropped if its `from` is not a peer of the node that sent the frame, or if its `to` is not the local peer.
       if (!isSender(batch.sender, message)) continue;
       if (manager?.isFenced(message.from) === true) {
@@ -240,7 +240,7 @@ export class Router {
     const { sent, peers, liveness } = this.#ports;
     this.#ports.ring()?.undelivered(channel.node, frame);
     liveness.undelivered(channel.node);
-    for (const message of sent.take(channel.node, frame)) peers.get(message.ensemble)?.undelivered(message);
+    for (const message of sent.take(channel.node, frame)) peers.withId(message.ensemble)?.undelivered(message);
   }
 
   // ---------------------------------------------------------------------------------------------------------- clients
@@ -405,7 +405,7 @@ export class Router {
   #sendLocation(address: string, message: Locate): void {
     const { name, peers } = this.#ports;
     const asked = message.ensemble === null ? [...peers.hosts()] : [peers.get(message.ensemble)];
-    const found = asked.flatMap((peer) => peer?.status() ?? []);
+    const found = asked.flatMap((peer) => (message.ensemble === null ? peer?.statusWithSize() : peer?.status()) ?? []);
     const membership = this.#ports.manager()?.membership(message.ensemble) ?? null;
     // The reply does not wait for the disk, because a client waits only 200 ms, which may be less than an fsync takes.
     this.#ports.outbox()?.replyEarly(address, {

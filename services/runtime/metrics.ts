@@ -26,6 +26,12 @@ const slowDiskMs = 200;
 /** The minimum time between two log lines about a slow disk. */
 const slowDiskLogIntervalMs = 60_000;
 
+const sizeGauges = [
+  ["keys", "Entries in this node's copy of the ensemble."],
+  ["tombstones", "Deleted keys that this node's copy of the ensemble still records."],
+  ["bytes", "Bytes of the keys and values in this node's copy of the ensemble."],
+] as const;
+
 export class Metrics {
   /** The number of times that a peer of this node became leader. */
   elections = 0;
@@ -113,6 +119,12 @@ export class Metrics {
         peers.length - leading - following,
       ),
       gauge("quorate_ensembles_copying", "Ensembles whose data this node does not have in full yet.", copying),
+      ...sizeGauges.flatMap(([part, help]) => [
+        header(`quorate_ensemble_${part}`, "gauge", help),
+        ...peers.flatMap(({ ensemble, size }) =>
+          size ? `quorate_ensemble_${part}{ensemble="${ensemble}"} ${size[part]}\n` : [],
+        ),
+      ]),
       counter("quorate_elections_total", "How often this node has begun to lead an ensemble.", this.elections),
       counter("quorate_quorum_rounds_total", "How often its leaders have asked a quorum.", this.quorumRounds),
       counter("quorate_connection_losses_total", "Losses of the connection to NATS.", this.connectionLosses),

@@ -34,6 +34,7 @@ type ObjectWrites = Map<EnsembleName, Map<string, StoredObject | null>>;
 /** The writes, messages and callbacks collected for one batch. */
 interface OutboxTurn {
   readonly records: Map<string, PeerRecord>;
+  readonly deletedRecords: string[];
   readonly objects: ObjectWrites;
   /** Tree segments to clear. They are cleared before any key of the batch is written. */
   readonly dropped: Map<EnsembleName, Set<number>>;
@@ -47,6 +48,7 @@ interface OutboxTurn {
 function emptyTurn(): OutboxTurn {
   return {
     records: new Map(),
+    deletedRecords: [],
     objects: new Map(),
     dropped: new Map(),
     manager: undefined,
@@ -68,7 +70,8 @@ function isEmpty(turn: OutboxTurn): boolean {
 }
 
 function hasWrites(turn: OutboxTurn): boolean {
-  return turn.records.size > 0 || turn.objects.size > 0 || turn.dropped.size > 0 || turn.manager !== undefined;
+  const { objects, records, deletedRecords, dropped, manager } = turn;
+  return objects.size + records.size + deletedRecords.length + dropped.size > 0 || manager !== undefined;
 }
 
 /**
@@ -84,7 +87,7 @@ function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
       else objects.push({ ensemble, object });
     }
   }
-  const { records, manager } = turn;
+  const { records, deletedRecords, manager } = turn;
   return {
     records,
     objects,
@@ -94,6 +97,7 @@ function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
     dropped: [...turn.dropped].flatMap(([ensemble, segments]) =>
       [...segments].map((segment) => ({ ensemble, segment })),
     ),
+    ...(deletedRecords.length === 0 ? {} : { deletedRecords }),
     ...(manager === undefined ? {} : { manager }),
   };
 }
@@ -160,6 +164,11 @@ export class Outbox {
 
   saveRecord(label: string, record: PeerRecord): void {
     this.#turn.records.set(label, record);
+    this.#schedule();
+  }
+
+  deleteRecord(label: string): void {
+    this.#turn.deletedRecords.push(label);
     this.#schedule();
   }
 

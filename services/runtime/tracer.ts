@@ -5,6 +5,7 @@
 import type { AnyActorRef, AnyTransitionDefinition, InspectionEvent } from "xstate";
 import type { Batch, Bus, Clock, Log, TimerHandle } from "#machines/protocol/ports";
 import type { ClientRequest, ClientResponse, PeerMessage, TraceBatch, TraceRequest } from "#machines/protocol/messages";
+import { ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { userKeyOf } from "#machines/protocol/stored-key";
 import type { Json, TraceRecord } from "#machines/protocol/trace";
 import { transitionId } from "#machines/transition-id";
@@ -141,7 +142,7 @@ export class Tracer {
 
   /** Makes a peer's message the cause of later records. Traces the message if it belongs to the data plane. */
   received(message: PeerMessage): void {
-    const { from, to, ensemble, type } = message;
+    const { from, to, type } = message;
     if ("req" in message) this.#setCause(from, message.req);
     else this.#setCause("", -1);
     if (this.#timer === null) return;
@@ -150,6 +151,7 @@ export class Tracer {
     if (!this.#mayTraceMessage()) return;
     const key = type === "put" ? { key: userKeyOf(message.object.key) } : {};
     const kind = isReply ? { body: message.body.kind } : {};
+    const ensemble = ensembleNameOf(message.ensemble);
     if ("req" in message) this.#traceMessage(type, { from, to, req: message.req, ensemble, ...key, ...kind });
   }
 

@@ -61,6 +61,8 @@ export class LargeValues {
   #liveBytes = 0;
   #garbageBytes = 0;
   #restTimer: TimerHandle | null = null;
+  /** An ensemble was deleted, so any amount of garbage is worth a compaction. */
+  #isUrgent = false;
   #compaction: Promise<void> | null = null;
   #isStopped = false;
 
@@ -125,15 +127,26 @@ export class LargeValues {
 
   /** Starts a compaction if there is enough garbage. The store calls this after each commit. */
   compactIfDue(): void {
-    if (this.#garbageBytes < Math.max(minGarbageFiles * this.#ports.log.fileBytes, this.#liveBytes / 2)) return;
+    if (
+      !this.#isUrgent &&
+      this.#garbageBytes < Math.max(minGarbageFiles * this.#ports.log.fileBytes, this.#liveBytes / 2)
+    )
+      return;
     if (this.#compaction !== null || this.#restTimer !== null || this.#isStopped) return;
-    this.#garbageBytes = 0;
-    this.#compaction = this.#compact()
+    const isUrgent = this.#isUrgent;
+    [this.#garbageBytes, this.#isUrgent] = [0, false];
+    this.#compaction = this.#compact(isUrgent)
       .catch((error: unknown) => (this.#isStopped ? undefined : this.#ports.compactionFailed(error)))
       .finally(() => {
         this.#compaction = null;
         this.compactIfDue();
       });
+  }
+
+  /** Compacts the log as soon as possible if it has any garbage, including the file that is being appended to. */
+  compactSoon(): void {
+    this.#isUrgent ||= this.#garbageBytes > 0;
+    this.compactIfDue();
   }
 
   async stopCompaction(): Promise<void> {
@@ -147,13 +160,14 @@ export class LargeValues {
   }
 
   /** Moves the live values out of each file in which they take less than half of `fileBytes`, then deletes the file. */
-  async #compact(): Promise<void> {
+  async #compact(includesCurrent: boolean): Promise<void> {
     const { log, serialize, clock } = this.#ports;
     const keys = new KeyFilter();
     // List the files while no commit is running. Otherwise a file could hold values whose records are not in LevelDB yet, and the scan below would
     // count these values as garbage.
-    const sealed = await serialize(() => {
+    const sealed = await serialize(async () => {
       this.#nextKeys = keys;
+      if (includesCurrent) await log.close();
       return log.sealed();
     });
     const startMs = clock?.now() ?? 0;

@@ -15,7 +15,7 @@
  *
  * The data directory:
  *   facts.a, facts.b   the metadata file; a directory that has them is "known"
- *   objects/           LevelDB; key prefixes: o objects, s segments, n inner pages, t commit chain, c clean marker
+ *   objects/           LevelDB; key prefixes: o objects, s segments, n inner pages, t commit chain, c clean marker, z sizes
  *   objects.damaged/   a damaged LevelDB that was moved aside
  *   values/            the value log, for large values
  *   ring/              a second LevelDB, for the ring's vnodes (vnode-level.ts)
@@ -40,6 +40,7 @@ import type {
   WriteBatch,
 } from "#machines/protocol/ports";
 import { defaultSettings, restartWaitMs } from "#machines/protocol/settings";
+import type { EnsembleSize } from "#machines/protocol/size";
 import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/tree";
 import type { Applied } from "./tree/forest.ts";
 import { segmentOf } from "./tree/shape.ts";
@@ -50,7 +51,9 @@ import { migrate } from "./format-2/migrate.ts";
 import { checkGeneration, HighWater, type Mark, readMark } from "./high-water.ts";
 import { hasLargeValues, LargeValues } from "./large-values.ts";
 import { type Db, clearDamageMarker, isCorruption, openDb, type OpenedDb } from "./level-db.ts";
+import { releaseRecords } from "./level-release.ts";
 import { scanObjects } from "./level-scan.ts";
+import { LevelSizes } from "./level-sizes.ts";
 import {
   checkEnsemble,
   closeTrees,
@@ -92,6 +95,7 @@ interface Opened {
   readonly metadataFile: MetadataFile;
   readonly highWater: HighWater;
   readonly large: LargeValues;
+  readonly sizes: LevelSizes;
   /** The store was salvaged, so objects that have a tree entry may be missing. */
   readonly isSalvaged: boolean;
 }
@@ -131,6 +135,7 @@ export class LevelStorage implements Storage {
   #tail: Promise<unknown> = Promise.resolve();
   #failure: { readonly error: unknown } | undefined;
   #preloading: Promise<void> = Promise.resolve();
+  #releasing: Promise<void> = Promise.resolve();
   /** The keys of LevelDB records that are malformed or that no tree refers to, as a result of damage. The next commit deletes them. */
   #unreferencedKeys: Buffer[] = [];
   /**
@@ -191,6 +196,10 @@ export class LevelStorage implements Storage {
     return this.#peers.get(peerLabel);
   }
 
+  labels(): readonly string[] {
+    return this.#peers.labels();
+  }
+
   manager(): Uint8Array | undefined {
     return this.#peers.manager.length === 0 ? undefined : this.#peers.manager;
   }
@@ -238,6 +247,10 @@ export class LevelStorage implements Storage {
     return isSalvaged || large.damaged.has(ensemble);
   }
 
+  size(ensemble: EnsembleName): EnsembleSize | undefined {
+    return this.#opened?.sizes.of(ensemble);
+  }
+
   topHash(ensemble: EnsembleName): Uint8Array {
     return this.#requireOpen().forest.tree(ensemble).topHash();
   }
@@ -270,6 +283,22 @@ export class LevelStorage implements Storage {
     return report;
   }
 
+  async release(ensemble: EnsembleName, hasRemoved: boolean): Promise<void> {
+    const opened = this.#requireOpen();
+    const { db, forest, large, sizes } = opened;
+    if (!forest.dropIfEmpty(ensemble)) return;
+    sizes.forget(ensemble);
+    large.compactSoon();
+    const isUnused = (): boolean => this.#opened === opened && !forest.has(ensemble);
+    const releasing = releaseRecords(
+      { db, isUnused, serialize: (write) => this.#serialize(write) },
+      ensemble,
+      hasRemoved,
+    );
+    this.#releasing = Promise.allSettled([this.#releasing, releasing]).then(() => undefined);
+    await releasing;
+  }
+
   async commit(batch: WriteBatch): Promise<void> {
     const opened = this.#requireOpen();
     // Everything before the first `await` runs synchronously. So commits are ordered by call, and reads see the batch
@@ -300,7 +329,8 @@ export class LevelStorage implements Storage {
     this.#scratch.close();
     await runAll([
       () => opened.large.stopCompaction(),
-      () => Promise.all([this.#tail, this.#preloading]),
+      () => opened.sizes.close(),
+      () => Promise.all([this.#tail, this.#preloading, this.#releasing]),
       () => opened.large.close(),
       () => this.#writeCleanMarker(opened),
       () => opened.metadataFile.close(),
@@ -330,7 +360,7 @@ export class LevelStorage implements Storage {
    * @param isLarge leaves the object records out of the batch, because `LargeValues.write` adds them later.
    */
   #encode(
-    { db, forest }: Opened,
+    { db, forest, sizes }: Opened,
     batch: WriteBatch,
     isLarge: boolean,
   ): { writes: Batch | undefined; applied: Applied } {
@@ -353,7 +383,9 @@ export class LevelStorage implements Storage {
       writes.put(objectKey, record);
       this.#cacheIfRead(ensemble, object, record);
     }
+    sizes.change(batch);
     const applied = forest.apply(batch);
+    sizes.save(applied, writes);
     for (const { ensemble, writes: segments } of applied)
       for (const segment of segments) seal = crcOfBytes(forest.pages(ensemble).addSegment(writes, segment), 0, seal);
     const sums = isFull(this.#turn.turn + 1)
@@ -429,7 +461,9 @@ export class LevelStorage implements Storage {
         () => files.syncDirectory(dir),
         () => highWater.close(),
       );
-      this.#opened = { db, forest: trees.forest, metadataFile, highWater, large, isSalvaged };
+      const sizes = new LevelSizes({ db, forest: trees.forest, serialize: (write) => this.#serialize(write) });
+      this.#opened = { db, forest: trees.forest, metadataFile, highWater, large, sizes, isSalvaged };
+      for (const ensemble of trees.forest.ensembles) sizes.of(ensemble);
       return { fresh: !known, distrusted };
     };
     return orUndo(load, () => metadataFile.close());

@@ -165,7 +165,9 @@ export async function closeTrees(db: Db, forest: LevelForest, turn: ChainPositio
       await batch.write();
       batch = db.batch();
     }
-    states.set(ensemble, { topHash: tree.topHash(), sum: tree.sum });
+    // An empty tree is left out, so that the next start does not bring the trees of deleted ensembles back into memory.
+    const topHash = tree.topHash();
+    if (topHash.some((byte) => byte !== 0)) states.set(ensemble, { topHash, sum: tree.sum });
   }
   await batch.put(markerKey, encodeMarker(turn, states)).write({ sync: true });
 }

@@ -19,6 +19,7 @@ import type {
   Storage,
   WriteBatch,
 } from "#machines/protocol/ports";
+import type { EnsembleSize } from "#machines/protocol/size";
 import { type InnerPage, type SegmentPage, treeHeight, type TreeDamage, type TreeRead } from "#machines/protocol/tree";
 import { type Applied, Forest } from "./tree/forest.ts";
 import { MemoryPages } from "./tree/memory-pages.ts";
@@ -34,9 +35,11 @@ import {
   placeName,
   scannedKey,
   decodeVerified,
+  valueBytesIn,
 } from "./object-codec.ts";
 import { Overlay } from "./overlay.ts";
 import { PeerRecords } from "./peer-records.ts";
+import { SizeCounter } from "./size-counter.ts";
 import type { StorageOptions } from "./storage-options.ts";
 
 /** The stored data of one ensemble. Tests change or delete records here to simulate damage. */
@@ -95,6 +98,8 @@ export function inScanOrder<T>(byKey: ReadonlyMap<string, T>, { start, end, reve
   const inside = [...byKey].filter(([key]) => isBetween(key, start, end));
   return inside.sort(([a], [b]) => (reverse ? compareKeys(b, a) : compareKeys(a, b)));
 }
+
+const sizeBySum = new WeakMap<Uint8Array, EnsembleSize>();
 
 export class MemoryStorage implements Storage {
   readonly #options: MemoryStorageOptions;
@@ -172,6 +177,10 @@ export class MemoryStorage implements Storage {
     return this.#peers.get(peerLabel);
   }
 
+  labels(): readonly string[] {
+    return this.#peers.labels();
+  }
+
   manager(): Uint8Array | undefined {
     return this.#peers.manager.length === 0 ? undefined : this.#peers.manager;
   }
@@ -201,6 +210,18 @@ export class MemoryStorage implements Storage {
 
   spill(bytes: Uint8Array): SpillHandle {
     return () => bytes;
+  }
+
+  size(ensemble: EnsembleName): EnsembleSize {
+    const data = this.#options.disk.dataOf(ensemble);
+    // Each commit replaces the sum, so the count is repeated only after a change.
+    let size = sizeBySum.get(data.sum);
+    if (size === undefined) {
+      const counter = new SizeCounter();
+      for (const [key, record] of data.objects) counter.add(key, valueBytesIn(record) ?? null);
+      sizeBySum.set(data.sum, (size = counter.snapshot()));
+    }
+    return size;
   }
 
   topHash(ensemble: EnsembleName): Uint8Array {
@@ -237,6 +258,11 @@ export class MemoryStorage implements Storage {
     }
     const isWhole = sameHash(tree.sumWith(segments.map((one) => [one.segment, one.objects])), sum);
     return { keys, segments, isWhole };
+  }
+
+  async release(ensemble: EnsembleName): Promise<void> {
+    this.#requireOpen();
+    if (this.#forest.dropIfEmpty(ensemble)) this.#options.disk.ensembleData.delete(ensemble);
   }
 
   commit(batch: WriteBatch): Promise<void> {

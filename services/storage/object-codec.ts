@@ -130,6 +130,17 @@ export function placeIn(recordKeyBytes: Buffer | string, record: Buffer): ValueP
 }
 
 /**
+ * Returns the length of a record's value without verifying the record, or null for a tombstone.
+ * @param hash if it is given and the record has another content hash, the result is undefined, as for a malformed record.
+ */
+export function valueBytesIn(record: Buffer, hash?: Uint8Array): number | null | undefined {
+  if (record.length < versionAt) return undefined;
+  if (hash !== undefined && !sameHash(hash, record.subarray(objectHashAt, versionLengthAt))) return undefined;
+  if (record[coveredAt] === referenceKind) return record.readUInt32BE(record.length - 4);
+  return record[coveredAt] === 0 ? null : record.length - versionAt - record.readUInt16BE(versionLengthAt);
+}
+
+/**
  * Returns the object with its value and hash as views of its encoded `record`. The object's own value and hash may be views of a large network
  * buffer, which caching them would keep alive.
  */

@@ -42,11 +42,16 @@ export class PeerRecords {
     return this.#peers.get(label)?.record;
   }
 
+  labels(): string[] {
+    return [...this.#peers.keys()];
+  }
+
   /** Applies the peer records and manager state of a batch. @returns whether the metadata file must be written. */
   applyBatch(batch: WriteBatch, turn: number): boolean {
     this.set(batch.records, turn);
+    for (const label of batch.deletedRecords ?? []) this.#peers.delete(label);
     if (batch.manager !== undefined) this.manager = batch.manager;
-    return batch.records.size > 0 || batch.manager !== undefined;
+    return batch.records.size > 0 || batch.deletedRecords !== undefined || batch.manager !== undefined;
   }
 
   /**

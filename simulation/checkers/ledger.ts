@@ -4,9 +4,13 @@
  * - each epoch has one leader, and each ballot has one object;
  * - a peer's facts and promises never go back, and it promises each epoch to one candidate;
  * - committed views only move forward;
- * - an acknowledged write is on the disks of a majority.
+ * - an acknowledged write is on the disks of a majority;
+ * - an ensemble that reuses a name is led only in epochs above those of its predecessors.
+ *
+ * The ledger knows ensembles by id, except in `acknowledged` and `idOf`.
  */
 import { compareBallots, type Ballot } from "#machines/protocol/ballot";
+import { type EnsembleId, ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { compareFacts, newestFact, type Fact, type PeerRecord, type View, type Views } from "#machines/protocol/fact";
 import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import type { Message } from "#machines/protocol/messages";
@@ -58,6 +62,8 @@ export class Ledger {
   readonly #promises = new Map<string, PeerId>();
   readonly #keys = new Map<string, KeyLedger>();
   readonly #views = new Map<EnsembleName, ViewLedger>();
+  /** The ids that each name has had, oldest first, with the highest epoch that had a leader. */
+  readonly #ids = new Map<EnsembleName, Map<EnsembleId, number>>();
   /** The number of times that a new view was committed as the only one. */
   viewsSettled = 0;
 
@@ -97,8 +103,14 @@ export class Ledger {
     return first === undefined ? null : newestFact(first, others);
   }
 
-  get ensembles(): readonly EnsembleName[] {
-    return [...this.#views.keys()];
+  /** The newest ensemble of each name. */
+  get ensembles(): readonly EnsembleId[] {
+    return [...this.#views.keys()].filter((id) => this.idOf(ensembleNameOf(id)) === id);
+  }
+
+  /** The id of the newest ensemble of this name that has reached a disk. */
+  idOf(name: EnsembleName): EnsembleId {
+    return [...(this.#ids.get(name)?.keys() ?? [])].at(-1) ?? name;
   }
 
   /** Every view that counts now or may count later, according to the facts on all disks. */
@@ -191,7 +203,9 @@ export class Ledger {
    * Called when a client's write is acknowledged with `version`. Checks that a quorum has it on disk (PROTOCOL R7,
    * R15).
    */
-  acknowledged(ensemble: EnsembleName, keyName: string, version: string): void {
+  acknowledged(name: EnsembleName, keyName: string, version: string): void {
+    const ids = [...(this.#ids.get(name)?.keys() ?? [])];
+    const ensemble = ids.findLast((id) => this.#key(id, keyName).firstBallot.has(version)) ?? name;
     const key = this.#key(ensemble, keyName);
     const first = key.firstBallot.get(version);
     const holders = [...key.newest].flatMap(([node, newest]) =>
@@ -230,6 +244,8 @@ export class Ledger {
   #recordFact(ensemble: EnsembleName, peer: PeerId, fact: Fact): void {
     const ledger = this.#viewsOf(ensemble);
     ledger.facts.set(peer, fact);
+    const ids = this.#ids.get(ensembleNameOf(ensemble)) ?? new Map<EnsembleId, number>();
+    if (!ids.has(ensemble)) this.#ids.set(ensembleNameOf(ensemble), ids.set(ensemble, 0));
     const holders = [...ledger.facts].flatMap(([other, held]) => (compareFacts(held, fact) === 0 ? [other] : []));
     if (!isQuorum(holders, fact.views)) return;
     const before = ledger.committed;
@@ -253,10 +269,23 @@ export class Ledger {
   #checkLeader(ensemble: EnsembleName, epoch: number, peer: PeerId): void {
     const name = `${ensemble}/${epoch}`;
     const known = this.#leaders.get(name);
-    if (known === undefined) this.#leaders.set(name, peer);
-    else if (known !== peer) {
+    if (known === undefined) {
+      this.#leaders.set(name, peer);
+      this.#checkGeneration(ensemble, epoch);
+    } else if (known !== peer) {
       this.#leaders.set(name, peer);
       this.#report("oneLeader", `epoch ${epoch} of ${ensemble} is led by ${known} and by ${peer}`);
+    }
+  }
+
+  #checkGeneration(ensemble: EnsembleId, epoch: number): void {
+    const ids = this.#ids.get(ensembleNameOf(ensemble));
+    if (ids?.has(ensemble) !== true) return;
+    ids.set(ensemble, Math.max(epoch, ids.get(ensemble) ?? 0));
+    for (const [earlier, last] of ids) {
+      if (earlier === ensemble) return;
+      if (last >= epoch)
+        this.#report("ballots", `${ensemble} is led in epoch ${epoch}, after ${earlier} was in epoch ${last}`);
     }
   }
 

@@ -190,9 +190,9 @@ describe("cluster status", () => {
         "version    0.2.0 on n1; an older one on n2",
         "held back  expiry: older versions run on n2",
         "",
-        "ENSEMBLE  PEER     NODE  STATE      EPOCH  TRUSTED",
-        "demo      demo/n1  n1    following  3      yes",
-        "demo      demo/n2  n2    leading    3      no       leader",
+        "ENSEMBLE  PEER     NODE  STATE      EPOCH  TRUSTED  KEYS  TOMBSTONES  BYTES",
+        "demo      demo/n1  n1    following  3      yes      -     -           -",
+        "demo      demo/n2  n2    leading    3      no       -     -           -      leader",
         "",
       ].join("\n"),
     );

@@ -61,6 +61,7 @@ class GatedStorage implements Storage {
   open = () => this.#inner.open();
   close = () => this.#inner.close();
   record = (name: string) => this.#inner.record(name);
+  labels = () => this.#inner.labels();
   manager = () => this.#inner.manager();
   leaf: Storage["leaf"] = (...args) => this.#inner.leaf(...args);
   topHash: Storage["topHash"] = (ensemble) => this.#inner.topHash(ensemble);

@@ -54,9 +54,10 @@ describe.each(releases)("the data directory $release", ({ release, inMain, inRin
     expect(await offline("dump", dir, "--out", file)).toMatchObject({ code: 0, err: "" });
     expect(fingerprint(dir)).toBe(before);
     const { client, quorate } = await startOn(dir);
-    const restored = await quorate("restore", file, "--as", "main=main2", "--as", "fixed=fixed2", "--as", "gone=gone2");
+    const restored = await quorate("restore", file, "--as", "main=main2", "--as", "fixed=fixed2");
     expect(restored).toMatchObject({ code: 0, err: "" });
     expect(await listed(client, "main2")).toEqual(inMain);
+    expect(await client.ensembles()).not.toContain("gone");
   });
 });
 

@@ -4,6 +4,7 @@
  */
 import type { ManagerRecord } from "#machines/manager/types";
 import { isInstance } from "#machines/protocol/cluster-state";
+import { type EnsembleId, isEnsembleId } from "#machines/protocol/ensemble-id";
 import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import type { Start } from "#machines/protocol/messages";
@@ -20,6 +21,8 @@ interface Content {
   readonly manager: ManagerRecord | null;
   /** If this directory belongs to a duplicate cluster, the id of the original cluster of that name. Otherwise empty. */
   readonly firstCluster: string;
+  /** The deleted ensembles that have no entry in the manager's state any more, and of which this directory may still hold data. */
+  readonly forgotten: readonly EnsembleId[];
 }
 
 /**
@@ -84,6 +87,10 @@ export class NodeRecord {
     return this.#content.firstCluster;
   }
 
+  get forgotten(): readonly EnsembleId[] {
+    return this.#content.forgotten;
+  }
+
   /**
    * Loads the record from storage, discarding changes that did not become durable.
    * @throws QuorateError CONFIG, CORRUPT
@@ -122,8 +129,14 @@ export class NodeRecord {
     this.#change({ others });
   }
 
-  saveManager(manager: ManagerRecord): void {
-    this.#change({ manager });
+  /** @param forgotten the ensembles whose entries have left the state since the last call. */
+  saveManager(manager: ManagerRecord, forgotten: readonly EnsembleId[] = []): void {
+    this.#change({ manager, forgotten: [...this.#content.forgotten, ...forgotten] });
+  }
+
+  /** Drops the forgotten ensembles of which nothing is stored. This needs no write of its own, because a longer list is harmless. */
+  pruneForgotten(isStored: (id: EnsembleId) => boolean): void {
+    this.#content = { ...this.#content, forgotten: this.#content.forgotten.filter(isStored) };
   }
 
   saveFirstCluster(firstCluster: string): void {
@@ -137,7 +150,7 @@ export class NodeRecord {
 }
 
 function emptyContent(instance: string): Content {
-  return { instance, starts: [], others: new Map(), manager: null, firstCluster: "" };
+  return { instance, starts: [], others: new Map(), manager: null, firstCluster: "", forgotten: [] };
 }
 
 function encode({ others, manager, ...content }: Content): Uint8Array {
@@ -148,7 +161,7 @@ function encode({ others, manager, ...content }: Content): Uint8Array {
 
 function decode(bytes: Uint8Array): Content {
   const found = (parseJson(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { instance, starts, others, manager, firstCluster = "" } = found;
+  const { instance, starts, others, manager, firstCluster = "", forgotten = [] } = found;
   if (typeof found["format"] === "number" && ![format, formatWithFeatures].includes(found["format"]))
     throw new QuorateError(
       "CONFIG",
@@ -160,7 +173,9 @@ function decode(bytes: Uint8Array): Content {
     starts.every(isStart) &&
     Array.isArray(others) &&
     others.every((one: unknown) => Array.isArray(one) && isInstance(one[0]) && isStart(one[1])) &&
-    typeof firstCluster === "string";
+    typeof firstCluster === "string" &&
+    Array.isArray(forgotten) &&
+    forgotten.every(isEnsembleId);
   if (!isValid) throw new QuorateError("CORRUPT", "the node's record cannot be used: it is incomplete");
   return {
     instance,
@@ -168,6 +183,7 @@ function decode(bytes: Uint8Array): Content {
     others: new Map(others as [string, Start][]),
     manager: manager === null ? null : parseManagerRecord(manager),
     firstCluster,
+    forgotten,
   };
 }
 

@@ -8,7 +8,7 @@ import { ensembleNamed, rootEnsemble, type ClusterState } from "#machines/protoc
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock, Log } from "#machines/protocol/ports";
-import type { RootCommand } from "#machines/protocol/root-operations";
+import type { RootCommand, Sighting } from "#machines/protocol/root-operations";
 import type { Settings } from "#machines/protocol/settings";
 import { onAbort } from "../../rpc/abort.ts";
 import { checkName, checkOptions, invalid } from "../../rpc/arguments.ts";
@@ -86,9 +86,10 @@ export class ClusterCalls {
     return ensureEnsemble({ clock, discovery: root.discovery, create }, ensemble, config, options);
   }
 
-  async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {
+  async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions, seen: Sighting = {}): Promise<void> {
     checkName("the ensemble", ensemble);
-    await this.#change({ type: "deleteEnsemble", name: ensemble }, options);
+    const epoch = Math.max(seen.epoch ?? 0, ensembleNamed(this.#member().state, ensemble)?.vsn.epoch ?? 0);
+    await this.#change({ type: "deleteEnsemble", name: ensemble, ...seen, epoch }, options);
   }
 
   /** @param rights null removes the user's rule. */

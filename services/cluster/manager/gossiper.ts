@@ -49,10 +49,11 @@ export class Gossiper {
     for (const node of this.#sample(state)) this.#send(node, state, {});
   }
 
-  /** Pushes `news`, a part of `state`, to a random sample of nodes, to the nodes of the ensembles in `news`, and to leaving or removed nodes. */
+  /** Pushes `news`, a part of `state`, to a random sample of nodes, to the nodes of the ensembles in `news`, and to leaving or removed nodes. A deleted entry names no nodes, so all of them get it. */
   spread(state: ClusterState, news: ClusterState): void {
     const concerned = new Set<NodeName>(this.#sample(state));
     for (const info of news.ensembles) for (const peer of placesOf(state, info)) concerned.add(nodeOf(peer));
+    if (news.ensembles.some(({ deleted }) => deleted)) for (const { name } of membersIn(state)) concerned.add(name);
     for (const { name } of news.removed) concerned.add(name);
     for (const { name, leaving } of news.members.nodes) if (leaving) concerned.add(name);
     concerned.delete(this.#ports.self);

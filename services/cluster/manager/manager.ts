@@ -23,6 +23,7 @@ import {
   ensembleNamed,
   ensemblesIn,
   find,
+  generationOf,
   isFenced,
   memberNamed,
   membersIn,
@@ -31,6 +32,7 @@ import {
   type ClusterState,
   type EnsembleInfo,
 } from "#machines/protocol/cluster-state";
+import { ensembleIdOf } from "#machines/protocol/ensemble-id";
 import { QuorateError } from "#machines/protocol/errors";
 import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import type { Batch, Clock, Log, Random } from "#machines/protocol/ports";
@@ -54,6 +56,10 @@ export interface ManagedPeers {
   /** Starts a peer. `vsn` is the ballot of the fact that places the peer on this node. */
   start(info: EnsembleInfo, peer: PeerId, members: View, vsn: Ballot): void;
   stop(ensemble: EnsembleName): void;
+  /** Stops the peer of a deleted ensemble at once, if one runs. */
+  drop(ensemble: EnsembleName): void;
+  /** Called when the peers match a durable cluster state. Starts the removal of the data that this state makes obsolete. */
+  applied(): void;
   /** The committed members of each ensemble that one of these peers leads. */
   placements(): readonly PeerPlacement[];
   hosts(): Iterable<PeerKnowledge>;
@@ -229,7 +235,15 @@ export class Manager {
     const { id, members, features } = state;
     const infos = ensemble === null ? ensemblesIn(state) : [ensembleNamed(state, ensemble)];
     const ensembles = infos.flatMap((info) => info?.name ?? []);
-    return { cluster: id, vsn: members.vsn, nodes: membersIn(state).map(({ name }) => name), features, ensembles };
+    const nodes = membersIn(state).map(({ name }) => name);
+    return {
+      cluster: id,
+      vsn: members.vsn,
+      nodes,
+      features,
+      ensembles,
+      ...generationOf(find(state.ensembles, ensemble ?? "") ?? {}),
+    };
   }
 
   // ------------------------------------------------------------------------------------------------------------ calls
@@ -366,8 +380,11 @@ export class Manager {
     if (record === null || record === this.#saved) return;
     const wasMember = this.#saved?.phase === "member";
     this.#checkFeatures(record.state);
+    const { ended, forgotten } = endedEnsembles(this.#saved?.state.ensembles ?? [], record.state.ensembles);
     this.#saved = record;
-    this.#options.record.saveManager(record);
+    this.#options.record.saveManager(record, forgotten.map(ensembleIdOf));
+    // These peers stop before the state is durable, so that none of them serves or reports under a name that a new ensemble has taken.
+    for (const { name } of ended) this.#options.peers.drop(name);
     if (!wasMember && record.phase === "member" && record.state.members.nodes.length === 1) this.#warnAlone(record);
   }
 
@@ -403,6 +420,7 @@ export class Manager {
       // come from gossip (PROTOCOL R4).
       if (!running.has(ensemble)) peers.start(info, peer, info.created.includes(peer) ? info.created : [], vsn);
     }
+    peers.applied();
   }
 
   #queryCluster(node: NodeName | ""): void {
@@ -529,6 +547,21 @@ export class Manager {
     for (const call of this.#calls.values()) call.reject(error);
     this.#calls.clear();
   }
+}
+
+/** Compares two versions of the list of ensembles. `ended` are those that no longer exist, and `forgotten` those whose entry is gone too. */
+function endedEnsembles(
+  before: readonly EnsembleInfo[],
+  after: readonly EnsembleInfo[],
+): { readonly ended: readonly EnsembleInfo[]; readonly forgotten: readonly EnsembleInfo[] } {
+  const [ended, forgotten]: [EnsembleInfo[], EnsembleInfo[]] = [[], []];
+  for (const info of before === after ? [] : before) {
+    const next = find(after, info.name);
+    const isForgotten = next === undefined || next.generation !== info.generation;
+    if (isForgotten) forgotten.push(info);
+    if (!info.deleted && (isForgotten || next.deleted)) ended.push(info);
+  }
+  return { ended, forgotten };
 }
 
 function asQuorateError(error: unknown): QuorateError {

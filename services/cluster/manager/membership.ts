@@ -7,6 +7,7 @@ import {
   emptyState,
   ensembleNamed,
   ensemblesIn,
+  generationOf,
   isFenced,
   memberNamed,
   membersIn,
@@ -70,7 +71,12 @@ export function reportOf(
     if (!isKnown(info, leader, fact)) ensembles.push({ ...info, vsn, leader, views: fact.views });
     // Pending views get a higher version than the current ones, so that managers start their peers (`placesOf`).
     if (fact.pending.views.length > 0)
-      pending.push({ name: ensemble, vsn: { epoch: vsn.epoch, seq: vsn.seq + 1 }, views: fact.pending.views });
+      pending.push({
+        name: ensemble,
+        vsn: { epoch: vsn.epoch, seq: vsn.seq + 1 },
+        views: fact.pending.views,
+        ...generationOf(info),
+      });
   }
   for (const { ensemble, context } of peers) {
     const { fact, leader } = context;
@@ -79,7 +85,7 @@ export function reportOf(
     const views = [...fact.pending.views, ...fact.views];
     const places = placesOf(state, info);
     if (membersOf(views).every((peer) => places.includes(peer))) continue;
-    pending.push({ name: ensemble, vsn: { epoch: fact.epoch, seq: fact.seq + 1 }, views });
+    pending.push({ name: ensemble, vsn: { epoch: fact.epoch, seq: fact.seq + 1 }, views, ...generationOf(info) });
   }
   if (ensembles.length === 0 && pending.length === 0) return null;
   // The lists of a cluster state must be sorted by name.

@@ -3,6 +3,7 @@
  */
 import type { ManagerRecord } from "#machines/manager/types";
 import {
+  generationOf,
   validateState,
   legacyBackend,
   type ClusterRing,
@@ -26,9 +27,11 @@ const ensembleTexts = new WeakMap<EnsembleInfo, string>();
 function ensembleText(info: EnsembleInfo): string {
   let text = ensembleTexts.get(info);
   if (text === undefined) {
-    const { name, leader, views, created, options, deleted } = info;
+    const { name, leader, views, created, options, deleted, generation, deletions } = info;
     const vsn = { epoch: info.vsn.epoch, seq: info.vsn.seq };
-    text = JSON.stringify({ name, vsn, leader, views, created, backend: legacyBackend, options, deleted });
+    const backend = legacyBackend;
+    // JSON omits the absent properties, so a state that uses no newer feature has the same bytes in every version.
+    text = JSON.stringify({ name, vsn, leader, views, created, backend, options, deleted, generation, deletions });
     ensembleTexts.set(info, text);
   }
   return text;
@@ -121,7 +124,8 @@ function corrupt(what: string, why: string): QuorateError {
   return new QuorateError("CORRUPT", `${what} cannot be used: ${why}`);
 }
 
-function ordered({ id, enabled, members, pending, removed, features }: ClusterState): Omit<ClusterState, "ensembles"> {
+function ordered(state: ClusterState): Omit<ClusterState, "ensembles"> {
+  const { id, enabled, members, pending, removed, features, horizon } = state;
   return {
     id,
     enabled,
@@ -136,9 +140,15 @@ function ordered({ id, enabled, members, pending, removed, features }: ClusterSt
       ring: orderedRing(members.ring),
       access: members.access.map(({ name, read, write }) => ({ name, read, write })),
     },
-    pending: pending.map(({ name, vsn, views }) => ({ name, vsn: { epoch: vsn.epoch, seq: vsn.seq }, views })),
+    pending: pending.map((one) => ({
+      name: one.name,
+      vsn: { epoch: one.vsn.epoch, seq: one.vsn.seq },
+      views: one.views,
+      ...generationOf(one),
+    })),
     removed: removed.map(({ name, incarnation }) => ({ name, incarnation })),
     features,
+    ...(horizon && { horizon: { deletions: horizon.deletions, epoch: horizon.epoch, survivors: horizon.survivors } }),
   };
 }
 

@@ -1,35 +1,130 @@
-/** The stored record of a counter. The leader applies each addition, so concurrent clients never conflict. */
+/**
+ * Counters. The leader applies each addition, so concurrent clients never conflict.
+ *
+ * The id of a `once` addition is written atomically with the count, in the counter's record. To keep that record small, the leader later copies the
+ * id to a _receipt_, an expiring object of its own, and drops it from the record once a quorum has the receipt.
+ */
+import { hash } from "node:crypto";
+import { valueIn, withExpiry } from "#machines/protocol/expiry";
 import { fromJsonBytes, toJsonBytes, type LockCommand } from "#machines/protocol/lock";
+import type { Clock, ReadResult } from "#machines/protocol/ports";
+import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
 
 /** An addition's id is remembered for this long, by the leader's wall clock, so that a retry with the same id is not applied twice. */
 const rememberedMs = 24 * 3600 * 1000;
+/** A record with this many ids gets receipts for them. A rarely used counter therefore stays a single object. */
+const minIdsToMove = 8;
+/** The most receipts that one addition starts. The record of an older version can have thousands of ids. */
+const maxIdsToMove = 64;
+/** The most counters for which a leader tracks receipts. For the others it writes a receipt again. */
+const maxTracked = 10_000;
+
+/** An addition that has an id, with the count after it and its time. */
+type Addition = readonly [id: string, count: number, wallMs: number];
 
 interface Counted {
   readonly count: number;
-  /** The recent additions that have an id, oldest first, each with the count after it and its time. */
-  readonly once: readonly (readonly [id: string, count: number, wallMs: number])[];
+  /** The recent additions that have an id and may have no receipt, oldest first. */
+  readonly once: readonly Addition[];
 }
+
+export interface CounterPorts {
+  readonly clock: Clock;
+  readonly leader: Pick<LeaderContext, "submit" | "repairKey">;
+  read(key: string): ReadResult;
+  /** Whether every possible leader looks for receipts. */
+  mayWriteReceipts(): boolean;
+}
+
+/** The new count and the record to write, which is null if nothing changes. Otherwise the reason why the addition cannot be applied. */
+export type Sum = { readonly count: number; readonly value: Uint8Array | null } | "overflow" | "damaged";
 
 export function countIn(value: Uint8Array | null): number {
   return value === null ? 0 : (fromJsonBytes(value) as Counted).count;
 }
 
-/**
- * Applies an addition.
- * @returns the new count and the record to write (null if nothing changes), or undefined if the count would not be a safe integer.
- */
-export function addTo(
-  value: Uint8Array | null,
-  { by, once }: LockCommand & { do: "add" },
-  wallMs: number,
-): { readonly count: number; readonly value: Uint8Array | null } | undefined {
-  const before = value === null ? { count: 0, once: [] } : (fromJsonBytes(value) as Counted);
-  const recent = before.once.filter(([, , atMs]) => wallMs - atMs < rememberedMs);
-  const known = once === "" ? undefined : recent.find(([id]) => id === once);
-  if (known !== undefined) return { count: known[1], value: null };
-  if (by === 0 && once === "") return { count: before.count, value: null };
-  const count = before.count + by;
-  if (!Number.isSafeInteger(count)) return undefined;
-  const after: Counted = { count, once: once === "" ? recent : [...recent, [once, count, wallMs]] };
-  return { count, value: toJsonBytes(after) };
+/** The key sorts before all counters and locks, so that no scan of those meets it. It is hashed, because name and id can exceed a key's length. */
+function receiptKey(counter: string, id: string): string {
+  return `\u0000added/${hash("sha256", JSON.stringify([counter, id]), "base64url").slice(0, 32)}`;
+}
+
+export class Counters {
+  readonly #ports: CounterPorts;
+  /** By counter, then by addition: whether a quorum has the receipt (true), or it is being written (false). */
+  readonly #receipts = new Map<string, Map<string, boolean>>();
+
+  constructor(ports: CounterPorts) {
+    this.#ports = ports;
+  }
+
+  /** @param value the counter's settled record. */
+  add(key: string, value: Uint8Array | null, { by, once }: LockCommand & { do: "add" }): Sum {
+    const wallMs = this.#ports.clock.wall();
+    const isRecent = ([, , atMs]: Addition): boolean => wallMs - atMs < rememberedMs;
+    const before = value === null ? { count: 0, once: [] } : (fromJsonBytes(value) as Counted);
+    const recent = before.once.filter(isRecent);
+    const known = once === "" ? undefined : (recent.find(([id]) => id === once) ?? this.#readReceipt(key, once));
+    if (known === "damaged") return known;
+    if (known !== undefined && isRecent(known)) return { count: known[1], value: null };
+    if (by === 0 && once === "") return { count: before.count, value: null };
+    const count = before.count + by;
+    if (!Number.isSafeInteger(count)) return "overflow";
+    const kept = this.#moveToReceipts(key, recent, wallMs);
+    const after: Counted = { count, once: once === "" ? kept : [...kept, [once, count, wallMs]] };
+    return { count, value: toJsonBytes(after) };
+  }
+
+  /** A local read is enough. A receipt is true even without a quorum, and a leader has every receipt whose id has left the record. */
+  #readReceipt(counter: string, id: string): Addition | "damaged" | undefined {
+    const key = receiptKey(counter, id);
+    const read = this.#ports.read(key);
+    if (read.kind === "damaged") {
+      this.#ports.clock.defer(() => this.#ports.leader.repairKey(key));
+      return "damaged";
+    }
+    const value = read.kind === "found" ? read.object.value : null;
+    return value === null ? undefined : [id, ...(fromJsonBytes(valueIn(value)) as [count: number, wallMs: number])];
+  }
+
+  /** Starts to write the receipts of settled additions. @returns the additions that have to stay in the record. */
+  #moveToReceipts(counter: string, additions: readonly Addition[], wallMs: number): readonly Addition[] {
+    const receipts = this.#receipts.get(counter) ?? new Map<string, boolean>();
+    // An id can be used again after a day, so its time is part of the name.
+    const nameOf = ([id, , atMs]: Addition): string => `${atMs} ${id}`;
+    const kept = additions.filter((addition) => receipts.get(nameOf(addition)) !== true);
+    for (const [name, isStored] of receipts) if (isStored) receipts.delete(name);
+    const unwritten = kept.filter((addition) => !receipts.has(nameOf(addition)));
+    const isDue = unwritten.length >= minIdsToMove && this.#ports.mayWriteReceipts();
+    for (const addition of isDue ? unwritten.slice(0, Math.max(0, maxIdsToMove - receipts.size)) : []) {
+      receipts.set(nameOf(addition), false);
+      this.#writeReceipt(counter, addition, wallMs, (isStored) =>
+        isStored ? receipts.set(nameOf(addition), true) : receipts.delete(nameOf(addition)),
+      );
+    }
+    this.#track(counter, receipts);
+    return kept;
+  }
+
+  #writeReceipt(
+    counter: string,
+    [id, count, atMs]: Addition,
+    wallMs: number,
+    done: (isStored: boolean) => unknown,
+  ): void {
+    const { clock, leader } = this.#ports;
+    const expiry = { ttlMs: Math.ceil(rememberedMs - (wallMs - atMs)), session: "", sessionTtlMs: 0 };
+    const value = withExpiry(expiry, toJsonBytes([count, atMs]));
+    // The write is deferred, because the addition that is being decided takes the next ballot.
+    clock.defer(() =>
+      leader.submit({ key: receiptKey(counter, id), op: "put", value }, ({ code }) => void done(code === "ok")),
+    );
+  }
+
+  /** Keeps the map in LRU order. */
+  #track(counter: string, receipts: Map<string, boolean>): void {
+    this.#receipts.delete(counter);
+    if (receipts.size > 0) this.#receipts.set(counter, receipts);
+    const [oldest] = this.#receipts.keys();
+    if (this.#receipts.size > maxTracked && oldest !== undefined) this.#receipts.delete(oldest);
+  }
 }

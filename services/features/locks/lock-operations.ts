@@ -1,6 +1,7 @@
 /** Decodes and validates the requests about locks, sessions and counters that reach a leader, and encodes their results. */
 import { allKeys, coversKey, keyScope, missingRight } from "#machines/protocol/access";
 import type { Ballot } from "#machines/protocol/ballot";
+import type { EnsembleId } from "#machines/protocol/ensemble-id";
 import { QuorateError } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import { valueIn } from "#machines/protocol/expiry";
@@ -18,20 +19,19 @@ import {
 } from "#machines/protocol/lock";
 import { type ResponseCode, responseCodes } from "#machines/protocol/messages";
 import { valueTooLarge } from "#machines/protocol/object";
-import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { LocksReport } from "#machines/protocol/trace";
 import { type Result, lockLost, unavailable } from "../../consensus/leader/results.ts";
 import type { Decision, LeaderContext } from "../../consensus/feature-interfaces.ts";
-import { addTo, countIn } from "./counter.ts";
+import { type CounterPorts, Counters, countIn } from "./counter.ts";
 import type { Operation, Precondition } from "../../consensus/leader/operation.ts";
 import { Locks } from "./locks.ts";
 import { SessionRights } from "./session-rights.ts";
 import { type ReadKeys, storedLockLoader } from "./stored-locks.ts";
 
-export interface LockOperationsPorts {
-  readonly clock: Clock;
-  readonly leader: Pick<LeaderContext, "epoch" | "submit">;
+export interface LockOperationsPorts extends CounterPorts {
+  readonly leader: Pick<LeaderContext, "epoch" | "submit" | "repairKey">;
+  readonly ensembleId: EnsembleId;
   settings(): Settings;
   /** The limit on the total size of the values in one reply. */
   maxReplyBytes(): number;
@@ -50,10 +50,12 @@ export class LockOperations {
   readonly #sinceMs: number;
   readonly #rights: SessionRights;
   readonly #loadStored: () => void;
+  readonly #counters: Counters;
 
   constructor(ports: LockOperationsPorts) {
     this.#ports = ports;
     this.#loadStored = storedLockLoader(ports.readKeys, ports.leader.submit);
+    this.#counters = new Counters(ports);
     this.#sinceMs = ports.clock.now();
     this.#rights = new SessionRights({ ...ports, claimedBy: (session) => this.#locks.claimedBy(session) });
   }
@@ -78,7 +80,12 @@ export class LockOperations {
     if (lacking !== null) return forbidden(user, request.ensemble, lacking);
     const renewed = this.#locks.renew(session, renewal, sendGrant, user, writable);
     if (renewed === null) return unavailable("there are too many sessions; ask again later");
-    return ok(prefixes === allKeys ? renewed : { ...renewed, writable: prefixes });
+    const { ensembleId } = this.#ports;
+    return ok({
+      ...renewed,
+      ...(prefixes !== allKeys && { writable: prefixes }),
+      ...(ensembleId !== request.ensemble && { ensembleId }),
+    });
   }
 
   /** Handles a `holders` request: it returns the holders of a lock, or the value of a counter. */
@@ -102,8 +109,9 @@ export class LockOperations {
     // Clear the mark of the queued sweep now, because a sweep makes at most one grant and may have to queue another sweep for the next waiter.
     if (command.do === "sweep") this.#sweeping.delete(key);
     if (command.do === "add") {
-      const sum = addTo(present, command, this.#ports.clock.wall());
-      if (sum === undefined)
+      const sum = this.#counters.add(key, present, command);
+      if (sum === "damaged") return { result: unavailable("the record of this addition is being repaired; ask again") };
+      if (sum === "overflow")
         return { result: refusal("INVALID_ARGUMENT", "the counter would leave the range of safe integers") };
       if ((sum.value?.length ?? 0) > this.#maxBytes())
         return {

@@ -11,7 +11,6 @@ import { QuorateError } from "#machines/protocol/errors";
 import {
   fromJsonBytes,
   kindOfLock,
-  lockPermits,
   nameOfLock,
   permitsMismatch,
   toJsonBytes,
@@ -44,6 +43,8 @@ interface Holder {
 interface LockRecord {
   readonly permits: number;
   readonly holders: readonly Holder[];
+  /** `resize` has set the semaphore's permits, so they are kept while it is idle. */
+  readonly isResized?: true;
 }
 
 /** The effect of a lock command. */
@@ -232,7 +233,7 @@ export class Locks {
       case "sweep":
         return this.#grantNext(key, record, ballot, { state: "released" });
       case "resize":
-        return this.#resize(key, { ...record, permits: command.permits }, ballot);
+        return this.#resize(key, { ...record, permits: command.permits, isResized: true }, ballot);
       case "announce": {
         if (own === undefined) return { outcome: { state: "lost" } };
         const holders = record.holders.map((one) => (one === own ? { ...own, value: command.value } : one));
@@ -369,6 +370,7 @@ export class Locks {
     const isCaller = first === caller;
     const outcome: LockOutcome = isCaller ? { state: "granted", token } : otherwise;
     const granted = {
+      ...record,
       permits,
       holders: [...holders, { session, id, ttlMs, weight, value, token, at: Math.round(this.#ports.clock.wall()) }],
     };
@@ -411,7 +413,7 @@ export class Locks {
   // ---------------------------------------------------------------------------------------------------------- records
 
   #write(key: string, record: LockRecord, outcome: LockOutcome): LockDecision {
-    const isGone = record.holders.length === 0 && (record.permits === lockPermits || record.permits === 0);
+    const isGone = record.holders.length === 0 && record.isResized !== true;
     this.#cache(key, record);
     return {
       outcome,
@@ -429,7 +431,10 @@ export class Locks {
   }
 
   #read(key: string, value: Uint8Array | null): LockRecord {
-    const record = value === null ? freeLock : (fromJsonBytes(value) as LockRecord);
+    const stored = value === null ? freeLock : (fromJsonBytes(value) as LockRecord);
+    // An idle semaphore has no size, even if its record still exists: its holders' sessions have ended, or an older version has written it.
+    const isIdle = stored.isResized !== true && !stored.holders.some((holder) => this.#isAlive(holder));
+    const record = isIdle ? { ...stored, permits: 0 } : stored;
     this.#doubtful.delete(key);
     this.#cache(key, record);
     this.#notifyStored(key, record);

@@ -2,11 +2,14 @@
 import { QuorateError } from "#machines/protocol/errors";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#machines/protocol/commit";
+import { ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { expiryIn, valueIn } from "#machines/protocol/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
 import { fromJsonBytes, isLockKey, kindOfLock, nameOfLock } from "#machines/protocol/lock";
+import { isDeletedEnsemble, isRemovedMember, parseLabel, storedKnowledge } from "#machines/protocol/obsolete-copy";
 import { storedKey, userKeyOf } from "#machines/protocol/stored-key";
 import { compareVersions } from "#machines/protocol/watch";
+import { convertManager } from "../format-2/convert.ts";
 import { findObjects } from "../level-db.ts";
 import { nodeFiles } from "../node-files.ts";
 import { checkTables } from "../leveldb/salvage.ts";
@@ -70,9 +73,17 @@ export async function mayHaveLostKeys(dir: string, options?: CheckOptions): Prom
   return findings.some(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
 }
 
-async function* readAll({ peers }: Metadata, db: ReadCopy["db"], isPreviousFormat: boolean): AsyncGenerator<DumpItem> {
+async function* readAll(
+  { peers, manager }: Metadata,
+  db: ReadCopy["db"],
+  isPreviousFormat: boolean,
+): AsyncGenerator<DumpItem> {
+  const known = storedKnowledge(isPreviousFormat ? convertManager(manager) : manager);
   for (const [label, { record }] of peers) {
-    const ensemble = label.slice(0, label.indexOf("/"));
+    const { id, peer } = parseLabel(label);
+    const ensemble = ensembleNameOf(id);
+    // A removed member loses its trust before its first key, so its copy is complete only while it is trusted.
+    if (isDeletedEnsemble(known, id) || (!record.trusted && isRemovedMember(known, { id, peer, record }))) continue;
     // Skip the root ensemble. It holds the state of this cluster, and the cluster that loads the dump creates its own.
     if (ensemble === rootEnsemble) continue;
     const { promised, fact } = record;
@@ -81,7 +92,7 @@ async function* readAll({ peers }: Metadata, db: ReadCopy["db"], isPreviousForma
       members: (fact.views[0] ?? []).map(nodeOf),
       epoch: Math.max(promised.epoch, fact.epoch),
     };
-    yield* readEnsemble(ensemble, db, isPreviousFormat);
+    yield* readEnsemble(id, db, isPreviousFormat);
   }
 }
 

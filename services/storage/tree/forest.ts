@@ -36,6 +36,19 @@ export class Forest<P extends TreePages = TreePages> {
     this.#trees.set(ensemble, { tree, pages: this.#makePages(ensemble) });
   }
 
+  /** Drops the ensemble's tree from memory if it is empty. @returns whether it is empty. */
+  dropIfEmpty(ensemble: EnsembleName): boolean {
+    const isEmpty = this.tree(ensemble)
+      .topHash()
+      .every((byte) => byte === 0);
+    if (isEmpty) this.#trees.delete(ensemble);
+    return isEmpty;
+  }
+
+  has(ensemble: EnsembleName): boolean {
+    return this.#trees.has(ensemble);
+  }
+
   get ensembles(): EnsembleName[] {
     return [...this.#trees.keys()];
   }

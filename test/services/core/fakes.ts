@@ -84,6 +84,9 @@ export class FakeStorage implements Storage {
   record(label: string) {
     return this.records.get(label);
   }
+  labels() {
+    return [...this.records.keys()];
+  }
   manager(): Uint8Array | undefined {
     return this.commits.findLast(({ batch }) => batch.manager !== undefined)?.batch.manager;
   }

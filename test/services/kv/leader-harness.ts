@@ -63,7 +63,11 @@ export class LeaderHarness {
     this.objects = new PeerObjects("demo", this.storage, outbox);
     const { clock, objects } = this;
     const peer = { label: "demo/a", clock, objects, settings: () => this.settings, maxReplyBytes: () => 500_000 };
-    const features = nodeFeatures(clock, { report: () => () => undefined })(peer);
+    const features = nodeFeatures(clock, { report: () => () => undefined })({
+      ...peer,
+      ensembleId: "demo",
+      uses: () => true,
+    });
     objects.observe(features.objectObserver);
     this.leader = new KvLeader({
       self: "a",

@@ -70,6 +70,8 @@ export class OpenSession implements Session {
   #renewedAt: Instant | null = null;
   #renewing: Promise<void> | null = null;
   #epoch = 0;
+  /** The id of the ensemble that has answered the first renewal. */
+  #ensembleId: string | undefined;
   #refusal: QuorateError | null = null;
 
   constructor(ensemble: EnsembleName, ttlMs: number, ports: SessionPorts) {
@@ -160,6 +162,9 @@ export class OpenSession implements Session {
     // If the session has expired while the request was in flight, the response must not revive it.
     this.endIfOver();
     if (this.signal.aborted) return;
+    const { ensembleId = this.ensemble } = renewed;
+    this.#ensembleId ??= ensembleId;
+    if (ensembleId !== this.#ensembleId) return this.#endWithEnsemble();
     const leftMs = countedLeaseMs(this.ttlMs, defaultSettings.clockDrift) - elapsedMs(this.#ports.clock, sentAt);
     if (leftMs <= 0) return;
     this.#renewedAt = sentAt;
@@ -204,6 +209,12 @@ export class OpenSession implements Session {
   /** Asks the leader to end the session. Errors are ignored, because the session also expires at the leader. */
   async #sendEnd(options: CallOptions): Promise<void> {
     await this.#sendRenewal(0, [], options).catch(() => undefined);
+  }
+
+  /** Ends the session, because another ensemble has taken the name of its own. */
+  #endWithEnsemble(): void {
+    this.#refusal = new QuorateError("NO_SUCH_ENSEMBLE", `ensemble ${this.ensemble} was deleted`);
+    this.#actor.send({ type: "end" });
   }
 
   #revoke(refusal: QuorateError): void {

@@ -1,0 +1,202 @@
+/**
+ * Deletes a node's copies of deleted ensembles, and of those from which its peer was removed. See docs/decisions/0031-deletion.md.
+ *
+ * A copy is deleted by ordinary writes, a few hundred keys at a time, so the store is consistent after every step. Nothing records the progress:
+ * after a crash, the same stored knowledge leads to the same decision.
+ */
+import { type EnsembleId, ensembleNameOf } from "#machines/protocol/ensemble-id";
+import { QuorateError } from "#machines/protocol/errors";
+import type { Fact } from "#machines/protocol/fact";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { isDeletedEnsemble, isRemovedMember, parseLabel } from "#machines/protocol/obsolete-copy";
+import type { Clock, Log, Storage, TimerHandle } from "#machines/protocol/ports";
+import type { NodeRecord } from "../cluster/identity/node-record.ts";
+import type { Outbox } from "../runtime/outbox.ts";
+import { listEntries } from "../storage/tree/listing.ts";
+
+export interface ObsoleteCopyPorts {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly storage: Storage;
+  readonly outbox: Outbox;
+  readonly record: Pick<NodeRecord, "manager" | "forgotten" | "pruneForgotten">;
+  /** Whether a peer of the ensemble runs, starts or stops on this node. */
+  isSupervised(id: EnsembleId): boolean;
+  isFixed(ensemble: EnsembleName): boolean;
+}
+
+type Verdict = "deleted" | "removed" | "needed";
+
+const keysPerStep = 512;
+/** The pause after each step leaves the disk to the other ensembles. */
+const pauseMs = 5;
+const retryMs = 60_000;
+
+export class ObsoleteCopies {
+  readonly #ports: ObsoleteCopyPorts;
+  /** By label: the fact from which a peer has learned of its removal. */
+  readonly #removals = new Map<string, Fact>();
+  /** The labels that need no more work until their peer runs again. */
+  readonly #finished = new Set<string>();
+  #timer: TimerHandle = null;
+  #isRunning = false;
+  #isRequested = false;
+  #isClosed = false;
+
+  constructor(ports: ObsoleteCopyPorts) {
+    this.#ports = ports;
+  }
+
+  /** Called when a peer has learned of its removal, and has stopped. */
+  removed(label: string, fact: Fact): void {
+    this.#removals.set(label, fact);
+    this.#finished.delete(label);
+    this.check();
+  }
+
+  /** Looks for obsolete copies, and deletes them in the background, one after the other. */
+  check(): void {
+    this.#isRequested = true;
+    if (this.#isRunning || this.#isClosed) return;
+    const labels = this.#findObsolete();
+    if (labels.length === 0) return;
+    this.#isRunning = true;
+    this.#isRequested = false;
+    void this.#deleteAll(labels);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
+  }
+
+  #findObsolete(): string[] {
+    const { storage, record, isSupervised } = this.#ports;
+    const labels = storage.labels();
+    for (const label of this.#finished) if (isSupervised(parseLabel(label).id)) this.#finished.delete(label);
+    if (record.forgotten.length > 0) this.#pruneForgotten();
+    return labels.filter((label) => !this.#isFinished(label) && this.#judge(label) !== "needed");
+  }
+
+  /** A stopped peer's first record may still be in the outbox, so the store is consulted only after the pending writes. */
+  #pruneForgotten(): void {
+    const { storage, record, outbox } = this.#ports;
+    const candidates = new Set(record.forgotten);
+    outbox.whenDurable(() => {
+      if (this.#isClosed) return;
+      for (const label of storage.labels()) candidates.delete(parseLabel(label).id);
+      record.pruneForgotten((id) => !candidates.has(id));
+    });
+  }
+
+  /** The record of a removed peer is still to be deleted if its ensemble is deleted later. */
+  #isFinished(label: string): boolean {
+    return this.#finished.has(label) && this.#judge(label) !== "deleted";
+  }
+
+  #judge(label: string): Verdict {
+    const { storage, record: node, isSupervised, isFixed } = this.#ports;
+    const { id, peer } = parseLabel(label);
+    const record = this.#isClosed || isSupervised(id) ? undefined : storage.record(label);
+    if (record === undefined) return "needed";
+    // The cluster state says nothing about an ensemble with fixed members, even if it has an entry of that name.
+    const known = isFixed(id)
+      ? { state: null, forgotten: [] }
+      : { state: node.manager?.state ?? null, forgotten: node.forgotten };
+    if (isDeletedEnsemble(known, id)) return "deleted";
+    return isRemovedMember(known, { id, peer, record }, this.#removals.get(label)) ? "removed" : "needed";
+  }
+
+  async #deleteAll(labels: readonly string[]): Promise<void> {
+    let hasFailed = false;
+    for (const label of labels) {
+      await this.#delete(label).catch((error: unknown) => {
+        hasFailed = true;
+        if (!this.#isClosed)
+          this.#ports.log.write("warn", "an obsolete copy could not be deleted; it is tried again", {
+            peer: label,
+            error: String(error),
+          });
+      });
+    }
+    if (hasFailed) await this.#pause(retryMs);
+    this.#isRunning = false;
+    if (this.#isRequested || hasFailed) this.check();
+  }
+
+  async #delete(label: string): Promise<void> {
+    const { storage, outbox, log } = this.#ports;
+    const { id } = parseLabel(label);
+    let keys = 0;
+    for (;;) {
+      const count = await this.#ifObsolete(label, () => this.#removeKeys(label));
+      if (count === undefined) return;
+      if (count === 0) break;
+      if (count === "damaged") await this.#dropDamaged(label);
+      else keys += count;
+      await this.#pause(pauseMs);
+    }
+    await this.#ifObsolete(label, () => storage.release?.(id, keys > 0));
+    await this.#ifObsolete(label, (verdict) => {
+      this.#removals.delete(label);
+      // A removed peer keeps its promises, because it can be added again. A deleted ensemble's id never runs again.
+      if (verdict === "removed") this.#finished.add(label);
+      else {
+        this.#finished.delete(label);
+        outbox.deleteRecord(label);
+      }
+      const reason = verdict === "removed" ? "this node is no member any more" : "the ensemble was deleted";
+      if (keys > 0) log.write("info", `deleted this node's copy of ${ensembleNameOf(id)}: ${reason}`, { keys });
+    });
+  }
+
+  /**
+   * Runs `step` if the copy is obsolete both now and when all pending writes are durable. The first check rests on knowledge that is durable by the
+   * time of the step. The second one finds a peer that has started in between; one that starts later waits for the step's writes.
+   */
+  #ifObsolete<T>(label: string, step: (verdict: Verdict) => T | Promise<T>): Promise<T | undefined> {
+    const verdict = this.#judge(label);
+    if (verdict === "needed") return Promise.resolve(undefined);
+    const attempt = async (): Promise<T | undefined> => (this.#judge(label) === "needed" ? undefined : step(verdict));
+    return new Promise((resolve) => this.#ports.outbox.whenDurable(() => resolve(attempt())));
+  }
+
+  /** @returns the number of keys whose removal is now in the outbox. */
+  #removeKeys(label: string): number | "damaged" {
+    const { storage, outbox } = this.#ports;
+    const { id } = parseLabel(label);
+    const tree = {
+      readPages: (level: number, indices: readonly number[]) => storage.pages(id, level, indices),
+      readSegments: (indices: readonly number[]) => storage.segments(id, indices),
+    };
+    if (storage.topHash(id).every((byte) => byte === 0)) return 0;
+    // The store writes a batch's records before its objects, so a peer that lacks a key is never trusted (PROTOCOL R21).
+    const record = storage.record(label);
+    if (record?.trusted === true) outbox.saveRecord(label, { ...record, trusted: false, copiedEpoch: 0 });
+    try {
+      const entries = listEntries(tree, null, keysPerStep);
+      for (const { key } of entries) outbox.removeObject(id, key);
+      return entries.length;
+    } catch (error) {
+      if (error instanceof QuorateError && error.code === "CORRUPT") return "damaged";
+      throw error;
+    }
+  }
+
+  /** The keys of a damaged segment cannot be listed, so the segment is dropped as a whole. The verification also rebuilds damaged inner pages. */
+  async #dropDamaged(label: string): Promise<void> {
+    const { storage, outbox } = this.#ports;
+    const { id } = parseLabel(label);
+    const report = await this.#ifObsolete(label, () => storage.verify(id));
+    await this.#ifObsolete(label, () => {
+      for (const { segment } of report?.segments ?? []) outbox.dropSegment(id, segment);
+    });
+  }
+
+  /** Never resolves after `close`, which ends the work. */
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      if (!this.#isClosed) this.#timer = this.#ports.clock.setTimer(resolve, ms);
+    });
+  }
+}
