@@ -1,12 +1,20 @@
 /** The entry `quorate/express-session`: a session store that all instances of a web application share. */
 import { type SessionData, Store } from "express-session";
+import type { QuorateError } from "#machines/protocol/errors";
 import { maxTtlMs } from "#machines/protocol/expiry";
-import type { EnsembleClient } from "#machines/protocol/public-types";
+import type { EnsembleClient, Entry } from "#machines/protocol/public-types";
 
 type StoreCallback<T = void> = (error: unknown, result?: T) => void;
 
 /** The time to live of a session whose cookie has no expiry date. */
 const defaultTtlMs = 24 * 3600 * 1000;
+/** Expiry dates that differ by less than this count as the same. */
+const toleranceMs = 1000;
+
+/** A session as `JSON.parse` returns it, which is the form in which express-session expects to read it back. */
+interface StoredSession {
+  cookie?: { expires?: unknown } | null | undefined;
+}
 
 /**
  * Stores Express sessions in an ensemble. Each method passes the `QuorateError` of its ensemble call to its callback.
@@ -26,29 +34,54 @@ export class SessionStore extends Store {
 
   /** Reads a session. The result is null if it does not exist or has expired. */
   override get(id: string, done: StoreCallback<SessionData | null>): void {
-    withCallback(
-      async () => ((await this.#ensemble.get(this.#prefix + id))?.value ?? null) as SessionData | null,
-      done,
-    );
+    withCallback(async () => {
+      const entry = await this.#ensemble.get(this.#prefix + id);
+      return entry === undefined ? null : sessionOf(entry);
+    }, done);
   }
 
   /** Stores a session. It expires with its cookie, or after 24 hours if the cookie has no expiry date. */
   override set(id: string, session: SessionData, done?: StoreCallback): void {
-    withCallback(async () => {
-      // Store the session's JSON form, because express-session expects to read its cookie back in that form.
-      const value = JSON.parse(JSON.stringify(session)) as unknown;
-      await this.#ensemble.put(this.#prefix + id, value, { ttlMs: ttlOf(session) });
-    }, done);
+    withCallback(() => this.#write(this.#prefix + id, jsonFormOf(session)), done);
   }
 
-  /** Extends the expiry of a session without rewriting it. It does not recreate a session that has expired or was destroyed. */
+  /**
+   * Replaces the cookie of a stored session, and with it the expiry. It never overwrites the data of a concurrent `set`, and does not recreate a
+   * session that has expired or was destroyed.
+   */
   override touch(id: string, session: SessionData, done?: StoreCallback): void {
-    withCallback(async () => {
-      await this.#ensemble.touch(this.#prefix + id, ttlOf(session)).catch((error: { code?: string }) => {
-        // PRECONDITION_FAILED means that the session has expired or was destroyed.
-        if (error.code !== "PRECONDITION_FAILED") throw error;
-      });
-    }, done);
+    withCallback(() => this.#touch(this.#prefix + id, jsonFormOf({ cookie: session.cookie })), done);
+  }
+
+  async #touch(key: string, { cookie }: StoredSession): Promise<void> {
+    for (let hasLost = false; ; hasLost = true) {
+      const entry = await this.#ensemble.get(key);
+      if (entry === undefined) return;
+      const stored = decode(entry.value);
+      // The parallel requests of one page all touch the session. One of them has done the work of the others.
+      if (hasLost && Math.abs(ttlOf(stored) - ttlOf({ cookie })) < toleranceMs) return;
+      try {
+        if (JSON.stringify(stored.cookie) === JSON.stringify(cookie) && ttlOf(stored) > 0)
+          return await this.#ensemble.touch(key, ttlOf(stored));
+        return await this.#write(key, { ...stored, cookie }, entry.version);
+      } catch (error) {
+        if (!hasCode(error, "PRECONDITION_FAILED")) throw error;
+      }
+    }
+  }
+
+  /** Stores a session, or deletes it if its cookie has expired. With `version`, it does so only if the entry still has that version. */
+  async #write(key: string, session: StoredSession, version?: string): Promise<void> {
+    const ensemble = this.#ensemble;
+    const ttlMs = ttlOf(session);
+    if (ttlMs <= 0) return version === undefined ? ensemble.delete(key) : ensemble.safeDelete(key, version);
+    const write = (value: unknown): Promise<Entry<unknown>> =>
+      version === undefined ? ensemble.put(key, value, { ttlMs }) : ensemble.update(key, version, value, { ttlMs });
+    return void (await write(session).catch((error: unknown) => {
+      // JSON can hold what a value cannot, such as half a surrogate pair from a truncated user name. Such a session is stored as JSON text.
+      if (hasCode(error, "INVALID_ARGUMENT")) return write(JSON.stringify(session));
+      throw error;
+    }));
   }
 
   /** Deletes a session. */
@@ -70,14 +103,34 @@ export class SessionStore extends Store {
   /** Reads all sessions. */
   override all(done: StoreCallback<SessionData[]>): void {
     const list = this.#ensemble.list({ prefix: this.#prefix });
-    withCallback(async () => (await list.toArray()).map(({ value }) => value as SessionData), done);
+    withCallback(async () => (await list.toArray()).map(sessionOf), done);
   }
 }
 
-function ttlOf({ cookie }: SessionData): number {
-  const expires = cookie.expires === undefined || cookie.expires === null ? undefined : new Date(cookie.expires);
-  const leftMs = expires === undefined ? defaultTtlMs : expires.getTime() - Date.now();
-  return Math.min(maxTtlMs, Math.max(1, Math.ceil(leftMs)));
+function jsonFormOf(session: object): StoredSession {
+  return JSON.parse(JSON.stringify(session)) as StoredSession;
+}
+
+function decode(value: unknown): StoredSession {
+  return (typeof value === "string" ? JSON.parse(value) : value) as StoredSession;
+}
+
+function sessionOf({ value, expiresInMs = 0 }: Entry<unknown>): SessionData {
+  const session = decode(value);
+  // Version 0.1.0 extends an entry without updating its cookie. With that cookie, `save()` would end the session.
+  if (session.cookie && ttlOf(session) <= 0 && expiresInMs > toleranceMs)
+    session.cookie.expires = new Date(Date.now() + expiresInMs).toISOString();
+  return session as SessionData;
+}
+
+/** Returns the milliseconds until the cookie expires. A cookie for the browser's session has null or false as `expires`. */
+function ttlOf({ cookie }: StoredSession): number {
+  const expiresAtMs = cookie?.expires ? new Date(cookie.expires as string).getTime() : NaN;
+  return Number.isNaN(expiresAtMs) ? defaultTtlMs : Math.min(maxTtlMs, expiresAtMs - Date.now());
+}
+
+function hasCode(error: unknown, code: QuorateError["code"]): boolean {
+  return (error as Partial<QuorateError> | undefined)?.code === code;
 }
 
 /** Calls `done` outside the promise chain, so that an exception from the callback is not mistaken for a failure of the call. */

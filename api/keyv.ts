@@ -1,19 +1,35 @@
-/** The entry `quorate/keyv`: a Keyv store for caches that several processes share. */
+/**
+ * The entry `quorate/keyv`: a Keyv store for caches that several processes share. The two supported versions of Keyv handle namespaces differently:
+ *
+ * - Keyv 5 assigns `namespace` to its store. It prefixes each key with `NAMESPACE:`, unless it has `useKeyPrefix: false`.
+ * - Keyv 6 wraps its store. The wrapper prefixes each key with `NAMESPACE::`, and clears a namespace through `iterator`.
+ */
 import { EventEmitter } from "node:events";
 import { QuorateError } from "#machines/protocol/errors";
-import type { EnsembleClient } from "#machines/protocol/public-types";
+import { maxTtlMs } from "#machines/protocol/expiry";
+import type { EnsembleClient, Entry } from "#machines/protocol/public-types";
+
+/** Separates the namespace from a key that Keyv 5 has not prefixed. It differs from the colon, because `iterator` must yield such a key as it came. */
+const bareSeparator = "\u001f";
 
 /**
- * Stores Keyv's entries in an ensemble. Each method rejects with the `QuorateError` of its ensemble call.
+ * Stores Keyv's entries in an ensemble. Each method rejects with the `QuorateError` of its ensemble call. With Keyv 5, each namespace needs its own
+ * `KeyvQuorate`. They can all use the same ensemble.
  * @example
  * const cache = new Keyv({ store: new KeyvQuorate(client.ensemble("cache")) });
  */
 export class KeyvQuorate extends EventEmitter {
-  /** The store claims to be etcd, because Keyv offers `iterator` only for stores with a dialect that it knows. */
+  /** The store claims to be etcd, because Keyv 5 offers `iterator` only for stores with a dialect that it knows. */
   readonly opts = { dialect: "etcd", url: "quorate" };
-  /** Keyv sets the namespace, and prefixes each key with it. */
-  namespace: string | undefined;
   readonly #ensemble: EnsembleClient;
+  #namespace: string | undefined;
+  /** The key prefixes of all namespaces that were assigned. */
+  readonly #prefixes = new Set<string>();
+  /** The number of error listeners at the last assignment of the namespace. Each Keyv adds one before it assigns its namespace. */
+  #listeners = 0;
+  #isUsed = false;
+  /** Whether instances of Keyv 5 with different namespaces use this store. */
+  #isShared = false;
 
   /** @throws QuorateError INVALID_ARGUMENT if `ensemble` is not a result of `client.ensemble(name)`. */
   constructor(ensemble: EnsembleClient) {
@@ -21,47 +37,121 @@ export class KeyvQuorate extends EventEmitter {
     if (typeof (ensemble as Partial<typeof ensemble> | undefined)?.put !== "function")
       throw new QuorateError("INVALID_ARGUMENT", 'KeyvQuorate takes an ensemble, such as client.ensemble("cache")');
     this.#ensemble = ensemble;
+    // Only Keyv 6 reads `capabilities`, before it wraps the store. Its wrapper leaves namespaces to a store that has all batch methods, and that
+    // store could serve only one. Without `deleteMany` each wrapper keeps its own namespace, and reports the result for each deleted key.
+    Object.defineProperty(this, "capabilities", { get: () => void Object.assign(this, { deleteMany: undefined }) });
+  }
+
+  /** The namespace of Keyv 5. */
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  /**
+   * Keyv 5 does not tell a store which instance calls `clear`, so a second instance with another namespace is refused. A store that is already in use
+   * goes on serving the keys of both, and refuses only the ambiguous calls.
+   * @throws QuorateError INVALID_ARGUMENT
+   */
+  set namespace(namespace: string | undefined) {
+    const listeners = this.listenerCount("error");
+    if (this.#listeners > 0 && listeners > this.#listeners && namespace !== this.#namespace) {
+      if (!this.#isUsed) throw sharedStoreError();
+      this.#isShared = true;
+      // The new instance binds `iterator` next, so this function identifies it.
+      this.iterator = (current) => this.#entries(current, current !== namespace);
+    }
+    this.#listeners = listeners;
+    this.#namespace = namespace;
+    this.#prefixes.add(prefixOf(namespace));
   }
 
   /** Returns the value, or `undefined` if the key does not exist. */
   async get(key: string): Promise<unknown> {
-    return (await this.#ensemble.get(key))?.value;
+    return (await this.#read([key]))[0]?.value;
   }
 
   /** Returns the values in the order of `keys`, with `undefined` for a key that does not exist. */
   async getMany(keys: readonly string[]): Promise<unknown[]> {
-    return (await this.#ensemble.getMany(keys)).map((entry) => entry?.value);
+    return (await this.#read(keys)).map((entry) => entry?.value);
   }
 
-  /** Stores a value. `ttl` is its time to live in milliseconds. Without a positive `ttl`, it does not expire. */
+  /** Stores a value. `ttl` is its time to live in milliseconds. With none, 0 or Infinity it does not expire, and with a negative one it has expired. */
   async set(key: string, value: unknown, ttl?: number): Promise<void> {
-    await this.#ensemble.put(key, value, ttl === undefined || ttl <= 0 ? {} : { ttlMs: Math.ceil(ttl) });
+    const ttlMs = Number.isFinite(ttl) ? (ttl as number) : 0;
+    if (ttlMs < 0) return void (await this.delete(key));
+    const [place, ...others] = this.#placesOf(key);
+    await this.#ensemble.put(place, value, ttlMs === 0 ? {} : { ttlMs: Math.min(Math.ceil(ttlMs), maxTtlMs) });
+    for (const other of others) await this.#deleteAt(other);
   }
 
-  /** Stores the entries concurrently. The call is not atomic. */
+  /** Stores the entries concurrently. The call is not atomic. It resolves with `true` for each entry, which Keyv 5 returns although it declares `void`. */
   async setMany(
     entries: readonly { readonly key: string; readonly value: unknown; readonly ttl?: number }[],
   ): Promise<void> {
-    await Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
+    const lastByKey = new Map(entries.map((entry) => [entry.key, entry]));
+    await Promise.all([...lastByKey.values()].map(({ key, value, ttl }) => this.set(key, value, ttl)));
+    return entries.map(() => true) as never;
   }
 
   /** Returns whether the key exists. */
   async has(key: string): Promise<boolean> {
-    return (await this.#ensemble.get(key)) !== undefined;
+    return (await this.#read([key]))[0] !== undefined;
   }
 
   /** Returns for each key whether it exists. */
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
-    return (await this.#ensemble.getMany(keys)).map((entry) => entry !== undefined);
+    return (await this.#read(keys)).map((entry) => entry !== undefined);
   }
 
   /** Deletes a key, and returns whether it existed. Of concurrent calls, only the one that deletes the entry returns true. */
   async delete(key: string): Promise<boolean> {
+    return (await Promise.all(this.#placesOf(key).map((place) => this.#deleteAt(place)))).includes(true);
+  }
+
+  /** Deletes the keys, and returns whether all of them existed. */
+  async deleteMany(keys: readonly string[]): Promise<boolean> {
+    return (await Promise.all(keys.map((key) => this.delete(key)))).every(Boolean);
+  }
+
+  /** Deletes the entries of the namespace. Without a namespace, it deletes all entries of the ensemble. */
+  async clear(): Promise<void> {
+    if (this.#isShared) throw sharedStoreError();
+    await Promise.all(rangesOf(this.#namespace).map(({ prefix }) => this.#ensemble.clear({ prefix })));
+  }
+
+  /** Yields the keys and values of a namespace in key order. */
+  iterator(namespace?: string): AsyncGenerator<[string, unknown], void> {
+    return this.#entries(namespace, this.#isShared);
+  }
+
+  async *#entries(namespace: string | undefined, isAmbiguous: boolean): AsyncGenerator<[string, unknown], void> {
+    if (isAmbiguous) throw sharedStoreError();
+    for (const { prefix, hidden } of rangesOf(namespace))
+      for await (const { key, value } of this.#ensemble.list({ prefix })) yield [key.slice(hidden), value];
+  }
+
+  /** Returns the key under which an entry is written, and then any other under which it may exist. Version 0.1.0 stores a bare key as it is. */
+  #placesOf(key: string): [string, ...string[]] {
+    this.#isUsed = true;
+    if (prefixOf(this.#namespace) === "" || key.startsWith(prefixOf(this.#namespace))) return [key];
+    if (!this.#isShared) return [`${this.#namespace}${bareSeparator}${key}`, ...(key === "" ? [] : [key])];
+    if ([...this.#prefixes].some((prefix) => key.startsWith(prefix))) return [key];
+    throw sharedStoreError();
+  }
+
+  async #read(keys: readonly string[]): Promise<(Entry<unknown> | undefined)[]> {
+    const places = keys.map((key) => this.#placesOf(key));
+    const entries = await this.#ensemble.getMany(places.flat());
+    let end = 0;
+    return places.map(({ length }) => entries.slice(end, (end += length)).find((entry) => entry !== undefined));
+  }
+
+  async #deleteAt(place: string): Promise<boolean> {
     for (;;) {
-      const entry = await this.#ensemble.get(key);
+      const entry = await this.#ensemble.get(place);
       if (entry === undefined) return false;
       try {
-        await this.#ensemble.safeDelete(key, entry.version);
+        await this.#ensemble.safeDelete(place, entry.version);
         return true;
       } catch (error) {
         // PRECONDITION_FAILED means that another client has written the key since the read, so the loop reads it again.
@@ -69,23 +159,22 @@ export class KeyvQuorate extends EventEmitter {
       }
     }
   }
-
-  /** Deletes the keys, and returns whether at least one of them existed. */
-  async deleteMany(keys: readonly string[]): Promise<boolean> {
-    return (await Promise.all(keys.map((key) => this.delete(key)))).includes(true);
-  }
-
-  /** Deletes the entries of the namespace. Without a namespace, it deletes all entries of the ensemble. */
-  async clear(): Promise<void> {
-    await this.#ensemble.clear({ prefix: prefixOf(this.namespace) });
-  }
-
-  /** Yields the keys and values of a namespace in key order. */
-  async *iterator(namespace?: string): AsyncGenerator<[string, unknown], void> {
-    for await (const { key, value } of this.#ensemble.list({ prefix: prefixOf(namespace) })) yield [key, value];
-  }
 }
 
 function prefixOf(namespace: string | undefined): string {
   return namespace === undefined || namespace === "" ? "" : `${namespace}:`;
+}
+
+/** Returns the key ranges of a namespace. `hidden` is the number of leading characters that Keyv does not see. */
+function rangesOf(namespace: string | undefined): { readonly prefix: string; readonly hidden: number }[] {
+  const prefixed = { prefix: prefixOf(namespace), hidden: 0 };
+  const bare = `${namespace}${bareSeparator}`;
+  return prefixed.prefix === "" ? [prefixed] : [prefixed, { prefix: bare, hidden: bare.length }];
+}
+
+function sharedStoreError(): QuorateError {
+  return new QuorateError(
+    "INVALID_ARGUMENT",
+    "with Keyv 5, a KeyvQuorate serves one namespace: give each Keyv its own new KeyvQuorate(ensemble)",
+  );
 }

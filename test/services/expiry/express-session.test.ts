@@ -7,12 +7,18 @@ import { SessionStore } from "#api/express-session";
 import type { EnsembleClient } from "#machines/protocol/public-types";
 import { storeOf, useTestCluster } from "#test/support/test-cluster";
 
-const cluster = useTestCluster("visits", "expiring");
+const cluster = useTestCluster("visits", "expiring", "touched");
 const servers: Server[] = [];
 
 afterEach(() => {
   for (const server of servers.splice(0)) server.close().closeAllConnections();
 });
+
+function answered<T>(call: (done: (error: unknown, result?: T) => void) => void): Promise<T | undefined> {
+  return new Promise((resolve, reject) =>
+    call((error, result) => (error === null ? resolve(result) : reject(error as Error))),
+  );
+}
 
 /** Counts the visits of each session. */
 async function serve(ensemble: EnsembleClient, maxAge?: number): Promise<string> {
@@ -56,10 +62,6 @@ test("a session expires in the ensemble with its cookie; counting, listing and c
   const [entry] = await ensemble.list({ prefix: "session/" }).toArray();
   expect(entry?.expiresInMs).toBeGreaterThan(3_000_000);
   const store = new SessionStore(ensemble);
-  const answered = <T>(call: (done: (error: unknown, result?: T) => void) => void): Promise<T | undefined> =>
-    new Promise((resolve, reject) =>
-      call((error, result) => (error === null ? resolve(result) : reject(error as Error))),
-    );
   expect(await answered<number>((done) => store.length(done))).toBe(3);
   expect(await answered<unknown[]>((done) => store.all(done))).toHaveLength(3);
   await answered<void>((done) => store.clear(done));
@@ -67,4 +69,35 @@ test("a session expires in the ensemble with its cookie; counting, listing and c
   expect(await answered((done) => store.get("none", done))).toBeNull();
   // A session that has ended meanwhile is no error.
   await answered<void>((done) => store.touch("none", { cookie: {} } as session.SessionData, done));
+});
+
+const expiringIn = (ms: number, data = {}) =>
+  ({ cookie: { expires: new Date(Date.now() + ms) }, ...data }) as session.SessionData;
+
+test("saving a session that was extended by touch does not end it, also if version 0.1.0 has extended it", async () => {
+  const ensemble = await storeOf(cluster(), "touched");
+  const store = new SessionStore(ensemble);
+  await answered<void>((done) => store.set("new", expiringIn(600_000), done));
+  await answered<void>((done) => store.touch("new", expiringIn(3_600_000), done));
+  await ensemble.put("session/old", JSON.parse(JSON.stringify(expiringIn(-1000))), { ttlMs: 3_600_000 });
+  for (const id of ["new", "old"]) {
+    const read = await answered<session.SessionData | null>((done) => store.get(id, done));
+    await answered<void>((done) => store.set(id, read as session.SessionData, done));
+    expect((await ensemble.get(`session/${id}`))?.expiresInMs).toBeGreaterThan(3_000_000);
+  }
+});
+
+test("touches that race with a save or a logout undo neither", async () => {
+  const store = new SessionStore(await storeOf(cluster(), "touched"));
+  const read = () => answered<unknown>((done) => store.get("raced", done));
+  const touches = () =>
+    Array.from({ length: 10 }, () => answered<void>((done) => store.touch("raced", expiringIn(3_600_000), done)));
+  await answered<void>((done) => store.set("raced", expiringIn(600_000, { cart: [] }), done));
+  await Promise.all([
+    ...touches(),
+    answered<void>((done) => store.set("raced", expiringIn(600_000, { cart: ["tea"] }), done)),
+  ]);
+  expect(await read()).toMatchObject({ cart: ["tea"] });
+  await Promise.all([...touches(), answered<void>((done) => store.destroy("raced", done))]);
+  expect(await read()).toBeNull();
 });

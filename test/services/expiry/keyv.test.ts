@@ -32,3 +32,47 @@ vitest.test("entries expire in the ensemble, too", async () => {
 vitest.test("a client in the place of an ensemble is refused", () => {
   vitest.expect(() => new KeyvQuorate({ ensemble: () => store } as never)).toThrow("takes an ensemble");
 });
+
+vitest.describe("instances of Keyv with two namespaces on one store", () => {
+  const refusal = vitest.expect.objectContaining({ code: "INVALID_ARGUMENT" }) as Error;
+
+  vitest.test("are refused, and the first stays as it was", async () => {
+    const one = made();
+    const pages = new Keyv({ store: one, namespace: "pages" });
+    vitest.expect(() => new Keyv({ store: one, namespace: "tokens" })).toThrow(refusal);
+    await pages.set("k", 1);
+    await pages.clear();
+    vitest.expect(await pages.get("k")).toBeUndefined();
+  });
+
+  vitest.test("keep their entries if the store was in use, and refuse the calls that could confuse them", async () => {
+    const one = made();
+    const pages = new Keyv({ store: one, namespace: "pages", throwOnErrors: true });
+    await pages.set("k", "page");
+    const tokens = new Keyv({ store: one, namespace: "tokens" });
+    await tokens.set("k", "token");
+    await vitest.expect(pages.clear()).rejects.toThrow(refusal);
+    await vitest.expect(pages.iterator?.(undefined).next()).rejects.toThrow(refusal);
+    vitest.expect([await pages.get("k"), await tokens.get("k")]).toEqual(["page", "token"]);
+  });
+
+  vitest.test("are not assumed when one instance changes its namespace", async () => {
+    const keyv = new Keyv({ store: made(), throwOnErrors: true });
+    keyv.namespace = "renamed";
+    await keyv.set("k", 1);
+    await keyv.clear();
+    vitest.expect(await keyv.get("k")).toBeUndefined();
+  });
+});
+
+vitest.test(
+  "without key prefixes, an entry of version 0.1.0 is found, and does not return after it was replaced",
+  async () => {
+    await store.put("bare", JSON.stringify({ value: "old" }));
+    const keyv = new Keyv({ store: made(), useKeyPrefix: false });
+    vitest.expect(await keyv.get("bare")).toBe("old");
+    await keyv.set("bare", "new");
+    await keyv.clear();
+    vitest.expect(await keyv.get("bare")).toBeUndefined();
+  },
+);
