@@ -1,6 +1,7 @@
 /** Reports a client's requests as OpenTelemetry spans and metrics, if the application has `@opentelemetry/api` installed. */
 import type { Histogram, MeterProvider } from "@opentelemetry/api";
 import type { NodeName } from "#machines/protocol/identifiers";
+import type { Command } from "#services/rpc/command";
 import type { Observe } from "#services/rpc/sending/observers";
 
 type Api = typeof import("@opentelemetry/api");
@@ -27,11 +28,17 @@ export async function findOpenTelemetry(cluster: string): Promise<Observe | unde
   };
 }
 
-function attributesOf(namespace: string, op: string): Record<string, string> {
-  return { "db.system.name": "quorate", "db.namespace": namespace, "db.operation.name": op };
+/** The cluster is the database of the conventions, and an ensemble is a collection in it. */
+function attributesOf(cluster: string, { op, ensemble }: Command): Record<string, string> {
+  return {
+    "db.system.name": "quorate",
+    "db.namespace": cluster,
+    "db.collection.name": ensemble,
+    "db.operation.name": op,
+  };
 }
 
-/** Records durations in the histogram that OpenTelemetry's conventions define for database clients. It has no attribute for the ensemble. */
+/** Records durations in the histogram that OpenTelemetry's conventions define for database clients. */
 function timing({ metrics, createNoopMeter }: Api, cluster: string): Observe {
   const options = { unit: "s", advice: { explicitBucketBoundaries: [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] } };
   let provider: MeterProvider | undefined;
@@ -49,7 +56,7 @@ function timing({ metrics, createNoopMeter }: Api, cluster: string): Observe {
     return {
       sent: () => undefined,
       ended: (error) => {
-        const attributes = attributesOf(cluster, command.op);
+        const attributes = attributesOf(cluster, command);
         if (error !== null) attributes["error.type"] = error.code;
         durations?.record((performance.now() - beganMs) / 1000, attributes);
       },
@@ -65,10 +72,10 @@ function tracing({ trace, context, ProxyTracerProvider, SpanKind, SpanStatusCode
     const provider = trace.getTracerProvider();
     return !(provider instanceof ProxyTracerProvider) || provider.getDelegateTracer("quorate") !== undefined;
   };
-  return ({ op, ensemble }) => {
+  return (command) => {
     if (!hasProvider()) return undefined;
-    const attributes = attributesOf(`${cluster}/${ensemble}`, op);
-    const span = tracer.startSpan(`${op} ${ensemble}`, { kind: SpanKind.CLIENT, attributes });
+    const attributes = attributesOf(cluster, command);
+    const span = tracer.startSpan(`${command.op} ${command.ensemble}`, { kind: SpanKind.CLIENT, attributes });
     const inside = trace.setSpan(context.active(), span);
     let round = trace.getSpan(inside);
     const endRound = (): void => {

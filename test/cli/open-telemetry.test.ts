@@ -34,7 +34,7 @@ test("a put is a span with its quorum round; a refused one says why", async () =
   const [round, put] = exporter.getFinishedSpans();
   expect(put).toMatchObject({
     name: "put demo",
-    attributes: { "db.namespace": "test/demo", "db.operation.name": "put" },
+    attributes: { "db.namespace": "test", "db.collection.name": "demo", "db.operation.name": "put" },
   });
   expect(round).toMatchObject({
     name: "quorum round",
@@ -55,7 +55,12 @@ test("a meter provider that comes later gets the time of each request", async ()
   metrics.disable();
   expect(metric).toMatchObject({
     descriptor: { name: "db.client.operation.duration" },
-    dataPoints: [{ attributes: { "db.operation.name": "get" }, value: { count: 1 } }],
+    dataPoints: [
+      {
+        attributes: { "db.namespace": "test", "db.collection.name": "demo", "db.operation.name": "get" },
+        value: { count: 1 },
+      },
+    ],
   });
 });
 
