@@ -1,4 +1,5 @@
-# Three nodes in Kubernetes. NATS has to run at nats://nats:4222. Apply it with: kubectl apply -f deploy/kubernetes.yaml
+# Three nodes in Kubernetes. Set NATS_URL below, and apply it with: kubectl apply -f deploy/kubernetes.yaml
+# A later change reaches the pods only through: sh deploy/kubernetes-update.sh NAMESPACE
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,8 +30,11 @@ metadata:
 spec:
   serviceName: quorate
   replicas: 3
-  # The first start needs all nodes: none is ready before the others run.
+  # No node is ready without a quorum, so ordered starts would block the first start, and each start after a full outage.
   podManagementPolicy: Parallel
+  # With Parallel, a RollingUpdate deletes a pod even while another is down, and ignores the disruption budget. Evictions respect it.
+  updateStrategy:
+    type: OnDelete
   selector:
     matchLabels: { app: quorate }
   template:
@@ -63,7 +67,9 @@ spec:
                 fieldRef: { fieldPath: metadata.name }
             - { name: QUORATE_CLUSTER, value: shop }
             - { name: QUORATE_MEMBERS, value: "quorate-0,quorate-1,quorate-2" }
-            - { name: NATS_URL, value: "nats://nats:4222" }
+            # Name every NATS server, so that a node starts and reconnects while one of them is down.
+            - name: NATS_URL
+              value: "nats://nats-0.nats-headless:4222,nats://nats-1.nats-headless:4222,nats://nats-2.nats-headless:4222"
           ports:
             - { name: metrics, containerPort: 9464 }
           livenessProbe:
@@ -72,7 +78,10 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /ready, port: metrics }
-            periodSeconds: 5
+            # The disruption budget counts ready pods, so it must learn of a failure quickly.
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 1
           resources:
             requests: { cpu: 250m, memory: 256Mi }
             limits: { memory: 1Gi }

@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { parseServers } from "#api/wiring/nats-urls";
 import { runCli } from "#cli/program";
 import { findTool, systemdTool } from "#test/support/tools";
 
@@ -34,6 +35,20 @@ it("the members in Kubernetes are its pods", () => {
   const replicas = Number(/replicas: (\d+)/.exec(manifest)?.[1]);
   const members = /QUORATE_MEMBERS, value: "([^"]+)"/.exec(manifest)?.[1];
   expect(members).toBe(Array.from({ length: replicas }, (_, n) => `quorate-${n}`).join(","));
+});
+
+it("Kubernetes starts all pods at once, and replaces one only by an eviction that leaves a quorum", () => {
+  const manifest = readFileSync(join(folder, "kubernetes.yaml"), "utf8");
+  expect(manifest).toMatch(/^ {2}podManagementPolicy: Parallel$/m);
+  expect(manifest).toMatch(/^ {2}updateStrategy:\n {4}type: OnDelete$/m);
+  expect(manifest).toMatch(/kind: PodDisruptionBudget\n(?:(?!---).*\n)* {2}maxUnavailable: 1$/m);
+  expect(parseServers(/name: NATS_URL\s+value: "([^"]+)"/.exec(manifest)?.[1]).urls).toHaveLength(3);
+});
+
+it("the unit reads its configuration as a credential, so that the original can be private", () => {
+  const unit = readFileSync(join(folder, "quorate.service"), "utf8");
+  const [, name] = /^ExecStart=.* --config \$\{CREDENTIALS_DIRECTORY\}\/(\S+)$/m.exec(unit) ?? [];
+  expect(unit).toContain(`\nLoadCredential=${name}:/etc/quorate/node.json\n`);
 });
 
 const systemdAnalyze = findTool(systemdTool);
