@@ -7,8 +7,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { connect } from "#api/quorate";
 import type { ConnectionOptions } from "#machines/protocol/public-types";
 import { startTestNats } from "#test/support/nats-server";
-
-type KeyPair = ReturnType<typeof nkeys.createUser>;
+import { jwt } from "./jwt.ts";
 
 const certificates = join(import.meta.dirname, "../fixtures/tls");
 const certificate = (name: string): string => join(certificates, name);
@@ -55,18 +54,6 @@ it("the seed of an nkey, in a file", async () => {
   await expect(connects({ servers: host, nats: { nkey: broken } })).rejects.toThrow(refused);
   await expect(connects({ servers: host, nats: { nkey: broken } })).rejects.not.toThrow("SUSECRET");
 });
-
-/** A JWT as `nsc` makes it. */
-function jwt(issuer: KeyPair, subject: string, type: "operator" | "account" | "user"): string {
-  const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url");
-  const limits = { subs: -1, conn: -1, leaf: -1, imports: -1, exports: -1, data: -1, payload: -1, wildcards: true };
-  const claims = {
-    ...{ jti: "x", iat: Math.floor(Date.now() / 1000), iss: issuer.getPublicKey(), name: type, sub: subject },
-    nats: { type, version: 2, ...(type === "account" ? { limits } : { subs: -1, data: -1, payload: -1 }) },
-  };
-  const signed = `${part({ typ: "JWT", alg: "ed25519-nkey" })}.${part(claims)}`;
-  return `${signed}.${Buffer.from(issuer.sign(Buffer.from(signed))).toString("base64url")}`;
-}
 
 it("a .creds file, which holds a JWT and its key", async () => {
   const [operator, account, user] = [nkeys.createOperator(), nkeys.createAccount(), nkeys.createUser()];
