@@ -26,6 +26,8 @@ const ringScope = "ring:";
 
 /** The maximum length of all rules together, in characters. They are sent in one frame with the cluster's members. */
 export const maxAccessLength = 65_536;
+/** The maximum length of all rules as JSON, which is how a node reports them to a client. */
+export const maxAccessJsonLength = 4 * maxAccessLength;
 /** The maximum length of one scope, which holds an ensemble's name and a key. */
 export const maxScopeLength = 1200;
 

@@ -657,7 +657,7 @@ export interface EnsembleClient<T = unknown> extends Transactions<T> {
   safeDelete(key: string, version: string, options?: CallOptions): Promise<void>;
 
   /**
-   * Reads several keys, each with its own `get`, so the result is not a snapshot.
+   * Reads up to 1,000,000 keys, 1,000 at a time and each with its own `get` and timeout, so the result is not a snapshot.
    * @returns the entries in the order of `keys`, with `undefined` for a key that does not exist.
    * @throws QuorateError like `get`.
    */

@@ -4,7 +4,7 @@
  * quorum has stored in its epoch (PROTOCOL R1, R2).
  * Source: riak_ensemble_root `root_call`, `root_cast`.
  */
-import type { Rights } from "./access.ts";
+import { maxAccessJsonLength, type Rights } from "./access.ts";
 import type { Ballot } from "./ballot.ts";
 import { compareBallots } from "./ballot.ts";
 import { claim } from "./ring-claim.ts";
@@ -124,6 +124,9 @@ export function applyRootCommand(state: ClusterState, command: RootCommand, vsn:
 function setAccess(state: ClusterState, user: string, rights: Rights | null, vsn: Ballot): RootOutcome {
   const others = state.members.access.filter(({ name }) => name !== user);
   const access = rights === null ? others : upsertByName(others, { name: user, ...rights });
+  // This is not part of `validateState`, because a state that an older version has stored may be larger.
+  if (rights !== null && JSON.stringify(access).length > maxAccessJsonLength)
+    return refused("INVALID_ARGUMENT", `the access rules take at most ${maxAccessJsonLength} characters of JSON`);
   return withMembers({ ...state, members: { ...state.members, access } }, state.members.nodes, vsn);
 }
 

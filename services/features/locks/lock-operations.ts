@@ -25,6 +25,7 @@ import { type Result, lockLost, unavailable } from "../../consensus/leader/resul
 import type { Decision, LeaderContext } from "../../consensus/feature-interfaces.ts";
 import { type CounterPorts, Counters, countIn } from "./counter.ts";
 import type { Operation, Precondition } from "../../consensus/leader/operation.ts";
+import { maxSessions } from "./lock-sessions.ts";
 import { Locks } from "./locks.ts";
 import { SessionRights } from "./session-rights.ts";
 import { type ReadKeys, storedLockLoader } from "./stored-locks.ts";
@@ -79,7 +80,8 @@ export class LockOperations {
     const lacking = this.#rights.lacking(session, renewal, prefixes);
     if (lacking !== null) return forbidden(user, request.ensemble, lacking);
     const renewed = this.#locks.renew(session, renewal, sendGrant, user, writable);
-    if (renewed === null) return unavailable("there are too many sessions; ask again later");
+    if (renewed === null)
+      return unavailable(`a user may have at most ${maxSessions} sessions in an ensemble; ask again later`);
     const { ensembleId } = this.#ports;
     return ok({
       ...renewed,

@@ -50,7 +50,7 @@ export const stepMs = 100;
 /** A longer gap between timer ticks means that the process was paused. At most this much of it is counted. */
 const maxStepMs = 3 * stepMs;
 /** The most sessions that one user may have at a leader. */
-const maxSessions = 100_000;
+export const maxSessions = 100_000;
 const maxClosed = 10_000;
 /** The assumed maximum delay of a message. A closed session is remembered for at least this long, so that a late renewal cannot reopen it. */
 const lateMs = 10_000;

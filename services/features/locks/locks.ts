@@ -68,8 +68,10 @@ export interface LockPorts extends SessionTime {
 const maxWaiting = 100_000;
 /** Tickets start at the epoch times this number, so they are higher than the tickets of earlier leaders. */
 const ticketsPerEpoch = 2 ** 21;
-/** The estimated size of a holder in the record, without the value that it publishes. */
-const holderBytes = 300;
+/** The most holders of one lock or semaphore. They are stored as one value, which each grant and release writes again. */
+const maxHolders = 1500;
+/** An upper bound for the size of a holder in the record, without its session, its id and the value that it publishes. */
+const holderBytes = 140;
 /** The most locks that are swept for expired holders in one timer step. */
 const maxSweeps = 128;
 
@@ -80,8 +82,17 @@ function publicHolder({ token, weight, value }: Holder): HolderInfo {
 /** The limits of a report for the inspector, which has to fit into one trace record. */
 const reported = { locks: 50, claims: 12, details: 4, nameLength: 100, sessionLength: 6 };
 
-function sizeOf(holders: readonly { readonly value: string }[]): number {
-  return holders.reduce((sum, { value }) => sum + holderBytes + value.length, 0);
+type Occupant = Pick<Holder, "session" | "id" | "value" | "weight">;
+
+function sizeOf(holders: readonly Occupant[]): number {
+  return holders.reduce(
+    (sum, { session, id, value }) => sum + holderBytes + session.length + id.length + value.length,
+    0,
+  );
+}
+
+function weightOf(holders: readonly Occupant[]): number {
+  return holders.reduce((sum, { weight }) => sum + weight, 0);
 }
 const freeLock: LockRecord = { permits: 0, holders: [] };
 
@@ -258,6 +269,8 @@ export class Locks {
         if (session === undefined) return { outcome: { state: "unknownSession" } };
         if (this.#sessions.isClosed(session, command.id)) return { outcome: { state: "released" } };
         const permits = this.#permitsFor(key, record, command);
+        if (this.#placeOf(key, command) === undefined && command.ticket === 0)
+          this.#checkRoom(record, command, permits);
         const place = this.#placeOf(key, command) ?? this.#join(key, { ...command, permits }, session);
         const waiting: LockOutcome = { state: "waiting", ticket: place.ticket };
         const decision = this.#grantNext(key, record, ballot, waiting, { caller: place });
@@ -312,9 +325,27 @@ export class Locks {
     return place;
   }
 
+  /** @throws QuorateError INVALID_ARGUMENT if there are permits for a new claim, but the record has no room for it. Waiting would hide the limit. */
+  #checkRoom(record: LockRecord, claim: Occupant, permits: number): void {
+    const holders = [...this.#liveHolders(record), claim];
+    if (weightOf(holders) > permits || this.#fits(holders)) return;
+    const limit = `at most ${maxHolders} holders, in a record of at most ${this.#ports.maxBytes()} bytes`;
+    throw new QuorateError(
+      "INVALID_ARGUMENT",
+      `a lock or semaphore has ${limit}: use larger weights, or several names`,
+    );
+  }
+
+  #fits(holders: readonly Occupant[]): boolean {
+    return holders.length <= maxHolders && sizeOf(holders) <= this.#ports.maxBytes();
+  }
+
   #join(key: string, command: LockCommand & { do: "acquire" }, { places, user }: LockSession): Waiter {
     if (!this.#places.acquire(user))
-      throw new QuorateError("UNAVAILABLE", "too many wait for locks here; ask again later");
+      throw new QuorateError(
+        "INVALID_ARGUMENT",
+        `a user may have at most ${maxWaiting} claims waiting for locks in an ensemble`,
+      );
     const { session, id, ttlMs, permits, weight, value, ticket: earlier } = command;
     const queue = this.#queues.get(key) ?? [];
     const first = this.#ports.epoch * ticketsPerEpoch;
@@ -399,8 +430,7 @@ export class Locks {
     });
     if (first === undefined) return undefined;
     const holders = [...this.#liveHolders(record), first];
-    const taken = holders.reduce((sum, { weight }) => sum + weight, 0);
-    return taken <= (record.permits || first.permits) && sizeOf(holders) <= this.#ports.maxBytes() ? first : undefined;
+    return weightOf(holders) <= (record.permits || first.permits) && this.#fits(holders) ? first : undefined;
   }
 
   #notifyGrant({ session: name, id }: Waiter, token: Token): void {

@@ -2,6 +2,9 @@
 import { expect, it, vi } from "vitest";
 // The first `transaction` loads this module, which takes time that is not virtual.
 import "#services/features/transactions/client/transaction";
+import type { Rights } from "#machines/protocol/access";
+import { newCluster } from "#machines/protocol/cluster-state";
+import { applyRootCommand } from "#machines/protocol/root-operations";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 
 const keys = (length: number) => Array.from({ length }, (_, n) => `k${n}`);
@@ -29,4 +32,21 @@ it("getMany of a transaction stops at its limit, however long the array is", asy
     ),
   ).rejects.toMatchObject(refusal("1000"));
   expect(get).not.toHaveBeenCalled();
+});
+
+it("access rules that could not be reported are refused, and a rule can still be removed", () => {
+  const read = Array.from({ length: 1000 }, () => "");
+  let state = newCluster("c", [{ name: "n1", instance: "i1" }]);
+  const set = (user: string, rights: Rights | null) => {
+    const outcome = applyRootCommand(
+      state,
+      { type: "setAccess", user, rights },
+      { epoch: state.members.vsn.epoch + 1, seq: 0 },
+    );
+    if (outcome.ok) ({ state } = outcome);
+    return outcome;
+  };
+  const outcomes = Array.from({ length: 100 }, (_, n) => set(`u${n}`, { read, write: [] }));
+  expect(outcomes.at(-1)).toMatchObject(refusal("262144"));
+  expect([JSON.stringify(state.members.access).length <= 262_144, set("u0", null).ok]).toEqual([true, true]);
 });

@@ -326,3 +326,14 @@ it("a report names the holder and the queue in its order, within its limits", ()
     ],
   });
 });
+
+it("a shared lock whose record is full refuses a further holder, and does not let it wait in silence", () => {
+  const desk = new Desk();
+  let granted = 0;
+  const fill = () => {
+    while (desk.acquire(`${granted}`.padStart(60, "h"), { weight: 1 }).state === "granted") granted += 1;
+  };
+  expect(fill).toThrow("at most 1500 holders, in a record of at most 100000 bytes");
+  expect(desk.stored?.length).toBeLessThanOrEqual(100_000);
+  expect(desk.acquire("writer").state).toBe("waiting");
+});
