@@ -13,8 +13,7 @@ import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { connect, type QuorateClient } from "#api/quorate";
-import { table } from "#cli/output";
+import { connect, type QuorateClient, QuorateError } from "#api/quorate";
 import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
 import { cpuSecondsOf, untilQuiet } from "./processes.ts";
 
@@ -30,6 +29,16 @@ const main = resolve(import.meta.dirname, "../cli/main.js");
 const sampleMs = 50;
 const timeoutMs = 3_600_000;
 const maxGrowth = 1.2;
+/** Four times the default times of elections, so that a busy machine changes no leader in the middle of a job. */
+const settings = Object.entries({
+  tickMs: 400,
+  followerTimeoutMs: 1800,
+  electionJitterMs: 800,
+  quorumTimeoutMs: 1200,
+  prefollowTimeoutMs: 800,
+  probeDelayMs: 400,
+  leaseMs: 1200,
+}).flatMap(([name, value]) => ["--set", `${name}=${value}`]);
 
 interface Cost {
   readonly seconds: number;
@@ -92,35 +101,48 @@ async function fill(client: QuorateClient, entries: number): Promise<void> {
 }
 
 async function catchUp(client: QuorateClient): Promise<void> {
-  await client.admin.updateMembers("source", [{ add: "n2" }], { timeoutMs });
+  await client.admin.updateMembers("source", [{ add: "n2" }], { timeoutMs }).catch((error: unknown) => {
+    // After a change of leader, the next leader continues the change.
+    if (!(error instanceof QuorateError && error.code === "UNKNOWN_OUTCOME")) throw error;
+  });
+  const untilMs = performance.now() + timeoutMs;
   const isCopied = async (): Promise<boolean> =>
     (await client.status()).ensembles["source"]?.peers.some(({ node, trusted }) => node === "n2" && trusted) === true;
-  while (!(await isCopied())) await delay(100);
+  while (!(await isCopied())) {
+    if (performance.now() > untilMs) throw new Error("n2 has not copied the data");
+    await delay(100);
+  }
 }
 
 async function runJobs(url: string, dir: string, megabytes: number): Promise<Record<string, Cost>> {
   const entries = Math.round((megabytes * 1e6) / valueBytes);
   const cluster = `bulk${megabytes}`;
   const target = ["--nats", url, "--cluster", cluster];
-  const nodeFlags = [...target, "--members", "n1", "--log-level", "error"];
+  const nodeFlags = [...target, "--members", "n1", "--log-level", "error", ...settings];
   const [n1, n2] = ["n1", "n2"].map((name) =>
     start("node", "--name", name, "--data", join(dir, name), ...nodeFlags),
   ) as [ChildProcess, ChildProcess];
   const [nodes, file] = [[n1, n2], join(dir, "backup")];
   const client = await connect({ cluster, servers: url });
+  const costs: Record<string, Cost> = {};
+  const record = (job: string, cost: Cost): void => {
+    costs[job] = cost;
+    const times = `${cost.seconds.toFixed(1)} s, ${cost.cpuSeconds.toFixed(1)} s of CPU`;
+    console.log(`${job} of ${megabytes} MB: ${times}, ${cost.megabytes.toFixed(0)} MB of memory`);
+  };
   try {
     await Promise.all(nodes.map((node) => once(node.stdout as NodeJS.ReadableStream, "data")));
     await fill(client, entries);
-    const backup = await command(nodes, entries, "backup", "source", "--out", file, ...target);
-    const restore = await command(nodes, entries, "restore", file, "--as", "source=copy", ...target);
+    record("backup", await command(nodes, entries, "backup", "source", "--out", file, ...target));
+    record("restore", await command(nodes, entries, "restore", file, "--as", "source=copy", ...target));
     await rm(file);
-    const clear = await command(nodes, entries, "kv", "clear", "copy", "--all", "--timeout", "60000", ...target);
+    record("clear", await command(nodes, entries, "kv", "clear", "copy", "--all", "--timeout", "60000", ...target));
     await untilQuiet(nodes.flatMap(({ pid }) => pid ?? []));
-    const copying = await measure(n2, [n1], catchUp(client));
+    record("catch-up", await measure(n2, [n1], catchUp(client)));
     await Promise.all(nodes.map(stop));
     // The dump of the new member also shows that its copy is complete.
-    const dump = await command([], entries, "dump", join(dir, "n2"), "--out", file);
-    return { backup, restore, clear, "catch-up": copying, dump };
+    record("dump", await command([], entries, "dump", join(dir, "n2"), "--out", file));
+    return costs;
   } finally {
     await client.close();
     await Promise.all(nodes.map(stop));
@@ -135,13 +157,6 @@ try {
   for (const megabytes of sizes) {
     const dir = await mkdtemp(join(tmpdir(), "quorate-bench-"));
     const costs = await runJobs(nats.url, dir, megabytes).finally(() => rmSync(dir, { recursive: true, force: true }));
-    const rows = Object.entries(costs).map(([job, cost]) => [
-      job,
-      cost.seconds.toFixed(1),
-      cost.cpuSeconds.toFixed(1),
-      cost.megabytes.toFixed(0),
-    ]);
-    console.log(table([[`${megabytes} MB`, "wall, s", "CPU, s", "memory, MB"], ...rows]));
     results.push(costs);
   }
 } finally {
