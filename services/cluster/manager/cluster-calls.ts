@@ -53,12 +53,12 @@ export class ClusterCalls {
   #isSyncingRoot = false;
   /** The local cluster state and the root ensemble's ballot before the last `#syncWithRoot`. If neither has changed, there is nothing to merge. */
   #lastChecked: { readonly state: ClusterState; readonly ballot: string } | null = null;
-  readonly #creations: RootBatches;
+  readonly #batches: RootBatches;
   readonly #replacing = new Set<EnsembleName>();
 
   constructor(ports: ClusterCallPorts) {
     this.#ports = ports;
-    this.#creations = new RootBatches(ports.clock, (command, timeoutMs) => this.#change(command, { timeoutMs }));
+    this.#batches = new RootBatches(ports.clock, (command, timeoutMs) => this.#change(command, { timeoutMs }));
   }
 
   async enable(options?: CallOptions): Promise<void> {
@@ -75,9 +75,7 @@ export class ClusterCalls {
   async createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
     checkName("the ensemble", ensemble);
     const command = { type: "createEnsemble", name: ensemble, ...checkNewEnsemble(config) } as const;
-    // A batched command cannot be cancelled, so a call with a signal is sent alone.
-    if (options?.signal === undefined) await this.#creations.add(command, this.#timeout(options));
-    else await this.#change(command, options);
+    await this.#changeInBatch(command, options);
   }
 
   ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
@@ -89,7 +87,7 @@ export class ClusterCalls {
   async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions, seen: Sighting = {}): Promise<void> {
     checkName("the ensemble", ensemble);
     const epoch = Math.max(seen.epoch ?? 0, ensembleNamed(this.#member().state, ensemble)?.vsn.epoch ?? 0);
-    await this.#change({ type: "deleteEnsemble", name: ensemble, ...seen, epoch }, options);
+    await this.#changeInBatch({ type: "deleteEnsemble", name: ensemble, ...seen, epoch }, options);
   }
 
   /** @param rights null removes the user's rule. */
@@ -217,6 +215,13 @@ export class ClusterCalls {
   async #syncWithRoot(state: ClusterState): Promise<ClusterState> {
     await this.#change({ type: "setEnsemble", known: state });
     return this.#member().state;
+  }
+
+  /** A batched command cannot be cancelled, so a call with a signal is sent alone. */
+  #changeInBatch(command: RootCommand, options: CallOptions | undefined): Promise<void> {
+    return options?.signal === undefined
+      ? this.#batches.add(command, this.#timeout(options))
+      : this.#change(command, options);
   }
 
   async #change(command: RootCommand, options?: CallOptions): Promise<void> {

@@ -96,6 +96,7 @@ export class RootBatches {
 const rejectionCodes: ReadonlySet<string> = new Set([
   "ENSEMBLE_EXISTS",
   "INVALID_ARGUMENT",
+  "NO_SUCH_ENSEMBLE",
   "NOT_IN_CLUSTER",
   "UNAVAILABLE",
 ]);
