@@ -305,6 +305,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     administer("members", "demo", "--remove", gone);
     await show("controls");
     await page.locator('[data-views="1"]', { hasText: stay.join(", ") }).waitFor();
+    await page.locator("[data-keys]", { hasText: "tombstones" }).waitFor();
     await show("cluster");
     await peer(gone).filter({ hasText: "none" }).waitFor();
     administer("members", "demo", "--add", gone);

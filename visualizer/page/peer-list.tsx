@@ -1,7 +1,7 @@
 /** Each actor of the chart in a row: where it is, and what of its context helps a reader. */
 import { placeOf, viewsOf, viewsText } from "../active-state.ts";
 import type { ActorNow } from "../stream.ts";
-import { chart, group, isOfClients, leaders, shown } from "./selection.ts";
+import { chart, group, isOfClients, leaders, shown, sizeOf } from "./selection.ts";
 import { LockList } from "./lock-list.tsx";
 import { RequestList } from "./request-list.tsx";
 import { route } from "./route.ts";
@@ -48,6 +48,7 @@ export function PeerList() {
         </table>
       )}
       <Members actors={rows} />
+      <Size />
     </section>
   );
 }
@@ -59,6 +60,17 @@ function Members({ actors }: { readonly actors: readonly ActorNow[] }) {
   return (
     <p class="members" data-views={views.length}>
       <span class="muted-text">{views.length === 1 ? "members" : "joint views"}</span> {viewsText(views)}
+    </p>
+  );
+}
+
+function Size() {
+  const size = chart.value?.name === "peer" ? sizeOf(group.value) : undefined;
+  if (size === undefined) return null;
+  const parts = (["keys", "tombstones", "bytes"] as const).map((part) => `${part} ${size[part].toLocaleString("en")}`);
+  return (
+    <p class="members" data-keys={size.keys}>
+      <span class="muted-text">size</span> {parts.join(", ")}
     </p>
   );
 }

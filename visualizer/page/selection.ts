@@ -1,5 +1,6 @@
 /** Which chart is shown, and which actors are on it. */
 import { computed } from "@preact/signals";
+import type { EnsembleSize } from "#machines/protocol/size";
 import type { LocksReport } from "#machines/protocol/trace";
 import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../active-state.ts";
 import type { ActorNow, LogEntry } from "../stream.ts";
@@ -75,6 +76,14 @@ export const locks = steady<LocksReport>(() => {
   };
   return { ...report, locks: report.locks.toSorted((a, b) => a.name.localeCompare(b.name)) };
 });
+
+/** The size that the ensemble's leader has reported last, or undefined. */
+export function sizeOf(ensemble: string): EnsembleSize | undefined {
+  const leader = nameOf(leaders.value.get(ensemble)?.actor ?? "");
+  const { keys, tombstones, bytes } = world.value.actors.get(`size:${leader}`)?.context ?? {};
+  const isComplete = typeof keys === "number" && typeof tombstones === "number" && typeof bytes === "number";
+  return isComplete ? { keys, tombstones, bytes } : undefined;
+}
 
 export const chosenLock = computed(() => {
   const fitting = locks.value.locks.filter(({ kind }) => kind === "election" || chart.value?.name !== "candidate");
