@@ -1,5 +1,5 @@
 /**
- * `npm run bench:bulk`: the time and memory of backup, restore, catch-up, clear and dump at two sizes. Every command and every node runs with a heap
+ * `node dist/bench/bulk.js`: the time and memory of backup, restore, catch-up, clear and dump at two sizes. Every command and every node runs with a heap
  * of 128 MB. It exits with 1 if a job fails, or if its time grows more than 1.2 times as fast as the data. It needs Linux, and free disk space of
  * seven times the larger size.
  */
