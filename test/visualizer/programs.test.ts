@@ -132,6 +132,8 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
       await eventually(`${attribute} has changed`, async () => (await read()) !== before);
       expect(await sizeFaults(page)).toEqual([]);
     };
+    await page.getByRole("button", { name: "Details" }).click();
+    await page.locator(".minimap").waitFor();
     await inSight("p0");
     for (let n = 0; n < 299; n += 1) actor.send({ type: "next" });
     await active("p299");

@@ -39,6 +39,8 @@ export interface ChartView {
   readonly hasLabels: boolean;
   /** In a view without labels: arrows still name their events, without guards. */
   readonly hasEventNames?: boolean;
+  /** If present, the top-level states are packed into rows without arrows, and the rows have this ratio of width to height. */
+  readonly listAspect?: number;
   /** Whether top-level states have room for the tokens of several actors. */
   readonly hasTokens: boolean;
 }

@@ -9,12 +9,35 @@ import { assemble, type PartContent, headOf, inset, type ChartPart, partsOf, sca
 
 /** Half the distance between the arrows of two directions. */
 const apart = 6;
+/** The distance between the states of a list. */
+const listGap = 8;
 
 /** `isFinal`: layout.ts would draw the same. */
 export function gridLayout(definition: ChartDefinition, view: ChartView): { drawing: Drawing; isFinal: boolean } {
   const root = partsOf(definition, view);
+  if (view.listAspect !== undefined)
+    return { drawing: { machine: definition.id, ...inList(root, view.listAspect) }, isFinal: true };
   const isFinal = (part: ChartPart): boolean => suitsGrid(part) && part.children.every(isFinal);
   return { drawing: { machine: definition.id, ...allInGrids(root) }, isFinal: isFinal(root) };
+}
+
+/** Packs a part's children like words in a paragraph, and draws no arrows. */
+function inList({ children }: ChartPart, aspect: number): PartContent {
+  const heads = children.map(headOf);
+  const rowHeight = titleRow + listGap;
+  const length = heads.reduce((sum, { width }) => sum + width + listGap, 0);
+  // A row loses half a state at its end, on average.
+  const maxWidth = inset + Math.sqrt(length * rowHeight * aspect) + length / heads.length / 2;
+  let [x, y, width] = [inset, listGap, 0];
+  const cells = children.map((part, at) => {
+    const head = heads[at]!;
+    if (x > inset && x + head.width > maxWidth) [x, y] = [inset, y + rowHeight];
+    const cell = { part, block: assemble(head, []), at: { x, y, ...head } };
+    x += head.width + listGap;
+    width = Math.max(width, x);
+    return cell;
+  });
+  return assemble({ width: width - listGap + inset, height: y + rowHeight }, cells);
 }
 
 export function allInGrids(part: ChartPart): PartContent {

@@ -73,8 +73,13 @@ export function zoomBy(factor: number, around?: Point): void {
   });
 }
 
-export function zoomToFit(): void {
-  zoom.value = 0;
+/** Whether nobody has zoomed or moved the camera. */
+export const isUntouched = computed(() => isFollowing.value && (zoom.value ?? 0) === 0);
+
+/** Chooses between the whole drawing and a readable size. A zoom that a person has set stays. */
+export function showWhole(isWhole: boolean): void {
+  if ((zoom.peek() ?? 0) !== 0) return;
+  zoom.value = isWhole ? 0 : null;
   aim(false);
 }
 

@@ -28,6 +28,8 @@ const layoutText = {
   failed: "No better layout was found in time. Collapse states, or use the table.",
 };
 
+const listText = "Too large for arrows: see “Overview”.";
+
 export function ChartPane() {
   const [current, picture] = [chart.value, drawn.value];
   if (current === null) return <section class="pane chart-pane" aria-label="Statechart" />;
@@ -44,7 +46,7 @@ export function ChartPane() {
       <div class="toolbar">
         <LastTransition />
         <span class={trouble === "" ? "hint" : "problem"} role="status">
-          {trouble || layoutText[picture?.layout ?? "final"]}
+          {trouble || (picture?.view.listAspect === undefined ? layoutText[picture?.layout ?? "final"] : listText)}
         </span>
         {!isWorkbench.value && <Heat />}
         <button

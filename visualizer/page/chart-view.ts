@@ -31,7 +31,7 @@ const machine = computed(() => chart.value?.name);
 export const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
 export const place = computed(() => `${isFirstPage.value} ${machine.value}`);
 /** Changes when the workbench has loaded an edited chart under the same name. */
-const revision = computed(() =>
+export const revision = computed(() =>
   isWorkbench.value && chart.value !== null ? definitionHash(chart.value.definition) : "",
 );
 /** Collapsed states are kept by path, because an edit changes their indexes. */
@@ -63,14 +63,24 @@ export function toggleState(path: string): void {
   const at = chart.peek()?.definition.states.findIndex((state) => state.path === path) ?? -1;
   const collapsed = new Set(view.peek().collapsed);
   if (!collapsed.delete(at)) collapsed.add(at);
-  chooseView({ ...view.peek(), collapsed: [...collapsed].sort((a, b) => a - b) }, path);
+  chooseCollapsed(
+    [...collapsed].sort((a, b) => a - b),
+    path,
+  );
+}
+
+/** A list has no room for inner states, so expanding one leaves the list. */
+function chooseCollapsed(collapsed: readonly number[], state: string): void {
+  const { listAspect, ...withArrows } = view.peek();
+  const staysList = listAspect !== undefined && collapsed.length === withArrows.collapsed.length;
+  chooseView(staysList ? view.peek() : { ...withArrows, collapsed }, state);
 }
 
 /** Expands the states around it. */
 export function revealState(path: string): void {
   const states = chart.peek()?.definition.states ?? [];
   const collapsed = view.peek().collapsed.filter((at) => !isWithin(path, states[at]?.path ?? ""));
-  chooseView({ ...view.peek(), collapsed }, path);
+  chooseCollapsed(collapsed, path);
 }
 
 const quickLayout = computed(() => {

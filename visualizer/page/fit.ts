@@ -1,17 +1,27 @@
-/** Opens a chart at the most detailed level that fits the frame with readable text. "Fit" repeats that search. */
+/**
+ * Shows a chart whole, at the most detailed level that fits the frame with readable text. The search runs when a chart opens and on
+ * "Fit". It runs again after an edit or a resize of the window, unless a person has chosen another view or moved the camera.
+ */
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { levelsOf, mayFit } from "../chart/levels.ts";
-import { fitScale, follow, frame, readable, zoomToFit } from "./camera.ts";
-import { chooseView, chosenView, drawn, isFirstPage, place, view } from "./chart-view.ts";
+import { overviewOf } from "../chart/parts.ts";
+import { fitScale, follow, frame, isUntouched, readable, showWhole } from "./camera.ts";
+import { chooseView, chosenView, drawn, isFirstPage, place, revision, view } from "./chart-view.ts";
 import { reads } from "./reads.ts";
 import { chart, hasTokens } from "./selection.ts";
 import { tests } from "./tests.ts";
 
-/** Below this scale the names of states would be cut, so a chart opens at a readable size around its active state instead. */
-const minOpeningScale = 0.65;
+/** Below this scale the names of states would be cut, so the overview gives way to a list of states without arrows. */
+const minOverviewScale = 0.65;
+/** Below this scale a state has no room for any text, so only "Fit" shows such a list whole. */
+const minListScale = 0.33;
+/** A window that is being dragged is fitted once it has rested for this long. */
+const resizeRestMs = 150;
 
 /** The level that is being tried. Null when no search is in progress. */
 const trial = signal<{ readonly level: number; readonly isRequested: boolean } | null>(null);
+/** The choices of a view that the search has made. All others are a person's. */
+const ownChoices = new WeakSet<object>();
 
 const isReady = computed(() => chart.value !== null && frame.value.width > 0);
 
@@ -19,15 +29,17 @@ function tryFrom(first: number, isRequested: boolean): void {
   const definition = chart.peek()?.definition;
   if (definition === undefined) return;
   const levels = levelsOf(definition, hasTokens.peek());
-  const room = { width: frame.peek().width / readable, height: frame.peek().height / readable };
-  const level = levels.findIndex(
-    (one, at) => at >= first && (at === levels.length - 1 || mayFit(definition, one, room)),
-  );
-  const next = levels[level];
+  const { width, height } = frame.peek();
+  const level = levels.findIndex((one, at) => {
+    const minScale = at === levels.length - 1 ? minOverviewScale : readable;
+    return at >= first && mayFit(definition, one, { width: width / minScale, height: height / minScale });
+  });
+  const next = levels[level] ?? { ...overviewOf(definition, hasTokens.peek()), listAspect: width / height };
   batch(() => {
-    trial.value = next === undefined ? null : { level, isRequested };
-    if (next !== undefined) chooseView(next);
-    else if (isRequested || fitScale.peek() >= minOpeningScale) zoomToFit();
+    trial.value = { level: level === -1 ? levels.length : level, isRequested };
+    chooseView(next);
+    ownChoices.add(chosenView.peek()!);
+    showWhole(true);
   });
 }
 
@@ -36,28 +48,52 @@ export function fit(): void {
   tryFrom(0, true);
 }
 
-// The first page has its overview already, and the player of tests needs every label to mark what is not covered.
+/** The first page has its overview already, and the player of tests needs every label to mark what is not covered. */
+function refit(): void {
+  const chosen = chosenView.peek();
+  const isOwnView = chosen === undefined ? !isFirstPage.peek() && tests.peek() === null : ownChoices.has(chosen);
+  if (isReady.peek() && isOwnView && isUntouched.peek()) tryFrom(0, false);
+}
+
 effect(() => {
-  reads(place.value);
-  if (!isReady.value) return;
+  reads(place.value, revision.value, isReady.value);
   untracked(() => {
     trial.value = null;
-    if (!isFirstPage.peek() && tests.peek() === null && chosenView.peek() === undefined) tryFrom(0, false);
+    refit();
+  });
+});
+
+// The frame also changes when a toolbar wraps, which a refit can cause. So only the window is observed.
+let resizeTimer: ReturnType<typeof setTimeout> | undefined;
+addEventListener("resize", () => {
+  clearTimeout(resizeTimer);
+  resizeTimer = setTimeout(refit, resizeRestMs);
+});
+
+// A view that a person chooses ends the search, and opens at a readable size.
+effect(() => {
+  if (chosenView.value === undefined || ownChoices.has(chosenView.value)) return;
+  untracked(() => {
+    trial.value = null;
+    showWhole(false);
   });
 });
 
 effect(() => {
-  const [tried, picture, definition] = [trial.value, drawn.value, chart.peek()?.definition];
-  if (tried === null || definition === undefined) return;
-  const wanted = JSON.stringify(view.value);
-  const isOverridden = wanted !== JSON.stringify(levelsOf(definition, hasTokens.peek())[tried.level]);
+  const [tried, picture, wanted, definition] = [trial.value, drawn.value, view.value, chart.peek()?.definition];
+  if (tried === null || definition === undefined || picture?.place !== place.peek()) return;
   if (
-    !isOverridden &&
-    (picture?.place !== place.peek() || picture.layout === "pending" || JSON.stringify(picture.view) !== wanted)
+    picture.layout === "pending" ||
+    JSON.stringify(picture.view) !== JSON.stringify(wanted) ||
+    picture.revision !== revision.peek()
   )
     return;
   untracked(() => {
-    if (isOverridden || fitScale.peek() >= readable) trial.value = null;
-    else tryFrom(tried.level + 1, tried.isRequested);
+    const { level, isRequested } = tried;
+    const overviewLevel = levelsOf(definition, hasTokens.peek()).length - 1;
+    const minScale = level < overviewLevel ? readable : level === overviewLevel ? minOverviewScale : 0;
+    if (fitScale.peek() < minScale) return tryFrom(level + 1, isRequested);
+    trial.value = null;
+    return showWhole(fitScale.peek() < readable && (isRequested || fitScale.peek() >= minListScale));
   });
 });
