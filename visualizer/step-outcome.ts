@@ -27,6 +27,13 @@ export function annotationOf(record: TraceRecord | undefined, name: keyof StepAn
   return typeof value === "string" ? value : undefined;
 }
 
+/** Returns the message of a child's error if the step handled one, as with `onError`. */
+export function childErrorOf({ kind, event, data: { error } }: TraceRecord): string | undefined {
+  if (kind !== "step" || !event.startsWith("xstate.error.")) return undefined;
+  const { message = error ?? "no message" } = Object(error) as { readonly message?: unknown };
+  return typeof message === "string" ? message : JSON.stringify(message);
+}
+
 /** Returns whether an actor received an event and took no transition. */
 export function isIgnored(record: TraceRecord): boolean {
   return (

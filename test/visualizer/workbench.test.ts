@@ -165,6 +165,12 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     );
   });
 
+  it("logs why an invoked promise failed", async () => {
+    const src = fromPromise(() => Promise.reject(new Error("503 down")));
+    await inspected(createMachine({ initial: "a", states: { a: { invoke: { src, onError: "b" } }, b: {} } }));
+    await logged(/a → b, after a failure: 503 down/);
+  });
+
   it("opens a big chart at a level that fits, with the log in sight; its details have a minimap", async () => {
     const range = (count: number, make: (n: number) => object) =>
       Object.fromEntries(Array.from({ length: count }, (_, n) => [`s${n}`, make(n)]));
@@ -193,6 +199,33 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     );
     await press("Fit");
     await page.locator('.collapsed[data-state="s5"] .title').waitFor();
+  });
+
+  const ring = (count: number) => {
+    const states = Array.from({ length: count }, (_, n) => [
+      `step${n}`,
+      { on: { next: `step${(n + 1) % count}`, skip: `step${(n * 7) % count}` } },
+    ]);
+    return createMachine({ initial: "step0", states: Object.fromEntries(states) });
+  };
+
+  it("opens a huge flat chart whole, with every name", async () => {
+    await inspected(ring(300));
+    await page.locator('[data-layout="final"]:not(:has(.minimap)) .on[data-state="step0"]').waitFor();
+    expect(await page.locator(".chart text", { hasText: /^step\d+$/ }).count()).toBe(300);
+  });
+
+  it("fits a chart again when the window is resized", async () => {
+    onTestFinished(() => page.setViewportSize({ width: 1440, height: 900 }));
+    await page.setViewportSize({ width: 390, height: 400 });
+    await inspected(ring(12));
+    await page.getByText("Too large for arrows").waitFor();
+    await page.setViewportSize({ width: 2000, height: 2000 });
+    await page.locator('[data-layout="final"] .edge-label', { hasText: "skip" }).first().waitFor();
+    await page.setViewportSize({ width: 390, height: 400 });
+    await page.getByText("Too large for arrows").waitFor();
+    await press("Details");
+    await page.locator(".minimap").waitFor();
   });
 
   it("names the election that happened while no page was open, and the lock that outlived it; Pause stops the keys", async () => {

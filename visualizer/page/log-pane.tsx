@@ -3,7 +3,7 @@ import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
 import { filterFields, parseFilter } from "../filter.ts";
 import { groupOfRecord, isMove, nameOf } from "../active-state.ts";
-import { annotationOf, isIgnored } from "../step-outcome.ts";
+import { annotationOf, childErrorOf, isIgnored } from "../step-outcome.ts";
 import type { StreamEntry, LogEntry } from "../stream.ts";
 import { cursor, hello, isLive, look, missed, moves, news, slowStretch } from "./model.ts";
 import { chart, group, isProgram } from "./selection.ts";
@@ -153,7 +153,8 @@ function Row({
 
 function outcomeClass(record: LogEntry["record"]): string {
   if (!isProgram.value) return "";
-  return annotationOf(record, "@status") === "error" ? " failed" : isIgnored(record) ? " quiet ignored" : "";
+  const hasFailed = annotationOf(record, "@status") === "error" || childErrorOf(record) !== undefined;
+  return hasFailed ? " failed" : isIgnored(record) ? " quiet ignored" : "";
 }
 
 const Step = memo(({ entry }: { readonly entry: LogEntry }) => {

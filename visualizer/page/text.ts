@@ -2,7 +2,7 @@
 import type { Json } from "#machines/protocol/trace";
 import { boxesOf, isMove, placeOf } from "../active-state.ts";
 import type { StreamEntry, LogEntry } from "../stream.ts";
-import { annotationOf, isIgnored, refusingGuards } from "../step-outcome.ts";
+import { annotationOf, childErrorOf, isIgnored, refusingGuards } from "../step-outcome.ts";
 import { gapText } from "../world.ts";
 import { charts } from "./model.ts";
 import { findTransition, isProgram } from "./selection.ts";
@@ -63,7 +63,9 @@ function outcomeText(record: LogEntry["record"]): string {
   const status = annotationOf(record, "@status");
   if (status === "error") return `failed: ${annotationOf(record, "@error")}`;
   if (status === "stopped") return "stopped";
-  if (!isIgnored(record)) return changeText(record);
+  const childError = childErrorOf(record);
+  if (!isIgnored(record))
+    return `${changeText(record)}${childError === undefined ? "" : `, after a failure: ${childError}`}`;
   const guards = guardsThatRefused(record);
   return guards.length === 0 ? "ignored" : `refused by ${guards.map((guard) => `[${guard}]`).join(", ")}`;
 }
