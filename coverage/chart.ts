@@ -9,6 +9,8 @@ import {
   type AnyStateNode,
   type AnyTransitionDefinition,
 } from "xstate";
+import { attempt, join } from "./infer/recording-proxy.ts";
+import { isActorRef } from "./values.ts";
 
 export interface TransitionInfo {
   /** The id `<source path>|<event>|<index>`, which traces and diagrams use too. */
@@ -134,7 +136,33 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
     initial: initialPaths(copy.root as AnyStateNode),
   };
   for (const { id, guarded, definition } of transitions) if (guarded) instrumentGuard(chart, id, definition);
+  for (const invoked of nodes.flatMap((node) => node.invoke)) tolerateInput(chart, invoked);
   return chart;
+}
+
+/**
+ * An actor's `input` function may assert what a stubbed guard would have checked, or the state of a child, which never runs here. Such
+ * a failure is no fault of the chart, so it only omits the input.
+ */
+function tolerateInput(chart: Chart, invoked: { input?: unknown }): void {
+  const { input } = invoked;
+  if (typeof input !== "function") return;
+  const tolerant = (args: GuardArgs): unknown => {
+    try {
+      return input(args);
+    } catch (error) {
+      let isExcused = Object.keys(chart.decisions).length > 0;
+      const getSnapshot = (): boolean => (isExcused = true);
+      const fields = Object.entries(args.context ?? {}).map(([key, one]) => [
+        key,
+        isActorRef(one) ? { getSnapshot } : one,
+      ]);
+      attempt(() => input({ ...args, context: Object.fromEntries(fields) }));
+      if (isExcused) return undefined;
+      throw error;
+    }
+  };
+  invoked.input = Object.assign(tolerant, { toString: () => String(input) });
 }
 
 const idleActor = fromPromise(() => new Promise(() => undefined));
@@ -248,10 +276,6 @@ export function leafPaths(value: unknown, above = ""): string[] {
   const inner = Object.entries((value ?? {}) as object);
   if (inner.length === 0) return above === "" ? [] : [above];
   return inner.flatMap(([name, below]) => leafPaths(below, join(above, name)));
-}
-
-function join(above: string, name: string): string {
-  return above === "" ? name : `${above}.${name}`;
 }
 
 // ------------------------------------------------------------------------------------------------------------- guards

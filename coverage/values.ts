@@ -112,9 +112,12 @@ function objectText(value: object, path: string, options: KeyWalk): string {
       .join(",")}}`;
   } else if (tag === "Date") text = `Date(${Number(value)})`;
   else if (tag === "RegExp") text = `RegExp(${String(value as RegExp)})`;
+  else if (isUrl(tag)) text = `${tag}(${String(value as URL)})`;
   else if (ArrayBuffer.isView(value)) text = `${tag}[${bytesOf(value).join(",")}]`;
   else if (value instanceof Error) text = `${value.name}(${JSON.stringify(value.message)})`;
   else {
+    // A platform object, such as an AbortController, keeps its state in private slots.
+    if (tag !== "Object") options.notice?.(path, `an instance of ${tag}`);
     const record = value as Readonly<Record<string, unknown>>;
     const parts = Object.keys(record)
       .sort()
@@ -127,6 +130,8 @@ function objectText(value: object, path: string, options: KeyWalk): string {
   known.set(value, text);
   return text;
 }
+
+const isUrl = (tag: string): boolean => tag === "URL" || tag === "URLSearchParams";
 
 function bytesOf(view: ArrayBufferView): number[] {
   return [...new Uint8Array(view.buffer, view.byteOffset, view.byteLength)];
@@ -187,7 +192,7 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && tagOf(value) === "Object" && !isActorRef(value);
 }
 
-/** Whether a value can be printed as a literal. Functions, symbols, actor references and cycles cannot. */
+/** Whether a value can be printed as a literal. Functions, symbols, actor references, platform objects and cycles cannot. */
 export function isWritable(value: unknown): boolean {
   let isWhole = true;
   try {
@@ -255,8 +260,6 @@ export function withText<F extends (...args: never) => unknown>(run: F, text: ()
   return run;
 }
 
-export const hasText = (value: unknown): value is () => unknown => typeof value === "function" && texts.has(value);
-
 const width = 112;
 const plainName = /^[A-Za-z_$][\w$]*$/;
 
@@ -306,6 +309,7 @@ export function bodyLiteral(value: object, indent: string, options: LiteralOptio
   }
   if (tag === "Date") return `new Date(${Number(value)})`;
   if (tag === "RegExp") return String(value as RegExp);
+  if (isUrl(tag)) return `new ${tag}(${JSON.stringify(String(value as URL))})`;
   if (ArrayBuffer.isView(value)) {
     if (tag === "Uint8Array") return `new Uint8Array([${bytesOf(value).join(", ")}])`;
     return `new ${tag}(new Uint8Array([${bytesOf(value).join(", ")}]).buffer)`;
@@ -331,7 +335,7 @@ export function bodyLiteral(value: object, indent: string, options: LiteralOptio
 const reserved = new RegExp(
   "^(await|break|case|catch|class|const|continue|debugger|default|delete|do|else|enum|export|extends|false|finally|for|function|if|" +
     "implements|import|in|instanceof|interface|let|new|null|package|private|protected|public|return|static|super|switch|this|throw|true|" +
-    "try|typeof|var|void|while|with|yield|arguments|eval|undefined|NaN|Infinity|Array|Date|Error|Map|Object|Set|__proto__)$",
+    "try|typeof|var|void|while|with|yield|arguments|eval|undefined|NaN|Infinity|Array|Date|Error|Map|Object|Set|URL\\w*|__proto__)$",
 );
 
 /** Whether generated code can declare a constant with this name. */

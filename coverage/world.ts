@@ -215,15 +215,7 @@ export class Stepper {
   }
 
   #on(world: World, run: (draft: WorldDraft) => void): Step {
-    const draft: WorldDraft = {
-      snapshot: world.snapshot,
-      nowMs: world.nowMs,
-      timers: [...world.timers],
-      settled: world.settled,
-      order: world.order,
-      events: world.events,
-      ...emptyRecord(),
-    };
+    const draft: WorldDraft = { ...world, timers: [...world.timers], ...emptyRecord() };
     return this.#run(draft, world, () => run(draft));
   }
 

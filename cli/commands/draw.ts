@@ -6,7 +6,8 @@ import { drawMachine } from "#api/inspection/draw-machine";
 import { QuorateError } from "#machines/protocol/errors";
 import { freeName } from "#visualizer/active-state";
 import { visibleText } from "#visualizer/chart/text";
-import { loadModels, safeFileName } from "../coverage/load.ts";
+import { type LoadedModel, loadModels, safeFileName } from "../coverage/load.ts";
+import { isFolder, machineFiles } from "../coverage/targets.ts";
 import { withUserCode } from "../coverage/user-code.ts";
 import { type Terminal, UsageError } from "../output.ts";
 
@@ -39,7 +40,7 @@ export function addDrawCommand(program: Command, terminal: Terminal): void {
   program
     .command("draw")
     .description("draw the statecharts of source files as SVG or Mermaid")
-    .argument("<file...>", "FILE or FILE#EXPORT")
+    .argument("<file...>", "FILE, FILE#EXPORT or a folder")
     .addOption(new Option("--format <name>", "the format to write").choices(["svg", "mermaid"]).default("svg"))
     .option("--out <dir>", "write one file for each machine into this directory (else: print a single chart)")
     .option("--check", "write nothing; fail if a drawing in --out is missing or out of date")
@@ -52,7 +53,7 @@ export function addDrawCommand(program: Command, terminal: Terminal): void {
 async function draw(targets: readonly string[], flags: DrawFlags, terminal: Terminal): Promise<void> {
   const { out, check } = flags;
   if (check === true && out === undefined) throw new UsageError("--check needs --out: it says which files to compare");
-  const pictures = await withUserCode(targets.join(", "), terminal, () => drawAll(targets, flags));
+  const pictures = await withUserCode(targets.join(", "), terminal, () => drawAll(targets, flags, terminal));
   if (out === undefined) return terminal.out(pictures.map(({ text }) => text).join(""));
   const outdated: string[] = [];
   try {
@@ -76,10 +77,23 @@ async function draw(targets: readonly string[], flags: DrawFlags, terminal: Term
 }
 
 /** Loads every file before it draws, so that an error in one of them leaves no partial output. */
-async function drawAll(targets: readonly string[], flags: DrawFlags): Promise<Picture[]> {
+async function drawAll(targets: readonly string[], flags: DrawFlags, terminal: Terminal): Promise<Picture[]> {
   const { format, overview = false, conditions = [] } = flags;
-  const loaded = [];
-  for (const target of targets) loaded.push(...(await loadModels(target, { cwd: process.cwd(), conditions })));
+  const loaded: LoadedModel[] = [];
+  for (const target of targets) {
+    const before = loaded.length;
+    for (const file of isFolder(target) ? machineFiles(target) : [target]) {
+      try {
+        loaded.push(...(await loadModels(file, { cwd: process.cwd(), conditions })));
+      } catch (error) {
+        if (file === target || !(error instanceof UsageError)) throw error;
+        terminal.err(`skipped: ${visibleText(error.message)}\n`);
+      }
+    }
+    if (loaded.length === before) throw new UsageError(`there is no XState 5 machine in ${target}`);
+  }
+  for (const { model, notice } of loaded)
+    if (notice !== undefined) terminal.err(`${visibleText(`${model.name}: ${notice}`)}\n`);
   const models = [...new Map(loaded.map(({ model }) => [model.machine, model])).values()];
   if (flags.out === undefined && models.length > 1) {
     const names = visibleText(models.map(({ name }) => name).join(", "));

@@ -29,9 +29,9 @@ import { defaultLimits } from "#coverage/plan/explore";
 import { QuorateError } from "#machines/protocol/errors";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { chartSvg } from "#visualizer/chart/svg";
-import { type Terminal, toJson, UsageError } from "../output.ts";
+import { describeError, type Terminal, toJson, UsageError } from "../output.ts";
 import { coversChart, isOfEarlierRelease } from "./earlier-file.ts";
-import type { LoadOptions } from "./load.ts";
+import { adoptEnvironmentOf, type LoadOptions } from "./load.ts";
 import { locateTransitions } from "./locate.ts";
 import { searchModel, throttled } from "./search.ts";
 import { findTargets, isFolder, type Target } from "./targets.ts";
@@ -78,7 +78,7 @@ interface Result {
 const defaultMaxSteps = 10;
 
 export function loadOptions({ conditions }: GenerateOptions): LoadOptions {
-  return { cwd: process.cwd(), ...(conditions === undefined ? {} : { conditions }) };
+  return { cwd: process.cwd(), willRun: true, ...(conditions === undefined ? {} : { conditions }) };
 }
 
 /** @returns the reasons why the command fails */
@@ -87,6 +87,7 @@ export async function generateTests(
   options: GenerateOptions,
   terminal: Terminal,
 ): Promise<string[]> {
+  adoptEnvironmentOf(options.runner);
   const ownServers = openServers();
   const closeServers = (): void => openServers().forEach((server) => ownServers.includes(server) || server.close());
   const { targets, faults } = await findTargets(names, loadOptions(options), (text) =>
@@ -112,9 +113,9 @@ export async function generateTests(
       faults.push(...result.faults.map((fault) => prefix + fault));
       if (options.report === "text") terminal.out(prefix + toText(result.report));
     } catch (error) {
-      if (!(error instanceof MachineFailure)) throw error;
-      if (!isSeveral) throw new QuorateError("CONFIG", error.message);
-      faults.push(prefix + error.message);
+      if (error instanceof UsageError) throw error;
+      if (!isSeveral) throw error instanceof MachineFailure ? new QuorateError("CONFIG", error.message) : error;
+      faults.push(prefix + describeError(error).message);
     }
   }
   if (options.report !== "text") terminal.out(await formatReports(results, options, isSeveral));
@@ -170,6 +171,7 @@ async function cover(job: Job): Promise<Result> {
     ...found,
     cuts: target.from.isModel ? found.cuts : searchCuts,
     notices: [
+      ...(target.notice === undefined ? [] : [target.notice]),
       ...found.notices,
       ...notices,
       ...stubs.map((name) => `no payload controls the guard ${name}: the tests stub its result`),
@@ -219,7 +221,7 @@ function fileNameOf(target: Target, all: readonly Target[]): string {
 
 function commandOf(
   names: readonly string[],
-  { runner, out = ".", conditions, strict, effort = 1 }: GenerateOptions,
+  { runner, out = ".", conditions, strict, effort = 1, criterion, maxSteps, seed }: GenerateOptions,
 ): string {
   const quoted = (word: string): string =>
     /^[\w@%+=:,./#-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
@@ -229,9 +231,17 @@ function commandOf(
     ...(conditions === undefined ? [] : ["--conditions", conditions.join(",")]),
     ...(effort === 1 ? [] : ["--effort", String(effort)]),
     ...(strict === true ? ["--strict"] : []),
+    ...(criterion === undefined ? [] : ["--criterion", criterion.join(",")]),
+    ...(maxSteps === undefined ? [] : ["--max-steps", String(maxSteps)]),
+    ...(seed === undefined ? [] : ["--seed", String(seed)]),
   ]
     .map(quoted)
     .join(" ");
+}
+
+/** Returns the flags of a command from `commandOf` that change the content of a test file. */
+function flagsOf(command: string): string {
+  return command.replace(/^.*? --out (?:'.*?'(?= |$)|\S+)/, "");
 }
 
 /** Returns the specifier with which a test file imports its machine. */
@@ -265,6 +275,9 @@ async function writeTests(
   if (path === null) return { written: null, faults: [] };
   const { runner, strict = false } = options;
   const text = emit(plan, { runner, strict, command, from: { ...target.from, path: importPath(job, path) } });
+  const earlier = /^.*written by `(.*)`/.exec(old ?? "")?.[1];
+  const otherFlags =
+    earlier !== undefined && flagsOf(earlier) !== flagsOf(command) && `was written with other flags: \`${earlier}\``;
   if (options.check === true) {
     if (old === null) return { written: null, faults: [`${path} is missing`] };
     // The first line names the command, and a folder and a file in it select the same machine.
@@ -276,11 +289,16 @@ async function writeTests(
     )
       return {
         written: null,
-        faults: [`${path} is stale: the chart or its model has changed. Write it again without --check`],
+        faults: [
+          otherFlags
+            ? `${path} is stale, or it only ${otherFlags}. Check it with those flags`
+            : `${path} is stale: the chart or its model has changed. Write it again without --check`,
+        ],
       };
   } else {
     mkdirSync(dirname(path), { recursive: true });
     if (old !== text) writeFileSync(path, text);
+    if (otherFlags) terminal.err(`${printable(`note: until now, ${path} ${otherFlags}`)}\n`);
     terminal.err(`${printable(old === text ? `${path} is up to date` : `wrote ${path}`)}\n`);
   }
   // The tests load the same file, so the ports on which it listens must be free again.

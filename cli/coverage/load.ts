@@ -5,13 +5,15 @@ import { basename, dirname, extname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import type { AnyStateMachine } from "xstate";
-import { placeOfPath, type Source } from "#coverage/emit/emit";
+import { nodesBelow } from "#coverage/chart";
+import { placeOfPath, type Runner, type Source } from "#coverage/emit/emit";
 import { seeded } from "#coverage/freeze";
 import { callWithGuesses, machinesMade, madeIn } from "#coverage/infer/machine-factories";
 import { defineModel, isMachine, isModel, type Model } from "#coverage/model";
+import { messageOf } from "#coverage/world";
 import { QuorateError } from "#machines/protocol/errors";
 import { type Alias, type ConfigLoader, findAlias, missingImport } from "./alias.ts";
-import { locateError } from "./error-location.ts";
+import { locateError, locateInitial } from "./error-location.ts";
 import { projectOf } from "./written.ts";
 import { UsageError } from "../output.ts";
 
@@ -22,6 +24,8 @@ export interface LoadedModel {
   /** Its text, and that of the files beside it that it imports. */
   readonly text: string;
   readonly from: Omit<Source, "path">;
+  /** Says which arguments were guessed, if a factory has made the machine. */
+  readonly notice?: string;
 }
 
 export interface LoadOptions {
@@ -30,12 +34,15 @@ export interface LoadOptions {
   readonly conditions?: readonly string[];
   /** Runs the file anew, if it was loaded before. */
   readonly isAgain?: boolean;
+  /** Whether the machine is going to run. The arguments of a factory then include what its guards and assignments read. */
+  readonly willRun?: boolean;
   /** Receives the absolute path of each source file that the load reads, also if it fails. */
   readonly files?: Set<string>;
 }
 
 type Exports = Readonly<Record<string, unknown>>;
-type FoundModel = Pick<LoadedModel, "model" | "from">;
+type FactoryOptions = Pick<LoadOptions, "willRun"> & { readonly path: string };
+type FoundModel = Pick<LoadedModel, "model" | "from" | "notice">;
 
 /** The files that have read the clock or random numbers while loading. Node.js runs a module only once, so the set outlives a load. */
 const seededFiles = new Set<string>();
@@ -67,6 +74,11 @@ export async function preloadBundler(target: string, cwd: string): Promise<void>
   if (typescript.has(extname(target.replace(/#[^#]*$/, "")))) await findVite(cwd);
 }
 
+/** vitest sets `NODE_ENV` unless it is set, so a machine must see the same value while its tests are planned. */
+export function adoptEnvironmentOf(runner: Runner): void {
+  if (runner === "vitest") process.env["NODE_ENV"] ??= "test";
+}
+
 /** Turns a machine's name into a file name without directories or control characters. */
 export function safeFileName(name: string): string {
   const safe = name.replaceAll(/[^\p{L}\p{N}_.-]+/gu, "-").replaceAll(/^[.-]+|-+$/g, "");
@@ -96,10 +108,26 @@ async function loadWith(target: string, given: LoadOptions, select: typeof pickA
     await import("#coverage/browser");
     return load();
   });
-  const found = await select(result as Exports, madeIn(path, machines), path, file, wanted);
+  const found = await select(result as Exports, madeIn(path, machines), { ...options, path }, file, wanted);
   const needsSeed = seededFiles.has(path) || [...options.files].some((one) => seededFiles.has(basename(one)));
   const needs = { ...(needsBrowser ? { needsBrowser } : {}), ...(needsSeed ? { needsSeed } : {}) };
-  return found.map(({ model, from }) => ({ model, path, text, from: { ...from, ...needs } }));
+  for (const { model } of found) checkInitialStates(model.machine, file, options);
+  return found.map((one) => ({ ...one, path, text, from: { ...one.from, ...needs } }));
+}
+
+/** XState resolves `initial` only when it is first read, so a wrong name would otherwise fail in the middle of a command. */
+function checkInitialStates(machine: AnyStateMachine, file: string, { files = new Set(), cwd }: LoadOptions): void {
+  for (const node of nodesBelow(machine.root)) {
+    try {
+      void node.initial;
+    } catch (error) {
+      const place = locateInitial(node.config.initial, [...files], cwd);
+      throw new QuorateError(
+        "CONFIG",
+        `${file} has an invalid machine: ${messageOf(error)}${place && ` (at ${place})`}`,
+      );
+    }
+  }
 }
 
 /** Returns the existing files that a file imports by a relative path. */
@@ -131,7 +159,7 @@ function textAround(path: string): string {
 async function pickAll(
   found: Exports,
   made: readonly AnyStateMachine[],
-  path: string,
+  options: FactoryOptions,
   file: string,
   wanted: string,
 ): Promise<FoundModel[]> {
@@ -147,12 +175,12 @@ async function pickAll(
   if (hidden.length > 0) return hidden.map((machine) => useHidden(machine, file));
   const fromFactories: FoundModel[] = [];
   for (const [name, value] of entries)
-    fromFactories.push(...(await pickMade({ [name]: value }, [], file, path).then(Array.of<FoundModel>, () => [])));
+    fromFactories.push(...(await pickMade({ [name]: value }, [], file, options).then(Array.of<FoundModel>, () => [])));
   // Two functions of one file often make the same machine.
   const distinct = fromFactories.filter(
     ({ model }, at) => fromFactories.findIndex((other) => isSameChart(other.model.machine, model.machine)) === at,
   );
-  return distinct.length > 0 ? distinct : [await pick(found, made, path, file, wanted)];
+  return distinct.length > 0 ? distinct : [await pick(found, made, options, file, wanted)];
 }
 
 function isSameChart(a: AnyStateMachine, b: AnyStateMachine): boolean {
@@ -181,7 +209,7 @@ function rootMachines(made: readonly AnyStateMachine[]): Map<string, AnyStateMac
 async function pick(
   found: Exports,
   made: readonly AnyStateMachine[],
-  path: string,
+  options: FactoryOptions,
   file: string,
   wanted: string,
 ): Promise<FoundModel> {
@@ -195,7 +223,7 @@ async function pick(
   }
   const models = usable.filter(([, value]) => isModel(value));
   const [first, ...others] = models.length > 0 ? models : usable;
-  if (first === undefined) return pickMade(found, made, file, path);
+  if (first === undefined) return pickMade(found, made, file, options);
   const distinct = others.filter(([, value]) => value !== first[1]);
   if (distinct.length > 0)
     throw new UsageError(`${file} exports several: choose one, as in ${file}#${first[0]} (there are ${list})`);
@@ -207,7 +235,7 @@ async function pickMade(
   found: Exports,
   made: readonly AnyStateMachine[],
   file: string,
-  path: string,
+  options: FactoryOptions,
 ): Promise<FoundModel> {
   const own = rootMachines(made);
   const [hidden, ...others] = own.values();
@@ -222,8 +250,8 @@ async function pickMade(
     const isClass = /^class\b/.test(String(value));
     const make = (...args: unknown[]): unknown =>
       isClass ? Reflect.construct(value, args) : (value as (...all: unknown[]) => unknown)(...args);
-    const first = await callFor(make, value.length, `${isClass ? "new " : ""}${called}`, path);
-    if (first?.machine !== undefined) return useMade(first.machine, name, first.code);
+    const first = await callFor(make, value.length, `${isClass ? "new " : ""}${called}`, options);
+    if (first?.machine !== undefined) return useFactory(first.machine, name, first.code);
     // An object may make its machine only when it is asked to.
     const { result: object, code = "" } = first ?? {};
     const methods =
@@ -235,14 +263,17 @@ async function pickMade(
         (...args) => run.apply(object, args) as unknown,
         run.length,
         `(${code}).${method}`,
-        path,
+        options,
       );
-      if (second?.machine !== undefined) return useMade(second.machine, name, second.code);
+      if (second?.machine !== undefined) return useFactory(second.machine, name, second.code);
     }
   }
   const names = Object.keys(found).join(", ");
+  const advice = Object.values(found).some((value) => typeof value === "function")
+    ? ". No function made one from guessed arguments: call your factory, and export its result"
+    : "";
   throw new UsageError(
-    `${file} exports no XState 5 machine and no model${names === "" ? "" : ` (it exports ${names})`}`,
+    `${file} exports no XState 5 machine and no model${names === "" ? "" : ` (it exports ${names})`}${advice}`,
   );
 }
 
@@ -251,12 +282,12 @@ async function callFor(
   make: (...args: unknown[]) => unknown,
   count: number,
   name: string,
-  path: string,
+  { path, willRun }: FactoryOptions,
 ): Promise<
   { readonly machine: AnyStateMachine | undefined; readonly result: unknown; readonly code: string } | undefined
 > {
   try {
-    const { machines, result: called } = await machinesMade(() => callWithGuesses(make, count), path);
+    const { machines, result: called } = await machinesMade(() => callWithGuesses(make, count, willRun), path);
     const { result, code: args } = called as ReturnType<typeof callWithGuesses>;
     const code = `${name}(${args})`;
     if (isMachine(result)) return { machine: result, result, code };
@@ -273,6 +304,12 @@ async function callFor(
 
 function useMade(machine: AnyStateMachine, name: string, made: string): FoundModel {
   return { model: defineModel(machine), from: { name, isModel: false, as: nameFor(machine), made } };
+}
+
+function useFactory(machine: AnyStateMachine, name: string, made: string): FoundModel {
+  const call = made.replace(/^await machineIn\(\(\) => (.*), ".*"\)$/s, "$1").replaceAll(/\s+/g, " ");
+  const notice = `the machine comes from a factory, with guessed arguments: ${call}. To choose them, export the machine that it returns`;
+  return { ...useMade(machine, name, made), ...(/\([^()]/.test(call) && { notice }) };
 }
 
 function nameFor({ id }: AnyStateMachine): string {
@@ -367,6 +404,8 @@ async function importWith(vite: Vite, path: string, options: LoadOptions, alias:
   const server = await vite.createServer({
     configFile: false,
     root: options.cwd,
+    // vitest loads the written tests in this mode.
+    ...(options.willRun === true && { mode: "test" }),
     logLevel: "silent",
     appType: "custom",
     server: { middlewareMode: true, hmr: false, ws: false, watch: null },

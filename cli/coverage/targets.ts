@@ -19,7 +19,7 @@ export function isFolder(path: string): boolean {
 }
 
 /** Lists the source files below a folder that create a machine or a model. Other files are never loaded. */
-function machineFiles(folder: string): string[] {
+export function machineFiles(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap((entry) => {

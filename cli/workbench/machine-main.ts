@@ -7,7 +7,7 @@ import { defineModel } from "#coverage/model";
 import { QuorateError } from "#machines/protocol/errors";
 import { freeName } from "#visualizer/active-state";
 import { chartDefinition } from "#visualizer/chart/definition";
-import { type LoadedModel, loadModels, preloadBundler } from "../coverage/load.ts";
+import { adoptEnvironmentOf, type LoadedModel, loadModels, preloadBundler } from "../coverage/load.ts";
 import { searchModel } from "../coverage/search.ts";
 import { describeError } from "../output.ts";
 import type { MachineCall, MachineReply, WorkbenchOptions } from "./messages.ts";
@@ -22,8 +22,14 @@ let opened: { readonly loaded: LoadedModel; readonly options: WorkbenchOptions }
 let simulation: Simulation | undefined;
 
 async function load(options: WorkbenchOptions, wanted: string): Promise<Result> {
+  adoptEnvironmentOf(options.runner);
   const all = new Map<string, LoadedModel>();
-  for (const one of await loadModels(options.target, { cwd: process.cwd(), conditions: options.conditions, files }))
+  for (const one of await loadModels(options.target, {
+    cwd: process.cwd(),
+    conditions: options.conditions,
+    files,
+    willRun: true,
+  }))
     all.set(freeName(all, one.model.name), one);
   const names = [...all.keys()];
   const name = all.has(wanted) ? wanted : (names[0] ?? "");
@@ -55,7 +61,9 @@ async function handle(call: MachineCall): Promise<Result> {
   else if (call.type === "guard") simulation.answer(call.key, call.answer);
   else if (call.type === "back") simulation.back(call.step);
   else if (call.type === "restart") simulation.restart(call.json);
-  return { simulation: { view: viewOf(simulation), saved: simulation.saved } };
+  const view = viewOf(simulation);
+  const notice = view.notice || (opened.loaded.notice ?? "").replace(/^t(.*)/s, "T$1.");
+  return { simulation: { view: { ...view, notice }, saved: simulation.saved } };
 }
 
 const send = process.send?.bind(process);

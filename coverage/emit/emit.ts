@@ -84,7 +84,7 @@ export function emitModel(model: AnyModel, from: Source): string {
     "// @ts-nocheck: found by `quorate coverage --init`. Names and values are guesses: correct them.",
     ...importsOf(from, name, ["defineModel"]),
     "",
-    `export const ${name}Model = ${modelCode(name, model)};`,
+    `export const ${name}Model = ${modelCode(name, model, model.name === model.machine.id ? undefined : model.name)};`,
     "",
   ].join("\n");
 }
@@ -121,9 +121,9 @@ function importsOf(from: Source, local: string, runtime: readonly string[], othe
   ];
 }
 
-function modelCode(machine: string, model: AnyModel): string {
+function modelCode(machine: string, model: AnyModel, name?: string): string {
   const { input, inputs, events, outcomes, outsideGuards, waits, abstract, cover, limits } = model;
-  const parts = { input, inputs, events, outcomes, outsideGuards, waits, abstract, cover, limits };
+  const parts = { name, input, inputs, events, outcomes, outsideGuards, waits, abstract, cover, limits };
   const given = Object.fromEntries(
     Object.entries(parts).filter(
       ([, part]) => part !== undefined && (typeof part !== "object" || Object.keys(part as object).length > 0),

@@ -112,11 +112,14 @@ export function report(
 // --------------------------------------------------------------------------------------------------------------- text
 
 const maxListed = 40;
+const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
+const sizeOf = ({ tests, steps, transitions, explored }: Report): string =>
+  `${counted(tests, "test")}, ${counted(steps, "step")} for ${counted(transitions, "transition definition")} ` +
+  `(${counted(explored.states, "state")} explored in ${counted(explored.steps, "step")})`;
 
 export function toText(found: Report): string {
   const lines = [
-    `${found.machine}: ${found.tests} tests, ${found.steps} steps for ${found.transitions} transition definitions ` +
-      `(${found.explored.states} states explored in ${found.explored.steps} steps)`,
+    `${found.machine}: ${sizeOf(found)}`,
     ...found.criteria.map(
       ({ criterion, covered, total, unreachable, ratio }) =>
         `  ${criterion.padEnd(12)} ${percent(ratio).padStart(6)}  ${covered} of ${total}${unreachable === 0 ? "" : `, ${unreachable} unreachable`}`,
@@ -136,11 +139,13 @@ export function toText(found: Report): string {
     ...sections("what threw (the payload may be at fault)", thrownLines(found.failures)),
     ...(found.run === null
       ? []
-      : [`run: ${found.run.tests - found.run.failed} of ${found.run.tests} tests passed, ${found.run.steps} steps`]),
+      : [
+          `run: ${found.run.tests - found.run.failed} of ${counted(found.run.tests, "test")} passed, ${counted(found.run.steps, "step")}`,
+        ]),
     ...(found.written === null
       ? []
       : [
-          `${found.written.path}: ${found.written.passed ? `${found.written.tests} tests passed` : `FAILED: ${found.written.message}`}`,
+          `${found.written.path}: ${found.written.passed ? `${counted(found.written.tests, "test")} passed` : `FAILED: ${found.written.message}`}`,
         ]),
     ...(found.mutation === null ? [] : mutationLines(found.mutation)),
   ];
@@ -292,8 +297,7 @@ export function toHtml(found: Report, picture = ""): string {
   return [
     `<!doctype html><html lang="en"><meta charset="utf-8"><title>${escape(found.machine)}: coverage</title><style>${style}</style>`,
     `<h1>${escape(found.machine)}</h1>`,
-    `<p>${found.tests} tests, ${found.steps} steps for ${found.transitions} transition definitions; ` +
-      `${found.explored.states} states explored in ${found.explored.steps} steps.</p>`,
+    `<p>${sizeOf(found)}.</p>`,
     `<table><tr><th>criterion</th><th class="n">covered</th><th></th><th class="n">items</th><th class="n">unreachable</th></tr>${rows.join("")}</table>`,
     picture === "" ? "" : `<div class="picture">${picture}</div>`,
     list("Not covered", listed(found, false)),

@@ -7,7 +7,6 @@ import { nodesBelow, operandsOf, type Chart } from "../chart.ts";
 import { declaredFor } from "../plan/declared.ts";
 import {
   actionsAround,
-  assignmentOf,
   builtinOf,
   functionsOfAction,
   inputsAround,
@@ -25,8 +24,10 @@ import {
   recordingProxy,
   proxyPath,
   useAt,
+  type Use,
   type Uses,
 } from "./recording-proxy.ts";
+import type { FieldWrite } from "./relevant-context.ts";
 import { literalsIn, Template, valueAt } from "./samples.ts";
 import type { Stepper, World } from "../world.ts";
 
@@ -56,6 +57,21 @@ const maxLiterals = 160;
 const minCounterLimit = 3;
 const isSmall = (value: unknown): value is number => typeof value === "number" && value <= 1000;
 
+function tryOut(run: () => unknown): unknown {
+  resetOperationLimit();
+  return attempt(run);
+}
+
+/** Returns a function that reads the id of a `sendTo` target. The target must be an actor reference, and the stepper needs only its id. */
+function address(to: unknown): AnyFunction {
+  return (...args) => ((typeof to === "function" && !isProxy(to) ? to(...args) : to) as { id?: unknown }).id;
+}
+
+function mergeUse(known: Use, { calls, hints }: Use): void {
+  for (const call of calls) known.calls.add(call);
+  for (const hint of hints) known.hints.add(hint);
+}
+
 export class UsageAnalysis {
   readonly #chart: Chart;
   readonly #stepper: Stepper;
@@ -69,6 +85,7 @@ export class UsageAnalysis {
   readonly deciding = new Set<string>();
   /** The payload field that each event uses as a key, as in `[event.field]: event.value`, with the path of the object. */
   readonly keyFields = new Map<string, Omit<Flow, "type">>();
+  readonly writes: FieldWrite[] = [];
   readonly #flows: Flow[] = [];
   readonly literals: readonly unknown[];
   /** One more than the largest literal up to 1000 in the source. The search treats all larger integers as equal. */
@@ -81,19 +98,23 @@ export class UsageAnalysis {
     const root = chart.machine.root as AnyStateNode;
     const { context } = chart.machine.config as { readonly context?: unknown };
     const input = recordingProxy(this.usesOf(startMove.key));
-    resetOperationLimit();
-    const initial = attempt(() => (context as AnyFunction)({ input, spawn: () => ({}), self: {} }));
+    const initial = tryOut(() => (context as AnyFunction)({ input, spawn: () => ({}), self: {} }));
     this.noteFlows(startMove.key, initial);
+    // A real start also passes the input on to the context functions of child machines.
+    tryOut(() => stepper.start(input));
     for (const { id, definition, event } of chart.transitions)
       this.#analyzeTransition(definition, this.keyOf(event), chart.guardOf(id));
     // A state's own actions and output read the context too, whichever event enters or exits the state.
     for (const node of nodesBelow(root)) {
-      const actions = [...node.exit, { params: node.output }];
+      const named = node === root ? Object.keys(chart.machine.implementations.actions) : [];
+      const actions = [...node.exit, { params: node.output }, ...named];
       this.#analyzeTransition({ actions, target: [node], eventType: "" } as never, "xstate.other");
     }
     const inGuards = chart.transitions.flatMap(({ id }) => literalsIn(sourceOfGuard(chart.guardOf(id), chart.machine)));
     this.largest = 1 + Math.max(minCounterLimit, ...[...inGuards, ...literalsIn(source)].filter(isSmall));
     const own = sourcesOf(chart.machine);
+    // An assertion ends a run on recording proxies early, so the source text supplies the context fields that are read after it.
+    for (const [, field = ""] of own.matchAll(/\bcontext\.([\w$]+)/g)) useAt(this.contextUses, field);
     this.literals = [...new Set([...literalsIn(own), ...literalsIn(source)])].slice(0, maxLiterals);
   }
 
@@ -106,38 +127,42 @@ export class UsageAnalysis {
   /** Runs the guard, actions and input functions of a transition with recording proxies as context and event. */
   #analyzeTransition(definition: AnyTransitionDefinition, key: string, guard?: unknown): void {
     const { machine } = this.#chart;
-    const contextUses: Uses = new Map();
-    const context = recordingProxy(contextUses, "", {}, false);
     const event = recordingProxy(this.usesOf(key), "", { type: definition.eventType });
-    const nothing = (): undefined => undefined;
-    // The target of `sendTo` must be an actor reference, and the stepper needs only its id.
-    const address = (to: unknown): unknown =>
-      ((typeof to === "function" && !isProxy(to) ? to(args, params) : to) as { id?: unknown }).id;
-    const enqueue = new Proxy(nothing, { get: (_, name) => (name === "sendTo" ? address : nothing) });
     const params = recordingProxy(new Map());
-    const args = { context, event, spawn: () => ({}), self: {}, system: { get: nothing }, enqueue, check: () => true };
-    const tryOut = (run: () => unknown): unknown => {
-      resetOperationLimit();
-      return attempt(run);
+    const nothing = (): undefined => undefined;
+    /** Returns a function's result, and the context paths that it reads. */
+    const trace = (run: unknown): { readonly result: unknown; readonly reads: readonly string[] } => {
+      const uses: Uses = new Map();
+      const enqueued: unknown[] = [];
+      const methods = { sendTo: (to: unknown) => trace(address(to)), assign: (one: unknown) => enqueued.push(one) };
+      const enqueue = new Proxy(nothing, { get: (_, name) => Reflect.get(methods, name) ?? nothing });
+      const check = (one: unknown): boolean => operandsOf(one, machine).every((inner) => [attempt(() => inner(args))]);
+      const context = recordingProxy(uses, "", {}, false);
+      const args = { context, event, spawn: () => ({}), self: {}, system: { get: nothing }, enqueue, check };
+      const result = tryOut(() => (run as AnyFunction)(args, params));
+      for (const [path, use] of uses) mergeUse(useAt(this.contextUses, path), use);
+      // The fields that an `enqueueActions` callback reads control which assignments it enqueues.
+      for (const assignment of enqueued) traceAssignment(assignment, [...uses.keys()]);
+      return { result, reads: [...uses.keys()] };
+    };
+    const traceAssignment = (assignment: unknown, conditions: readonly string[] = []): void => {
+      const parts = typeof assignment === "function" ? [["", assignment] as const] : Object.entries(assignment ?? {});
+      for (const [name, run] of parts) {
+        const { result, reads } = trace(run);
+        const fields = name === "" ? result : { [name]: result };
+        this.noteFlows(key, fields);
+        for (const field of Object.keys(fields ?? {})) this.writes.push({ field, reads: [...reads, ...conditions] });
+      }
     };
     const delays = definition.eventType === "" ? Object.values(machine.implementations.delays) : [];
-    for (const run of [...operandsOf(guard, machine), ...delays]) tryOut(() => (run as AnyFunction)(args, params));
-    for (const path of contextUses.keys())
+    for (const path of [...operandsOf(guard, machine), ...delays].flatMap((run) => trace(run).reads))
       if (!path.includes("()")) this.deciding.add(path.replace(/\.(length|size)$/, ""));
     for (const action of actionsAround(definition)) {
-      tryOut(() => address(builtinOf(action, machine)?.to));
-      for (const run of functionsOfAction(action, machine)) tryOut(() => run(args, params));
-      const assignment = assignmentOf(action, machine);
-      const resultOf = (run: unknown): unknown => tryOut(() => (run as AnyFunction)(args, params));
-      const fields = Object.entries(assignment ?? {}).map(([field, run]) => [field, resultOf(run)]);
-      this.noteFlows(key, typeof assignment === "function" ? resultOf(assignment) : Object.fromEntries(fields));
+      const { to, assignment } = builtinOf(action, machine) ?? {};
+      for (const run of [address(to), ...functionsOfAction(action, machine)]) trace(run);
+      traceAssignment(assignment);
     }
-    for (const run of inputsAround(definition)) tryOut(() => run(args, params));
-    for (const [path, use] of contextUses) {
-      const known = useAt(this.contextUses, path);
-      for (const call of use.calls) known.calls.add(call);
-      for (const hint of use.hints) known.hints.add(hint);
-    }
+    for (const run of inputsAround(definition)) trace(run);
   }
 
   /** Forces each transition of a move in a real world, with a recording proxy as the event, and records the reads and assignments. */
@@ -192,10 +217,9 @@ export class UsageAnalysis {
         const rest = place === "" ? path : path.slice(place.length + 1);
         if (leaf === "" && rest === "") continue;
         const known = useAt(this.usesOf(type), rest === "" ? leaf : join(leaf, rest));
-        // The payload is spread over the existing context, so each of its fields is optional.
-        if (place === "") known.hints.add("optional");
-        for (const call of use.calls) known.calls.add(call);
-        for (const hint of use.hints) known.hints.add(hint);
+        // The payload is spread over the existing context, so each of its top-level fields is optional.
+        if (place === "" && !rest.includes(".")) known.hints.add("optional");
+        mergeUse(known, use);
       }
     }
   }

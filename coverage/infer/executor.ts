@@ -186,12 +186,13 @@ export class Executor {
     });
   }
 
-  /** Replaces the chart's `assign` actions with traced ones, because a guard often reads a flag that an `assign` has computed. */
+  /** Traces `assign` actions and the `params` of actions, because they compute flags that guards read, and assert their payloads. */
   #traceAssignments(): void {
     const traced = (value: unknown): unknown =>
       typeof value === "function" ? this.tracer.traced(value as AnyFunction) : value;
     const rewrite = <T>(action: T): T => {
-      const { assignment } = (action ?? {}) as { readonly assignment?: object };
+      const { assignment, params } = (action ?? {}) as { readonly assignment?: object; readonly params?: unknown };
+      if (typeof params === "function") return { ...action, params: traced(params) };
       if (typeof action !== "function" || assignment === undefined) return action;
       const fields = Object.fromEntries(Object.entries(assignment).map(([name, value]) => [name, traced(value)]));
       return Object.assign(() => undefined, action, {

@@ -1,6 +1,7 @@
 /** Extracts the functions of a machine's definition, and analyses their source text. Actors and custom actions are never run. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { definitionsOf, guardNamesIn, isStub, nodesBelow, resolveGuard, type Chart } from "../chart.ts";
+import { definitionsOf, guardName, guardNamesIn, isStub, nodesBelow, resolveGuard, type Chart } from "../chart.ts";
+import { literal } from "../values.ts";
 import { isPlain } from "./recording-proxy.ts";
 
 export type AnyFunction = (...args: unknown[]) => unknown;
@@ -13,33 +14,17 @@ interface Builtin {
 
 /** Returns the parameter functions of an action. XState's built-in actions store them as properties; custom actions have none. */
 export function functionsOfAction(action: unknown, machine: AnyStateMachine): AnyFunction[] {
-  if (typeof action === "string") return functionsOfAction(named(machine, action), machine);
-  if (typeof action === "object" && action !== null) {
-    const { type, params } = action as { readonly type?: unknown; readonly params?: unknown };
-    return [...functionsIn(params), ...functionsOfAction(named(machine, String(type)), machine)];
-  }
-  if (typeof action !== "function") return [];
-  return Object.entries(action)
+  const stored = Object.entries(builtinOf(action, machine) ?? {})
     .filter(([name]) => !["resolve", "execute", "src", "assignment"].includes(name))
-    .flatMap(([, value]) => functionsIn(value));
-}
-
-function named(machine: AnyStateMachine, name: string): unknown {
-  const found = (machine.implementations.actions as Readonly<Record<string, unknown>>)[name];
-  return typeof found === "string" ? undefined : found;
+    .map(([, value]) => value as unknown);
+  return [isPlain(action) ? action["params"] : undefined, ...stored].flatMap(functionsIn);
 }
 
 /** Resolves an action by its name. Returns undefined unless it is a function. */
 export function builtinOf(action: unknown, machine: AnyStateMachine): Builtin | undefined {
-  if (typeof action === "string") return builtinOf(named(machine, action), machine);
-  if (typeof action === "object" && action !== null)
-    return builtinOf(named(machine, String((action as { type?: unknown }).type)), machine);
-  return typeof action === "function" ? (action as Builtin) : undefined;
-}
-
-/** Returns the argument of an `assign` action: a function that returns fields, or an object with a function or value per field. */
-export function assignmentOf(action: unknown, machine: AnyStateMachine): Builtin["assignment"] {
-  return builtinOf(action, machine)?.assignment;
+  if (typeof action === "function") return action as Builtin;
+  const found = (machine.implementations.actions as Readonly<Record<string, unknown>>)[guardName(action)];
+  return found === undefined || typeof found === "string" ? undefined : builtinOf(found, machine);
 }
 
 function functionsIn(value: unknown): AnyFunction[] {
@@ -69,23 +54,10 @@ function enteredWith(node: AnyStateNode): AnyStateNode[] {
 }
 
 export function sourceOfGuard(guard: unknown, machine: AnyStateMachine): string {
-  if (typeof guard === "function") {
-    const { guards } = guard as { readonly guards?: readonly unknown[] };
-    return guards === undefined ? String(guard) : guards.map((inner) => sourceOfGuard(inner, machine)).join("\n");
-  }
-  if (typeof guard === "object" && guard !== null && "type" in guard)
-    return `${textOfParams((guard as { readonly params?: unknown }).params)} ${sourceOfGuard(guard.type, machine)}`;
-  const found = (machine.implementations.guards as Readonly<Record<string, unknown>>)[String(guard)];
-  return found === undefined || found === guard ? "" : sourceOfGuard(found, machine);
-}
-
-function textOfParams(params: unknown): string {
-  if (typeof params === "function") return String(params);
-  return isPlain(params)
-    ? Object.values(params)
-        .map((value) => (typeof value === "string" ? JSON.stringify(value) : String(value)))
-        .join(" ")
-    : "";
+  const params = isPlain(guard) ? guard["params"] : undefined;
+  const resolved = resolveGuard(guard, machine);
+  const parts = resolved?.guards?.map((inner) => sourceOfGuard(inner, machine)) ?? [resolved];
+  return [isPlain(params) ? literal(params) : "", ...functionsIn(params), ...parts].join("\n");
 }
 
 const builtinNames = new Set(
@@ -137,7 +109,7 @@ export function sourcesOf(machine: AnyStateMachine): string {
   >;
   const ofAction = (action: unknown): AnyFunction[] => [
     ...functionsOfAction(action, machine),
-    ...functionsIn(assignmentOf(action, machine)),
+    ...functionsIn(builtinOf(action, machine)?.assignment),
   ];
   const inline = nodesBelow(machine.root as AnyStateNode).flatMap((node) => [
     ...[...node.entry, ...node.exit, ...definitionsOf(node).flatMap((one) => one.actions)].flatMap(ofAction),

@@ -206,7 +206,7 @@ class Search {
     const { world, parent } = reached;
     const { usage } = this.#executor;
     if (usage.deciding.size !== this.#paths.count)
-      this.#paths = { count: usage.deciding.size, list: relevantPaths(this.#machine, usage.deciding) };
+      this.#paths = { count: usage.deciding.size, list: relevantPaths(usage.writes, usage.deciding) };
     const configuration = configurationOf(world);
     const values = Object.entries(project(world.snapshot.context, this.#paths.list, usage.largest));
     const lengths = this.#paths.list.map((path) => valueAt(world.snapshot.context, `${path.split(".*")[0]}.length`));
@@ -249,12 +249,14 @@ class Search {
       const isOneSided = !this.#counts.has(`result ${key} true`) || !this.#counts.has(`result ${key} false`);
       if (isOneSided && one.owner !== "" && this.#measure(reached, key, one)) return true;
       // A limit is solved once more after it has had both results, to find the values next to it.
-      const isWanted = one.owner === "" ? isOneSided : this.#isOpen(one.owner) || /^[<>]/.test(one.operator);
-      if (!isWanted || (!isFresh && (this.#counts.get(`task ${key}`) ?? 0) >= maxTasks * this.#effort)) return false;
+      const isWanted = one.owner === "" ? isOneSided : this.#isOpen(one.owner) || typeof one.operands[1] === "number";
+      // Operands of a new type get a new budget: a field that was still empty could not be solved.
+      const budget = `task ${key} ${one.operands.map((operand) => (operand === null ? "" : typeof operand)).join()}`;
+      if (!isWanted || (!isFresh && (this.#counts.get(budget) ?? 0) >= maxTasks * this.#effort)) return false;
       const operands = keyOf(one.operands.map((operand) => project(operand, [""])));
       const isRepeated =
         this.#count(`operands ${key} ${operands} ${action.move.key} ${Math.min(reached.depth, 12)}`) > 0;
-      if (!isRepeated) this.#count(`task ${key}`);
+      if (!isRepeated) this.#count(budget);
       return isFresh || (!isRepeated && one.owner !== "");
     });
     // A payload that takes a new branch in an assignment is worth trying in other states too.
@@ -292,8 +294,10 @@ class Search {
         route.slice(outdated).map(({ action }) => cases.renewed(action)),
       );
     const fields = route.flatMap((step, at) => {
-      const payload = cases.payload(step.action.one, step.parent?.world.snapshot.context);
-      return step.action.one.template.places.map((slot) => ({ at, slot, value: valueAt(payload, slot.path) }));
+      const { move, one } = step.action;
+      const context: unknown = step.parent?.world.snapshot.context;
+      const payload = move.kind === "error" ? cases.outcomeOf(move, one) : cases.payload(one, context);
+      return one.template.places.map((slot) => ({ at, slot, value: valueAt(payload, slot.path) }));
     });
     for (const comparison of comparisons) {
       const words = new Set(comparison.site.match(/[\w$]+/g));
@@ -307,18 +311,21 @@ class Search {
         if (!this.#isOver()) this.#replayChanged(route, at, slot.path, sampleOf(next, route[at]!));
     }
     const guardSites = comparisons.filter(({ owner }) => this.#isOpen(owner)).map(({ site }) => site);
-    this.#insertWriters(route, new Set(guardSites.join(" ").match(/[\w$]+/g)));
+    const names = new Set(guardSites.join(" ").match(/[\w$]+/g));
+    this.#insertWriters(route, names);
+    // An omitted field is added with its defaults if the step threw, or if an open guard names it.
+    for (const { at, slot, value } of fields) {
+      if (value === undefined && !slot.path.includes(".") && (reached.error !== null || names.has(slot.path)))
+        this.#replayChanged(route, at, `${slot.path}.`, { value: true });
+      if (reached.error?.includes("BigInt") && /number|any/.test(slot.kind))
+        this.#replayChanged(route, at, slot.path, { value: 1n });
+    }
     // Library code and very long functions are not traced, so the last payload is also varied without guidance.
     const { move, one } = reached.action;
-    const template = this.#executor.usage.templateOf(move.key);
-    const whole = { template, samples: new Map([...template.whole, ...one.samples]) };
-    if (reached.error !== null) this.#take(reached.parent, { ...reached.action, one: whole });
-    for (const { at, slot } of reached.error?.includes("BigInt") ? fields : [])
-      if (/number|any/.test(slot.kind)) this.#replayChanged(route, at, slot.path, { value: 1n });
     const owners = comparisons.map(({ owner }) => owner).filter((id) => this.#isOpen(id));
     if (
       (owners.length === 0 && reached.error === null) ||
-      this.#count(`blind ${move.key} ${owners[0]}`) >= this.#effort
+      this.#count(`blind ${move.key} ${reached.error ?? owners[0]}`) >= this.#effort
     )
       return;
     for (const slot of one.template.places)
@@ -396,7 +403,7 @@ class Search {
       ...(parts as ModelOptions<AnyStateMachine>),
       ...(waits.length === 0 ? {} : { waits }),
       ...(stubs.length === 0 ? {} : { outsideGuards: stubs }),
-      abstract: relevantPaths(this.#machine, usage.deciding),
+      abstract: relevantPaths(usage.writes, usage.deciding),
       cover: ["states", "transitions", "guards", "conditions", "effects"],
       limits: { states: limit(1000), perConfiguration, steps: limit(8000), number: usage.largest },
     };

@@ -171,7 +171,7 @@ const kinds: readonly (readonly [RegExp, string])[] = [
 /** Derives a case's name from its first two samples, such as `force4` or `noEmail`. */
 function describe(samples: Samples): string {
   const words = [...samples].map(([path, sample]) => {
-    const last = path.split(".").findLast((part) => part !== "*" && part !== "()") ?? "";
+    const last = path.split(".").findLast((part) => /\w/.test(part)) ?? "";
     if ("from" in sample) return `known ${last}`;
     const { value } = sample;
     if (value === true) return last;

@@ -2,7 +2,8 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { createActor, StateMachine, type AnyStateMachine } from "xstate";
-import { resetOperationLimit, recordingProxy, type Uses } from "./recording-proxy.ts";
+import { attempt, resetOperationLimit, recordingProxy, type Uses } from "./recording-proxy.ts";
+import { Executor } from "./executor.ts";
 import { Template } from "./samples.ts";
 import { isMachine } from "../model.ts";
 import { literal } from "../values.ts";
@@ -67,20 +68,24 @@ export async function machineIn(run: () => unknown, id: string): Promise<AnyStat
   return found;
 }
 
-/** Calls a factory with arguments that are inferred from the fields it reads. Returns its result, and the arguments as source text. */
+/**
+ * Calls a factory with arguments that are inferred from the fields it reads. Returns its result, and the arguments as source text.
+ * @param willRun whether the machine's guards and assignments may run, which reveals the fields that they read
+ */
 export function callWithGuesses(
   run: (...args: unknown[]) => unknown,
   count: number,
+  willRun = false,
 ): { readonly result: unknown; readonly code: string } {
   const uses = Array.from({ length: Math.max(count, 1) }, (): Uses => new Map());
   resetOperationLimit();
-  try {
+  // If the factory throws, the reads before the exception are already recorded.
+  attempt(() => {
     const made = run(...uses.map((use) => recordingProxy(use)));
     // The machine's context function may use the factory's arguments too. Creating an actor runs it, and starts nothing.
-    if (isMachine(made)) createActor(made, { input: recordingProxy(new Map()) });
-  } catch {
-    // The reads before the exception are already recorded.
-  }
+    if (isMachine(made))
+      void (willRun ? new Executor(made, "") : createActor(made, { input: recordingProxy(new Map()) }));
+  });
   const args = uses.map((use) => (use.size === 0 ? undefined : new Template(use).build(new Map(), {})));
   while (args.length > 0 && args.at(-1) === undefined) args.pop();
   return { result: run(...args), code: args.map((arg) => literal(arg)).join(", ") };

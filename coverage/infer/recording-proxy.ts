@@ -11,7 +11,7 @@ export interface Use {
   readonly hints: Set<string>;
 }
 
-/** Recorded operations by path: `output.user.name`, `items.*.id` for list elements, `isOk.()` for a function's result. */
+/** Recorded operations by path: `output.user.name`, `items.*.id` for list elements, `isOk.()` for a function's result, `match.Ok=>` for a callback's argument. */
 export type Uses = Map<string, Use>;
 
 const separator = ".";
@@ -157,6 +157,14 @@ function isAssigning([args]: readonly unknown[]): boolean {
   return typeof args === "object" && args !== null && "context" in args && "event" in args && "self" in args;
 }
 
+/** Returns the callbacks of a case distinction, such as `result.match(onOk, onError)` or `either.caseOf({ Left, Right })`. */
+function branchesIn(args: readonly unknown[]): [string, unknown][] {
+  const all = Object.entries(args.length === 1 && isPlain(args[0]) ? args[0] : args);
+  const isBranch = ([name, run]: [string, unknown]): boolean =>
+    /^\w+$/.test(name) && typeof run === "function" && !isProxy(run);
+  return all.length > 1 && all.every(isBranch) ? all : [];
+}
+
 function callProxy(uses: Uses, path: string, args: readonly unknown[], isTraceable: boolean): unknown {
   operations += 1;
   if (operations > maxOperations) throw new Error("it does not end over a value that has everything");
@@ -164,6 +172,11 @@ function callProxy(uses: Uses, path: string, args: readonly unknown[], isTraceab
   const at = path.lastIndexOf(separator);
   const owner = at === -1 ? "" : path.slice(0, at);
   const method = path.slice(at + 1);
+  const branches = branchesIn(args).map(([name, run]) => {
+    useAt(uses, join(path, `${name}=>`));
+    return attempt(() => (run as (value: object) => unknown)(inner(join(path, `${name}=>`))));
+  });
+  if (branches.length > 0) return branches[0];
   const isKnown = sameValue.has(method) || element.has(method) || tests.has(method);
   if (!isKnown || owner === "") {
     useAt(uses, join(path, resultKey));

@@ -1,7 +1,7 @@
 /** Generates candidate payloads: derives a payload's shape from the recorded operations, and lists values to try for each field. */
 import { dateAt, epochMs } from "../freeze.ts";
 import { isPlain, type Use, type Uses } from "./recording-proxy.ts";
-import { hasText, literal, withText } from "../values.ts";
+import { literal, withText } from "../values.ts";
 
 /** A field of a payload, with its inferred type. */
 export interface PayloadSlot {
@@ -26,6 +26,8 @@ const textCalls =
   /^(trim.*|to(Locale)?(Lower|Upper)Case|split|startsWith|endsWith|match|replace.*|substr.*|pad.*|normalize|search|charAt)$/;
 const dateCalls = /^(getTime|toISOString|getFullYear|toLocaleDateString|toLocaleTimeString)$/;
 
+const isBranch = (name: unknown): name is string => typeof name === "string" && /^\w+=>$/.test(name);
+
 function shapeOf(uses: Uses): PayloadShape {
   const root: PayloadShape = { path: "", name: "", use: undefined, inner: new Map() };
   for (const path of uses.keys()) {
@@ -44,7 +46,7 @@ function kindOf({ path, use, inner }: PayloadShape, like: unknown): PayloadSlot[
   const name = path.split(".").findLast((part) => part !== "()") ?? "";
   const calls = [...(use?.calls ?? [])];
   const names = [...inner.keys()];
-  if (names.includes("()")) return "function";
+  if (names.some((one) => one === "()" || isBranch(one))) return "function";
   if (names.some((one) => /^(\*|\d\d?)$/.test(one)) || calls.some((call) => listCalls.test(call))) return "list";
   if (names.some((one) => dateCalls.test(one))) return "date";
   if (calls.some((call) => textCalls.test(call))) return "text";
@@ -56,7 +58,9 @@ function kindOf({ path, use, inner }: PayloadShape, like: unknown): PayloadSlot[
   if (isPlain(like)) return "object";
   if (use?.hints.has("number") === true) return "number";
   if (names.includes("length")) return name.endsWith("s") && !name.endsWith("ss") ? "list" : "text";
-  if (/^(is|has|can|should|was|are)[A-Z]|(enabled|disabled|valid|checked|muted|active|visible|success)$/i.test(name))
+  if (
+    /^(is|has|can|should|was|are|with)[A-Z]|(enabled|disabled|valid|checked|muted|active|visible|success)$/i.test(name)
+  )
     return "flag";
   if (
     /(count|index|size|length|amount|total|price|volume|progress|duration|position|score|number|quantity|level|percent|width|height|seconds|minutes)$/i.test(
@@ -117,11 +121,6 @@ export function candidates(place: PayloadSlot, literals: readonly unknown[]): un
       return [true, false];
     case "date":
       return [dateAt(epochMs), dateAt(epochMs + 3_600_000), dateAt(epochMs - 3_600_000)];
-    case "list":
-    case "object":
-      return [undefined];
-    case "function":
-      return [undefined];
     case "any":
       return unique([
         textFor(name),
@@ -141,6 +140,8 @@ export function candidates(place: PayloadSlot, literals: readonly unknown[]): un
         [{}],
         undefined,
       ]);
+    default:
+      return [undefined];
   }
 }
 
@@ -179,18 +180,12 @@ export class Template {
     return this.places.length === 0;
   }
 
-  /** Samples that set every primitive field, including the optional ones, to its default. */
-  get whole(): Samples {
-    const single = this.places.filter(({ kind }) => !["object", "list", "function"].includes(kind));
-    return new Map(single.map((place) => [place.path, { value: candidates(place, [])[0] }]));
-  }
-
   /** Whether nothing is known about a field's type, so that it may turn out to be an object. */
   isUntyped(path: string): boolean {
     return this.#kinds.get(path) === "any";
   }
 
-  /** Builds a payload. Fields that are not in `samples` get their default values. */
+  /** Builds a payload. Fields without a sample get their defaults. An optional field needs a sample at or below it, such as `name.`. */
   build(samples: Samples, context: unknown): unknown {
     return this.#build(this.#shape, samples, context);
   }
@@ -199,6 +194,8 @@ export class Template {
     const { path, inner } = shape;
     const sample = samples.get(path);
     if (sample !== undefined && "from" in sample) return valueAt(context, sample.from);
+    if (shape.use?.hints.has("optional") && ![...samples.keys()].some((one) => `${one}.`.startsWith(`${path}.`)))
+      return undefined;
     const given = sample === undefined ? undefined : sample.value;
     const kind = this.#kinds.get(path) ?? "any";
     const build = (one: PayloadShape): unknown => this.#build(one, samples, context);
@@ -211,17 +208,10 @@ export class Template {
       const elements = Array.from({ length }, (_, at) => inner.get(String(at)) ?? inner.get("*"));
       return elements.map((element) => (element === undefined ? "item" : build(element)));
     }
-    if (sample !== undefined) return given;
-    const isWanted = [...samples.keys()].some((one) => one.startsWith(`${path}.`));
-    if (shape.use?.hints.has("optional") === true && !isWanted) return undefined;
+    if (sample !== undefined && !isBranch(given)) return given;
     if (kind === "function") {
-      const result = inner.get("()") as PayloadShape;
-      const made = build(result);
-      const returned = (): string => literal(made).replace(/^\{[^]*$/, "($&)");
-      return withText(
-        () => made,
-        () => `() => ${returned()}`,
-      );
+      const name = [given, ...inner.keys()].find(isBranch) ?? "()";
+      return functionFor(name, build(inner.get(name) as PayloadShape));
     }
     if (kind !== "object") return candidates({ path, kind }, [])[0];
     const parts = [...inner.values()].filter(({ name }) => name !== "length");
@@ -232,20 +222,35 @@ export class Template {
   samplesFor(place: PayloadSlot, literals: readonly unknown[]): Sample[] {
     if (place.kind === "list") return lengths.map((value) => ({ value }));
     if (place.kind === "object") return [{ value: null }, { value: undefined }];
-    if (place.kind === "function") return [];
+    if (place.kind === "function")
+      return this.places
+        .map(({ path }) => ({ value: path.startsWith(`${place.path}.`) && path.slice(place.path.length + 1) }))
+        .filter(({ value }) => isBranch(value));
     const [first, ...others] = candidates(place, literals);
     if (this.#optional.has(place.path)) others.unshift(first);
     return others.map((value) => ({ value }));
   }
 }
 
-/** Reads the value at a dotted path. The segment `*` selects the first element, and `()` the result of a generated function. */
+/** Builds a function that returns `value`, or passes it to the callback that `name` selects. `valueAt` finds the value under `name`. */
+function functionFor(name: string, value: unknown): unknown {
+  type Callbacks = Record<string, (value: unknown) => unknown>;
+  const key = name.slice(0, -2);
+  const isListed = /^\d/.test(key);
+  const run = (...args: unknown[]): unknown =>
+    name === "()" ? value : ((isListed ? args : args[0]) as Callbacks)[key]?.(value);
+  const call = isListed ? `(...on) => on[${key}]` : `(on) => on.${key}`;
+  const text = (): string =>
+    name === "()" ? `() => ${literal(value).replace(/^\{[^]*$/, "($&)")}` : `${call}(${literal(value)})`;
+  return Object.assign(withText(run, text), { [name]: value });
+}
+
+/** Reads the value at a dotted path. The segment `*` selects the first element. */
 export function valueAt(value: unknown, path: string): unknown {
   let at = value;
   for (const name of path === "" ? [] : path.split(".")) {
-    if (name === "()" && hasText(at)) at = at();
-    else if (typeof at !== "object" || at === null) return undefined;
-    else at = (at as Readonly<Record<string, unknown>>)[name === "*" ? "0" : name];
+    if (Object(at) !== at) return undefined;
+    at = (at as Readonly<Record<string, unknown>>)[name === "*" ? "0" : name];
   }
   return at;
 }

@@ -59,8 +59,12 @@ export class Tracer {
         resolved.guards?.flatMap(inside) ?? (resolved.check ? [] : (this.#copy(resolved as AnyFunction)?.arms ?? []))
       );
     };
-    const { conditions = [] } = this.#chart.byId.get(id) ?? {};
-    return [...new Set([...(conditions.length > 1 ? conditions : []), ...inside(this.#chart.guardOf(id))])];
+    const { conditions = [], event = "" } = this.#chart.byId.get(id) ?? {};
+    // TypeScript needs `event.type === "GO" &&` to narrow the event, but the transition's own event always passes it.
+    const arms = inside(this.#chart.guardOf(id)).filter(
+      (arm) => event.endsWith("*") || event === "" || !/\bevent\.type [=!]==/.test(arm),
+    );
+    return [...new Set([...(conditions.length > 1 ? conditions : []), ...arms])];
   }
 
   /** Wraps an `assign` function so that it records its comparisons. If the instrumented copy throws, the original runs instead. */
@@ -125,8 +129,9 @@ export class Tracer {
       const result = run(left, right);
       const distance = typeof left === "number" && typeof right === "number" ? left - right : NaN;
       // A test on each side of a limit detects a limit that is off by one.
-      const isLimit = /^[<>]/.test(operator) && (distance === 0 || (Math.abs(distance) === 1 && result !== run(0, 0)));
-      if (isLimit && this.#flipped === null) this.#limits.set(`${site} at its limit`, result);
+      const isLimit = distance === 0 || (Math.abs(distance) === 1 && result !== run(0, 0));
+      const side = distance > 0 && /^[=!]/.test(operator) ? "above" : "at";
+      if (isLimit && this.#flipped === null) this.#limits.set(`${site} ${side} its limit`, result);
       return this.#record(site, operator, [left, right], result);
     },
     test: (site, value, isArm, isComparison) => {

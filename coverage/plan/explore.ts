@@ -141,6 +141,23 @@ export class Graph {
     }
   }
 
+  /** The limits cut off deep paths, such as retries. So while a transition is missing, nodes with a new value of one field are expanded. */
+  followNewValues(): void {
+    const maxSteps = this.stepper.count + this.#limits.steps;
+    const missing = new Set(this.chart.byId.keys());
+    const values = new Map<string, Set<string>>();
+    for (const node of this.nodes.values()) {
+      const news = Object.entries(abstractOf(this.model, node.world.snapshot) as object).filter(([path, value]) => {
+        const seen = values.get(`${node.configuration} ${path}`) ?? new Set();
+        values.set(`${node.configuration} ${path}`, seen);
+        return seen.size < this.#limits.perConfiguration && seen.size < seen.add(keyOf(value)).size;
+      });
+      if (missing.size === 0 || this.stepper.count >= maxSteps) return;
+      for (const { taken } of news.length > 0 ? this.edgesOf(node) : (node.edges ?? []))
+        for (const id of taken) missing.delete(id);
+    }
+  }
+
   nodeOf(world: World): GraphNode {
     const key = this.keyOf(world);
     const known = this.nodes.get(key);

@@ -63,7 +63,7 @@ export function itemsOf(
   if (input.kind === "send") covered.add(item.payloadCase(input.label));
   for (const cell of cellsOf(chart, leaves, input.label, declared, leafPaths(step.world.snapshot.value)))
     covered.add(cell);
-  if (withEffects && step.taken.length > 0) covered.add(item.effects(step.taken, summarizeStep(before, step)));
+  if (withEffects && step.taken.length > 0) covered.add(item.effects(step.taken, summarizeStep(chart, before, step)));
   return [...covered];
 }
 
@@ -102,14 +102,20 @@ function commonPath(paths: readonly string[]): string {
     .join(".");
 }
 
-/** Summarizes a step as the types of its effects and the names of the context fields that it changed. */
-function summarizeStep(before: World, step: Step): string {
+/** Summarizes a step as the types of its effects and the names of the context fields that it changed, and the states that a history restored. */
+function summarizeStep(chart: Chart, before: World, step: Step): string {
   const old = before.snapshot.context as Readonly<Record<string, unknown>>;
   const now = step.world.snapshot.context as Readonly<Record<string, unknown>>;
   const changed = old === now ? [] : Object.keys(now).filter((name) => !isEqual(old[name], now[name]));
   // Repeated effect types count once: stopping three actors is the same item as stopping two.
   const kinds = new Set(step.effects.map(({ type }) => type));
-  return `[${[...kinds].join(", ")}] {${changed.sort().join(", ")}}`;
+  const histories = step.taken
+    .flatMap((id) => chart.byId.get(id)?.definition.target ?? [])
+    .filter(({ type }) => type === "history");
+  const restored = leafPaths(step.world.snapshot.value).filter((leaf) =>
+    histories.some(({ path }) => isBelow(leaf, path.slice(0, -1).join("."))),
+  );
+  return [`[${[...kinds].join(", ")}] {${changed.sort().join(", ")}}`, ...restored].join(" ");
 }
 
 /** Lists the items that are known without exploration: states, transitions, guard results and payload cases. */

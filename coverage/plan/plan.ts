@@ -100,6 +100,7 @@ export function planTests(model: AnyModel, options: PlanOptions = {}): Plan {
   const cover = options.cover ?? model.cover ?? usualCriteria;
   const graph = new Graph(model, cover, options.canDo);
   graph.explore(options.onProgress);
+  if (Array.isArray(model.abstract) && (options.routes?.length ?? 0) === 0) graph.followNewValues();
   const explored = [...graph.nodes].map(([key, node]) => [key, node, node.edges] as const);
   let plan = new Planner(graph, { ...options, cover }).plan();
   // An inferred abstraction is coarse, so planning from kept tests can find more. Repeating it makes regeneration idempotent.

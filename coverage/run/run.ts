@@ -217,8 +217,7 @@ function firstLine(thrown: unknown): string {
 }
 
 function wantedAfter(before: Wanted | null, expect: Expectation): Wanted {
-  const context: Record<string, unknown> = { ...before?.context, ...expect.changes };
-  for (const key of Object.keys(context)) if (context[key] === undefined) delete context[key];
+  const context = defined({ ...before?.context, ...expect.changes });
   return { states: expect.states, status: expect.status, effects: expect.effects, context };
 }
 

@@ -1,4 +1,5 @@
 /** The search for payloads learns from the operands of comparisons. No guard in these machines needs a stub. */
+import assert from "node:assert";
 import { runInThisContext } from "node:vm";
 import { and, assign, createMachine, fromPromise, not, or, sendTo } from "xstate";
 import { describe, expect, it } from "vitest";
@@ -90,6 +91,78 @@ describe("finds every transition, guard result and arm", () => {
       },
     ],
     [
+      "a result that calls one of several callbacks",
+      {
+        context: { app: null, error: null },
+        states: {
+          a: {
+            invoke: {
+              src: "open",
+              onDone: {
+                target: "check",
+                actions: assign(({ event }: Loose) =>
+                  event.output.caseOf({ Right: ({ app }: Loose) => ({ app }), Left: (error: Loose) => ({ error }) }),
+                ),
+              },
+            },
+          },
+          check: {
+            always: [
+              { guard: ({ context }: Loose) => context.error !== null, target: "a" },
+              { guard: ({ context }: Loose) => context.app === "wallet", target: "b" },
+              "c",
+            ],
+          },
+          b: {},
+          c: {},
+        },
+      },
+    ],
+    [
+      "an input that is spread into the context, and asserted",
+      {
+        context: ({ input }: Loose) => ({ total: 0, ...input }),
+        entry: assign(({ context }: Loose) => {
+          assert(context.order.kind === "swap");
+          return { total: context.prices.of(context.order).cents.toFixed() };
+        }),
+        states: { a: {} },
+      },
+    ],
+    [
+      "parameters that assert their payload",
+      {
+        states: {
+          a: {
+            on: {
+              GO: {
+                target: "b",
+                actions: { type: "log", params: ({ event }: Loose) => assert(event.tag === ["e", "rr"].join("")) },
+              },
+            },
+          },
+          b: {},
+        },
+      },
+    ],
+    [
+      "an actor's input that asserts the state of a child",
+      {
+        context: ({ spawn }: Loose) => ({ form: spawn(createMachine({ context: { token: null } })) }),
+        states: {
+          a: { on: { GO: "b" } },
+          b: {
+            invoke: {
+              src: "send",
+              input: ({ context }: Loose) => assert(context.form.getSnapshot().context.token),
+              onDone: "a",
+            },
+          },
+        },
+      },
+    ],
+    ["a guard that narrows its event's type", guarded(({ event }: Loose) => event.type === "GO" && event.n > 3)],
+    [
       "and, or and not",
       guarded(
         or([
@@ -123,6 +196,30 @@ it("stubs a guard on a child's state, and guards that the application supplies l
     },
   );
   expect(gaps(plan)).toEqual([]);
+});
+
+it("still reports an actor's input that throws by its own fault", () => {
+  const b = { invoke: { src: "send", input: ({ context }: Loose) => context.missing.field } };
+  expect(gaps(planOf({ context: {}, states: { a: { on: { GO: "b" } }, b } }))).toContain("state b");
+});
+
+it("takes with an inferred model alone what its routes take, although the limits cut the exploration", () => {
+  const add = assign({ items: ({ context, event }: Loose) => [...context.items, event.n] });
+  const count = assign({ tries: ({ context }: Loose) => context.tries + 1 });
+  const { model } = planOf({
+    context: { items: [], tries: 0 },
+    states: {
+      a: {
+        on: {
+          ADD: { actions: add },
+          GO: { guard: ({ context }: Loose) => context.items.some((n: number) => n > 5), target: "b" },
+        },
+      },
+      b: { on: { FAIL: [{ guard: ({ context }: Loose) => context.tries < 4, actions: count }, "c"] } },
+      c: {},
+    },
+  });
+  expect(gaps(planTests({ ...model, limits: { ...model.limits, states: 8 } }, { cover: ["transitions"] }))).toEqual([]);
 });
 
 it("does not call the native methods of a list while it reads a payload's fields", () => {

@@ -40,6 +40,41 @@ const order = `export const order = createMachine({
   },
 }, { guards: { isPaid: ({ event }) => event.output.status === "PAID" } });`;
 
+describe("a written file", () => {
+  it("passes with platform objects in the context, and sees the mode that vitest sets", () => {
+    save(
+      "web.ts",
+      `export const web = createMachine({ id: "web", initial: "a",
+        context: { mode: import.meta.env.MODE, env: process.env.NODE_ENV, url: new URL("http://localhost/a") },
+        states: { a: { on: { GO: { target: "b", actions: assign({ abort: () => new AbortController() }) } } }, b: {} } });`,
+    );
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(NODE_ENV|MODE)$/.test(name)));
+    const { status } = spawnSync(process.execPath, [main, "coverage", "web.ts", "--out", "web"], { cwd: dir, env });
+    const text = readFileSync(join(dir, "web/web.coverage.test.ts"), "utf8");
+    expect(text).toMatch(/mode: "test", env: "test", url: new URL\("http:..localhost.a"\)[^]*abort: anything/);
+    expect(status).toBe(0);
+  });
+
+  it("notices a lost history target and a widened equality, and names the flags that it was written with", () => {
+    const wizard = `export const make = (limits) => createMachine({ id: "wizard", initial: "form", states: {
+      form: { initial: "one", on: { HELP: "help" }, states: { one: { on: { NEXT: "two" } }, two: {}, last: { type: "history" } } },
+      help: { on: { CLOSE: "form.last", CODE: { guard: ({ event }) => event.code.length === 6, target: "form" },
+        PICK: { guard: ({ event }) => event.size <= limits.bytes, target: "form" } } } } });`;
+    save("wizard.mjs", wizard);
+    expect(write("wizard.mjs", "--out", "wizard", "--strict").stdout).toContain(
+      "guessed arguments: make({ bytes: 1 })",
+    );
+    expect(write("wizard.mjs", "--out", "wizard", "--check").stderr).toMatch(/other flags: .*--strict/);
+    for (const [before, after] of [
+      ["form.last", "form"],
+      ["=== 6", ">= 6"],
+    ] as const) {
+      save("wizard.mjs", wizard.replace(before, after));
+      expect([before, passes("wizard/wizard.coverage.test.mjs")]).toEqual([before, false]);
+    }
+  });
+});
+
 describe("the tests of a chart", () => {
   const [file, strictFile] = ["loose/order.coverage.test.mjs", "strict/order.coverage.test.mjs"];
   let report: string;
@@ -109,7 +144,7 @@ it("a folder yields a passing file for each machine, whatever its names are and 
   save("src/helper.mjs", "throw new Error('this file has no machine, and is not loaded');");
   const { status, stdout, stderr } = write("src", "--out", "all");
   expect({ status, errors: stderr.match(/error.*/g) }).toEqual({ status: 0, errors: null });
-  expect(stdout.match(/test\.mjs: \d+ tests passed/g)).toHaveLength(3);
+  expect(stdout.match(/test\.mjs: \d+ tests? passed/g)).toHaveLength(3);
   expect(stdout).not.toContain("\u001b");
   const lottery = readdirSync(join(dir, "all")).find((name) => name.includes("lottery"))!;
   expect(readFileSync(join(dir, "all", lottery), "utf8")).toMatch(/drawn: \d+, day: "2030-/);
