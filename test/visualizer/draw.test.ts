@@ -78,9 +78,24 @@ describe("quorate draw", () => {
     expect(readFileSync(join(out, "made.mmd"), "utf8")).toBe(stored);
   });
 
+  it("draws a folder, names the guessed arguments of a factory, and labels guards with their source", async () => {
+    write("folder/plain.mjs", `export default ${chart("plain")};`);
+    write("folder/picky.mjs", `export const make = (steps) => createMachine(JSON.parse(steps));`);
+    write(
+      "folder/timed.ts",
+      `export const make = ({ waitMs }) => createMachine({ id: "timed", after: { [waitMs]: {} },
+        always: { guard: () => import.meta.env.DEV, actions: "note" } });`,
+    );
+    const { code, err } = await draw(join(root, "folder"), "--out", join(root, "drawn"), "--format", "mermaid");
+    expect([code, readdirSync(join(root, "drawn")).sort()]).toEqual([0, ["plain.mmd", "timed.mmd"]]);
+    expect(err).toMatch(/picky.mjs .* call your factory[^]*guessed arguments: make\(\{ waitMs: 1 \}\)/);
+    expect(readFileSync(join(root, "drawn/timed.mmd"), "utf8")).toContain("import.meta.env.DEV");
+  });
+
   it.each([
     ["import.ts", '\nimport "./missing.js";'],
     ["syntax.ts", "\nconst = 1;"],
+    ["initial.ts", '\nexport default createMachine({ initial: "nope", states: { a: {} } });'],
     [
       "target.ts",
       'type T = 1;\nexport default createMachine({ initial: "a", states: { a: { on: { go: "nowhere" } } } });',
@@ -110,10 +125,39 @@ describe("drawMachine", () => {
     });
     for (const format of ["svg", "mermaid"] as const) {
       const text = await drawMachine(machine, { format });
-      expect(text).toContain("a\\u202e\\u0000\\ud800");
+      expect(text.replaceAll("#92;", "\\")).toContain("a\\u202e\\u0000\\ud800");
       expect(text.replaceAll("\n", "")).not.toMatch(/[\p{Cc}\p{Cs}\u202e]|<b>/u);
     }
     expect(await drawMachine(machine, { format: "mermaid" })).toMatch(/as note_\n[^]*_ --> __2 : x#59;y/);
+  });
+
+  it("writes Mermaid that keeps every transition, and no name becomes a keyword or Markdown", async () => {
+    const note = { actions: "note" };
+    const machine = createMachine({
+      initial: "stateDiagram",
+      on: { PING: note, RESET: ".stateDiagram" },
+      states: {
+        stateDiagram: { on: { __init__: note, "[[fork]]": note, "a\\nb": note, snake_case: "constructor" } },
+        constructor: { initial: "in", states: { in: {} }, on: { "[a](b)": ".in" } },
+      } as never,
+    });
+    const lines = (await drawMachine(machine, { format: "mermaid" })).split("\n");
+    expect(lines.filter((line) => line.includes(" : ")).map((line) => line.trim())).toEqual([
+      "machine_any --> machine_any : PING",
+      "machine_any --> stateDiagram_ : RESET",
+      "stateDiagram_ --> stateDiagram_ : #95;#95;init#95;#95;<br>#91;[fork]]<br>a#92;nb",
+      "stateDiagram_ --> constructor_ : snake_case",
+      "constructor_any --> constructor_in : [a]#40;b)",
+    ]);
+  });
+
+  it("marks deep and shallow history in ASCII, and draws neither as a region", async () => {
+    const states = { last: { type: "history", history: "deep" }, a: {}, near: { type: "history" }, b: {} } as const;
+    const machine = createMachine({ type: "parallel", states });
+    expect(await drawMachine(machine)).toMatch(/>\(H\*\) last<[^]*>\(H\) near</);
+    expect(await drawMachine(machine, { format: "mermaid" })).toMatch(
+      /^[^-]+-v2[^-]+\(H#42;\) last[^-]+\(H\) near[^-]+--[^-]+$/,
+    );
   });
 
   it("cuts no long name or guard", async () => {

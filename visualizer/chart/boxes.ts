@@ -1,5 +1,5 @@
 /** What is written in a state's box and on an arrow, and how large that makes them. */
-import type { ChartState, ChartTransition } from "./definition.ts";
+import { type ChartState, type ChartTransition, signedName } from "./definition.ts";
 import type { Box, ChartView, Chip, Edge, Span, TextLine } from "./drawing.ts";
 import {
   breakList,
@@ -34,7 +34,7 @@ export function measureBox(
   own: readonly ChartTransition[],
   view: ChartView,
 ): Box {
-  const label = `${state.type === "history" ? "Ⓗ " : ""}${formatName(state.label)}`;
+  const label = signedName(state, formatName(state.label));
   const labelX = standing.children === "none" ? padding : 30;
   const lines = view.hasLabels ? stacked([...noteLines(state), ...ownLines(own, view)], padding, titleRow + 8) : [];
   const beside = view.hasTokens && standing.depth === 0 ? seats * seatStep + 8 : padding;

@@ -62,6 +62,9 @@ export interface ChartDefinition {
   readonly transitions: readonly ChartTransition[];
 }
 
+/** Marks a deep history state. It is a tag, because released inspectors refuse a state with a further field. */
+const deepTag = "deep history";
+
 /** Reads a machine. Takes no snapshot, runs nothing. */
 export function chartDefinition(machine: AnyStateMachine): ChartDefinition {
   const root = machine.root as AnyStateNode;
@@ -96,6 +99,11 @@ export function definitionHash(definition: ChartDefinition): string {
   return ((high & 0x1fffff) * 2 ** 32 + (low >>> 0)).toString(16).padStart(14, "0");
 }
 
+/** Returns a state's name, after UML's sign if it is a history state. The sign is plain ASCII, which every font has. */
+export function signedName({ type, tags }: ChartState, name: string): string {
+  return type === "history" ? `(H${tags.includes(deepTag) ? "*" : ""}) ${name}` : name;
+}
+
 function childrenOf(node: AnyStateNode): AnyStateNode[] {
   return Object.values(node.states);
 }
@@ -113,7 +121,7 @@ function readState(node: AnyStateNode): ChartState {
     type: node.type,
     initial: parent?.type === "compound" && parent.initial.target?.[0] === node,
     children: childrenOf(node).map(pathOf),
-    tags: [...node.tags],
+    tags: [...node.tags, ...(node.history === "deep" ? [deepTag] : [])],
     entry: actionNames(node.entry),
     exit: actionNames(node.exit),
     invokes: node.invoke.map((invoked) => nameOf(invoked.src).replace(/^xstate\.invoke\..*/s, "") || "inline actor"),

@@ -33,7 +33,8 @@ function format(guard: unknown, isOperand: boolean): string {
 function bodyOf(source: string): string {
   const flat = source
     .replace(tokens, (token) => (/^[\s/]/.test(token) ? " " : token.replace(/^'([^"\\]*)'$/, '"$1"')))
-    .replace(/\(0, ?__vi\w*_import_\d+__\.([\w$]+)\)|__vi\w*_import_\d+__\.([\w$]+)/g, "$1$2");
+    .replace(/\(0, ?__vi\w*_import_\d+__\.([\w$]+)\)|__vi\w*_import_\d+__\.([\w$]+)/g, "$1$2")
+    .replaceAll("__vite_ssr_import_meta__", "import.meta");
   const body = flat.slice(endOfParameters(flat)).replace(/^ ?(=>)? ?/, "");
   const statements = /^\{ ?(.*?);? ?\}$/s.exec(body)?.[1] ?? body;
   return statements.includes("[native code]") ? "" : statements.replace(/^return /, "").trim();

@@ -1,72 +1,90 @@
 /** Writes a chart as Mermaid text (`stateDiagram-v2`), for documents that render it themselves. */
-import type { ChartDefinition, ChartTransition } from "./definition.ts";
+import { grouped } from "./boxes.ts";
+import { type ChartDefinition, type ChartTransition, signedName } from "./definition.ts";
+import { isWithin } from "./parts.ts";
 import { visibleText } from "./text.ts";
 
-/** Mermaid's lexer takes these words as keywords, in any case. */
-const keywords = /^(?:state|note|class|classDef|style|scale|direction|click|href|default|as|end|root|hide|acc\w+)$/i;
+/** Mermaid's lexer takes these words as keywords, in any case. It names its own nodes `root`, `root_start` and `root_end`. */
+const keywords =
+  /^(?:state|stateDiagram|note|class|classDef|style|scale|direction|click|href|default|as|end|hide|acc\w+|root|\w+_(?:start|end))$/i;
+
+/** One end of an arrow: a state, or the node "any state" inside it. The root's path is empty. */
+interface End {
+  readonly path: string;
+  readonly isAnyInside?: boolean;
+}
 
 export function chartMermaid(definition: ChartDefinition): string {
   const byPath = new Map(definition.states.map((state) => [state.path, state]));
-  const ids = identifiers(definition);
+  const idOf = identifiers();
+  const arrows = definition.transitions.flatMap((transition) => arrowsOf(transition, definition));
+  const withAny = new Set(arrows.filter(({ from }) => from.isAnyInside).map(({ from }) => from.path));
   const lines = ["stateDiagram-v2"];
-  const writeChildren = ({ type, children }: Pick<ChartDefinition, "type" | "children">, pad: string): void => {
-    for (const [index, state] of children.flatMap((path) => byPath.get(path) ?? []).entries()) {
-      const id = ids.get(state.path);
-      if (type === "parallel" && index > 0) lines.push(`${pad}--`);
+  const writeChildren = (path: string, pad: string): void => {
+    const { type, children } = byPath.get(path) ?? definition;
+    if (withAny.has(path)) lines.push(`${pad}state "any state" as ${idOf({ path, isAnyInside: true })}`);
+    let regions = 0;
+    for (const state of children.flatMap((child) => byPath.get(child) ?? [])) {
+      const id = idOf(state);
+      if (type === "parallel" && state.type !== "history" && (regions += 1) > 1) lines.push(`${pad}--`);
       if (state.initial) lines.push(`${pad}[*] --> ${id}`);
-      lines.push(`${pad}state "${escape(state.label)}" as ${id}`);
-      if (state.children.length > 0) writeComposite(state.path, state, pad);
+      lines.push(`${pad}state "${escape(signedName(state, state.label))}" as ${id}`);
+      if (state.children.length > 0) writeComposite(state.path, pad);
       if (state.type === "final") lines.push(`${pad}${id} --> [*]`);
     }
   };
-  const writeComposite = (path: string, state: Pick<ChartDefinition, "type" | "children">, pad: string): void => {
-    lines.push(`${pad}state ${ids.get(path)} {`);
-    writeChildren(state, `${pad}  `);
+  const writeComposite = (path: string, pad: string): void => {
+    lines.push(`${pad}state ${idOf({ path })} {`);
+    writeChildren(path, `${pad}  `);
     lines.push(`${pad}}`);
   };
   // Mermaid separates regions only inside a composite state, and draws nothing for an empty diagram.
-  if (definition.type === "parallel" || definition.children.length === 0)
-    lines.push(`  state "${escape(definition.id)}" as ${ids.get("")}`);
-  if (definition.type === "parallel") writeComposite("", definition, "  ");
-  else writeChildren(definition, "  ");
-  for (const transition of definition.transitions) lines.push(...arrows(transition, definition, ids));
+  const isEmpty = definition.children.length === 0;
+  if (definition.type === "parallel" || isEmpty)
+    lines.push(`  state "${escape(definition.id)}" as ${idOf({ path: "" })}`);
+  if (!isEmpty) (definition.type === "parallel" ? writeComposite : writeChildren)("", "  ");
+  // Mermaid 10 and 11 draw only the last of several loops on one state, so arrows with the same ends share a label.
+  for (const [ends, same] of grouped(arrows, ({ from, to }) => `${idOf(from)} --> ${idOf(to)}`))
+    lines.push(`  ${ends} : ${[...new Set(same.map(({ text }) => text))].join("<br>")}`);
   return `${lines.join("\n")}\n`;
 }
 
-/** Mermaid has no "any state", so a transition of the root starts at every top-level state. */
-function arrows(
-  transition: ChartTransition,
+/** Mermaid has no node for the root, and cannot route an arrow from a state to one inside it. Such arrows start at "any state". */
+function arrowsOf(
+  { source, targets, label, guard, ignored }: ChartTransition,
   { children }: ChartDefinition,
-  ids: ReadonlyMap<string, string>,
-): string[] {
-  if (transition.ignored) return [];
-  const guard = transition.guard === "" ? "" : ` [${transition.guard}]`;
-  const text = escape(`${transition.label}${guard}`);
-  const sources = transition.source === "" && children.length > 0 ? children : [transition.source];
-  if (transition.source === "" && transition.targets.length === 0 && children.length > 0) return [];
-  return sources.flatMap((source) =>
-    (transition.targets.length === 0 ? [source] : transition.targets)
-      .filter((target) => transition.source !== "" || source === "" || target !== source)
-      .map((target) => `  ${ids.get(source)} --> ${ids.get(target)} : ${text}`),
-  );
+): { readonly from: End; readonly to: End; readonly text: string }[] {
+  const text = escape(guard === "" ? label : `${label} [${guard}]`);
+  const isRoot = (path: string): boolean => path === "" && children.length > 0;
+  return (ignored ? [] : targets.length === 0 ? [source] : targets).map((target) => ({
+    from: { path: source, isAnyInside: isRoot(source) || (target !== source && isWithin(target, source)) },
+    to: { path: target, isAnyInside: isRoot(target) },
+    text,
+  }));
 }
 
-/** Gives each state path, and the root, a distinct identifier. `a.b` and `a_b` would otherwise become one state. */
-function identifiers({ states }: ChartDefinition): Map<string, string> {
+/** Returns a function that gives each end a distinct identifier. `a.b` and `a_b` would otherwise become one state. */
+function identifiers(): (end: End) => string {
+  const ids = new Map<string, string>();
   const used = new Set<string>();
-  return new Map(
-    [...states.map(({ path }) => path), ""].map((path) => {
-      const plain = path.replace(/[^A-Za-z0-9]/g, "_") || "machine";
-      const base = keywords.test(plain) ? `${plain}_` : plain;
-      let id = base;
-      for (let count = 2; used.has(id); count += 1) id = `${base}_${count}`;
-      used.add(id);
-      return [path, id];
-    }),
-  );
+  return ({ path, isAnyInside = false }) => {
+    const key = `${isAnyInside} ${path}`;
+    const plain = `${path.replace(/[^A-Za-z0-9]/g, "_") || "machine"}${isAnyInside ? "_any" : ""}`;
+    // Mermaid 10 keeps states in a plain object, which inherits names such as `constructor`.
+    const base = keywords.test(plain) || plain in {} ? `${plain}_` : plain;
+    let id = ids.get(key) ?? base;
+    for (let count = 2; !ids.has(key) && used.has(id); count += 1) id = `${base}_${count}`;
+    used.add(id);
+    ids.set(key, id);
+    return id;
+  };
 }
 
-/** Writes characters that Mermaid, Markdown or HTML would interpret as Mermaid's entity codes. */
+/** Characters that Mermaid, Markdown or HTML would interpret. An underscore inside a word and a single bracket are plain text. */
+const markup =
+  /[";:#{}<>&%`*$~\\]|(?<![a-z\d])_|_(?![a-z\d])|\[(?=\[)|(?<=\])\(|(?<=direction) |^[-+=]|(?<=^\d+)[.)]/gi;
+
+/** Writes markup as Mermaid's entity codes. */
 function escape(text: string): string {
-  return visibleText(text).replace(/[";:#{}<>&%`*]|(?<=direction) /gi, (character) => `#${character.charCodeAt(0)};`);
+  return visibleText(text).replace(markup, (character) => `#${character.charCodeAt(0)};`) || "#32;";
 }

@@ -59,7 +59,7 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     const children = state.children.length === 0 ? "none" : collapsed.has(state.path) ? "collapsed" : "shown";
     const box = measureBox(
       state,
-      { depth: depth + 1, isRegion: type === "parallel", children },
+      { depth: depth + 1, isRegion: type === "parallel" && state.type !== "history", children },
       ownOf(state.path),
       view,
     );
