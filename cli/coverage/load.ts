@@ -108,7 +108,16 @@ async function loadWith(target: string, given: LoadOptions, select: typeof pickA
     await import("#coverage/browser");
     return load();
   });
-  const found = await select(result as Exports, madeIn(path, machines), { ...options, path }, file, wanted);
+  const own = madeIn(path, machines);
+  // A file that declares a machine but has made none yet has a factory, so the machines of its imports are not meant.
+  const hasFactory = wanted === "" && /\bcreateMachine\s*[(<]/.test(readFileSync(path, "utf8"));
+  const found = await select(
+    result as Exports,
+    own.length > 0 || hasFactory ? own : machines,
+    { ...options, path },
+    file,
+    wanted,
+  );
   const needsSeed = seededFiles.has(path) || [...options.files].some((one) => seededFiles.has(basename(one)));
   const needs = { ...(needsBrowser ? { needsBrowser } : {}), ...(needsSeed ? { needsSeed } : {}) };
   for (const { model } of found) checkInitialStates(model.machine, file, options);

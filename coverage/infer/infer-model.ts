@@ -16,6 +16,7 @@ import { startMove, type SearchMove } from "./analyze-usage.ts";
 import { Executor, routeTo, type Reached } from "./executor.ts";
 import { outsideGuards, placeholderGuards } from "./functions.ts";
 import type { Action, Case } from "./inferred-cases.ts";
+import { attempt } from "./recording-proxy.ts";
 import { project, relevantPaths } from "./relevant-context.ts";
 import { primitivePaths, valueAt, type Sample } from "./samples.ts";
 import { replacements } from "./solve.ts";
@@ -253,7 +254,8 @@ class Search {
       // Operands of a new type get a new budget: a field that was still empty could not be solved.
       const budget = `task ${key} ${one.operands.map((operand) => (operand === null ? "" : typeof operand)).join()}`;
       if (!isWanted || (!isFresh && (this.#counts.get(budget) ?? 0) >= maxTasks * this.#effort)) return false;
-      const operands = keyOf(one.operands.map((operand) => project(operand, [""])));
+      // An operand can be unreadable after its step, as a draft of immer is.
+      const operands = attempt(() => keyOf(one.operands.map((operand) => project(operand, [""]))));
       const isRepeated =
         this.#count(`operands ${key} ${operands} ${action.move.key} ${Math.min(reached.depth, 12)}`) > 0;
       if (!isRepeated) this.#count(budget);
@@ -302,7 +304,7 @@ class Search {
     for (const comparison of comparisons) {
       const words = new Set(comparison.site.match(/[\w$]+/g));
       const changes = fields.flatMap(({ at, slot, value }) => {
-        const { exact, derived } = replacements(value, slot, comparison);
+        const { exact = [], derived = [] } = attempt(() => replacements(value, slot, comparison)) ?? {};
         const isNamed = slot.path.split(".").some((name) => name !== "output" && words.has(name));
         const score = (isNamed ? 2 : 0) + (at + 1) / route.length;
         return [...exact, ...derived].map((next, n) => ({ at, slot, next, score: score + (n < exact.length ? 2 : 0) }));
@@ -419,8 +421,8 @@ class Search {
 function classify({ operator, result }: Comparison): string {
   if (operator === "truthy") return String(Boolean(result));
   if (typeof result === "boolean") return String(result);
-  if (Array.isArray(result)) return `${Math.min(result.length, 4)} elements`;
-  return String(result !== undefined && result !== null && result !== -1);
+  const length = attempt(() => (Array.isArray(result) ? Math.min(result.length, 4) : undefined));
+  return length?.toFixed() ?? String(result !== undefined && result !== null && result !== -1);
 }
 
 /** An event copies an id or a list's element from the context, because such a value differs between states and between runs. */

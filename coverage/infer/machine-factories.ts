@@ -22,11 +22,9 @@ function machineClasses(from: string): Set<{ readonly prototype: object }> {
 
 const creationStacks = new WeakMap<AnyStateMachine, string>();
 
-/** Selects the machines that the file at `path` created, which excludes those of its imports. Returns all if the file created none. */
-export function madeIn(path: string, machines: readonly AnyStateMachine[]): readonly AnyStateMachine[] {
-  const own = machines.filter((machine) => creationStacks.get(machine)?.includes(path));
-  return own.length > 0 ? own : machines;
-}
+/** Selects the machines that the file at `path` created, which excludes those of its imports. */
+export const madeIn = (path: string, machines: readonly AnyStateMachine[]): readonly AnyStateMachine[] =>
+  machines.filter((machine) => creationStacks.get(machine)?.includes(path));
 
 /** Collects the machines that are created while `run` runs, in order. `from` is a file of the project, used to resolve its xstate. */
 export async function machinesMade(

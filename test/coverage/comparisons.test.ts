@@ -161,6 +161,15 @@ describe("finds every transition, guard result and arm", () => {
         },
       },
     ],
+    [
+      "operands that are unreadable after their step, as drafts of immer are",
+      guarded(({ event }: Loose) => {
+        const { proxy: draft, revoke } = Proxy.revocable([7], {});
+        const size = draft.concat(event.n).length;
+        revoke();
+        return event.n === size;
+      }),
+    ],
     ["a guard that narrows its event's type", guarded(({ event }: Loose) => event.type === "GO" && event.n > 3)],
     [
       "and, or and not",

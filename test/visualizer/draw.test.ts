@@ -83,7 +83,8 @@ describe("quorate draw", () => {
     write("folder/picky.mjs", `export const make = (steps) => createMachine(JSON.parse(steps));`);
     write(
       "folder/timed.ts",
-      `export const make = ({ waitMs }) => createMachine({ id: "timed", after: { [waitMs]: {} },
+      `import "./plain.mjs";
+      export const make = ({ waitMs }) => createMachine({ id: "timed", after: { [waitMs]: {} },
         always: { guard: () => import.meta.env.DEV, actions: "note" } });`,
     );
     const { code, err } = await draw(join(root, "folder"), "--out", join(root, "drawn"), "--format", "mermaid");

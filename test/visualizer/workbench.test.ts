@@ -168,7 +168,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
   it("logs why an invoked promise failed", async () => {
     const src = fromPromise(() => Promise.reject(new Error("503 down")));
     await inspected(createMachine({ initial: "a", states: { a: { invoke: { src, onError: "b" } }, b: {} } }));
-    await logged(/a → b, after a failure: 503 down/);
+    await logged("503 down (a → b)");
   });
 
   it("opens a big chart at a level that fits, with the log in sight; its details have a minimap", async () => {

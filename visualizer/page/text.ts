@@ -64,8 +64,8 @@ function outcomeText(record: LogEntry["record"]): string {
   if (status === "error") return `failed: ${annotationOf(record, "@error")}`;
   if (status === "stopped") return "stopped";
   const childError = childErrorOf(record);
-  if (!isIgnored(record))
-    return `${changeText(record)}${childError === undefined ? "" : `, after a failure: ${childError}`}`;
+  if (childError !== undefined) return `${childError} (${changeText(record)})`;
+  if (!isIgnored(record)) return changeText(record);
   const guards = guardsThatRefused(record);
   return guards.length === 0 ? "ignored" : `refused by ${guards.map((guard) => `[${guard}]`).join(", ")}`;
 }
