@@ -363,6 +363,8 @@ export interface Mirror<T> extends AsyncDisposable {
    * @throws QuorateError INVALID_ARGUMENT if `listener` is not a function.
    */
   onChange(listener: (entry: Entry<T> | undefined, key: string) => void): () => void;
+  /** Stops the updates, and aborts `signal` with CLOSED. The copy stays readable. A second call does nothing. */
+  close(): Promise<void>;
 }
 
 // --------------------------------------------------------------------------------------------------- sessions and locks
@@ -619,14 +621,14 @@ export interface EnsembleClient<T = unknown> extends Transactions<T> {
   update(key: string, version: string, value: T, options?: WriteOptions): Promise<Entry<T>>;
   /**
    * Reads the value, passes it to `change`, and writes the result with compare-and-swap. It retries after a concurrent write, so `change` can run
-   * several times.
+   * several times. It may be async, and its time counts towards the timeout.
    * @throws QuorateError PRECONDITION_FAILED if other writers won until the timeout; the errors of `get`, `put` and `change`.
    * @example
    * await store.modify("visits", (count = 0) => count + 1);
    */
-  modify(key: string, change: (value: T | undefined) => T, options?: WriteOptions): Promise<Entry<T>>;
+  modify(key: string, change: (value: T | undefined) => T | PromiseLike<T>, options?: WriteOptions): Promise<Entry<T>>;
   /** Like `modify(key, change, options)`, with the options first. */
-  modify(key: string, options: WriteOptions, change: (value: T | undefined) => T): Promise<Entry<T>>;
+  modify(key: string, options: WriteOptions, change: (value: T | undefined) => T | PromiseLike<T>): Promise<Entry<T>>;
   /**
    * Applies a modifier that the nodes have registered with `startNode({ modifiers })`. It runs on the leader, so it takes one round trip even under
    * contention. If the key is absent, the modifier receives `initial` as the value. `argument` and `initial` default to null.

@@ -175,7 +175,7 @@ async function modify<T>(
 ): Promise<Entry<T>> {
   const { clock, random } = ports;
   const usage = "modify takes a function from the present value to the new one";
-  const [change, options] = inEitherOrder<(value: T | undefined) => T, WriteOptions>(args, usage);
+  const [change, options] = inEitherOrder<(value: T | undefined) => T | PromiseLike<T>, WriteOptions>(args, usage);
   warnOfSurplus(ports.warn, "modify", args.slice(2), oneOptionsObjectAdvice);
   checkOptions(options, 1, writeOptions, ignoredByKeyWrites);
   const beganMs = clock.now();
@@ -186,7 +186,8 @@ async function modify<T>(
   for (let isFirst = true; ; isFirst = false) {
     const rest = (): CallOptions => ({ timeoutMs: Math.max(1, deadlineMs() - clock.now()), ...(signal && { signal }) });
     const entry = await ensemble.get(key, isFirst && options?.timeoutMs === undefined ? signal && { signal } : rest());
-    const value = change(entry?.value);
+    const changed = change(entry?.value);
+    const value = isThenable(changed) ? await changeInTime(changed, key, clock, deadlineMs(), signal) : changed;
     try {
       const writing = { ...options, ...rest() };
       if (entry === undefined) return await ensemble.create(key, value, writing);
@@ -207,6 +208,35 @@ async function modify<T>(
     }
     if (signal?.aborted === true)
       throw callErrors.cancelled(commandOf(ensemble.name, "update", storedKey(key)), "not-sent");
+  }
+}
+
+function isThenable<T>(value: T | PromiseLike<T>): value is PromiseLike<T> {
+  return typeof (value as { readonly then?: unknown } | null | undefined)?.then === "function";
+}
+
+/** Waits for the result of an async function of `modify`, within the call's timeout and signal. Nothing has been written at this point. */
+async function changeInTime<T>(
+  changed: PromiseLike<T>,
+  key: string,
+  clock: Clock,
+  deadlineMs: number,
+  signal: AbortSignal | undefined,
+): Promise<T> {
+  let end: (code: "TIMEOUT" | "CANCELLED") => void = () => undefined;
+  const ended = new Promise<never>((_, reject) => {
+    end = (code) =>
+      reject(new QuorateError(code, `modify of ${formatArgument(key)} ended while its function ran: not applied`));
+  });
+  const timer = clock.setTimer(() => end("TIMEOUT"), Math.max(0, deadlineMs - clock.now()));
+  const cancel = (): void => end("CANCELLED");
+  if (signal?.aborted === true) cancel();
+  signal?.addEventListener("abort", cancel);
+  try {
+    return await Promise.race([ended, changed]);
+  } finally {
+    clock.clearTimer(timer);
+    signal?.removeEventListener("abort", cancel);
   }
 }
 

@@ -61,6 +61,10 @@ export async function mirrorOf<T>(
       ended.abort(error);
     },
   );
+  const close = async (): Promise<void> => {
+    await watch.close();
+    ended.abort(new QuorateError("CLOSED", "the mirror was closed"));
+  };
   return {
     signal: ended.signal,
     get: (key) => entries.get(key),
@@ -76,7 +80,8 @@ export async function mirrorOf<T>(
       listeners.add(listener);
       return () => void listeners.delete(listener);
     },
-    [Symbol.asyncDispose]: () => watch.close(),
+    close,
+    [Symbol.asyncDispose]: close,
   };
 }
 
