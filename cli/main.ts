@@ -3,7 +3,7 @@
 import process from "node:process";
 
 /** These load parts that are not in the bundle. The parts must share the modules of command.ts. */
-const unbundled = ["up", "inspect", "simulate"];
+const unbundled = ["up", "inspect", "simulate", "completion"];
 
 const [name] = process.argv.slice(2);
 if (name === "coverage") await import("./coverage/main.ts");

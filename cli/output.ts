@@ -3,6 +3,7 @@ import { type CodedError, toCodedError } from "#api/wiring/coded-error";
 import { QuorateError } from "#machines/protocol/errors";
 import { redact } from "#machines/protocol/secrets";
 import { RingError } from "#services/features/ring/client/ring-error";
+import { escapeControls } from "./control-characters.ts";
 
 /** Where a command writes and what it reads of its surroundings; tests hand in their own. */
 export interface Terminal {
@@ -11,6 +12,12 @@ export interface Terminal {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Whether `err` goes to a person's terminal, where a progress bar makes sense. */
   readonly isInteractive?: boolean;
+  /** Writes bytes to standard output. Without it, they are decoded and passed to `out`. */
+  readonly outBytes?: ((bytes: Uint8Array) => void) | undefined;
+  /** What standard input is connected to. With `shell`, it belongs to `quorate shell`, which runs the command. */
+  readonly stdin?: "terminal" | "redirected" | "shell";
+  /** Asks a question, and resolves with the answer. It is absent unless a person is at a terminal. */
+  readonly ask?: ((question: string) => Promise<string>) | undefined;
 }
 
 export const exitCodes = { ok: 0, failed: 1, usage: 2, unknownOutcome: 3 } as const;
@@ -45,11 +52,17 @@ export function exitCodeOf(error: unknown): number {
   return code === "UNKNOWN_OUTCOME" || code === "CANCELLED" ? exitCodes.unknownOutcome : exitCodes.failed;
 }
 
-export function printError(terminal: Terminal, error: unknown, json: boolean): void {
+/** @param args the command line. A message may have several lines, but an argument that it repeats cannot add one. */
+export function printError(terminal: Terminal, error: unknown, json: boolean, args: readonly string[] = []): void {
   const { code, message } = describeError(error);
   const known = error instanceof RingError ? { missing: error.missing, replies: error.replies } : {};
+  const text = args
+    .filter((arg) => /\S\s*\n|\n\s*\S/.test(arg))
+    .reduce((shown, arg) => shown.split(arg).join(arg.replaceAll("\n", "\\n")), message);
   const keys = error instanceof QuorateError ? error.keys : undefined;
-  terminal.err(json ? `${toJson({ error: { code, message, keys, ...known } })}\n` : `error: ${message} (${code})\n`);
+  terminal.err(
+    json ? `${toJson({ error: { code, message, keys, ...known } })}\n` : `error: ${escapeControls(text)} (${code})\n`,
+  );
 }
 
 /** JSON of anything that a value may be: bytes as base64, big integers as text, maps and sets as arrays. */
@@ -66,8 +79,9 @@ function jsonable(this: unknown, key: string, value: unknown): unknown {
   return value;
 }
 
-/** Rows as aligned columns, two spaces apart. */
-export function table(rows: readonly (readonly string[])[]): string {
+/** Rows as aligned columns, two spaces apart. Each row is one line, whatever its cells contain. */
+export function table(cells: readonly (readonly string[])[]): string {
+  const rows = cells.map((row) => row.map((cell) => escapeControls(cell).replaceAll("\n", "\\n")));
   const widths: number[] = [];
   for (const row of rows) row.forEach((cell, n) => (widths[n] = Math.max(widths[n] ?? 0, cell.length)));
   return rows

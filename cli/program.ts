@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { addBackupCommands } from "./commands/backup.ts";
 import { addBenchCommand } from "./commands/bench.ts";
 import { addClusterCommand } from "./commands/cluster.ts";
+import { addCompletionCommand } from "./commands/completion.ts";
 import { addInspectCommand, type Inspect } from "./commands/inspect.ts";
 import { addKvCommand } from "./commands/kv.ts";
 import { addLockCommands } from "./commands/lock.ts";
@@ -32,7 +33,7 @@ Examples:
   quorate up                                a cluster of three nodes on this machine
   quorate kv put demo alice '{"balance":10}'
   quorate kv get demo alice --json
-  quorate cluster status
+  quorate cluster health
   quorate backup --out monday.backup        all data of this moment, while clients write
   quorate verify .quorate/nodes/n1          is what a stopped node has on disk sound?
 
@@ -66,6 +67,7 @@ export async function runCli(
     addBenchCommand(program, terminal, actions.connect);
     addVerifyCommand(program, terminal);
     addNatsConfigCommand(program, terminal);
+    addCompletionCommand(program, terminal);
     if (!withoutTools.has(args[0] ?? "")) await addTools(program, terminal, version);
   });
 }

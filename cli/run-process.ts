@@ -1,8 +1,10 @@
 /** Runs a command line as this process: its arguments, what it prints, and its exit code. */
 import { readFileSync } from "node:fs";
 import process from "node:process";
+import { isatty } from "node:tty";
 import { QuorateError } from "#machines/protocol/errors";
 import { formatCommandLine } from "#api/wiring/nats-urls";
+import { askOnTerminal } from "./confirm.ts";
 import { exitCodes, printError, type Terminal } from "./output.ts";
 import { StandardOutput } from "./standard-output.ts";
 
@@ -22,11 +24,11 @@ function packageVersion(): string {
 const services = new Set(["node", "up", "inspect"]);
 
 /** These commands only print, possibly for ever. A reader that has seen enough (`| head`) ends them. */
-const listings = /^kv (?:list|watch)$/;
+const listings = /^kv (?:list|ls|watch)$/;
 /** What these commands print is their work, so it counts as failed if nobody reads it. */
-const producers = /^(?:nats-config|draw) /;
+const producers = /^(?:nats-config|draw|completion) /;
 /** If only the report of these commands is lost, their change stands. */
-const writers = /^(?:(?:kv|ring|cluster) (?!get$|list$|watch$|status$)|restore |shell )/;
+const writers = /^(?:(?:kv|ring|cluster) (?!(?:get|list|ls|watch|export|status|health)$)|restore |shell )/;
 
 /** @param run gives the exit code */
 export async function runProcess(
@@ -47,6 +49,9 @@ export async function runProcess(
     err: (text) => void process.stderr.write(text),
     env: process.env,
     isInteractive: process.stderr.isTTY === true,
+    outBytes: (bytes) => stdout.write(bytes),
+    stdin: isatty(0) ? "terminal" : "redirected",
+    ask: isatty(0) && isatty(2) ? askOnTerminal : undefined,
   };
   const reportLoss = (code = "error"): number => {
     const isApplied = writers.test(command);

@@ -1,6 +1,7 @@
 /** Parses a command line, runs it, and turns every end into one exit code. */
 import { Command, CommanderError } from "commander";
 import { redact } from "#machines/protocol/secrets";
+import { escapeControls } from "./control-characters.ts";
 import { CommandEnded, exitCodeOf, exitCodes, printError, type Terminal, UsageError } from "./output.ts";
 
 /** @returns the exit code; everything is printed by then. */
@@ -21,19 +22,51 @@ export async function runProgram(
     .hook("preAction", (_, command) => checkArguments(command))
     .configureOutput({ writeOut: terminal.out, writeErr: (text) => void usageErrors.push(text) });
   await addCommands(program);
+  ignoreCaseOfChoices(program);
   try {
     await program.parseAsync(args, { from: "user" });
     return exitCodes.ok;
   } catch (error) {
     if (error instanceof CommandEnded) return error.exitCode;
     if (!(error instanceof CommanderError)) {
-      printError(terminal, error, json);
+      printError(terminal, error, json, args);
       return exitCodeOf(error);
     }
     if (error.exitCode === 0) return exitCodes.ok;
-    reportUsage(withoutValues(usageErrors.join("")), error, json, terminal);
+    const hint = error.code === "commander.unknownCommand" ? hintFor(program, args, usageErrors.join("")) : "";
+    reportUsage(escapeControls(withoutValues(usageErrors.join(""))) + hint, error, json, terminal);
     return exitCodes.usage;
   }
+}
+
+function ignoreCaseOfChoices(command: Command): void {
+  for (const option of command.options) {
+    const { argChoices: choices, parseArg: check } = option;
+    if (choices === undefined || check === undefined) continue;
+    option.argParser((text, before) =>
+      check(choices.find((choice) => choice.toLowerCase() === text.trim().toLowerCase()) ?? text, before),
+    );
+  }
+  command.commands.forEach(ignoreCaseOfChoices);
+}
+
+/** The names that other tools have for a command of `kv`. */
+const foreignNames: ReadonlyMap<string, string> = new Map([
+  ["set", "put"],
+  ["remove", "delete"],
+  ["keys", "list"],
+  ["txn", "commit"],
+]);
+
+/** Commander suggests only similar names on the same level. This also finds a subcommand that was typed without its group. */
+function hintFor(program: Command, [first = "", second = ""]: readonly string[], complaint: string): string {
+  const typed = (first === "kv" ? second : first).toLowerCase();
+  const name = foreignNames.get(typed) ?? typed;
+  const group = program.commands.find(({ commands }) =>
+    commands.some((command) => [command.name(), ...command.aliases()].includes(name)),
+  );
+  if (group === undefined) return "";
+  return `(${complaint.includes("Did you mean") ? "Or" : "Did you mean"} quorate ${group.name()} ${name}?)\n`;
 }
 
 /**

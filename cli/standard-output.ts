@@ -15,7 +15,7 @@ export class StandardOutput {
     process.stdout.on("error", (error: Error) => this.#fail(error));
   }
 
-  write(text: string): void {
+  write(text: string | Uint8Array): void {
     if (this.#failure !== undefined) return;
     if (this.#isFile) {
       try {

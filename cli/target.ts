@@ -6,7 +6,7 @@ import type { ClientOptions, ConnectionOptions, QuorateClient } from "#machines/
 import { type Environment, localServer, readConfiguration } from "#api/wiring/nats-target";
 import { parseServers } from "#api/wiring/nats-urls";
 import type { Terminal } from "./output.ts";
-import { name, wholeNumber } from "./parse.ts";
+import { duration, name } from "./parse.ts";
 import { readClusterFile, readUpFile, type UpFile } from "./up/up-file.ts";
 
 export type Connect = (options: ClientOptions) => Promise<QuorateClient>;
@@ -85,9 +85,9 @@ export function withTargetOptions(command: Command, timeoutMs?: number): Command
     .option("--cluster <name>", "the cluster (else: that of --config, QUORATE_CLUSTER or quorate up, else demo)", name)
     .option("--data <dir>", 'the directory of a cluster that "quorate up" runs (else: .quorate)')
     .option(
-      "--timeout <ms>",
-      `give up after this many milliseconds${timeoutMs === undefined ? " (else: the nodes' requestTimeoutMs)" : ""}`,
-      wholeNumber(1, 86_400_000),
+      "--timeout <duration>",
+      `give up after this time, like 1.5s or 500 for milliseconds${timeoutMs === undefined ? " (else: the nodes' requestTimeoutMs)" : ""}`,
+      duration(1, 86_400_000),
       timeoutMs,
     )
     .option("--json", "print JSON, errors too");

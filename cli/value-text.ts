@@ -1,6 +1,7 @@
 /** Values as people type and read them, on the command line, in the shell and in the inspector. No number is rounded in either direction. */
 import { randomUUID } from "node:crypto";
 import { invalid, formatArgument } from "#services/rpc/arguments";
+import { controlCharacters, unicodeEscape } from "./control-characters.ts";
 
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
@@ -9,11 +10,17 @@ const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
  * @throws QuorateError INVALID_ARGUMENT if another number would change.
  */
 export function parseValue(text: string): unknown {
+  const value = parseJsonValue(text);
+  return value === undefined ? text : value;
+}
+
+/** Like `parseValue`, but the result is undefined if the text is not JSON. */
+export function parseJsonValue(text: string): unknown {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
   } catch {
-    return text;
+    return undefined;
   }
   // The reviver of Node.js 20 cannot see the source of a number, so each bigint passes through the parser as a marked string.
   const mark = randomUUID();
@@ -65,14 +72,11 @@ export function showValue(value: unknown): string {
 
 /** A key or string as it is. It is quoted if a terminal would act on a character, or hide one. */
 export function showText(text: string): string {
-  return /[\p{Cc}\u2028\u2029]|^\s|\s$/u.test(text) ? quoted(text) : text;
+  return text.search(controlCharacters) !== -1 || text !== text.trim() ? quoted(text) : text;
 }
 
 function quoted(text: string): string {
-  return JSON.stringify(text).replace(
-    /[\p{Cc}\u2028\u2029\ufeff]/gu,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
+  return JSON.stringify(text).replace(controlCharacters, unicodeEscape).replaceAll("\ufeff", unicodeEscape);
 }
 
 /** @param special prints a number that readers of JSON would refuse or round. */

@@ -4,6 +4,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { seedIn } from "#machines/protocol/secrets";
 import { tlsFiles } from "#machines/protocol/tls-files";
 import { isStream, readInput, textOf } from "./input-files.ts";
+import { encodingOf } from "./lines.ts";
 
 /** The maximum size of a configuration, credentials or certificate file. */
 const maxFileBytes = 4 * 2 ** 20;
@@ -38,7 +39,7 @@ export function readNamedFile(option: string, path: unknown): Uint8Array {
  * without which the NATS client rejects a .creds file.
  */
 function normalized(contents: string): string {
-  const lines = contents.split(/(?:\\r)?\\n|\r?\n/).map((line) => line.trim());
+  const lines = contents.split(/(?:\\r)?\\n|\r\n?|\n/).map((line) => line.trim());
   return `${lines.join("\n").trim()}\n`;
 }
 
@@ -64,8 +65,10 @@ export function tlsOptions(given: object): object {
     const value = options[file];
     if (value === undefined) continue;
     const isInline = typeof value === "string" && isContents(value);
-    loaded[contents] = isInline ? normalized(value) : Buffer.from(readNamedFile(`tls.${file}`, value));
-    if (!isInline && !isStream(value as string)) continue;
+    const bytes = isInline ? undefined : readNamedFile(`tls.${file}`, value);
+    loaded[contents] = normalized(bytes === undefined ? (value as string) : textOf(bytes));
+    // OpenSSL cannot read UTF-16, so such a file is passed on as its decoded contents.
+    if (bytes !== undefined && encodingOf(bytes) === "utf-8" && !isStream(value as string)) continue;
     options[contents] = loaded[contents];
     delete options[file];
   }

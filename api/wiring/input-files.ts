@@ -1,7 +1,7 @@
 /** Reads the files that users name. Such a file may be a pipe, `-` for standard input, or `/dev/fd/N` of a process substitution. */
 import { closeSync, createReadStream, fstatSync, openSync, readSync, statSync } from "node:fs";
 import type { Readable } from "node:stream";
-import { QuorateError } from "#machines/protocol/errors";
+import { encodingOf } from "./lines.ts";
 
 const standardStreams = new Map([
   ["/dev/stdin", 0],
@@ -86,25 +86,10 @@ function readSome(fd: number, buffer: Buffer): number {
   }
 }
 
-/** Decodes UTF-8 without its byte order mark, or UTF-16 as Windows PowerShell writes it. */
+/** Like `decodeText`, but invalid bytes become U+FFFD, so that a comment in a legacy encoding does no harm. */
 export function textOf(bytes: Uint8Array): string {
-  return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8").decode(bytes);
+  return new TextDecoder(encodingOf(bytes)).decode(bytes);
 }
 
 /** The maximum size of a JSON document or recording that is read at once. V8's limit for a string is about twice as large. */
 export const maxDocumentBytes = 2 ** 28;
-
-/**
- * Parses JSON. V8's error quotes the text around the fault, which may be a secret, so only its position is passed on.
- * @throws QuorateError CONFIG
- */
-export function parseJson(what: string, text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch (error) {
-    const [, position] = /(?:in|after) JSON at position (\d+)(?: \(.*\))?$/.exec((error as Error).message) ?? [];
-    const lines = text.slice(0, Number(position)).split("\n");
-    const place = position === undefined ? "" : ` (line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1})`;
-    throw new QuorateError("CONFIG", `${what} is not JSON${place}`);
-  }
-}

@@ -1,8 +1,10 @@
 /** Validates the option `nats`, and picks the fields that are passed to the NATS client. No error message quotes a value. */
 import { QuorateError } from "#machines/protocol/errors";
+import { suggestionFor } from "#machines/protocol/nearest-name";
 import type { NatsOptions } from "#machines/protocol/public-types";
 import { givenNames } from "#services/rpc/shared-options";
 import type { NatsClientOptions } from "#transport/nats/dialer";
+import { durationMsOf } from "./units.ts";
 
 interface Rule {
   readonly takes: string;
@@ -48,6 +50,16 @@ const ignoredKeys: readonly string[] = [
 
 const knownKeys: readonly string[] = [...Object.keys(credentialRules), "tls", ...Object.keys(clientRules)];
 
+const durationKeys: readonly string[] = ["timeout", "pingInterval", "reconnectTimeWait", "reconnectJitter"];
+
+/** Converts the durations of a configuration file, such as `"5s"`, to milliseconds. It leaves all else to `checkNatsOptions`. */
+export function withDurations(nats: NatsOptions): NatsOptions {
+  const converted = Object.entries((nats as NatsOptions | null) ?? {}).flatMap(([key, value]) =>
+    durationKeys.includes(key) && typeof value === "string" ? [[key, durationMsOf(value) ?? value]] : [],
+  );
+  return converted.length === 0 ? nats : { ...nats, ...(Object.fromEntries(converted) as NatsOptions) };
+}
+
 export function hasCredentials(source: NatsOptions): boolean {
   return givenNames(source).some((key) => Object.hasOwn(credentialRules, key));
 }
@@ -84,7 +96,7 @@ export function checkKeys(
   if (unknown === undefined) return;
   // A field name that is not a plain word may be a misplaced secret, so it is not quoted.
   const shown = /^[A-Za-z_]{1,24}$/.test(unknown) ? JSON.stringify(unknown) : "such field";
-  refuse(`${what} has no ${shown}; it takes ${known.join(", ")}`);
+  refuse(`${what} has no ${shown}; it takes ${known.join(", ")}${suggestionFor(unknown, known)}`);
 }
 
 function refuse(message: string): never {

@@ -14,8 +14,9 @@ import type { ConnectionOptions, NatsOptions } from "#machines/protocol/public-t
 import type { NatsCredentials } from "#transport/nats/credentials";
 import type { NatsClientOptions } from "#transport/nats/dialer";
 import { credentialReader, isContents, readNamedFile, tlsOptions } from "./credential-files.ts";
-import { descriptorOf, parseJson, textOf } from "./input-files.ts";
-import { checkKeys, checkNatsOptions, clientOptionsOf, hasCredentials } from "./nats-options.ts";
+import { descriptorOf, textOf } from "./input-files.ts";
+import { parseJsonWithComments } from "./json-text.ts";
+import { checkKeys, checkNatsOptions, clientOptionsOf, hasCredentials, withDurations } from "./nats-options.ts";
 import { parseServers } from "./nats-urls.ts";
 import { optionsOfConnection } from "./shared-connection.ts";
 
@@ -115,10 +116,11 @@ export function readConfiguration(path: string | undefined, env: Environment): N
   const isInline = isInlineConfiguration(file);
   const text = isInline ? file : textOf(readNamedFile("config", file));
   const what = isInline ? "the configuration" : `the configuration ${file}`;
-  const parsed = parseJson(what, text);
+  const parsed = parseJsonWithComments(what, text);
   checkKeys(what, parsed, configurationKeys);
-  const { nats, ...rest } = parsed as NatsConfiguration;
-  if (nats === undefined) return rest;
+  const { nats: given, ...rest } = parsed as NatsConfiguration;
+  if (given === undefined) return rest;
+  const nats = withDurations(given);
   checkNatsOptions(nats);
   return { ...rest, nats: relativeTo(directoryOf(file), nats) };
 }

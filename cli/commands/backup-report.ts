@@ -1,5 +1,6 @@
 /** The report with which `backup`, `restore` and `dump` end. */
 import { type Terminal, toJson } from "../output.ts";
+import { showText } from "../value-text.ts";
 
 export interface BackupReport {
   readonly file: string;
@@ -17,8 +18,8 @@ export interface BackupReport {
 export function printReport(terminal: Terminal, { json }: { readonly json?: true }, report: BackupReport): void {
   if (json === true) return terminal.out(`${toJson(report)}\n`);
   const { file, ensembles, entries, accessRules, notRestored = [] } = report;
-  const lines = [`${file}: ${entries} entries of ${ensembles.join(", ") || "no ensemble"}`];
+  const lines = [`${showText(file)}: ${entries} entries of ${ensembles.join(", ") || "no ensemble"}`];
   if (accessRules !== undefined) lines.push(`access rules of ${accessRules.join(", ") || "no user"}`);
   if (notRestored.length > 0) lines.push(`not restored: ${notRestored.join("; ")}`);
-  return terminal.out(`${lines.join("\n")}\n`);
+  return terminal.out(`${lines.map(showText).join("\n")}\n`);
 }

@@ -16,6 +16,7 @@ import { checkUserEnsemble } from "./user-data.ts";
 import type { Terminal } from "../output.ts";
 import { nameList, renaming } from "../parse.ts";
 import { type Connect, findTarget, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import { showText } from "../value-text.ts";
 
 interface BackupOptions extends TargetOptions {
   readonly timeout: number;
@@ -146,7 +147,7 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
       } else if ("damaged" in found) {
         damaged += 1;
         progress.erase();
-        terminal.err(`left out, since it is damaged: ${found.damaged}\n`);
+        terminal.err(`left out, since it is damaged: ${showText(found.damaged)}\n`);
       } else {
         yield "count" in found ? found : entryLine(found.key, found.value, found.ttlMs);
         progress.add(1, "count" in found ? 0 : found.key.length + found.value.length);

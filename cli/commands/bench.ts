@@ -5,7 +5,7 @@ import { maxKeyBytes } from "#machines/protocol/object";
 import type { EnsembleClient, QuorateClient } from "#machines/protocol/public-types";
 import { bytesOf, forEachOf, measure, type Measured, Pool } from "./bench-load.ts";
 import { table, type Terminal, toJson } from "../output.ts";
-import { name, wholeNumber } from "../parse.ts";
+import { listItems, name, size, timeIn, wholeNumber } from "../parse.ts";
 import { ProgressBar } from "./progress-bar.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
 
@@ -50,7 +50,7 @@ export function addBenchCommand(program: Command, terminal: Terminal, connect: C
     .option("--ensemble <name>", "the ensemble", name, "demo")
     .option("--callers <n>", "callers, each with one operation at a time", wholeNumber(1, 100_000), 64)
     .option("--seconds <s>", "how long each operation is measured", seconds, 3)
-    .option("--size <bytes>", "bytes of a value", wholeNumber(0, 2 ** 26), 128)
+    .option("--size <bytes>", "the size of a value, like 128 or 4KiB", size(0, 2 ** 26), 128)
     .option("--keys <n>", "how many keys are in use", wholeNumber(1, 10_000_000), 1000)
     .option("--prefix <text>", "what the keys begin with", prefix, "quorate-bench/")
     .option("--operations <list>", `which, and in which order: ${operations.join(",")}`, operationList, operations);
@@ -64,14 +64,14 @@ export function addBenchCommand(program: Command, terminal: Terminal, connect: C
 }
 
 function seconds(text: string): number {
-  const value = Number(text);
-  if (text.trim() === "" || !(value > 0 && value <= 86_400))
-    throw new InvalidArgumentError("It takes a number of seconds up to 86400.");
+  const value = timeIn(1000, text);
+  if (!(value > 0 && value <= 86_400))
+    throw new InvalidArgumentError("It takes a number of seconds up to 86400, or a duration such as 2m.");
   return value;
 }
 
 function operationList(text: string): readonly BenchOperation[] {
-  const chosen = text.split(",");
+  const chosen = listItems(text.toLowerCase());
   const known = operations.filter((one) => chosen.includes(one));
   if (known.length !== new Set(chosen).size)
     throw new InvalidArgumentError(`It takes some of ${operations.join(",")}, with commas.`);

@@ -3,9 +3,12 @@ import { type Command, Option } from "commander";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { nodeOf } from "#machines/protocol/identifiers";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#machines/protocol/public-types";
+import { confirm, withYesFlag } from "../confirm.ts";
 import { type Terminal, table, toJson, UsageError } from "../output.ts";
 import { jsonObject, nameList } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
+import { showText } from "../value-text.ts";
+import { addClusterHealth } from "./cluster-health.ts";
 
 interface ClusterFlags extends TargetOptions {
   readonly members?: readonly string[];
@@ -29,9 +32,16 @@ interface ClusterCommand {
   readonly shape?: (command: Command) => void;
   /** Moves data: waits longer than others. */
   readonly isLong?: true;
+  /** A command that destroys data asks this on a terminal. It gets the command's first argument. */
+  readonly question?: (name: string) => string;
   readonly example: string;
   /** What it prints: data for --json, and words. */
-  readonly run: (client: QuorateClient, args: readonly string[], options: ClusterFlags) => Promise<Printed>;
+  readonly run: (
+    client: QuorateClient,
+    args: readonly string[],
+    options: ClusterFlags,
+    terminal: Terminal,
+  ) => Promise<Printed>;
 }
 
 interface Printed {
@@ -83,6 +93,7 @@ const commands: readonly ClusterCommand[] = [
     does: "take a node out of the cluster: its peers are moved to others first",
     takes: [["node", "the node to take out; it need not run"]],
     isLong: true,
+    question: (node) => `Remove the node ${node} permanently?`,
     example: "quorate cluster remove n4",
     run: async (client, [node = ""], { timeout }) => {
       await client.admin.remove(node, within(timeout));
@@ -113,6 +124,7 @@ const commands: readonly ClusterCommand[] = [
     name: "delete-ensemble",
     does: "delete an ensemble and its data, for ever",
     takes: [["ensemble", "its name"]],
+    question: (ensemble) => `Delete the ensemble ${ensemble} and all its data?`,
     example: "quorate cluster delete-ensemble accounts",
     run: async (client, [ensemble = ""], { timeout }) => {
       await client.admin.deleteEnsemble(ensemble, within(timeout));
@@ -177,10 +189,10 @@ const commands: readonly ClusterCommand[] = [
     shape: (command) =>
       command
         .requiredOption("--node <node>", "the node whose data stays")
-        .option("--yes", "the warning was read: do it"),
+        .option("-y, --yes", "the warning was read: do it"),
     isLong: true,
     example: "quorate cluster recover accounts --node n2 --yes",
-    run: (client, [ensemble = ""], options) => recover(client, ensemble, options),
+    run: (client, [ensemble = ""], options, terminal) => recover(client, ensemble, options, terminal),
   },
   {
     name: "step-down",
@@ -196,7 +208,13 @@ const commands: readonly ClusterCommand[] = [
 
 /** A repeated flag adds its patterns. */
 function patterns(text: string, before: readonly string[] = []): readonly string[] {
-  return [...before, ...text.split(",").filter((pattern) => pattern !== "")];
+  return [
+    ...before,
+    ...text
+      .split(",")
+      .map((pattern) => pattern.trimStart())
+      .filter((pattern) => pattern !== ""),
+  ];
 }
 
 async function access(client: QuorateClient, user: string | undefined, options: ClusterFlags): Promise<Printed> {
@@ -210,7 +228,7 @@ async function access(client: QuorateClient, user: string | undefined, options: 
       : await client.admin.access(within(timeout));
   const rows = Object.entries(rules)
     .filter(([name]) => user === undefined || name === user || isChange)
-    .map(([name, may]) => [name, may.read?.join(", ") ?? "", may.write?.join(", ") ?? ""]);
+    .map(([name, may]) => [name, ...[may.read, may.write].map((list = []) => list.map(showText).join(", "))]);
   const note =
     Object.keys(rules).length === 0
       ? "There are no rules: everybody may read and write everything."
@@ -224,6 +242,7 @@ async function recover(
   client: QuorateClient,
   ensemble: string,
   { node = "", yes, timeout }: ClusterFlags,
+  terminal: Terminal,
 ): Promise<Printed> {
   const { ensembles } = await client.status(within(timeout));
   const { views = [], peers = [] } = ensembles[ensemble] ?? {};
@@ -231,36 +250,39 @@ async function recover(
   if (present.length > 0 && !present.includes(node))
     throw new UsageError(`${node} holds no data of ${ensemble}. Nodes that do: ${present.join(", ")}`);
   const others = [...new Set(views.flat().map(nodeOf))].filter((other) => other !== node).sort();
-  if (yes !== true)
-    throw new UsageError(
-      `this makes ${node} the only member of ${ensemble}, with the data that it has. ` +
-        `Writes that only ${others.join(", ") || "others"} held are lost, and deleted keys can return. ` +
-        "Do it only when those members are gone for good. To go on, add --yes",
-    );
+  const warning =
+    `this makes ${node} the only member of ${ensemble}, with the data that it has. ` +
+    `Writes that only ${others.join(", ") || "others"} held are lost, and deleted keys can return. ` +
+    "Do it only when those members are gone for good.";
+  if (yes !== true && terminal.ask === undefined) throw new UsageError(`${warning} To go on, add --yes`);
+  if (yes !== true) await confirm(terminal, {}, `warning: ${showText(warning)} Go on?`);
   await client.admin.recover(ensemble, node, within(timeout));
   const next = ensemble === rootEnsemble ? "others join it by themselves" : "add others with quorate cluster members";
   return done(`${node} is the only member of ${ensemble} now; ${next}`);
 }
 
 /** In the order of the help. */
-export const clusterCommandNames: readonly string[] = commands.map(({ name }) => name);
+export const clusterCommandNames: readonly string[] = [...commands.map(({ name }) => name), "health"];
 
 export function addClusterCommand(program: Command, terminal: Terminal, connect: Connect): void {
   const cluster = program.command("cluster").description("look at a cluster, and change it");
   cluster.addHelpText("after", `\nExamples:\n${commands.map((one) => `  ${one.example}\n`).join("")}`);
   for (const one of commands) addOne(cluster, one, terminal, connect);
+  addClusterHealth(cluster, terminal, connect);
 }
 
 function addOne(cluster: Command, one: ClusterCommand, terminal: Terminal, connect: Connect): void {
   const command = cluster.command(one.name).description(one.does);
   for (const [name, what] of one.takes) command.argument(name.startsWith("[") ? name : `<${name}>`, what);
   one.shape?.(command);
+  if (one.question !== undefined) withYesFlag(command);
   withTargetOptions(command, one.isLong === true ? longTimeoutMs : undefined);
   command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
   command.action(async () => {
     const options = command.opts<ClusterFlags>();
+    if (one.question !== undefined) await confirm(terminal, options, one.question(showText(command.args[0] ?? "")));
     const printed = await withClient(connect, options, terminal.env, (client) =>
-      one.run(client, command.args, options),
+      one.run(client, command.args, options, terminal),
     );
     terminal.out(options.json === true ? `${toJson(printed.data)}\n` : printed.words);
   });

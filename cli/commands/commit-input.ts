@@ -1,8 +1,13 @@
 /** Reads and validates the JSON document of `quorate kv commit`. The client validates keys, versions and sizes. */
-import { isatty } from "node:tty";
-import { isStdinDrained, parseJson, readInput } from "#api/wiring/input-files";
+import { descriptorOf } from "#api/wiring/input-files";
+import { parseJson } from "#api/wiring/json-text";
+import { decodeText } from "#api/wiring/lines";
+import { durationMsOf } from "#api/wiring/units";
+import { suggestionFor } from "#machines/protocol/nearest-name";
 import { formatArgument } from "#services/rpc/arguments";
-import { describeError, UsageError } from "../output.ts";
+import { describeError, type Terminal, UsageError } from "../output.ts";
+import type { NatsFlags } from "../target.ts";
+import { nameOfInput, readWhole } from "../value-input.ts";
 import { parseValue } from "../value-text.ts";
 
 export interface CommitInput {
@@ -20,53 +25,34 @@ export const commitExample =
 
 const usage = `kv commit reads its checks and writes as JSON from a pipe or a file, such as ${commitExample}`;
 
-/** Twice the largest commit that a node can accept, which leaves room for white space and UTF-16. */
-const maxInputBytes = 16 * 2 ** 20;
-
-/** @throws UsageError, or QuorateError INVALID_ARGUMENT for a number that would be rounded. */
-export function readCommitInput(): CommitInput {
-  if (isStdinDrained()) throw new UsageError("kv commit reads the commit from standard input, so --config cannot");
-  if (isatty(0)) throw new UsageError(`standard input is a terminal: ${usage}`);
-  return parseCommitInput(readStdin());
+/** @param path a file, or `-`. @throws UsageError, or QuorateError INVALID_ARGUMENT for a number that would be rounded. */
+export function readCommitInput(path: string, flags: NatsFlags, terminal: Terminal): CommitInput {
+  if (descriptorOf(path, 0) === 0 && terminal.stdin === "terminal")
+    throw new UsageError(`standard input is a terminal: ${usage}`);
+  return parseCommitInput(readWhole(path, flags, terminal), nameOfInput(path));
 }
 
 /** @throws the errors of `readCommitInput`. */
-export function parseCommitInput(bytes: Uint8Array): CommitInput {
-  const text = decode(bytes);
-  if (text.trim() === "") throw new UsageError(`standard input is empty: ${usage}`);
-  const { checks = [], writes = [] } = fieldsOf("the commit", parse(text), ["checks", "writes"]);
+export function parseCommitInput(bytes: Uint8Array, name = "standard input"): CommitInput {
+  const text = asUsage(() => decodeText(name, bytes));
+  if (text.trim() === "") throw new UsageError(`${name} is empty: ${usage}`);
+  const { checks = [], writes = [] } = fieldsOf("the commit", parse(name, text), ["checks", "writes"]);
   return {
     checks: arrayOf("checks", checks).map((check, index) => checkOf(`checks[${index}]`, check)),
     writes: arrayOf("writes", writes).map((write, index) => writeOf(`writes[${index}]`, write)),
   };
 }
 
-function readStdin(): Uint8Array {
+function asUsage<T>(read: () => T): T {
   try {
-    return readInput("-", maxInputBytes);
-  } catch (error) {
-    throw new UsageError(`standard input cannot be read: ${(error as Error).message}`);
-  }
-}
-
-/** Decoding is strict, because a replacement character would change a key or a value. */
-function decode(bytes: Uint8Array): string {
-  const mark = Buffer.from(bytes.subarray(0, 2)).toString("hex");
-  // JSON begins with an ASCII character, so a zero byte identifies UTF-16 without a byte order mark.
-  const encoding = /^(?:fffe|..00)$/.test(mark) ? "utf-16le" : /^(?:feff|00..)$/.test(mark) ? "utf-16be" : "utf-8";
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw new UsageError(`standard input is not valid ${encoding.toUpperCase()}: save the commit as UTF-8`);
-  }
-}
-
-function parse(text: string): unknown {
-  try {
-    parseJson("standard input", text);
+    return read();
   } catch (error) {
     throw new UsageError(describeError(error).message);
   }
+}
+
+function parse(name: string, text: string): unknown {
+  asUsage(() => parseJson(name, text));
   try {
     checkUniqueFields(text);
     return parseValue(text);
@@ -95,6 +81,11 @@ function checkUniqueFields(text: string): void {
 
 function checkOf(place: string, check: unknown): CommitInput["checks"][number] {
   const { key, version } = fieldsOf(place, check, ["key", "version"]);
+  // The versions 1.1 and 1.10 are the same number, so a number cannot be converted.
+  if (typeof version === "number" || typeof version === "bigint")
+    throw new UsageError(
+      `the "version" of ${place} is a number: write it as a string in double quotes, such as "1.10"`,
+    );
   if (version !== null && typeof version !== "string")
     throw new UsageError(`${place} needs a "version": a string in double quotes, or null if the key must not exist`);
   return { key: keyOf(place, key), version: version ?? undefined };
@@ -105,9 +96,10 @@ function writeOf(place: string, write: unknown): InputWrite {
   if (isDelete === true && value === undefined && ttlMs === undefined) return { key: keyOf(place, key), isDelete };
   if (isDelete !== false || value === undefined)
     throw new UsageError(`${place} needs either a "value", which may have a "ttlMs", or "delete": true`);
-  if (ttlMs !== undefined && typeof ttlMs !== "number")
-    throw new UsageError(`"ttlMs" of ${place} takes a number of milliseconds`);
-  return { key: keyOf(place, key), isDelete, value, ttlMs };
+  const expiryMs = typeof ttlMs === "string" ? (durationMsOf(ttlMs) ?? ttlMs) : ttlMs;
+  if (expiryMs !== undefined && typeof expiryMs !== "number")
+    throw new UsageError(`"ttlMs" of ${place} takes a number of milliseconds, or a duration such as "30s"`);
+  return { key: keyOf(place, key), isDelete, value, ttlMs: expiryMs };
 }
 
 function keyOf(place: string, key: unknown): string {
@@ -126,6 +118,8 @@ function fieldsOf<F extends string>(place: string, value: unknown, known: readon
     throw new UsageError(`${place} must be an object; its fields are ${fields}`);
   const unknown = Object.keys(value).find((name) => !known.includes(name as F));
   if (unknown !== undefined)
-    throw new UsageError(`${place} has the unknown field ${formatArgument(unknown)}; its fields are ${fields}`);
+    throw new UsageError(
+      `${place} has the unknown field ${formatArgument(unknown)}; its fields are ${fields}${suggestionFor(unknown, known)}`,
+    );
   return value;
 }

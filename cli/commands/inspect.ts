@@ -2,7 +2,7 @@
 import { type Command, Option } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Terminal } from "../output.ts";
-import { name, wholeNumber } from "../parse.ts";
+import { listItems, name, wholeNumber } from "../parse.ts";
 import { type NatsFlags, withNatsFlags } from "../target.ts";
 import { refuseFlags, warnOfFlags } from "./unused-flags.ts";
 
@@ -62,9 +62,7 @@ export function addInspectCommand(program: Command, terminal: Terminal, inspect:
         "node:test",
       ]),
     )
-    .option("--conditions <list>", "with FILE: conditions of package imports, for TypeScript files", (text) =>
-      text.split(","),
-    )
+    .option("--conditions <list>", "with FILE: conditions of package imports, for TypeScript files", listItems)
     .option("--json", "print JSON lines, errors too");
   command.addHelpText(
     "after",

@@ -1,33 +1,36 @@
 /** `quorate kv commit`: checks and writes of several keys, as one atomic commit. */
 import type { Command } from "commander";
 import type { Atomic } from "#machines/protocol/public-types";
-import { type Terminal, table } from "../output.ts";
-import { type Connect, findTarget, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
+import { type Terminal, table, UsageError } from "../output.ts";
+import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 import { showText, valueJson } from "../value-text.ts";
 import { commitExample, type CommitInput, readCommitInput } from "./commit-input.ts";
 import { checkUserEnsemble } from "./user-data.ts";
 
 const help = `
-Standard input is one JSON object with the arrays "checks" and "writes":
+The commit is one JSON object with the arrays "checks" and "writes":
   {"key":K,"version":V}            a check: the key must have this version, or must not exist if V is null
   {"key":K,"value":X,"ttlMs":MS}   a write; "ttlMs" is optional
   {"key":K,"delete":true}          a delete
 
 Examples:
   echo '${commitExample}' | quorate kv commit demo
-  quorate kv commit demo --json < commit.json
+  quorate kv commit demo commit.json --json
 `;
 
 export function addKvCommit(kv: Command, terminal: Terminal, connect: Connect): void {
   withTargetOptions(kv.command("commit"))
-    .description("apply several writes if all checks hold, or else none; reads JSON from standard input")
+    .description("apply several writes if all checks hold, or else none; reads JSON from a file or standard input")
     .argument("<ensemble>", "name of the ensemble")
+    .argument("[file]", "the commit; - or none is standard input")
+    .option("--file <file>", "the same as the argument")
     .addHelpText("after", help)
-    .action(async (ensemble: string, options: TargetOptions) => {
+    .action(async (ensemble: string, file: string | undefined, options: TargetOptions & { readonly file?: string }) => {
       checkUserEnsemble(ensemble);
-      // The configuration is read first, so that `readCommitInput` can detect `--config -`.
-      findTarget(options, terminal.env);
-      const input = readCommitInput();
+      if (file !== undefined && options.file !== undefined) throw new UsageError("kv commit takes one file");
+      if (file?.trimStart().startsWith("{") === true)
+        throw new UsageError("kv commit takes the commit on standard input or as a file, not as an argument");
+      const input = readCommitInput(file ?? options.file ?? "-", options, terminal);
       const { versions } = await withClient(connect, options, terminal.env, (client) =>
         addParts(client.ensemble(ensemble).atomic(), input).commit(within(options.timeout)),
       );

@@ -1,17 +1,23 @@
 /** `quorate kv`: the operations on one key, lists and watches. */
 import process from "node:process";
 import { type Command, Option } from "commander";
+import { QuorateError } from "#machines/protocol/errors";
 import { maxTtlMs } from "#machines/protocol/expiry";
 import type { EnsembleClient, Entry, WriteOptions } from "#machines/protocol/public-types";
+import { formatArgument } from "#services/rpc/arguments";
 import { type Terminal, table } from "../output.ts";
-import { wholeNumber } from "../parse.ts";
+import { duration, wholeNumber } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
-import { parseValue, showText, showValue, valueJson } from "../value-text.ts";
-import { addKvClear } from "./kv-clear.ts";
+import { readValue, type ValueOptions, withValueInput } from "../value-input.ts";
+import { bytesOf, showText, showValue, valueJson } from "../value-text.ts";
+import { addKvDeletes } from "./kv-delete.ts";
 import { addKvCommit } from "./kv-commit.ts";
+import { addKvExport } from "./kv-export.ts";
+import { addKvImport } from "./kv-import.ts";
 import { checkUserEnsemble } from "./user-data.ts";
 
-interface KvOptions extends TargetOptions {
+interface KvOptions extends TargetOptions, ValueOptions {
+  readonly raw?: true;
   readonly version: string;
   readonly readRepair?: true;
   readonly ttl?: number;
@@ -93,21 +99,9 @@ const commands: readonly KvCommand[] = [
     takesVersion: false,
     takesTtl: true,
     absent: "done",
-    example: "quorate kv touch demo alice --ttl 60000",
+    example: "quorate kv touch demo alice --ttl 10m",
     run: async (ensemble, key, _value, { timeout, ttl = 0 }) => {
       await ensemble.touch(key, ttl, within(timeout));
-      return undefined;
-    },
-  },
-  {
-    name: "delete",
-    does: "delete a key, whatever it holds",
-    takesValue: false,
-    takesVersion: false,
-    absent: "deleted",
-    example: "quorate kv delete demo alice",
-    run: async (ensemble, key, _value, { timeout }) => {
-      await ensemble.delete(key, within(timeout));
       return undefined;
     },
   },
@@ -133,10 +127,12 @@ export function addKvCommand(program: Command, terminal: Terminal, connect: Conn
   const kv = program.command("kv").description("read and write keys of an ensemble");
   kv.addHelpText("after", `\nExamples:\n${commands.map((one) => `  ${one.example}\n`).join("")}`);
   for (const one of commands) addOne(kv, one, terminal, connect);
+  addKvDeletes(kv, terminal, connect);
   addKvCommit(kv, terminal, connect);
-  addKvClear(kv, terminal, connect);
   addList(kv, terminal, connect);
   addWatch(kv, terminal, connect);
+  addKvImport(kv, terminal, connect);
+  addKvExport(kv, terminal, connect);
 }
 
 interface ManyOptions extends TargetOptions {
@@ -155,6 +151,7 @@ function ofPrefix(kv: Command, name: string, does: string): Command {
 
 function addList(kv: Command, terminal: Terminal, connect: Connect): void {
   ofPrefix(kv, "list", "print the entries of all keys, or of those with a prefix, in their order")
+    .alias("ls")
     .option("--limit <n>", "at most so many", wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option("--reverse", "the last key first")
     .addHelpText("after", "\nExamples:\n  quorate kv list demo\n  quorate kv list demo jobs/ --keys\n")
@@ -207,24 +204,43 @@ function lineOf(entry: Entry<unknown>, { json, keys }: ManyOptions): string {
 function addOne(kv: Command, one: KvCommand, terminal: Terminal, connect: Connect): void {
   const command = kv.command(one.name).description(one.does);
   command.argument("<ensemble>", "name of the ensemble").argument("<key>", "the key, at most 1,024 bytes");
-  if (one.takesValue) command.argument("<value>", "JSON, or a plain string when it does not parse");
+  if (one.takesValue) withValueInput(command);
   if (one.takesVersion) command.requiredOption("--version <version>", "the version that a get or a write answered");
   if (one.takesTtl === true) {
-    const option = new Option("--ttl <ms>", "the entry expires after this time");
-    command.addOption(option.argParser(wholeNumber(1, maxTtlMs)).makeOptionMandatory(one.name === "touch"));
+    const option = new Option(
+      "--ttl <duration>",
+      "the entry expires after this time, like 30s or 500 for milliseconds",
+    );
+    command.addOption(option.argParser(duration(1, maxTtlMs)).makeOptionMandatory(one.name === "touch"));
   }
-  if (one.name === "get") command.option("--read-repair", "ask a quorum of replicas, and repair those that differ");
+  if (one.name === "get")
+    command
+      .option("--read-repair", "ask a quorum of replicas, and repair those that differ")
+      .addOption(
+        new Option("--raw", "print only the value, exactly; fails if the key does not exist").conflicts("json"),
+      );
   withTargetOptions(command);
   command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
   command.action(async (ensemble: string, key: string, ...rest: unknown[]) => {
     checkUserEnsemble(ensemble);
-    const value = one.takesValue ? parseValue(rest[0] as string) : undefined;
     const options = command.opts<KvOptions>();
+    const value = one.takesValue ? readValue(rest[0] as string | undefined, options, terminal) : undefined;
     const entry = await withClient(connect, options, terminal.env, (client) =>
       one.run(client.ensemble(ensemble), key, value, options),
     );
-    terminal.out(options.json === true ? `${valueJson(entry)}\n` : showEntry(entry, one.absent));
+    if (options.raw === true) printRaw(key, entry, terminal);
+    else terminal.out(options.json === true ? `${valueJson(entry)}\n` : showEntry(entry, one.absent));
   });
+}
+
+/** An absent key is a failure, because empty output would look like an empty value. */
+function printRaw(key: string, entry: Entry<unknown> | undefined, { out, outBytes }: Terminal): void {
+  if (entry === undefined) throw new QuorateError("PRECONDITION_FAILED", `there is no key ${formatArgument(key)}`);
+  const { value } = entry;
+  const bytes = bytesOf(value);
+  if (bytes === undefined) out(typeof value === "string" ? value : showValue(value));
+  else if (outBytes === undefined) out(bytes.toString());
+  else outBytes(bytes);
 }
 
 function showEntry(entry: Entry<unknown> | undefined, absent: string): string {

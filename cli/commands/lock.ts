@@ -7,9 +7,11 @@ import { QuorateError } from "#machines/protocol/errors";
 import { isRetryable } from "#services/rpc/call-errors";
 import type { EnsembleClient, Lock, Session } from "#machines/protocol/public-types";
 import { CommandEnded, type Terminal, UsageError } from "../output.ts";
-import { jsonOrText, wholeNumber } from "../parse.ts";
+import { duration, jsonOrText } from "../parse.ts";
 import { exitCodeOf, revocationOf, runWhileHeld, stopSignals } from "./locked-command.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import { escapeControls } from "../control-characters.ts";
+import { showText } from "../value-text.ts";
 
 interface LockFlags extends TargetOptions {
   readonly ensemble: string;
@@ -44,9 +46,9 @@ Example:
 export function addLockCommands(program: Command, terminal: Terminal, connect: Connect): void {
   common(program.command("lock"), "run a command while a lock is held")
     .option(
-      "--wait <ms>",
-      "give up after this time; 0 does not wait (else: as long as it takes)",
-      wholeNumber(0, 2 ** 31 - 1),
+      "--wait <duration>",
+      "give up after this time, like 5m; 0 does not wait (else: as long as it takes)",
+      duration(0, 2 ** 31 - 1),
     )
     .option("--shared", "keep out only those who want the lock for themselves")
     .addHelpText("after", lockHelp)
@@ -73,7 +75,7 @@ function common(command: Command, does: string): Command {
     .argument("<name>", "of the lock, or of the election")
     .argument("<command...>", "after --: what is run, with its arguments")
     .option("--ensemble <name>", "where the lock is kept", "demo")
-    .option("--ttl <ms>", "how long it is kept for a machine that is gone", wholeNumber(3000, 86_400_000), 10_000)
+    .option("--ttl <duration>", "how long it is kept for a machine that is gone", duration(3000, 86_400_000), 10_000)
     .hook("preAction", ({ args: [, file] }) => {
       if (file === "") throw new UsageError("the name of the command is empty: nothing was run");
     });
@@ -88,14 +90,17 @@ async function runLocked(
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<number> {
-  const noticeTimer = setTimeout(() => terminal.err(`waiting for the lock ${name}\n`), quietMs);
+  const noticeTimer = setTimeout(() => terminal.err(`waiting for the lock ${showText(name)}\n`), quietMs);
   const lock = await acquire(ensemble, name, flags, signal).finally(() => clearTimeout(noticeTimer));
   if (lock === undefined)
-    throw new QuorateError("TIMEOUT", `somebody else holds the lock ${name}: the command was not run`);
+    throw new QuorateError("TIMEOUT", `somebody else holds the lock ${showText(name)}: the command was not run`);
   signal.throwIfAborted();
   const code = await runWhileHeld(lock, flags.ttl, command, terminal);
   if (code === null)
-    throw new QuorateError("LOCK_LOST", `the lock ${name} was lost, and the command was ended${causeOf(lock)}`);
+    throw new QuorateError(
+      "LOCK_LOST",
+      `the lock ${showText(name)} was lost, and the command was ended${causeOf(lock)}`,
+    );
   await lock.release();
   return code;
 }
@@ -142,7 +147,7 @@ async function runElected(
       if (code !== null) return code;
     } catch (error) {
       if (!isRetryable(error)) throw error;
-      terminal.err(`not elected: ${(error as Error).message}; trying again\n`);
+      terminal.err(`not elected: ${escapeControls((error as Error).message)}; trying again\n`);
       await delay(retryMs, undefined, { signal });
     }
   }
@@ -150,7 +155,7 @@ async function runElected(
 
 function causeOf(lock: Lock): string {
   const revocation = revocationOf(lock);
-  return revocation === undefined ? "" : `: ${revocation.message}`;
+  return revocation === undefined ? "" : `: ${escapeControls(revocation.message)}`;
 }
 
 /**

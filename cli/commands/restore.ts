@@ -17,6 +17,7 @@ import {
 } from "./backup-file.ts";
 import { printReport } from "./backup-report.ts";
 import { Progress } from "./progress-bar.ts";
+import { repeat } from "./repeat.ts";
 import { type AccessPlan, applyAccess, planAccess } from "./restore-access.ts";
 import { olderUnfinishedKey, unfinishedKey } from "./restore-mark.ts";
 
@@ -31,7 +32,6 @@ export interface RestoreOptions extends TargetOptions {
 /** A restore has at most so many writes in flight, with so many bytes of keys and values. A larger value is written alone. */
 const maxWritesInFlight = 500;
 const maxBytesInFlight = 2 * 2 ** 20;
-const pauseMs = 200;
 const startOf2020 = Date.UTC(2020, 0, 1);
 
 export async function restore(
@@ -253,20 +253,3 @@ async function write(client: QuorateClient, ensemble: string, line: DataLine, ti
     throw new QuorateError(code, `writing ${name} to ${ensemble} failed: ${message}`, { cause });
   });
 }
-
-/** Nobody else writes here yet. So it does no harm to repeat a write whose outcome is not known. */
-async function repeat(act: () => Promise<unknown>, timeoutMs: number): Promise<void> {
-  const untilMs = performance.now() + timeoutMs;
-  for (;;) {
-    try {
-      await act();
-      return;
-    } catch (error) {
-      const isPassing = error instanceof QuorateError && passing.has(error.code);
-      if (!isPassing || performance.now() > untilMs) throw error;
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
-    }
-  }
-}
-
-const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT", "NO_SUCH_ENSEMBLE"]);

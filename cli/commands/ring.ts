@@ -6,9 +6,10 @@ import type { RingCallOptions, RingClient, VnodeAnswer } from "#machines/protoco
 import { table, type Terminal } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
-import { parseValue, showValue, valueJson } from "../value-text.ts";
+import { readValue, type ValueOptions, withValueInput } from "../value-input.ts";
+import { showValue, valueJson } from "../value-text.ts";
 
-interface RingCommandOptions extends TargetOptions {
+interface RingCommandOptions extends TargetOptions, ValueOptions {
   readonly n?: number;
   readonly r?: number;
   readonly w?: number;
@@ -64,8 +65,9 @@ export function addRingCommand(program: Command, terminal: Terminal, connect: Co
 
 function addOne(parent: Command, one: RingCommand, terminal: Terminal, connect: Connect): void {
   const command = parent.command(one.name).description(one.does);
+  if (one.name === "delete") command.aliases(["del", "rm"]);
   command.argument("<bucket>", "name of the bucket").argument("<key>", "the key");
-  if (one.takesValue) command.argument("<value>", "JSON, or a plain string when it does not parse");
+  if (one.takesValue) withValueInput(command);
   const kind = one.replies === "r" ? "read" : "write";
   command
     .option("--n <count>", "how many vnodes hold the key (default: 3)", count)
@@ -79,9 +81,9 @@ function addOne(parent: Command, one: RingCommand, terminal: Terminal, connect: 
   withTargetOptions(command);
   command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
   command.action(async (bucket: string, key: string, ...rest: unknown[]) => {
-    const value = one.takesValue ? parseValue(rest[0] as string) : undefined;
     const { json, timeout, atoms, n, r, w, pr, pw } = command.opts<RingCommandOptions>();
     const options = command.opts<RingCommandOptions>();
+    const value = one.takesValue ? readValue(rest[0] as string | undefined, options, terminal) : undefined;
     const term = (text: string): RingTerm => (atoms === true ? atom(text) : text);
     const given = Object.entries({ n, r, w, pr, pw }).filter(([, number]) => number !== undefined);
     const answers = await withClient(connect, options, terminal.env, (client) =>

@@ -7,6 +7,7 @@ import { maxPartitions } from "#machines/protocol/ring";
 import { redact } from "#machines/protocol/secrets";
 import type { QuorateClient } from "#machines/protocol/public-types";
 import { QuorateError } from "#machines/protocol/errors";
+import { escapeControls } from "../control-characters.ts";
 import { type Terminal, UsageError } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { ShellSession } from "../shell/session.ts";
@@ -79,18 +80,11 @@ async function converse(
   input: ShellInput,
 ): Promise<number> {
   if (isStdinDrained()) throw new UsageError("the shell reads its lines from standard input, so --config cannot");
-  const { servers = localServer, cluster } = findTarget(options, terminal.env);
-  const urls = parseServers(servers).urls.join(",");
-  const timeout = options.timeout === undefined ? [] : ["--timeout", String(options.timeout)];
-  const target = ["--nats", urls, "--cluster", cluster, ...timeout, ...(options.json === true ? ["--json"] : [])];
-  // Every line runs on the shell's connection, so a line that names another one must not run.
-  const shared: Connect = async (wanted) => {
-    if (wanted.servers !== urls || wanted.cluster !== cluster || (wanted.user ?? wanted.config) !== undefined)
-      throw new UsageError(
-        `this shell is connected to cluster ${cluster} at ${urls}: a line cannot name another connection`,
-      );
-    return { ...client, close: async () => undefined };
-  };
+  const { cluster, target, shared } = sharedConnection(client, options, terminal);
+  // In a script, a complaint names the line in which its statement begins.
+  let [lineNumber, firstLine] = [0, 0];
+  const complain = (text: string): void =>
+    input.isTerminal ? terminal.out(shown(text)) : terminal.err(withLine(firstLine, shown(text)));
   const session = new ShellSession({
     client,
     counts: { n: options.n, r: options.r, w: options.w },
@@ -103,11 +97,21 @@ async function converse(
       const flags = words.includes("--") ? words.slice(0, words.indexOf("--")) : words;
       if (flags.some((word) => /^--data(?:=|$)/.test(word)))
         return { text: "* a line cannot name another cluster with --data\n", ok: false };
-      const code = await run(args, { ...terminal, out: print, err: print }, shared);
-      return { text, ok: code === 0 };
+      let notes = "";
+      const note = (more: string): void => void (notes += more);
+      const inner: Terminal = {
+        env: terminal.env,
+        out: print,
+        err: note,
+        stdin: "shell",
+        ask: editor && askIn(editor),
+      };
+      const ok = (await run(args, inner, shared)) === 0;
+      if (ok && notes !== "") complain(notes);
+      return { text: ok ? text : text + notes, ok };
     },
   });
-  const editor = input.isTerminal ? openEditor(session, options, input) : undefined;
+  const editor: Interface | undefined = input.isTerminal ? openEditor(session, options, input) : undefined;
   const prompt = { count: 1, text: (): string => (session.isOpen ? "... " : `(${cluster})${prompt.count}> `) };
   let failures = 0;
   const ask = (): void => {
@@ -116,11 +120,13 @@ async function converse(
   };
   ask();
   for await (const line of editor ?? readLines("standard input", input.stream)) {
+    lineNumber += 1;
+    if (!session.isOpen) firstLine = lineNumber;
     const evaluated = await session.evaluate(line);
     if (evaluated.kind === "quit") break;
     if (evaluated.kind !== "more") {
       prompt.count += line.trim() === "" ? 0 : 1;
-      if (evaluated.kind === "failed") (input.isTerminal ? terminal.out : terminal.err)(redact(evaluated.text));
+      if (evaluated.kind === "failed") complain(evaluated.text);
       else terminal.out(evaluated.text);
       failures += evaluated.kind === "failed" ? 1 : 0;
     }
@@ -128,8 +134,49 @@ async function converse(
   }
   editor?.close();
   if (!session.isOpen || input.isTerminal) return failures;
-  terminal.err("* the input ends inside a statement, which was not run: a statement ends with a dot\n");
+  complain("* the input ends inside a statement, which was not run: a statement ends with a dot\n");
   return failures + 1;
+}
+
+/** Returns the flags that each line gets, and the `connect` that gives it the shell's client. */
+function sharedConnection(
+  client: QuorateClient,
+  options: ShellOptions,
+  terminal: Terminal,
+): { readonly cluster: string; readonly target: readonly string[]; readonly shared: Connect } {
+  const { servers = localServer, cluster } = findTarget(options, terminal.env);
+  const urls = parseServers(servers).urls.join(",");
+  const timeout = options.timeout === undefined ? [] : ["--timeout", String(options.timeout)];
+  const target = ["--nats", urls, "--cluster", cluster, ...timeout, ...(options.json === true ? ["--json"] : [])];
+  // Every line runs on the shell's connection, so a line that names another one must not run.
+  const shared: Connect = async (wanted) => {
+    if (wanted.servers !== urls || wanted.cluster !== cluster || (wanted.user ?? wanted.config) !== undefined)
+      throw new UsageError(
+        `this shell is connected to cluster ${cluster} at ${urls}: a line cannot name another connection`,
+      );
+    return { ...client, close: async () => undefined };
+  };
+  return { cluster, target, shared };
+}
+
+function shown(complaint: string): string {
+  return escapeControls(redact(complaint));
+}
+
+/** An error of `--json` stays one JSON object. */
+function withLine(line: number, text: string): string {
+  return text.startsWith('{"error":') ? `{"line":${line},${text.slice(1)}` : `line ${line}: ${text}`;
+}
+
+function askIn(editor: Interface): (question: string) => Promise<string> {
+  return (question) =>
+    new Promise((resolve) => {
+      const end = (answer = ""): void => {
+        editor.off("close", end);
+        resolve(answer);
+      };
+      editor.once("close", end).question(question, end);
+    });
 }
 
 /** History is kept beside `up.json`, where there is such a directory. */

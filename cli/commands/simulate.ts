@@ -9,13 +9,14 @@ import { simulate, type Schedule, type SimulateOptions, type SimulationResult } 
 import { eventsOf, shrink } from "#simulation/shrink";
 import { profiles } from "#simulation/profiles";
 import { type Terminal, toJson, UsageError } from "../output.ts";
-import { wholeNumber } from "../parse.ts";
+import { duration, listItems, timeIn, wholeNumber } from "../parse.ts";
 import { buildName, Results } from "../simulate/results.ts";
 import { runSeeds } from "../simulate/pool.ts";
 import { linesOf } from "../simulate/schedule.ts";
 import { minutesOf, nodesOf, optionsOf, toRun, type Seed, type SeedFlags, type SeedRun } from "#api/simulation-seed";
 import { Tally } from "../simulate/totals.ts";
-import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "#api/wiring/input-files";
+import { isStream, maxDocumentBytes, readInput, textOf } from "#api/wiring/input-files";
+import { parseJson } from "#api/wiring/json-text";
 import { refuseFlags } from "./unused-flags.ts";
 
 interface SimulateFlags extends SeedFlags {
@@ -278,8 +279,8 @@ class ProgressPrinter {
 }
 
 function kindsOf(text: string): FaultKind[] {
-  return text.split(",").map((name) => {
-    const kind = faultKinds.find((known) => known === name.trim());
+  return listItems(text).map((name) => {
+    const kind = faultKinds.find((known) => known.toLowerCase() === name.toLowerCase());
     if (kind === undefined)
       throw new InvalidArgumentError(`${JSON.stringify(name)} is none of ${faultKinds.join(", ")}.`);
     return kind;
@@ -287,21 +288,21 @@ function kindsOf(text: string): FaultKind[] {
 }
 
 function fsyncRange(text: string): [min: number, max: number] {
-  const [min = 0, max = min, ...more] = text.split(",").map((part) => wholeNumber(1, 2000)(part.trim()));
+  const [min = 0, max = min, ...more] = listItems(text).map(duration(1, 2000));
   if (more.length > 0 || max < min)
     throw new InvalidArgumentError("Give one time, or the shortest and the longest, like 100,1000.");
   return [min, max];
 }
 
 function nodeCounts(text: string): number[] {
-  const counts = text.split(",").map(Number);
+  const counts = listItems(text).map(Number);
   if (!counts.every((count) => Number.isInteger(count) && count >= 1 && count <= 9))
     throw new InvalidArgumentError("It takes a whole number from 1 to 9, or several with commas.");
   return counts;
 }
 
 function minutesFrom(text: string): number[] {
-  const minutes = text.split(",").map(Number);
+  const minutes = listItems(text).map((item) => timeIn(60_000, item));
   if (!minutes.every((value) => Number.isFinite(value) && value > 0 && value <= 1440))
     throw new InvalidArgumentError("It takes a number of minutes above 0, and 1440 at most, or several with commas.");
   return minutes;

@@ -1,11 +1,14 @@
 /** `quorate up`: its options; cli/up/up.ts does the work. */
+import { existsSync } from "node:fs";
 import { type Command, Option } from "commander";
 import { isName } from "#machines/protocol/identifiers";
 import type { NodeOptions } from "#machines/protocol/public-types";
+import { confirm, withYesFlag } from "../confirm.ts";
 import { type Terminal, UsageError } from "../output.ts";
 import { name, oneOf, settingOption, wholeNumber } from "../parse.ts";
 import { namedCluster, namedServers, type NatsFlags, upDirectory } from "../target.ts";
 import { parseServers } from "#api/wiring/nats-urls";
+import { showText } from "../value-text.ts";
 import { warnOfFlags } from "./unused-flags.ts";
 
 export interface UpOptions extends NatsFlags {
@@ -16,6 +19,7 @@ export interface UpOptions extends NatsFlags {
   readonly port: number;
   readonly embedded?: true;
   readonly fresh?: true;
+  readonly yes?: true;
   readonly inspector: boolean;
   /** Undefined: on, as the cluster is this machine's own. */
   readonly controls?: boolean;
@@ -47,6 +51,7 @@ export function addUpCommand(program: Command, terminal: Terminal, up: Up): void
     .option("--set <name=value>", "a setting of docs/SETTINGS.md for all nodes; repeatable", settingOption)
     .option("--log-level <level>", "of the nodes' logs", oneOf(["debug", "info", "warn", "error", "silent"]), "info")
     .option("--json", "print JSON lines, errors too");
+  withYesFlag(command);
   command.addHelpText(
     "after",
     `
@@ -67,6 +72,8 @@ Prints "ready" when the ensemble demo serves. Ctrl-C stops everything; the data 
     const cluster = namedCluster(options, terminal.env);
     if (cluster !== undefined && !isName(cluster))
       throw new UsageError("the cluster of QUORATE_CLUSTER or of the configuration is not a name");
+    if (options.fresh === true && existsSync(options.data))
+      await confirm(terminal, options, `Delete the data of the cluster in ${showText(options.data)}?`);
     await up({ ...options, ...(cluster === undefined ? {} : { cluster }) }, terminal);
   });
 }

@@ -5,7 +5,8 @@ import type { AnyStateMachine } from "xstate";
 import { CoverageRecorder, type Recorded } from "#coverage/coverage";
 import { seenHtml, seenText } from "#coverage/record/observed-report";
 import { type Terminal, toJson, UsageError } from "../output.ts";
-import { isStream, maxDocumentBytes, parseJson, readInput, textOf } from "#api/wiring/input-files";
+import { isStream, maxDocumentBytes, readInput, textOf } from "#api/wiring/input-files";
+import { parseJson } from "#api/wiring/json-text";
 
 export interface MergeOptions {
   /** A file of counts: added to, and written again. */

@@ -15,7 +15,8 @@ import { addEarlier, type MergeOptions, reportMerged, writeCounts } from "./merg
 import { makeLog } from "#api/wiring/log";
 import { makeId, systemClock, systemRandom } from "#api/wiring/system-ports";
 import { type Terminal, toJson, UsageError } from "../output.ts";
-import { isStream, maxDocumentBytes, openInput, parseJson } from "#api/wiring/input-files";
+import { isStream, maxDocumentBytes, openInput } from "#api/wiring/input-files";
+import { parseJson } from "#api/wiring/json-text";
 import { readLines } from "#api/wiring/lines";
 import { describeTarget, findTarget, namedCluster, type NatsFlags, upDirectory } from "../target.ts";
 import { natsBus } from "#api/wiring/client-wiring";

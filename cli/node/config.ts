@@ -2,11 +2,12 @@
 import { resolve } from "node:path";
 import { type Command, CommanderError, InvalidArgumentError } from "commander";
 import { directoryOf, type Environment, isInlineConfiguration, readConfiguration } from "#api/wiring/nats-target";
+import { suggestionFor } from "#machines/protocol/nearest-name";
 import { UsageError } from "../output.ts";
 
 /** They say how a node comes into its cluster. The first source that has one of them decides. */
 const entrances: readonly string[] = ["members", "join", "enable"];
-/** Spaces stand between several values of them. */
+/** In a variable, these take several values: a space before `NAME=` begins the next one. */
 const repeatable: readonly string[] = ["set", "ensemble"];
 const required = ["name", "cluster", "data"];
 /** They have names of their own there: docs/ACCESS.md. */
@@ -29,8 +30,10 @@ export function completeOptions(command: Command, env: Environment): void {
   if (config !== undefined) take(command, (name) => (name === "cluster" ? textsOf(file.cluster) : []), nameInFile);
   take(command, (name) => textsIn(env[variableOf(name)], name), variableOf);
   take(command, (name) => textsOf(inFile[name as keyof typeof inFile]), nameInFile);
-  const unknown = Object.keys(others).find((name) => !optionsOf(command).some((one) => one.attributeName() === name));
-  if (unknown !== undefined) throw new UsageError(`${source}: a node has no option ${JSON.stringify(unknown)}`);
+  const known = optionsOf(command).map((option) => option.attributeName());
+  const unknown = Object.keys(others).find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new UsageError(`${source}: a node has no option ${JSON.stringify(unknown)}${suggestionFor(unknown, known)}`);
   const missing = required.find((name) => command.getOptionValue(name) === undefined);
   if (missing !== undefined)
     throw new UsageError(`the node needs --${missing}, or ${variableOf(missing)}, or a configuration file that has it`);
@@ -63,7 +66,7 @@ function take(command: Command, textsFor: (name: string) => readonly string[], n
 
 /** `QUORATE_ENABLE=0` must not make a cluster. */
 function switchedOn(text: string): true {
-  if (text === "true" || text === "1") return true;
+  if (/^(?:true|1)$/i.test(text.trim())) return true;
   throw new InvalidArgumentError("It takes true or false.");
 }
 
@@ -73,7 +76,9 @@ function variableOf(name: string): string {
 }
 
 function textsIn(text = "", name: string): readonly string[] {
-  return (repeatable.includes(name) ? text.split(/\s+/) : [text]).filter((one) => one !== "" && one !== "false");
+  return (repeatable.includes(name) ? text.split(/(?<![\s,])\s+(?=[^\s=]+=)|^\s+|\s+$/) : [text]).filter(
+    (one) => !/^(?:false)?$/i.test(one),
+  );
 }
 
 /** `{ "tickMs": 50 }` is `tickMs=50`, and a list has commas. */

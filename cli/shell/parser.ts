@@ -40,7 +40,7 @@ interface ShellToken {
 }
 
 const tokenPattern =
-  /\s+|%[^\n]*|(?<number>-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)|(?<variable>[A-Z_][\w@]*)|(?<atom>[a-z][\w@]*)|'(?<quoted>(?:[^'\\]|\\.)*)'|"(?<string>(?:[^"\\]|\\.)*)"|(?<sign><<|>>|=>|#\{|[{}[\](),:=.])/gsuy;
+  /\s+|(?:%|#(?!\{))[^\n]*|(?<number>-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)|(?<variable>[A-Z_][\w@]*)|(?<atom>[a-z][\w@]*)|'(?<quoted>(?:[^'\\]|\\.)*)'|"(?<string>(?:[^"\\]|\\.)*)"|(?<sign><<|>>|=>|#\{|[{}[\](),:=.])/gsuy;
 
 function tokensOf(text: string): ShellToken[] {
   const tokens: ShellToken[] = [];

@@ -6,6 +6,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { isAtomText, type RingTerm } from "#machines/protocol/ring-key";
 import type { QuorateClient, RingCallOptions, RingClient, VnodeAnswer } from "#machines/protocol/public-types";
 import { RingError } from "#services/features/ring/client/ring-error";
+import { suggestionFor } from "#machines/protocol/nearest-name";
 import { clusterCommandNames } from "../commands/cluster.ts";
 import { type ShellExpression, parseStatements, type Statement, SyntaxFault, Unfinished } from "./parser.ts";
 import {
@@ -19,6 +20,7 @@ import {
   toValue,
   tupleTerm,
 } from "./terms.ts";
+import { wordsOf } from "./words.ts";
 
 export interface ShellSessionOptions {
   readonly client: QuorateClient;
@@ -39,7 +41,7 @@ export type Evaluated =
 
 /** Commands of the command line that make sense here, with their subcommands. */
 const commands: Readonly<Record<string, readonly string[]>> = {
-  kv: ["get", "put", "create", "update", "delete", "safe-delete"],
+  kv: ["get", "put", "create", "update", "delete", "safe-delete", "touch", "list", "clear", "import", "export"],
   ring: ["get", "put", "delete"],
   cluster: clusterCommandNames,
 };
@@ -82,12 +84,20 @@ export class ShellSession {
   }
 
   async evaluate(line: string): Promise<Evaluated> {
-    const word = /^\s*([a-z]+)(?=\s|$)/.exec(line)?.[1];
     if (!this.isOpen) {
+      // Lines are often copied from a terminal or a document, with the program's name.
+      const command = line.replace(/^\s*(?:npx\s+)?quorate\s+(?=[a-z])/, "");
+      const word = /^\s*([a-z]+)(?=\s|$)/.exec(command)?.[1];
       if (/^\s*(?:$|#(?!\{))/.test(line)) return { kind: "done", text: "" };
       if (word === "quit" || word === "exit") return { kind: "quit" };
       if (word === "help") return { kind: "done", text: shellHelp };
-      if (word !== undefined && Object.hasOwn(commands, word)) return this.#command(line);
+      if (word !== undefined && Object.hasOwn(commands, word)) return this.#command(command);
+      // No statement begins with two words.
+      const [, unknown] = /^\s*([a-z][\w-]*)\s+[a-z-]/i.exec(command) ?? [];
+      if (unknown !== undefined) {
+        const hint = suggestionFor(unknown, Object.keys(commands)) || "; help lists them";
+        return { kind: "failed", text: `* syntax error: the shell has no command ${unknown}${hint}\n` };
+      }
     }
     this.#pending += `${line}\n`;
     let statements: Statement[];
@@ -121,11 +131,6 @@ export class ShellSession {
   async #command(line: string): Promise<Evaluated> {
     const words = wordsOf(line);
     if (words === undefined) return { kind: "failed", text: "* a quote is not closed\n" };
-    if (words[0] === "kv" && words[1] === "commit")
-      return {
-        kind: "failed",
-        text: "* kv commit reads standard input, as the shell does: run it outside the shell\n",
-      };
     const { text, ok } = await this.#options.run(words);
     return { kind: ok ? "done" : "failed", text };
   }
@@ -302,24 +307,4 @@ function layout(term: ShellTerm): string {
   const [tag, list] = term.kind === "tuple" ? term.items : [];
   if (tag?.kind !== "atom" || list?.kind !== "list" || list.items.length === 0) return printTerm(term);
   return `{${printTerm(tag)},[${list.items.map(printTerm).join(",\n     ")}]}`;
-}
-
-/** Words of a command, with quotes as in a POSIX shell. Undefined when a quote is not closed. */
-export function wordsOf(line: string): string[] | undefined {
-  const words: string[] = [];
-  const pattern = /\s*((?:[^\s'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+)/gsuy;
-  let at = 0;
-  for (; line.slice(at).trim() !== ""; at = pattern.lastIndex) {
-    pattern.lastIndex = at;
-    const word = pattern.exec(line)?.[1];
-    if (word === undefined) return undefined;
-    words.push(
-      word.replaceAll(
-        /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)/gs,
-        (_, single?: string, double?: string, one?: string) =>
-          single ?? double?.replaceAll(/\\(["\\])/g, "$1") ?? one ?? "",
-      ),
-    );
-  }
-  return words;
 }

@@ -4,6 +4,7 @@
  * parentheses.
  */
 import { QuorateError } from "./errors.ts";
+import { suggestionFor } from "./nearest-name.ts";
 import { defaultMaxValueBytes, largestValueBytes } from "./object.ts";
 import { defaultPartitions, isPartitionCount } from "./ring.ts";
 
@@ -212,7 +213,10 @@ export function makeSettings(partial: Partial<Settings> = {}): Settings {
   const settings: Settings = { ...defaultSettings };
   for (const [name, value] of Object.entries(partial)) {
     if (!Object.hasOwn(defaultSettings, name))
-      throw new QuorateError("CONFIG", `unknown setting ${JSON.stringify(name)}`);
+      throw new QuorateError(
+        "CONFIG",
+        `unknown setting ${JSON.stringify(name)}${suggestionFor(name, Object.keys(defaultSettings))}`,
+      );
     if (value === undefined) continue;
     const wanted = typeof defaultSettings[name as keyof Settings];
     const usable = typeof value === wanted && (typeof value !== "number" || (Number.isFinite(value) && value >= 0));

@@ -1,6 +1,6 @@
 /** `quorate kv commit` (docs/CLI.md), with a real node and a real standard input. */
 import { spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -11,12 +11,13 @@ import type { EnsembleClient } from "#machines/protocol/public-types";
 import { startTestNats } from "#test/support/nats-server";
 
 const main = join(import.meta.dirname, "../../dist/cli/main.js");
+const directory = mkdtempSync(join(tmpdir(), "quorate-commit-"));
 let url: string;
 let store: EnsembleClient;
 let stop: () => Promise<void>;
 
 beforeAll(async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), "quorate-commit-"));
+  const dataDir = join(directory, "n1");
   const nats = await startTestNats();
   url = nats.url;
   const common = { cluster: "demo", servers: url };
@@ -28,7 +29,7 @@ beforeAll(async () => {
     await client.close();
     await node.stop();
     await nats.stop();
-    rmSync(dataDir, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   };
 });
 afterAll(() => stop());
@@ -58,6 +59,14 @@ it("applies puts and deletes together, keeps every digit, and prints the version
   expect(ended).toEqual({ code: 0, out: `a     ${a?.version}\nb     ${b?.version}\ngone  deleted\n`, err: "" });
   expect([a?.value, b?.value, gone]).toEqual([12345678901234567890n, null, undefined]);
   expect(b?.expiresInMs).toBeGreaterThan(0);
+});
+
+it("reads a file, and says where a commit in an argument belongs", async () => {
+  const file = join(directory, "commit.json");
+  writeFileSync(file, '{"writes":[{"key":"filed","value":1,"ttlMs":"10m"}]}');
+  expect([(await commit("", file)).code, (await commit("", "--file", file)).code]).toEqual([0, 0]);
+  expect((await store.get("filed"))?.expiresInMs).toBeGreaterThan(60_000);
+  expect(await commit("", '{"writes":[]}')).toMatchObject({ code: 2, err: expect.stringContaining("standard input") });
 });
 
 it("prints the versions as JSON, whatever the keys are called", async () => {
@@ -127,12 +136,12 @@ it.each([
   ['the field "checks" twice', '{"checks":[{"key":"a","version":null}],"checks":[]}'],
   ['"writes" must be an array', '{"writes":{"a":1}}'],
   ['checks[0] needs a "version"', '{"checks":[{"key":"a"}]}'],
-  ["a string in double quotes", '{"checks":[{"key":"a","version":1.10}]}'],
+  ['"version" of checks[0] is a number', '{"checks":[{"key":"a","version":1.10}]}'],
   ['writes[1] needs a "key"', '{"writes":[{"key":"a","value":1},{"value":1}]}'],
   ["writes[0] needs either", '{"writes":[{"key":"a"}]}'],
   ["writes[0] needs either", '{"writes":[{"key":"a","value":1,"delete":true}]}'],
   ["writes[0] needs either", '{"writes":[{"key":"a","delete":"false"}]}'],
-  ['"ttlMs" of writes[0]', '{"writes":[{"key":"a","value":1,"ttlMs":"5s"}]}'],
+  ['"ttlMs" of writes[0]', '{"writes":[{"key":"a","value":1,"ttlMs":"soon"}]}'],
   ["would be stored as Infinity", '{"writes":[{"key":"a","value":1e999}]}'],
   ["too long", `{"writes":[{"key":"a","value":"${"\\n".repeat(8e6)}"}]}`],
   ["nested too deeply", `{"writes":[{"key":"a","value":${"[".repeat(1e5)}12345678901234567890${"]".repeat(1e5)}}]}`],

@@ -25,6 +25,12 @@ it.each([
     expect(await linesOf(chunks)).toEqual(["aé😀", "", "b\u2028\ufeff", "last"]);
 });
 
+it("ends a line at a single CR", async () => {
+  const bytes = Buffer.from("a\rb\r\n\rc\r");
+  for (const chunks of [[bytes], Array.from(bytes, (byte) => Buffer.of(byte))])
+    expect(await linesOf(chunks)).toEqual(["a", "b", "", "c"]);
+});
+
 it("reads an empty input, and one of a single byte", async () => {
   expect([await linesOf([]), await linesOf([Buffer.from("a")])]).toEqual([[], ["a"]]);
 });

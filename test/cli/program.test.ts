@@ -413,7 +413,7 @@ describe("usage", () => {
     [["kv", "get", "demo"], "missing required argument 'key'"],
     [["kv", "get", "demo", "k", "more"], "too many arguments"],
     [["kv", "update", "demo", "k", "1"], "--version <version>"],
-    [["kv", "touch", "demo", "k"], "--ttl <ms>"],
+    [["kv", "touch", "demo", "k"], "--ttl <duration>"],
     [["up", "--nodes", "0"], "whole number from 1 to 16"],
     [["up", "--nodes", "1e1"], "whole number from 1 to 16"],
     [["up", "--cluster", "a.b"], "letters, digits"],

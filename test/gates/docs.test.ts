@@ -88,6 +88,7 @@ describe("docs/CLI.md", () => {
     ["node"],
     ...[
       "status",
+      "health",
       "enable",
       "join",
       "remove",
@@ -110,10 +111,20 @@ describe("docs/CLI.md", () => {
     ["lock"],
     ["elect"],
     ["nats-config"],
-    ...["get", "put", "create", "update", "delete", "safe-delete", "commit", "clear", "list", "watch"].map((name) => [
-      "kv",
-      name,
-    ]),
+    ...[
+      "get",
+      "put",
+      "create",
+      "update",
+      "delete",
+      "safe-delete",
+      "commit",
+      "clear",
+      "list",
+      "watch",
+      "import",
+      "export",
+    ].map((name) => ["kv", name]),
   ];
 
   it.each(commands)("names every option of %s %s", async (...command) => {

@@ -6,7 +6,8 @@ import { PassThrough } from "node:stream";
 import { describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
 import { parseStatements, SyntaxFault, Unfinished } from "#cli/shell/parser";
-import { ShellSession, wordsOf } from "#cli/shell/session";
+import { ShellSession } from "#cli/shell/session";
+import { wordsOf } from "#cli/shell/words";
 import { fromValue, printTerm } from "#cli/shell/terms";
 import { startRing, type RingClusterOptions } from "./ring-cluster.ts";
 

@@ -1,0 +1,66 @@
+/** `quorate kv delete` and `kv clear`: delete one key, or all keys with a prefix. */
+import type { Command } from "commander";
+import { bulkCallsOf } from "#services/client/bulk-calls";
+import { confirm, type ConfirmOptions, withYesFlag } from "../confirm.ts";
+import { type Terminal, toJson, UsageError } from "../output.ts";
+import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
+import { showText, valueJson } from "../value-text.ts";
+import { Progress } from "./progress-bar.ts";
+import { checkUserEnsemble } from "./user-data.ts";
+
+interface DeleteOptions extends TargetOptions, ConfirmOptions {
+  readonly prefix?: true;
+  readonly all?: true;
+}
+
+export function addKvDeletes(kv: Command, terminal: Terminal, connect: Connect): void {
+  withTargetOptions(withYesFlag(kv.command("delete")))
+    .aliases(["del", "rm"])
+    .description("delete a key, whatever it holds")
+    .argument("<ensemble>", "name of the ensemble")
+    .argument("<key>", "the key, at most 1,024 bytes")
+    .option("--prefix", "delete all keys that begin with the key")
+    .addHelpText("after", "\nExamples:\n  quorate kv delete demo alice\n  quorate kv delete demo jobs/ --prefix\n")
+    .action(async (ensemble: string, key: string, options: DeleteOptions) => {
+      checkUserEnsemble(ensemble);
+      if (options.prefix === true) {
+        // An empty prefix is what a shell passes for a variable that is not set.
+        if (key === "") throw new UsageError("the prefix is empty: to delete all keys, use kv clear --all");
+        return clear(ensemble, key, options, terminal, connect);
+      }
+      await withClient(connect, options, terminal.env, (client) =>
+        client.ensemble(ensemble).delete(key, within(options.timeout)),
+      );
+      terminal.out(options.json === true ? "null\n" : "deleted\n");
+    });
+  withTargetOptions(withYesFlag(kv.command("clear")))
+    .description("delete all keys with a prefix, one by one")
+    .argument("<ensemble>", "name of the ensemble")
+    .argument("[prefix]", "what the keys begin with", "")
+    .option("--all", "delete all keys of the ensemble")
+    .addHelpText("after", "\nExamples:\n  quorate kv clear demo jobs/\n  quorate kv clear demo --all\n")
+    .action(async (ensemble: string, prefix: string, options: DeleteOptions) => {
+      checkUserEnsemble(ensemble);
+      if ((prefix === "") !== (options.all === true))
+        throw new UsageError("kv clear takes either a prefix that is not empty, or --all");
+      await clear(ensemble, prefix, options, terminal, connect);
+    });
+}
+
+async function clear(
+  ensemble: string,
+  prefix: string,
+  options: DeleteOptions,
+  terminal: Terminal,
+  connect: Connect,
+): Promise<void> {
+  const which = prefix === "" ? "" : ` that begin with ${valueJson(prefix)}`;
+  await confirm(terminal, options, `Delete all keys of ${showText(ensemble)}${which}?`);
+  const progress = new Progress(terminal, options);
+  const deleted = await withClient(connect, options, terminal.env, (client) => {
+    const calls = bulkCallsOf(client.ensemble(ensemble));
+    progress.begin(`clearing ${ensemble}`);
+    return progress.during(() => calls.clear({ prefix }, within(options.timeout), (count) => progress.add(count)));
+  });
+  terminal.out(options.json === true ? `${toJson({ deleted })}\n` : `deleted ${deleted} entries\n`);
+}

@@ -1,0 +1,165 @@
+/** `quorate kv import`: reads a whole source, compares it with the ensemble, and then writes. */
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { descriptorOf } from "#api/wiring/input-files";
+import { QuorateError } from "#machines/protocol/errors";
+import { maxTtlMs } from "#machines/protocol/expiry";
+import type { EnsembleClient } from "#machines/protocol/public-types";
+import { formatArgument } from "#services/rpc/arguments";
+import { confirm, type ConfirmOptions, withYesFlag } from "../confirm.ts";
+import { escapeControls } from "../control-characters.ts";
+import { type Terminal, toJson, UsageError } from "../output.ts";
+import { duration, oneOf } from "../parse.ts";
+import { type Connect, findTarget, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import { fileEntries, type ImportFormat, importFormats } from "../transfer/file-source.ts";
+import { type ImportCounts, type ImportPlan, planImport, writeImport } from "../transfer/importer.ts";
+import type { SourceEntry, SourceOptions } from "../transfer/source.ts";
+import { StagedEntries } from "../transfer/staged-entries.ts";
+import { checkStdinIsFree, nameOfInput, type ValueType, valueTypes } from "../value-input.ts";
+import { showText } from "../value-text.ts";
+import { Progress } from "./progress-bar.ts";
+import { checkUserEnsemble } from "./user-data.ts";
+
+interface ImportOptions extends TargetOptions, ConfirmOptions {
+  readonly timeout: number;
+  readonly file?: string;
+  readonly fromNatsKv?: string;
+  readonly format?: ImportFormat;
+  readonly type?: ValueType;
+  readonly keyField?: string;
+  readonly valueField?: string;
+  readonly addPrefix?: string;
+  readonly ttl?: number;
+  readonly replace?: true;
+  readonly skipExisting?: true;
+  readonly dryRun?: true;
+}
+
+const maxWarnings = 20;
+
+const help = `
+Nothing is written until the whole source has been read. If a key exists with another value, the import fails, unless it has
+--replace or --skip-existing.
+
+Examples:
+  quorate kv import demo users.csv --dry-run
+  quorate kv import demo users.jsonl --replace
+  quorate kv import demo people.csv --key-field id --add-prefix people/
+  etcdctl get "" --prefix -w json | quorate kv import demo
+  quorate kv import demo --from-nats-kv settings
+`;
+
+export function addKvImport(kv: Command, terminal: Terminal, connect: Connect): void {
+  const fromNats = new Option("--from-nats-kv <bucket>", "read a KV bucket of the same NATS server instead of a file");
+  const command = kv
+    .command("import")
+    .description("write the entries of a JSON, JSON Lines or CSV file, of etcd, or of a NATS KV bucket")
+    .argument("<ensemble>", "name of the ensemble")
+    .argument("[file]", "the file; - or none is standard input")
+    .option("--file <file>", "the same as the argument")
+    .addOption(fromNats.argParser(bucketName).conflicts(["file", "format", "keyField", "valueField"]))
+    .option("--format <name>", `${importFormats.join(", ")} (else: recognized by the content)`, oneOf(importFormats))
+    .option("--type <type>", "json, text or bytes: the type of all values", oneOf(valueTypes))
+    .option("--key-field <name>", "the column or field with the key; alone, it makes the others an object")
+    .option("--value-field <name>", "the column or field with the value")
+    .option("--add-prefix <text>", "put this before each key")
+    .option("--ttl <duration>", "the expiry of entries that have none, like 30s or 12h", duration(1, maxTtlMs))
+    .addOption(new Option("--replace", "replace keys that exist with another value").conflicts("skipExisting"))
+    .option("--skip-existing", "keep keys that exist with another value")
+    .option("--dry-run", "read and compare, but write nothing");
+  withTargetOptions(withYesFlag(command), 60_000)
+    .addHelpText("after", help)
+    .action(async (ensemble: string, file: string | undefined, options: ImportOptions) => {
+      checkUserEnsemble(ensemble);
+      if (file !== undefined && (options.file ?? options.fromNatsKv) !== undefined)
+        throw new UsageError("an import has one source: a file, or --from-nats-kv");
+      const path = file ?? options.file ?? "-";
+      const counts = await withClient(connect, options, terminal.env, async (client) => {
+        // A wrong name is reported before a long source is read.
+        await client.leader(ensemble, { timeoutMs: options.timeout });
+        return importInto(client.ensemble(ensemble), path, options, terminal);
+      });
+      const isDryRun = options.dryRun === true;
+      terminal.out(options.json === true ? `${toJson({ ...counts, dryRun: isDryRun })}\n` : summary(counts, isDryRun));
+    });
+}
+
+function bucketName(text: string): string {
+  if (!/^[\w-]{1,200}$/.test(text)) throw new InvalidArgumentError("It takes letters, digits, - and _.");
+  return text;
+}
+
+async function importInto(
+  store: EnsembleClient,
+  path: string,
+  options: ImportOptions,
+  terminal: Terminal,
+): Promise<ImportCounts> {
+  const { fromNatsKv, addPrefix = "", ttl, timeout: timeoutMs } = options;
+  const progress = new Progress(terminal, options);
+  const name = fromNatsKv === undefined ? nameOfInput(path) : `the bucket ${fromNatsKv}`;
+  const source: SourceOptions = { ...options, name, warn: warnOnce(terminal, progress) };
+  const existing = options.replace === true ? "replace" : options.skipExisting === true ? "skip" : "refuse";
+  const to = { store, existing, timeoutMs } as const;
+  const staged = new StagedEntries(source, fromNatsKv !== undefined);
+  try {
+    progress.begin(`reading ${name}`);
+    for await (const entry of await entriesOf(path, options, source, terminal)) {
+      // An empty key stays empty, so that it is refused.
+      staged.add({ ...entry, key: entry.key && addPrefix + entry.key, ttlMs: entry.ttlMs ?? ttl });
+      progress.add(1);
+    }
+    progress.begin(`comparing with ${store.name}`);
+    const plan = await progress.during(() => planImport(staged, to, progress));
+    const { replaced } = plan.counts;
+    if (replaced > 0 && existing === "refuse") throw conflictError(store.name, plan);
+    if (options.dryRun === true) return plan.counts;
+    if (replaced > 0)
+      await confirm(terminal, options, `Replace the values of ${replaced} keys in ${showText(store.name)}?`);
+    progress.begin(`importing into ${store.name}`);
+    return await writeImport(staged, to, progress);
+  } finally {
+    progress.erase();
+    staged.close();
+  }
+}
+
+async function entriesOf(
+  path: string,
+  options: ImportOptions,
+  source: SourceOptions,
+  terminal: Terminal,
+): Promise<AsyncIterable<SourceEntry>> {
+  if (options.fromNatsKv !== undefined) {
+    const { bucketEntries } = await import("../transfer/nats-source.ts");
+    const target = { ...findTarget(options, terminal.env), timeoutMs: options.timeout };
+    return bucketEntries(options.fromNatsKv, target, terminal.env, source.name);
+  }
+  checkStdinIsFree(path, options, terminal);
+  if (descriptorOf(path, 0) === 0 && terminal.stdin === "terminal")
+    throw new UsageError("standard input is a terminal: name a file, pipe the entries in, or use --from-nats-kv");
+  return fileEntries(path, options.format, source);
+}
+
+function warnOnce(terminal: Terminal, progress: Progress): (text: string) => void {
+  const printed = new Set<string>();
+  return (text) => {
+    if (printed.has(text) || printed.size >= maxWarnings) return;
+    printed.add(text);
+    progress.erase();
+    terminal.err(`warning: ${escapeControls(text)}\n`);
+  };
+}
+
+function conflictError(ensemble: string, { counts, conflicts }: ImportPlan): QuorateError {
+  return new QuorateError(
+    "PRECONDITION_FAILED",
+    `${ensemble} has another value or expiry for ${counts.replaced} of the keys, such as ${conflicts.map(formatArgument).join(", ")}; ` +
+      `${counts.created} are new. Nothing was written: add --replace or --skip-existing`,
+  );
+}
+
+function summary({ created, replaced, skipped, unchanged }: ImportCounts, isDryRun: boolean): string {
+  const parts = `${created} created, ${replaced} replaced, ${skipped} skipped, ${unchanged} unchanged`;
+  const total = `${created + replaced + skipped + unchanged} entries`;
+  return isDryRun ? `dry run of ${total}: ${parts}; nothing was written\n` : `${total}: ${parts}\n`;
+}

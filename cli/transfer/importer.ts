@@ -1,0 +1,120 @@
+/** Compares staged entries with an ensemble, and writes them. */
+import { isDeepStrictEqual } from "node:util";
+import { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleClient, Entry } from "#machines/protocol/public-types";
+import { formatArgument } from "#services/rpc/arguments";
+import type { Progress } from "../commands/progress-bar.ts";
+import { repeat } from "../commands/repeat.ts";
+import { describeError } from "../output.ts";
+import type { SourceEntry } from "./source.ts";
+import type { StagedEntries } from "./staged-entries.ts";
+import { toTagged } from "./tagged-json.ts";
+
+/** What happens to a key that exists with another value. */
+export type ExistingKeys = "refuse" | "replace" | "skip";
+
+export type ImportCounts = Record<"created" | "replaced" | "skipped" | "unchanged", number>;
+type Outcome = keyof ImportCounts;
+
+export interface ImportPlan {
+  readonly counts: ImportCounts;
+  /** The first few keys that exist with another value. */
+  readonly conflicts: readonly string[];
+}
+
+export interface Destination {
+  readonly store: EnsembleClient;
+  readonly existing: ExistingKeys;
+  readonly timeoutMs: number;
+}
+
+const shownConflicts = 5;
+
+/** Counts what an import would do. It only reads. */
+export async function planImport(staged: StagedEntries, to: Destination, progress: Progress): Promise<ImportPlan> {
+  const counts = { created: 0, replaced: 0, skipped: 0, unchanged: 0 };
+  const conflicts: string[] = [];
+  const isEmpty = await isKnownEmpty(to);
+  for (const batch of staged.batches()) {
+    const outcomes = await Promise.all(
+      batch.map(async (entry) => (isEmpty ? "created" : repeat(() => outcomeOf(entry, to), to.timeoutMs))),
+    );
+    for (const [index, outcome] of outcomes.entries()) {
+      counts[outcome] += 1;
+      const isConflict = outcome === "replaced" || outcome === "skipped";
+      if (isConflict && conflicts.length < shownConflicts) conflicts.push((batch[index] as SourceEntry).key);
+    }
+    progress.add(batch.length);
+  }
+  return { counts, conflicts };
+}
+
+/** An empty ensemble saves a read of each key. */
+async function isKnownEmpty({ store, timeoutMs }: Destination): Promise<boolean> {
+  try {
+    return (await store.list({}, { limit: 1, values: false, timeoutMs }).toArray()).length === 0;
+  } catch (error) {
+    // A user with rights for only some keys may not list all of them.
+    if (describeError(error).code === "FORBIDDEN") return false;
+    throw error;
+  }
+}
+
+/** @throws QuorateError that says how many keys have been written. */
+export async function writeImport(staged: StagedEntries, to: Destination, progress: Progress): Promise<ImportCounts> {
+  const counts = { created: 0, replaced: 0, skipped: 0, unchanged: 0 };
+  for (const batch of staged.batches()) {
+    const results = await Promise.allSettled(batch.map((entry) => repeat(() => write(entry, to), to.timeoutMs)));
+    for (const result of results) if (result.status === "fulfilled") counts[result.value] += 1;
+    const failures = results.flatMap((result, index) =>
+      result.status === "rejected" ? [{ entry: batch[index] as SourceEntry, cause: result.reason as unknown }] : [],
+    );
+    const failure = failures.find(({ cause }) => describeError(cause).code === "UNKNOWN_OUTCOME") ?? failures[0];
+    if (failure !== undefined) throw unfinished(failure.entry, failure.cause, counts);
+    progress.add(batch.length);
+  }
+  return counts;
+}
+
+/** It begins with `create`, so that a key which another client has written since the plan is replaced only if the user allows it. */
+async function write(entry: SourceEntry, to: Destination): Promise<Outcome> {
+  const { store, existing, timeoutMs } = to;
+  const { key, value, ttlMs } = entry;
+  const options = { timeoutMs, ...(ttlMs === undefined ? {} : { ttlMs }) };
+  try {
+    await store.create(key, value, options);
+    return "created";
+  } catch (error) {
+    if (describeError(error).code !== "PRECONDITION_FAILED") throw error;
+  }
+  const outcome = await outcomeOf(entry, to);
+  if (outcome === "created") return write(entry, to);
+  if (outcome !== "replaced") return outcome;
+  if (existing === "refuse") throw new QuorateError("PRECONDITION_FAILED", "another client has written it meanwhile");
+  await store.put(key, value, options);
+  return outcome;
+}
+
+async function outcomeOf(entry: SourceEntry, { store, existing, timeoutMs }: Destination): Promise<Outcome> {
+  const present = await store.get(entry.key, { timeoutMs });
+  if (present === undefined) return "created";
+  if (isSame(entry, present)) return "unchanged";
+  return existing === "skip" ? "skipped" : "replaced";
+}
+
+/** The remaining time of an expiry changes by itself, so only its presence is compared. The tagged form makes two invalid dates equal. */
+function isSame({ value, ttlMs }: SourceEntry, present: Entry<unknown>): boolean {
+  const isExpiryAlike = (ttlMs === undefined) === (present.expiresInMs === undefined);
+  return isExpiryAlike && isDeepStrictEqual(toTagged(value), toTagged(present.value));
+}
+
+/** The command line was accepted and data may have been written, so the code is never INVALID_ARGUMENT. */
+function unfinished({ key }: SourceEntry, cause: unknown, { created, replaced }: ImportCounts): QuorateError {
+  const { code, message } = describeError(cause);
+  return new QuorateError(
+    code === "INVALID_ARGUMENT" ? "CONFIG" : code,
+    `the import stopped at the key ${formatArgument(key)}: ${message}. ` +
+      `It has written ${created + replaced} entries: remove the cause, and repeat the command`,
+    { cause },
+  );
+}

@@ -1,0 +1,86 @@
+/** Holds the validated entries of an import, so that nothing is written before the whole source has been read. Large imports spill to disk. */
+import { tmpdir } from "node:os";
+import { maxTtlMs } from "#machines/protocol/expiry";
+import { largestValueBytes } from "#machines/protocol/object";
+import { defaultSettings } from "#machines/protocol/settings";
+import { checkKey, formatArgument, invalid } from "#services/rpc/arguments";
+import { decodeValue, encodeValue } from "#services/rpc/values/values";
+import { SortedSpool } from "../commands/sorted-spool.ts";
+import { at, malformed, type SourceEntry, type SourceOptions, valueOfBytes } from "./source.ts";
+
+const maxBatchEntries = 500;
+const maxBatchBytes = 2 * 2 ** 20;
+const ordinalDigits = 12;
+
+export class StagedEntries {
+  readonly #spool = new SortedSpool(tmpdir());
+  readonly #options: SourceOptions;
+  readonly #isLog: boolean;
+  #count = 0;
+
+  /** @param isLog whether the entries are revisions in bytes, of which the last wins. In a file, two different entries of a key are an error. */
+  constructor(options: SourceOptions, isLog: boolean) {
+    this.#options = options;
+    this.#isLog = isLog;
+  }
+
+  /** @throws QuorateError CONFIG if a client would refuse the entry. */
+  add({ place, key, value, ttlMs }: SourceEntry): void {
+    const bytes = at(this.#options.name, place, () => {
+      checkKey(key);
+      if (ttlMs !== undefined && !(Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= maxTtlMs))
+        throw invalid(`the expiry must be whole milliseconds from 1 to ${maxTtlMs}`);
+      return value === undefined ? null : encodeValue(value, largestValueBytes);
+    });
+    if (bytes !== null && bytes.length > defaultSettings.maxValueBytes)
+      this.#options.warn(
+        `some values exceed ${defaultSettings.maxValueBytes} bytes, so the nodes need a larger maxValueBytes`,
+      );
+    this.#count += 1;
+    // No JSON string is a prefix of another, so the entries of one key are neighbours in the spool.
+    const ordinal = String(this.#isLog ? 0 : this.#count).padStart(ordinalDigits, "0");
+    const head = Buffer.from(`${JSON.stringify([place, ttlMs ?? null])}\n`);
+    this.#spool.set(JSON.stringify(key) + ordinal, bytes && Buffer.concat([head, bytes]));
+  }
+
+  /** Yields each key once, in batches that can be in flight together. @throws QuorateError CONFIG if a key has two different entries. */
+  *batches(): Generator<SourceEntry[]> {
+    let [batch, batchBytes]: [SourceEntry[], number] = [[], 0];
+    let previous: { readonly entry: SourceEntry; readonly bytes: Buffer } | undefined;
+    for (const spooled of this.#spool.entries()) {
+      const stored = spooled.value() as Buffer | null;
+      if (stored === null) continue;
+      const key = JSON.parse(spooled.key.slice(0, -ordinalDigits)) as string;
+      const headEnd = stored.indexOf("\n");
+      const [place, ttlMs] = JSON.parse(stored.toString("utf8", 0, headEnd)) as [string, number | null];
+      const bytes = stored.subarray(headEnd + 1);
+      if (previous?.entry.key === key) {
+        if (previous.bytes.equals(bytes) && previous.entry.ttlMs === (ttlMs ?? undefined)) continue;
+        const problem = `the key ${formatArgument(key)} has another entry in ${previous.entry.place}: remove one of the two`;
+        throw malformed(this.#options.name, place, problem);
+      }
+      if (batch.length >= maxBatchEntries || (batch.length > 0 && batchBytes + bytes.length > maxBatchBytes)) {
+        yield batch;
+        [batch, batchBytes] = [[], 0];
+      }
+      previous = { entry: { place, key, value: this.#valueOf(place, key, bytes), ttlMs: ttlMs ?? undefined }, bytes };
+      batch.push(previous.entry);
+      batchBytes += bytes.length;
+    }
+    if (batch.length > 0) yield batch;
+  }
+
+  /** A revision gets its type only here, because a superseded one need not have it. */
+  #valueOf(place: string, key: string, bytes: Buffer): unknown {
+    const stored = decodeValue(bytes, key);
+    if (!this.#isLog) return stored;
+    return at(this.#options.name, place, () => {
+      const value = valueOfBytes(stored as Buffer, this.#options.type);
+      return decodeValue(encodeValue(value, largestValueBytes), key);
+    });
+  }
+
+  close(): void {
+    this.#spool.close();
+  }
+}
