@@ -91,7 +91,8 @@ export class Reaper {
   #takePage(): void {
     if (this.#ports.electorate() === null) return this.#pause(1);
     this.#backlog.page().then(
-      (keys) => this.#begin(keys),
+      // The clock's callback is guarded, so an error of the store crashes this peer instead of becoming an unhandled rejection.
+      (keys) => this.#ports.clock.defer(() => this.#begin(keys)),
       // If the tree is damaged, the reaper just stops. The next read of an affected key detects the damage and starts the repair.
       () => this.stop(),
     );
