@@ -148,26 +148,17 @@ async function cover(job: Job): Promise<Result> {
   const old = readExisting(job);
   const { model, routes } = modelOf(job);
   const progress = progressOf(model, terminal);
+  const first = planTests(model, {
+    ...(criterion === undefined ? {} : { cover: criterion }),
+    ...(seed === undefined ? {} : { seed }),
+    ...(old === null ? {} : { keep: readKept(old) }),
+    maxSteps,
+    routes,
+    onProgress: ({ steps }) => progress(() => `exploring: ${steps} steps`),
+  });
   // A second load reveals the values that a module takes from a source that `seeded` does not replace, such as node:crypto.
   const mayVary = !target.from.isModel && /\b(Date|performance)\b|random|uuid|nanoid/i.test(target.text);
-  const reloaded = mayVary ? (await target.reload())?.model.machine : undefined;
-  const planFrom = (earlier: string | null): ReturnType<typeof steadyPlan> => {
-    const first = planTests(model, {
-      ...(criterion === undefined ? {} : { cover: criterion }),
-      ...(seed === undefined ? {} : { seed }),
-      ...(earlier === null ? {} : { keep: readKept(earlier) }),
-      maxSteps,
-      routes,
-      onProgress: ({ steps }) => progress(() => `exploring: ${steps} steps`),
-    });
-    return steadyPlan(first, reloaded);
-  };
-  const isWritten = ({ plan }: ReturnType<typeof steadyPlan>): boolean =>
-    old === null || job.path === null || hasSameTests(old, textOf(job, plan, job.path));
-  // Planning from a file's own tests can give other tests than the run that wrote it. Such a file is still up to date.
-  const kept = planFrom(old);
-  const fresh = isWritten(kept) ? kept : planFrom(null);
-  const { plan, notices } = fresh !== kept && isWritten(fresh) ? fresh : kept;
+  const { plan, notices } = steadyPlan(first, mayVary ? (await target.reload())?.model.machine : undefined);
   const run = await runPlan(plan);
   const places = locateTransitions(plan.graph.chart, target.files, process.cwd());
   const found = report(plan, { run, places, ...(options.mutate === true ? { mutation: mutate(model, plan) } : {}) });
@@ -274,17 +265,6 @@ function readExisting(job: Job): string | null {
   return old;
 }
 
-function textOf(job: Job, plan: Plan, path: string): string {
-  const { runner, strict = false } = job.options;
-  const from = { ...job.target.from, path: importPath(job, path) };
-  return emit(plan, { runner, strict, command: job.command, from });
-}
-
-/** Ignores the first line. It names the command, and a folder and a file in it select the same machine. */
-function hasSameTests(old: string, text: string): boolean {
-  return old.slice(old.indexOf("\n")) === text.slice(text.indexOf("\n"));
-}
-
 /** Writes or checks the test file, and runs it unless it is stale. */
 async function writeTests(
   job: Job,
@@ -293,14 +273,15 @@ async function writeTests(
 ): Promise<{ written: Report["written"]; faults: string[] }> {
   const { target, path, command, options, terminal } = job;
   if (path === null) return { written: null, faults: [] };
-  const { runner } = options;
-  const text = textOf(job, plan, path);
+  const { runner, strict = false } = options;
+  const text = emit(plan, { runner, strict, command, from: { ...target.from, path: importPath(job, path) } });
   const earlier = /^.*written by `(.*)`/.exec(old ?? "")?.[1];
   const otherFlags =
     earlier !== undefined && flagsOf(earlier) !== flagsOf(command) && `was written with other flags: \`${earlier}\``;
   if (options.check === true) {
     if (old === null) return { written: null, faults: [`${path} is missing`] };
-    const isSame = hasSameTests(old, text);
+    // The first line names the command, and a folder and a file in it select the same machine.
+    const isSame = old.slice(old.indexOf("\n")) === text.slice(text.indexOf("\n"));
     const given = target.from.isModel ? { ...plan.model, cover: target.model.cover ?? usualCriteria } : target.model;
     if (
       !isSame &&
