@@ -49,12 +49,9 @@ export function timeIn(unitMs: number, text: string): number {
   return text.trim() === "" ? Number.NaN : (durationMsOf(text) ?? Number.NaN) / unitMs || Number(text);
 }
 
-/** The items of a list with commas, without the spaces around them. A comma may follow the last one. */
+/** The items of a list with commas, without the spaces around them. */
 export function listItems(text: string): string[] {
-  return text
-    .replace(/,\s*$/, "")
-    .split(",")
-    .map((item) => item.trim());
+  return text.split(",").map((item) => item.trim());
 }
 
 export function name(text: string): string {

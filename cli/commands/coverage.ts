@@ -7,7 +7,7 @@ import { loadModel } from "../coverage/load.ts";
 import { withUserCode } from "../coverage/user-code.ts";
 import type { RecordingOptions } from "../coverage/recording.ts";
 import { type Terminal, UsageError } from "../output.ts";
-import { wholeNumber } from "../parse.ts";
+import { listItems, timeIn, wholeNumber } from "../parse.ts";
 import { withNatsFlags } from "../target.ts";
 import { refuseFlags, warnOfFlags } from "./unused-flags.ts";
 
@@ -74,13 +74,13 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
       ),
     )
     .addOption(
-      new Option("--conditions <list>", "conditions of package imports, for TypeScript files").argParser(
-        (text: string) => text.split(","),
-      ),
+      new Option("--conditions <list>", "conditions of package imports, for TypeScript files").argParser(listItems),
     )
     .option("--recording <file...>", "instead: what of Quorate's own charts these recordings go through")
     .addOption(
-      new Option("--live <seconds>", "instead: the same of a running cluster").argParser(wholeNumber(1, 86_400)),
+      new Option("--live <seconds>", "instead: the same of a running cluster").argParser((text) =>
+        wholeNumber(1, 86_400)(String(timeIn(1000, text))),
+      ),
     )
     .option(
       "--merge <dir...>",
@@ -157,7 +157,7 @@ async function run(names: readonly string[], options: CoverageFlags, terminal: T
 // ------------------------------------------------------------------------------------------------------------ parsing
 
 function criteriaOf(text: string): Criterion[] {
-  return text.split(",").map((name) => {
+  return listItems(text.toLowerCase()).map((name) => {
     const criterion = criteria.find((known) => known === name.trim());
     if (criterion === undefined)
       throw new InvalidArgumentError(`${JSON.stringify(name)} is none of ${criteria.join(", ")}.`);
@@ -166,7 +166,8 @@ function criteriaOf(text: string): Criterion[] {
 }
 
 function effortOf(text: string): number {
-  const value = Object.hasOwn(efforts, text) ? efforts[text] : Number(text);
+  const level = text.trim().toLowerCase();
+  const value = Object.hasOwn(efforts, level) ? efforts[level] : Number(text);
   if (value === undefined || !(value >= 0.01 && value <= 1000))
     throw new InvalidArgumentError("low, normal, high, or a factor from 0.01 to 1000 is wanted.");
   return value;

@@ -64,6 +64,6 @@ it("--data is a flag too, and a mistyped one leads to no other cluster", () => {
 });
 
 it("a syntax error in the configuration is located", () => {
-  writeFileSync(config, '{\n  "cluster": "shop",\n}');
+  writeFileSync(config, '{\n  "cluster": "shop"\n]');
   expect(() => asked({ config })).toThrow("is not JSON (line 3, column 1)");
 });

@@ -57,7 +57,7 @@ describe("arguments", () => {
     expect(durations).toEqual([500, 30_000, 1100, 300_000, 5_400_000, 172_800_000, 1]);
     expect(["7", "2MB", "1.5kib"].map(size(0, 2 ** 31))).toEqual([7, 2e6, 1536]);
     expect([timeIn(1000, "2"), timeIn(1000, "2m"), timeIn(60_000, "30s")]).toEqual([2, 120, 0.5]);
-    expect(nameList(" n1, n2,")).toEqual(["n1", "n2"]);
+    expect(nameList(" n1, n2")).toEqual(["n1", "n2"]);
     expect((await quorate("kv put e t 1 --ttl 1h --timeout 5m")).code).toBe(0);
     expect((await store.get("t"))?.expiresInMs).toBeGreaterThan(3_000_000);
     expect((await quorate("up --log-level INFO")).err).toContain("starts no node");
