@@ -232,7 +232,7 @@ describe("damage", () => {
 });
 
 describe("a refusal", () => {
-  it.each([1, 4, 0xffff])("of format %i changes no byte", async (format) => {
+  it.each([1, 5, 0xffff])("of format %i changes no byte", async (format) => {
     const dir = copyOf("format-3");
     const saveFile = new MetadataFile(nodeFiles, dir);
     const blob = Buffer.from((await saveFile.load()).blob as Uint8Array);
