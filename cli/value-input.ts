@@ -41,6 +41,8 @@ export function readValue(argument: string | undefined, options: ValueOptions, t
   const bytes = readWhole(file ?? "-", options, terminal);
   if (type === "bytes") return bytes;
   const text = textIn(bytes, type !== undefined);
+  if (text !== undefined && type === undefined && hasUtf16Mark(bytes))
+    terminal.err("warning: the value is read as UTF-16 text; --type bytes stores its bytes, and --type text says so\n");
   if (text !== undefined) return valueOfText(text, type, terminal);
   if (type !== undefined) throw new UsageError(`${nameOfInput(file ?? "-")} is not text: use --type bytes`);
   terminal.err("warning: the value is not UTF-8 text, so it is stored as bytes; --type bytes says so\n");
@@ -87,11 +89,16 @@ export function nameOfInput(path: string): string {
   return descriptorOf(path, 0) === 0 ? "standard input" : showText(path);
 }
 
-/** Binary data can pass for UTF-16, so zero bytes count as text only after a byte order mark, or if `--type` says so. */
+function hasUtf16Mark(bytes: Buffer): boolean {
+  return ["fffe", "feff"].includes(bytes.toString("hex", 0, 2));
+}
+
+/** Binary data can pass for UTF-16. So unless `--type` says that it is text, UTF-16 needs a byte order mark, and text has no U+0000. */
 function textIn(bytes: Buffer, isDeclared: boolean): string | undefined {
-  if (!isDeclared && bytes.includes(0) && !["fffe", "feff"].includes(bytes.toString("hex", 0, 2))) return undefined;
+  if (!isDeclared && bytes.includes(0) && !hasUtf16Mark(bytes)) return undefined;
   try {
-    return decodeText("the value", bytes);
+    const text = decodeText("the value", bytes);
+    return isDeclared || !text.includes("\u0000") ? text : undefined;
   } catch {
     return undefined;
   }

@@ -2,7 +2,7 @@
 import { extname } from "node:path";
 import type { Command } from "commander";
 import type { Entry } from "#machines/protocol/public-types";
-import { type Terminal, toJson } from "../output.ts";
+import { type Terminal, toJson, UsageError } from "../output.ts";
 import { oneOf } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
 import { csvRow } from "../transfer/csv-cells.ts";
@@ -58,6 +58,10 @@ export function addKvExport(kv: Command, terminal: Terminal, connect: Connect): 
       checkUserEnsemble(ensemble);
       const { out, timeout: timeoutMs } = options;
       const name = options.format ?? formatNames.find((one) => extname(out).toLowerCase() === `.${one}`) ?? "jsonl";
+      if (options.format === undefined && /^\.(xlsx?|ods|tsv|xml|ya?ml)$/i.test(extname(out)))
+        throw new UsageError(
+          `there is no export as ${extname(out)}: name a .csv, .json or .jsonl file, or give --format`,
+        );
       const isPrinted = await isStandardOutput(out);
       // A bar would overwrite the entries on the same terminal.
       const isShared = isPrinted && process.stdout.isTTY;

@@ -98,7 +98,8 @@ async function write(entry: SourceEntry, to: Destination): Promise<Outcome> {
 async function outcomeOf(entry: SourceEntry, { store, existing, timeoutMs }: Destination): Promise<Outcome> {
   const present = await store.get(entry.key, { timeoutMs });
   if (present === undefined) return "created";
-  if (isSame(entry, present)) return "unchanged";
+  // `--replace` also starts the expiry again, because the stored entry may have had another TTL.
+  if (isSame(entry, present) && !(existing === "replace" && entry.ttlMs !== undefined)) return "unchanged";
   return existing === "skip" ? "skipped" : "replaced";
 }
 

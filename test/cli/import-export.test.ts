@@ -26,6 +26,16 @@ const contents = async (store = to) => new Map((await store.list({}).toArray()).
 const load = (content: string | Buffer, ...flags: string[]) => quorate("kv import to", save("in", content), ...flags);
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 
+it("--replace gives an equal value its new expiry", async () => {
+  await load("key,value\ntoken,same\n", "--ttl", "1d");
+  await load("key,value\ntoken,same\n", "--ttl", "1h", "--replace");
+  expect((await to.get("token"))?.expiresInMs).toBeLessThan(2 * 3_600_000);
+});
+
+it("refuses to export into a file whose name promises another format", async () => {
+  expect(await quorate("kv export from --out", path("x.XLSX"))).toMatchObject({ code: 2 });
+});
+
 describe("every format", () => {
   const expected = new Map([
     ["007", "12345678901234567890"],

@@ -97,11 +97,18 @@ describe("a value", () => {
     ["\ufeffhello\n", [], "hello\n"],
     ["42", ["--type", "text"], "42"],
     ["\ufeffa", ["--type", "bytes"], Buffer.from("\ufeffa")],
+    [Buffer.of(255, 254, 0, 0, 1, 0), [], Buffer.of(255, 254, 0, 0, 1, 0)],
     [Buffer.of(97, 0), [], Buffer.of(97, 0)],
     [Buffer.of(31, 139, 8), [], Buffer.of(31, 139, 8)],
   ])("comes from a file: %j", async (content, flags, value) => {
     expect((await quorate("kv put e f --file", save("v", content), ...flags)).code).toBe(0);
     expect(await valueOf("f")).toEqual(value);
+  });
+
+  it("gives a warning if bytes that may be binary are read as UTF-16", async () => {
+    const file = save("v", Buffer.of(254, 255, 18, 52));
+    expect((await quorate("kv put e f --file", file)).err).toContain("--type bytes");
+    expect((await quorate("kv put e f --type text --file", file)).err).toBe("");
   });
 
   it("has exactly one source, and a dash is a dash", async () => {
