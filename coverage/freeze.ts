@@ -91,11 +91,12 @@ function install(): void {
   const { Date: RealDate, performance: clock, crypto } = globalThis;
   const realRandom = Math.random;
   const realNow = clock.now.bind(clock);
+  // A bound function has no source text, so the tracer never runs a copy of a wrapper, which could reach the real source.
   const wrap = <A extends unknown[], R>(real: (...args: A) => R, fake: (state: Frozen, ...args: A) => R) =>
     function wrapper(...args: A): R {
       const state = stateFor(wrapper);
       return state === null ? real(...args) : fake(state, ...args);
-    };
+    }.bind(null) as typeof real;
   const timeOf = ({ nowMs }: Frozen): number => {
     reads += 1;
     return nowMs;

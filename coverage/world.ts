@@ -130,7 +130,7 @@ export class Stepper {
     system._set = (id: string, actor: unknown) => void named.set(id, actor);
     system.get = (id: string) => named.get(id);
     const input = model.input ?? Object.values(model.inputs ?? {})[0];
-    this.#self = createActor(chart.machine, { parent: parent as never, id: chart.machine.id, input } as never) as never;
+    this.#self = freeze(0, 0, () => createActor(chart.machine, { parent, id: chart.machine.id, input } as never));
     const ignore = (): void => undefined;
     this.#scope = {
       self: this.#self,

@@ -145,20 +145,25 @@ function progressOf({ name }: Model, terminal: Terminal): ReturnType<typeof thro
 async function cover(job: Job): Promise<Result> {
   const { target, options, terminal } = job;
   const { criterion, maxSteps = defaultMaxSteps, seed } = options;
+  // Without a model, the tests still follow the routes of the search. A model has no such routes.
+  if (maxSteps === 0 && target.from.isModel) throw new UsageError("--max-steps must be at least 1 for a model");
   const old = readExisting(job);
   const { model, routes } = modelOf(job);
   const progress = progressOf(model, terminal);
-  const first = planTests(model, {
-    ...(criterion === undefined ? {} : { cover: criterion }),
-    ...(seed === undefined ? {} : { seed }),
-    ...(old === null ? {} : { keep: readKept(old) }),
-    maxSteps,
-    routes,
-    onProgress: ({ steps }) => progress(() => `exploring: ${steps} steps`),
-  });
   // A second load reveals the values that a module takes from a source that `seeded` does not replace, such as node:crypto.
   const mayVary = !target.from.isModel && /\b(Date|performance)\b|random|uuid|nanoid/i.test(target.text);
-  const { plan, notices } = steadyPlan(first, mayVary ? (await target.reload())?.model.machine : undefined);
+  const reloaded = mayVary ? (await target.reload())?.model.machine : undefined;
+  const { plan, notices } = reproduciblePlan(job, old, (earlier) => {
+    const first = planTests(model, {
+      ...(criterion === undefined ? {} : { cover: criterion }),
+      ...(seed === undefined ? {} : { seed }),
+      ...(earlier === null ? {} : { keep: readKept(earlier) }),
+      maxSteps,
+      routes,
+      onProgress: ({ steps }) => progress(() => `exploring: ${steps} steps`),
+    });
+    return steadyPlan(first, reloaded);
+  });
   const run = await runPlan(plan);
   const places = locateTransitions(plan.graph.chart, target.files, process.cwd());
   const found = report(plan, { run, places, ...(options.mutate === true ? { mutation: mutate(model, plan) } : {}) });
@@ -265,6 +270,37 @@ function readExisting(job: Job): string | null {
   return old;
 }
 
+function textOf(job: Job, plan: Plan, path: string): string {
+  const { runner, strict = false } = job.options;
+  const from = { ...job.target.from, path: importPath(job, path) };
+  return emit(plan, { runner, strict, command: job.command, from });
+}
+
+/** Ignores the first line. It names the command, and a folder and a file in it select the same machine. */
+function hasSameTests(old: string, text: string): boolean {
+  return old.slice(old.indexOf("\n")) === text.slice(text.indexOf("\n"));
+}
+
+/**
+ * Returns a plan whose file the next run finds up to date: one that the file's own tests reproduce, or else the plan without earlier
+ * tests. The two can differ, because `steadyPlan` cuts a test before a step that does not repeat.
+ * @param planFrom plans with the tests of an earlier file, or with none
+ */
+function reproduciblePlan<T extends { readonly plan: Plan }>(
+  job: Job,
+  old: string | null,
+  planFrom: (earlier: string | null) => T,
+): T {
+  const { path, options } = job;
+  const kept = planFrom(old);
+  if (old === null || path === null) return kept;
+  const text = textOf(job, kept.plan, path);
+  if (hasSameTests(old, text)) return kept;
+  const fresh = planFrom(null);
+  if (hasSameTests(old, textOf(job, fresh.plan, path))) return fresh;
+  return options.check === true || hasSameTests(text, textOf(job, planFrom(text).plan, path)) ? kept : fresh;
+}
+
 /** Writes or checks the test file, and runs it unless it is stale. */
 async function writeTests(
   job: Job,
@@ -273,15 +309,13 @@ async function writeTests(
 ): Promise<{ written: Report["written"]; faults: string[] }> {
   const { target, path, command, options, terminal } = job;
   if (path === null) return { written: null, faults: [] };
-  const { runner, strict = false } = options;
-  const text = emit(plan, { runner, strict, command, from: { ...target.from, path: importPath(job, path) } });
+  const text = textOf(job, plan, path);
   const earlier = /^.*written by `(.*)`/.exec(old ?? "")?.[1];
   const otherFlags =
     earlier !== undefined && flagsOf(earlier) !== flagsOf(command) && `was written with other flags: \`${earlier}\``;
   if (options.check === true) {
     if (old === null) return { written: null, faults: [`${path} is missing`] };
-    // The first line names the command, and a folder and a file in it select the same machine.
-    const isSame = old.slice(old.indexOf("\n")) === text.slice(text.indexOf("\n"));
+    const isSame = hasSameTests(old, text);
     const given = target.from.isModel ? { ...plan.model, cover: target.model.cover ?? usualCriteria } : target.model;
     if (
       !isSame &&
@@ -303,7 +337,7 @@ async function writeTests(
   }
   // The tests load the same file, so the ports on which it listens must be free again.
   job.closeServers();
-  const written = await runWritten(path, runner, dirname(target.path));
+  const written = await runWritten(path, options.runner, dirname(target.path));
   if (written.config !== "")
     terminal.err(`wrote ${written.config}: with it, tests can import what the machine imports\n`);
   return { written, faults: written.passed ? [] : [`${path} does not pass: ${written.message}`] };

@@ -16,7 +16,7 @@ import {
 } from "./functions.ts";
 import {
   attempt,
-  resetOperationLimit,
+  probe,
   isPlain,
   isProxy,
   join,
@@ -57,11 +57,6 @@ const maxLiterals = 160;
 const minCounterLimit = 3;
 const isSmall = (value: unknown): value is number => typeof value === "number" && value <= 1000;
 
-function tryOut(run: () => unknown): unknown {
-  resetOperationLimit();
-  return attempt(run);
-}
-
 /** Returns a function that reads the id of a `sendTo` target. The target must be an actor reference, and the stepper needs only its id. */
 function address(to: unknown): AnyFunction {
   return (...args) => ((typeof to === "function" && !isProxy(to) ? to(...args) : to) as { id?: unknown }).id;
@@ -98,10 +93,10 @@ export class UsageAnalysis {
     const root = chart.machine.root as AnyStateNode;
     const { context } = chart.machine.config as { readonly context?: unknown };
     const input = recordingProxy(this.usesOf(startMove.key));
-    const initial = tryOut(() => (context as AnyFunction)({ input, spawn: () => ({}), self: {} }));
+    const initial = probe(() => (context as AnyFunction)({ input, spawn: () => ({}), self: {} }));
     this.noteFlows(startMove.key, initial);
     // A real start also passes the input on to the context functions of child machines.
-    tryOut(() => stepper.start(input));
+    probe(() => stepper.start(input));
     for (const { id, definition, event } of chart.transitions)
       this.#analyzeTransition(definition, this.keyOf(event), chart.guardOf(id));
     // A state's own actions and output read the context too, whichever event enters or exits the state.
@@ -139,7 +134,7 @@ export class UsageAnalysis {
       const check = (one: unknown): boolean => operandsOf(one, machine).every((inner) => [attempt(() => inner(args))]);
       const context = recordingProxy(uses, "", {}, false);
       const args = { context, event, spawn: () => ({}), self: {}, system: { get: nothing }, enqueue, check };
-      const result = tryOut(() => (run as AnyFunction)(args, params));
+      const result = probe(() => (run as AnyFunction)(args, params));
       for (const [path, use] of uses) mergeUse(useAt(this.contextUses, path), use);
       // The fields that an `enqueueActions` callback reads control which assignments it enqueues.
       for (const assignment of enqueued) traceAssignment(assignment, [...uses.keys()]);
@@ -173,9 +168,8 @@ export class UsageAnalysis {
       this.#attempts.set(`${type} ${id}`, times + 1);
       const forced = Object.fromEntries(this.#chart.transitions.map((other) => [other.id, other.id === id]));
       const event = recordingProxy(this.usesOf(key), "", { type, actorId: child }) as never;
-      resetOperationLimit();
-      const step = this.#stepper.decided(forced, () => this.#stepper.send(world, event));
-      if (step.error !== null) continue;
+      const step = probe(() => this.#stepper.decided(forced, () => this.#stepper.send(world, event)));
+      if (step?.error !== null) continue;
       this.#attempts.set(`${type} ${id}`, maxAttempts);
       this.noteFlows(key, step.world.snapshot.context);
     }
@@ -233,12 +227,8 @@ export class UsageAnalysis {
     if (known !== undefined && known.size === uses.size) return known.template;
     const likeAt = (path: string): unknown => {
       const own = this.#flows.filter((flow) => flow.type === type);
-      const whole = own.find(({ leaf }) => leaf === path);
-      if (whole !== undefined) return valueAt(this.initialContext, whole.place);
-      const part = own.find(({ leaf }) => path.startsWith(`${leaf}.`));
-      return part === undefined
-        ? undefined
-        : valueAt(this.initialContext, join(part.place, path.slice(part.leaf.length + 1)));
+      const flow = own.find(({ leaf }) => leaf === path) ?? own.find(({ leaf }) => path.startsWith(`${leaf}.`));
+      return flow && valueAt(valueAt(this.initialContext, flow.place), path.slice(flow.leaf.length + 1));
     };
     const template = new Template(uses, likeAt);
     this.#templates.set(type, { size: uses.size, template });

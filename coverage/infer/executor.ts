@@ -1,7 +1,7 @@
 /** Executes the steps of the payload search on a traced copy of the chart. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { definitionsOf, readChart, type Chart, type TransitionInfo } from "../chart.ts";
-import { clockReads, freezeAgain } from "../freeze.ts";
+import { clockReads } from "../freeze.ts";
 import { defineModel } from "../model.ts";
 import { declaredFor, matches } from "../plan/declared.ts";
 import { sendable } from "../plan/inputs.ts";
@@ -10,7 +10,7 @@ import { startMove, UsageAnalysis, type SearchMove } from "./analyze-usage.ts";
 import { sourceOfGuard, type AnyFunction } from "./functions.ts";
 import { literalsIn } from "./samples.ts";
 import { Cases, type Action } from "./inferred-cases.ts";
-import { attempt, join, recordingProxy, resetOperationLimit, spy, useAt } from "./recording-proxy.ts";
+import { join, probe, recordingProxy, spy, useAt } from "./recording-proxy.ts";
 import { Tracer, type Comparison } from "./tracer.ts";
 
 /** A state that the search has reached. The chain of parents is the route to it. */
@@ -68,10 +68,9 @@ export class Executor {
         return value === undefined || value === null ? recordingProxy(contextUses, path, {}, false) : undefined;
       };
       for (const note of [noteRead, noteShape]) {
-        resetOperationLimit();
         const call = (guard: AnyFunction, args: { readonly context: unknown }, params: unknown): unknown =>
           guard({ ...args, context: spy(args.context, note) }, params);
-        attempt(() => freezeAgain(() => run({ call })));
+        probe(() => run({ call }));
       }
       if (clockReads() > before) this.waits = [yearMs];
     });
@@ -145,22 +144,28 @@ export class Executor {
    */
   discoverFields(route: readonly Reached[]): number {
     let world: World | null = null;
-    for (const { action } of route) {
+    for (const { action, error } of route) {
       const uses = this.usage.usesOf(action.move.key);
       const { template, samples } = action.one;
-      const note = (path: string, value: unknown): object | undefined => {
-        if (
-          /^(type|actorId)$|\.(stack|cause)$/.test(path) ||
-          [...samples.keys()].some((set) => `${path}.`.startsWith(`${set}.`))
-        )
-          return undefined;
-        useAt(uses, path);
-        return value === undefined || template.isUntyped(path) ? recordingProxy(uses, path) : undefined;
+      const untyped = new Set<string>();
+      /** Takes the step with a proxy in each missing field, and in the untyped field `only` or else in all of them. */
+      const run = (only?: string): Step | null | undefined => {
+        const note = (path: string, value: unknown): object | undefined => {
+          const isSet = [...samples.keys()].some((set) => `${path}.`.startsWith(`${set}.`));
+          if (isSet || /^(type|actorId)$|\.(stack|cause)$/.test(path)) return undefined;
+          useAt(uses, path);
+          if (template.isUntyped(path)) untyped.add(path);
+          const isReplaced = value === undefined || (untyped.has(path) && (only ?? path) === path);
+          return isReplaced ? recordingProxy(uses, path) : undefined;
+        };
+        this.steps += 1;
+        const isList = (path: string): boolean => uses.has(join(path, "*"));
+        return probe(() => this.#step(world, action, (payload) => spy(payload, note, isList)));
       };
-      resetOperationLimit();
-      this.steps += 1;
-      const step = this.#step(world, action, (payload) => spy(payload, note, (path) => uses.has(join(path, "*"))));
-      if (step === null || step.error !== null) break;
+      let step = run();
+      // A proxy fails a check such as `typeof id === "string"`, so a step that throws is repeated with one proxy at a time.
+      for (const path of untyped) if (error !== null && step?.error !== null) step = run(path);
+      if (step?.error !== null) break;
       world = step.world;
     }
     return route.findIndex(({ action }) => action.one.template !== this.usage.templateOf(action.move.key));

@@ -2,7 +2,7 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { createActor, StateMachine, type AnyStateMachine } from "xstate";
-import { attempt, resetOperationLimit, recordingProxy, type Uses } from "./recording-proxy.ts";
+import { probe, recordingProxy, type Uses } from "./recording-proxy.ts";
 import { Executor } from "./executor.ts";
 import { Template } from "./samples.ts";
 import { isMachine } from "../model.ts";
@@ -76,9 +76,8 @@ export function callWithGuesses(
   willRun = false,
 ): { readonly result: unknown; readonly code: string } {
   const uses = Array.from({ length: Math.max(count, 1) }, (): Uses => new Map());
-  resetOperationLimit();
   // If the factory throws, the reads before the exception are already recorded.
-  attempt(() => {
+  probe(() => {
     const made = run(...uses.map((use) => recordingProxy(use)));
     // The machine's context function may use the factory's arguments too. Creating an actor runs it, and starts nothing.
     if (isMachine(made))

@@ -2,6 +2,7 @@
  * Recording proxies, which replace unknown values. A proxy has every property, and can be called, iterated and converted to a string.
  * It records each operation, which reveals the shape that the real value must have.
  */
+import { freezeAgain } from "../freeze.ts";
 
 /** The operations that code has applied to one value. */
 export interface Use {
@@ -24,9 +25,10 @@ const maxReads = 20_000;
 const maxOperations = 3000;
 let operations = 0;
 
-/** Resets the operation limit. Call it before each function that runs on recording proxies. */
-export function resetOperationLimit(): void {
+/** Runs user code on recording proxies, with a new operation limit and a fixed clock. Returns undefined if the code throws. */
+export function probe<T>(run: () => T): T | undefined {
   operations = 0;
+  return attempt(() => freezeAgain(run));
 }
 
 /** Runs user code that may fail on recording proxies. Returns undefined if the code throws. */

@@ -32,6 +32,15 @@ describe("finds every transition, guard result and arm", () => {
       "text that must contain a part and is then split",
       guarded(({ event }: Loose) => (event.uri.includes("://") ? event.uri.split("://")[1] === "vault" : false)),
     ],
+    [
+      "an input with two strings whose types are asserted, and then a function",
+      guarded(({ context }: Loose) => context.size > 3, {
+        context: ({ input: { load, from, to } }: Loose) => {
+          assert(typeof from === "string" && typeof to === "string");
+          return { size: load(from, to).size };
+        },
+      }),
+    ],
     ["bytes that a helper compares", guarded(({ event }: Loose) => sameBytes(event.header, magic))],
     ["bytes that native code compares", guarded(({ event }: Loose) => Buffer.compare(event.header, magic) === 0)],
     ["single bytes", guarded(({ event }: Loose) => event.apdu[0] === 0x90 && event.apdu[1] === 0x6a)],

@@ -55,6 +55,45 @@ describe("a written file", () => {
     expect(status).toBe(0);
   });
 
+  it("does not depend on real random numbers", () => {
+    save(
+      "dice.mjs",
+      `export const dice = createMachine({ id: "dice", initial: "a", context: () => ({ roll: Math.random() }), states: {
+        a: { on: { GO: { guard: ({ event }) => Math.random() < event.rate, target: "b" } } },
+        b: { entry: assign({ roll: () => Math.random() }) } } });`,
+    );
+    save("real.mjs", `Math.random = () => (process.stderr.write("a real draw\\n"), 0.5);`);
+    const args = ["--import", "./real.mjs", main, "coverage", "dice.mjs"];
+    const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: dir, encoding: "utf8" });
+    expect(stdout).toMatch(/guards +100/);
+    expect(stderr).not.toContain("a real draw");
+  });
+
+  it("is up to date if a test was cut before a step that does not repeat", () => {
+    const coin = `// The second load differs, as it would with a random value from node:crypto.
+      const isHeads = !import.meta.url.includes("?");
+      export const coin = createMachine({ id: "coin", initial: "idle", states: {
+        idle: { on: { TAKE: "held" } }, heads: {}, tails: {}, dropped: {},
+        held: { on: { FLIP: [{ guard: () => isHeads, target: "heads" }, "tails"], LOSE: "dropped" } } } });`;
+    for (const text of [coin.replace("LOSE", "SPEND"), coin]) {
+      save("coin.mjs", text);
+      expect(write("coin.mjs", "--out", "coin").stdout).toContain("tests end before it");
+      expect(write("coin.mjs", "--out", "coin", "--check").stderr).not.toContain("stale");
+    }
+  });
+
+  it("is refused for a model with --max-steps 0", () => {
+    save(
+      "lamp.mjs",
+      `import { defineModel } from "quorate/coverage";
+      export const lamp = defineModel(createMachine({ initial: "off", states: { off: { on: { GO: "on" } }, on: {} } }));`,
+    );
+    expect(write("lamp.mjs", "--out", "lamp", "--max-steps", "0")).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining("--max-steps must be at least 1"),
+    });
+  });
+
   it("notices a lost history target and a widened equality, and names the flags that it was written with", () => {
     const wizard = `export const make = (limits) => createMachine({ id: "wizard", initial: "form", states: {
       form: { initial: "one", on: { HELP: "help" }, states: { one: { on: { NEXT: "two" } }, two: {}, last: { type: "history" } } },
