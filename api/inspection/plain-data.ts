@@ -132,7 +132,8 @@ class Conversion {
 function scalar(value: unknown): Json {
   switch (typeof value) {
     case "number":
-      return Number.isFinite(value) ? value : String(value);
+      // JSON has no negative zero, and the addition turns it into 0.
+      return Number.isFinite(value) ? value + 0 : String(value);
     case "boolean":
       return value;
     case "bigint":

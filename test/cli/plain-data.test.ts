@@ -14,6 +14,7 @@ it("anything becomes plain, bounded data", () => {
         expect(JSON.parse(JSON.stringify(plain))).toEqual(plain);
       },
     ),
+    { examples: [[-0]] },
   );
 });
 
