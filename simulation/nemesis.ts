@@ -116,7 +116,7 @@ export class Nemesis {
     if (this.#isHealed) return;
     const { time, hash } = this.#cluster;
     const nodes = this.#named(fault, fault.nodes, frame);
-    const spared = isLoss(fault.kind) ? nodes.filter((name) => !this.losses.begin(name)) : [];
+    const spared = isLoss(fault.kind) ? nodes.filter((name) => this.#hidesTwin(fault) || !this.losses.begin(name)) : [];
     if (spared.length === 0 || spared.length < nodes.length) this.counts[fault.kind] += 1;
     hash.text(`${fault.kind} ${nodes.join(" ")}`);
     const frames = fault.frames === undefined ? {} : { frames: this.#framesOf(fault, fault.frames, frame) };
@@ -130,6 +130,13 @@ export class Nemesis {
     };
     time.after(fault.forMs * 1000, end);
     if (fault.until !== undefined) this.#await(fault, fault.until, fault.forMs, end);
+  }
+
+  /** A twin is detected only by the handshake (decision 0016). So none is started while a fault withholds exactly those frames. */
+  #hidesTwin({ kind }: Fault): boolean {
+    const withholdsHello = (hit: Hit): boolean =>
+      (hit.kind === "lose" || hit.kind === "hold") && hit.frames?.kinds?.includes("hello") === true;
+    return kind === "twin" && [...this.#hit.values()].some(withholdsHello);
   }
 
   /** Everything works again: what is down is started, what is cut is mended. Only nodes that are gone are still missing. */

@@ -483,7 +483,7 @@ export class PeerHost {
     const isSaved = saved !== null && saved.promised === promised && saved.fact === fact && saved.trusted === trusted;
     // A decrease of `restartWaitMs` alone is not saved, because waiting for the longer stored time after a restart is safe.
     if (isSaved && restartWaitMs <= saved.restartWaitMs && copiedEpoch === (saved.copiedEpoch ?? 0)) return;
-    this.#saved = { promised, fact, trusted, restartWaitMs, copiedEpoch };
+    this.#saved = { promised, fact, trusted, restartWaitMs, ...(copiedEpoch > 0 && { copiedEpoch }) };
     this.#options.outbox.saveRecord(peerLabel(this.id, this.self), this.#saved);
   }
 

@@ -238,7 +238,8 @@ export class CommitModel implements SearchModel<Move, CommitFault> {
 
   /** services/features/transactions/commit-record.ts `names`. Whether a later leader may find a record that writes this key. */
   #isNamed(state: CommitState, key: number): boolean {
-    if (!this.#has("named")) return false;
+    // The code knows only the records of its own epoch, and relies on the recovery to have emptied an older one.
+    if (!this.#has("named") || isOld(state, record)) return false;
     if (writes(state, listedCommit(state), key)) return true;
     const isListed = (found: number): boolean => writes(state, operationOf(found), key);
     return !isSettled(state, record) && this.#has("replaced") && newestOfQuorums(state, record).some(isListed);

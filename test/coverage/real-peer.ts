@@ -224,7 +224,8 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         log: { write: () => undefined },
         metrics: { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 },
         modifiers: new Map(),
-        uses: () => true,
+        // The host stores a copied epoch by itself, so the chart cannot predict that part of the record.
+        uses: (feature) => feature !== "copied-epochs",
         elections: new ElectionQueue(clock, { below: () => 0 }),
         distrusted: null,
         firstReq: hostInput.firstReq,

@@ -147,6 +147,8 @@ it("a watch finds differences by sums: a new leader reads and writes few other k
 
 it("a leader compares no sums outside the prefix whose rights were checked, and none out of order", async () => {
   const { cluster, store } = await filled();
+  // The tombstones must stay, because their keys are the boundaries of the compared span.
+  cluster.loses = (_, { messages }) => messages.some(({ type }) => type === "reapCheck");
   await ended(cluster, store.clear({ prefix: "s/0" }));
   await ended(cluster, store.list().toArray());
   const [a = "", b = ""] = keys.filter((key) => isBoundary(key));

@@ -55,7 +55,8 @@ it("what a new version adds is used only when all nodes know it, and then for ev
   const format = () => /"format":\d+/.exec(new TextDecoder().decode(cluster.member("n2").storage.manager()))?.[0];
   const before = format();
   // An older version cannot read a peer's record that has a copied epoch.
-  expect(cluster.member("n2").storage.record("kv/n2")).toMatchObject({ trusted: true, copiedEpoch: 0 });
+  const { trusted, copiedEpoch } = cluster.member("n2").storage.record("kv/n2") ?? {};
+  expect([trusted, copiedEpoch]).toEqual([true, undefined]);
   expect(await end(client.admin.finalize())).toEqual(ownVersions.features);
   await cluster.clock.advance(2000);
   expect(await end(client.status())).toMatchObject({ heldBack: [] });
