@@ -29,6 +29,12 @@ const members = ["a", "b", "c"];
 const besides = new Set(["exchange", "tree", "fetch", "put", "checkEpoch", "reapCheck", "reap", "beatReply"]);
 const names = ["a", "b", "c", "d", "z"];
 
+/** The host adds its copied epoch and its reap floor to this reply of the chart. */
+const withoutHostFields = (message: PeerMessage): PeerMessage =>
+  message.type === "reply" && message.body.kind === "exchanging"
+    ? { ...message, body: { kind: "exchanging" } }
+    : message;
+
 export interface RealPeerOptions {
   /** A fresh store for each test, not yet opened; `reopen` gives another one over the same disk. */
   readonly makeStorage: () => Promise<{
@@ -259,7 +265,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
           for (const message of messages as readonly PeerMessage[]) {
             if (message.type === "exchange" || message.type === "tree") peer.questions.push(message);
             if (!besides.has(message.type) && !(message.type === "reply" && message.body.kind === "objects"))
-              peer.sent.push(message);
+              peer.sent.push(withoutHostFields(message));
           }
         });
       }
