@@ -182,6 +182,7 @@ export function matches(actual: unknown, expected: unknown, above: readonly unkn
       actual.length === expected.length &&
       expected.every((item, at) => inside(actual[at], item))
     );
+  if (expected instanceof Map && expected.has(anything)) return actual instanceof Map && actual.size > 0;
   if (!isRecord(expected) || !isRecord(actual)) return false;
   return [...new Set([...Object.keys(expected), ...Object.keys(actual)])].every((name) =>
     inside(actual[name], expected[name]),
@@ -238,7 +239,8 @@ export function loosened(
   if (isRecord(value) && isShort)
     return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inside(item, name)]));
   notice(path);
-  return anything;
+  // A map whose entries cannot be printed must still have entries.
+  return value instanceof Map && !isWritable(value) ? new Map([[anything, anything]]) : anything;
 }
 
 // ------------------------------------------------------------------------------------------------------- source text

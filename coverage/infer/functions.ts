@@ -34,23 +34,22 @@ function functionsIn(value: unknown): AnyFunction[] {
 
 /** Returns the actions that a transition can run: its own, and the entry and eventless actions of the states that it enters. */
 export function actionsAround({ actions, target }: AnyTransitionDefinition): readonly unknown[] {
-  const entered = (target ?? []).flatMap((node) => enteredWith(node as AnyStateNode));
   return [
     ...actions,
-    ...entered.flatMap((node) => [...node.entry, ...(node.always ?? []).flatMap((one) => one.actions)]),
+    ...enteredWith(target).flatMap((node) => [...node.entry, ...(node.always ?? []).flatMap((one) => one.actions)]),
   ];
 }
 
 /** Returns the `input` functions of the actors that a transition starts. */
 export function inputsAround({ target }: AnyTransitionDefinition): AnyFunction[] {
-  const entered = (target ?? []).flatMap((node) => enteredWith(node as AnyStateNode));
-  return entered.flatMap((node) => node.invoke.flatMap(({ input }) => functionsIn(input)));
+  return enteredWith(target).flatMap((node) => node.invoke.flatMap(({ input }) => functionsIn(input)));
 }
 
-function enteredWith(node: AnyStateNode): AnyStateNode[] {
-  const first =
-    node.type === "compound" ? (node.initial.target ?? []) : node.type === "parallel" ? Object.values(node.states) : [];
-  return [node, ...(first as AnyStateNode[]).flatMap(enteredWith)];
+function enteredWith(targets: readonly AnyStateNode[] = []): AnyStateNode[] {
+  return targets.flatMap((node) => [
+    node,
+    ...enteredWith(node.type === "compound" ? node.initial.target : Object.values(node.states)),
+  ]);
 }
 
 export function sourceOfGuard(guard: unknown, machine: AnyStateMachine): string {
@@ -93,11 +92,12 @@ function callsExternalCode(source: string): boolean {
   );
 }
 
-/** Finds the context fields that the source mutates in place. Custom actions are not run, so the values that they write are unknown. */
+/** Finds the fields that the source mutates in the context, or in an actor's input, which can be the context. Such code is not run. */
 function writtenInPlace(source: string): string[] {
   const written = [
-    /\bcontext\.([\w$]+)(?:\.[\w$]+)*\s*(?:=(?!=)|\+\+|--|[+-]=)/g,
-    /\bcontext\.([\w$]+)\.(?:add|delete|clear|set|push|pop|shift|unshift|splice)\(/g,
+    /\b(?:context|input)\.([\w$]+)(?:\.[\w$]+)*\s*(?:=(?!=)|\+\+|--|[+-]=)/g,
+    /(?:\+\+|--)(?:context|input)\.([\w$]+)/g,
+    /\b(?:context|input)\.([\w$]+)\.(?:add|delete|clear|set|push|pop|shift|unshift|splice)\(/g,
   ];
   return written.flatMap((pattern) => [...source.matchAll(pattern)].map(([, name = ""]) => name));
 }

@@ -129,6 +129,7 @@ export function recordingProxy(
       }
       if (name === Symbol.iterator) {
         return function* iterate() {
+          uses.get(path)?.calls.add("values");
           yield read(elementKey);
         };
       }

@@ -27,6 +27,8 @@ const textCalls =
 const dateCalls = /^(getTime|toISOString|getFullYear|toLocaleDateString|toLocaleTimeString)$/;
 
 const isBranch = (name: unknown): name is string => typeof name === "string" && /^\w+=>$/.test(name);
+/** Whether code only looks up keys in a value, as in a `Map`, a `Set` or `Headers`. Such a value is searched like a list. */
+const isTable = (use?: Use): boolean => /^((get|has),?)+$/.test([...(use?.calls ?? [])].join());
 
 function shapeOf(uses: Uses): PayloadShape {
   const root: PayloadShape = { path: "", name: "", use: undefined, inner: new Map() };
@@ -47,6 +49,7 @@ function kindOf({ path, use, inner }: PayloadShape, like: unknown): PayloadSlot[
   const calls = [...(use?.calls ?? [])];
   const names = [...inner.keys()];
   if (names.some((one) => one === "()" || isBranch(one))) return "function";
+  if (isTable(use)) return "list";
   if (names.some((one) => /^(\*|\d\d?)$/.test(one)) || calls.some((call) => listCalls.test(call))) return "list";
   if (names.some((one) => dateCalls.test(one))) return "date";
   if (calls.some((call) => textCalls.test(call))) return "text";
@@ -109,8 +112,7 @@ export const structured = [
 export function candidates(place: PayloadSlot, literals: readonly unknown[]): unknown[] {
   const name = place.path.split(".").findLast((part) => part !== "*" && part !== "()") ?? "";
   const texts = literals.filter((one) => typeof one === "string");
-  const numbers = literals.filter((one) => typeof one === "number");
-  const near = numbers.flatMap((one) => [one, one + 1, one - 1]);
+  const near = literals.flatMap((one) => (typeof one === "number" ? [one, one + 1, one - 1] : []));
   const times = /at$|date|time|expir|until|deadline/i.test(name) ? [epochMs + 3_600_000, epochMs - 3_600_000] : [];
   switch (place.kind) {
     case "text":
@@ -169,8 +171,7 @@ export class Template {
       this.#kinds.set(shape.path, kind);
       if (shape.path !== "") places.push({ path: shape.path, kind });
       if (shape.use?.hints.has("optional") === true) this.#optional.add(shape.path);
-      if (kind === "object" || kind === "list" || kind === "function")
-        for (const one of shape.inner.values()) visit(one);
+      if (/object|list|function/.test(kind)) for (const one of shape.inner.values()) visit(one);
     };
     visit(this.#shape);
     this.places = places;
@@ -186,11 +187,7 @@ export class Template {
   }
 
   /** Builds a payload. Fields without a sample get their defaults. An optional field needs a sample at or below it, such as `name.`. */
-  build(samples: Samples, context: unknown): unknown {
-    return this.#build(this.#shape, samples, context);
-  }
-
-  #build(shape: PayloadShape, samples: Samples, context: unknown): unknown {
+  build(samples: Samples, context: unknown, shape = this.#shape): unknown {
     const { path, inner } = shape;
     const sample = samples.get(path);
     if (sample !== undefined && "from" in sample) return valueAt(context, sample.from);
@@ -198,24 +195,27 @@ export class Template {
       return undefined;
     const given = sample === undefined ? undefined : sample.value;
     const kind = this.#kinds.get(path) ?? "any";
-    const build = (one: PayloadShape): unknown => this.#build(one, samples, context);
+    const build = (one: PayloadShape): unknown => this.build(samples, context, one);
+    const parts = [...inner.values()].filter(({ name }) => name !== "length" && name !== "*");
+    const fields = (): object =>
+      Object.fromEntries(parts.map((one) => [one.name, build(one)]).filter(([, part]) => part !== undefined));
     if (kind === "list") {
       if (sample !== undefined && typeof given !== "number") return given;
       // Nested lists stay short, because their sizes multiply.
       const isInner = path.split(".").includes("*");
       const usual = 1 + Math.max(0, ...[...inner.keys()].filter((name) => /^\d\d?$/.test(name)).map(Number));
       const length = Math.min(typeof given === "number" ? given : usual, isInner ? shortList : maxLength + 1);
-      const elements = Array.from({ length }, (_, at) => inner.get(String(at)) ?? inner.get("*"));
-      return elements.map((element) => (element === undefined ? "item" : build(element)));
+      const shapes = Array.from({ length }, (_, at) => inner.get(String(at)) ?? inner.get("*"));
+      const elements = shapes.map((element) => (element === undefined ? "item" : build(element)));
+      if (!isTable(shape.use)) return elements;
+      return { ...fields(), get: functionFor("()", elements[0]), has: functionFor("()", length > 0) };
     }
     if (sample !== undefined && !isBranch(given)) return given;
     if (kind === "function") {
       const name = [given, ...inner.keys()].find(isBranch) ?? "()";
       return functionFor(name, build(inner.get(name) as PayloadShape));
     }
-    if (kind !== "object") return candidates({ path, kind }, [])[0];
-    const parts = [...inner.values()].filter(({ name }) => name !== "length");
-    return Object.fromEntries(parts.map((one) => [one.name, build(one)]).filter(([, part]) => part !== undefined));
+    return kind === "object" ? fields() : candidates({ path, kind }, [])[0];
   }
 
   /** Lists the samples to try for a field, other than its default. */
@@ -245,12 +245,12 @@ function functionFor(name: string, value: unknown): unknown {
   return Object.assign(withText(run, text), { [name]: value });
 }
 
-/** Reads the value at a dotted path. The segment `*` selects the first element. */
+/** Reads the value at a dotted path. The segment `*` selects the first element of a list, or the entry of an inferred table. */
 export function valueAt(value: unknown, path: string): unknown {
   let at = value;
   for (const name of path === "" ? [] : path.split(".")) {
     if (Object(at) !== at) return undefined;
-    at = (at as Readonly<Record<string, unknown>>)[name === "*" ? "0" : name];
+    at = name === "*" ? valueAt(at, "get" in (at as object) ? "get.()" : "0") : Reflect.get(at as object, name);
   }
   return at;
 }

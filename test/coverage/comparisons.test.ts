@@ -45,6 +45,34 @@ describe("finds every transition, guard result and arm", () => {
     ["bytes that native code compares", guarded(({ event }: Loose) => Buffer.compare(event.header, magic) === 0)],
     ["single bytes", guarded(({ event }: Loose) => event.apdu[0] === 0x90 && event.apdu[1] === 0x6a)],
     ["a key of a table in the closure", guarded(({ event }: Loose) => plans.has(event.plan))],
+    [
+      "a table in the payload, with a field of its entry",
+      guarded(({ event }: Loose) => event.users.get(event.id)?.role === "owner"),
+    ],
+    [
+      "a set in the input",
+      guarded(({ context, event }: Loose) => context.allowed.has(event.id), {
+        context: ({ input }: Loose) => ({ allowed: input.allowed }),
+      }),
+    ],
+    [
+      "a table whose failed lookup an assignment catches",
+      guarded(
+        ({ context }: Loose) => context.prefix !== null,
+        { context: { prefix: null } },
+        {
+          LOAD: {
+            actions: assign(({ event }: Loose) => {
+              try {
+                return { prefix: event.prefixes.get(event.plugin) };
+              } catch {
+                return {};
+              }
+            }),
+          },
+        },
+      ),
+    ],
     ["a pattern", guarded(({ event }: Loose) => /^[A-Z]{2}\d{4}-(x|y)$/.test(event.code))],
     ["a computed number", guarded(({ event }: Loose) => event.cents * 2 + 1 === 777)],
     [
@@ -215,6 +243,21 @@ it("stubs a guard on a child's state, and guards that the application supplies l
   );
   expect(gaps(plan)).toEqual([]);
 });
+
+it.each(["++input.sent", "input.sent += 1", "--context.sent"])(
+  "stubs a guard on a field that `%s` changes",
+  (source) => {
+    const machine = createMachine(
+      { initial: "a", ...guarded("hasSent", { context: { sent: 0 } }) } as never,
+      { guards: { hasSent: ({ context }: Loose) => context.sent !== 0 } } as never,
+    );
+    const { model, routes } = findModel(machine, { source });
+    expect({ gaps: gaps(planTests(model, { routes })), stubs: model.outsideGuards }).toEqual({
+      gaps: [],
+      stubs: ["hasSent"],
+    });
+  },
+);
 
 it("still reports an actor's input that throws by its own fault", () => {
   const b = { invoke: { src: "send", input: ({ context }: Loose) => context.missing.field } };

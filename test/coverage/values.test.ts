@@ -2,7 +2,7 @@
 import { createActor, createMachine } from "xstate";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { isEqual, keyOf, literal, OpaqueValueError, shortHash } from "#coverage/values";
+import { isEqual, isWritable, keyOf, literal, loosened, matches, OpaqueValueError, shortHash } from "#coverage/values";
 
 const anything = fc.anything({
   withBigInt: true,
@@ -117,4 +117,12 @@ describe("a literal", () => {
 it("names by content", () => {
   expect(shortHash("a")).toMatch(/^[0-9a-f]{8}$/);
   expect(shortHash("a")).not.toBe(shortHash("b"));
+});
+
+it("expects entries in a map of actors, so that a dropped assignment fails a test", () => {
+  const running = () => ({ running: new Map([[Symbol("plugin"), createActor(createMachine({}))]]) });
+  const expected = loosened(running(), isWritable);
+  const found = [running(), {}, { running: new Map() }].map((changes) => matches(changes, expected));
+  expect(found).toEqual([true, false, false]);
+  expect(literal(loosened(expected, isWritable))).toBe("{ running: new Map([[anything, anything]]) }");
 });
