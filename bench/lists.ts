@@ -123,12 +123,14 @@ async function outage(): Promise<void> {
     const leader = await cluster.leader();
     await leader.end("SIGKILL");
     await untilItWorks(() => cluster.put("ready"));
-    const survivors = cluster.members.flatMap((member) => (member === leader ? [] : member.pid));
-    const before = await writtenBytesOf(survivors);
+    // A rewrite would reach the follower's disk. The leader's disk is no evidence, because any list fills the scratch file of its cache.
+    const successor = await cluster.leader();
+    const follower = cluster.members.flatMap((member) => (member === leader || member === successor ? [] : member.pid));
+    const before = await writtenBytesOf(follower);
     const degraded = await timed(listAll);
-    const writtenKb = Math.round(((await writtenBytesOf(survivors)) - before) / 1024);
+    const writtenKb = Math.round(((await writtenBytesOf(follower)) - before) / 1024);
     console.log(`the first list of ${count} keys: ${whole} ms with three members, ${degraded} ms with two`);
-    console.log(`  ${round(degraded / whole)} times; the two wrote ${writtenKb} kB meanwhile`);
+    console.log(`  ${round(degraded / whole)} times; the follower wrote ${writtenKb} kB meanwhile`);
   });
 }
 
