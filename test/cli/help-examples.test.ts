@@ -20,6 +20,7 @@ const undo: (() => unknown)[] = [() => rmSync(top, { recursive: true, force: tru
 let nats: TestNats;
 let demo: QuorateClient;
 let shop: QuorateClient;
+let shopNodes: QuorateNode[];
 
 /** Maps each command to the lines of its help that call `quorate`, without their remarks. A group stands for itself too. */
 async function examplesOf(path: readonly string[]): Promise<[string, string[]][]> {
@@ -107,9 +108,18 @@ async function run(line: string, cwd: string, cluster: string): Promise<void> {
   expect(isService ? child.killed : code === 0, `${line}\n${output}`).toBe(true);
 }
 
+/** An election during an example would end it with UNKNOWN_OUTCOME, so a stall of the machine must not cause one. */
+const calm = { ...settings, followerTimeoutMs: 5000, quorumTimeoutMs: 4000, prefollowTimeoutMs: 3000 };
+
 async function startNodes(cluster: string, names: string[], members?: string[]): Promise<QuorateNode[]> {
   const nodes: QuorateNode[] = [];
-  const common = { cluster, servers: nats.url, settings, logLevel: "silent", ...(members && { members }) } as const;
+  const common = {
+    cluster,
+    servers: nats.url,
+    settings: calm,
+    logLevel: "silent",
+    ...(members && { members }),
+  } as const;
   for (const name of names) {
     const node = await startNode({ ...common, name, dataDir: join(top, "nodes", cluster, name) });
     undo.push(() => node.stop());
@@ -175,10 +185,12 @@ async function clusterFor(command: string, index: number): Promise<string> {
     return "lost";
   }
   if (command === "cluster enable") {
-    await startNodes("shop", ["n1", "n2", "n3", "n4"]);
+    shopNodes = await startNodes("shop", ["n1", "n2", "n3", "n4"]);
     shop = await clientOf("shop");
   }
   if (command === "cluster join") for (const node of ["n2", "n3"]) await shop.admin.join(node, "n1");
+  if (command === "cluster members")
+    for (const node of shopNodes.slice(0, 3)) await node.ready("accounts", { timeoutMs: patience.timeout });
   return rank([command, 0]) === -1 ? "demo" : "shop";
 }
 
