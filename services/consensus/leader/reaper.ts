@@ -171,7 +171,7 @@ export class Reaper {
     return reaping.length;
   }
 
-  /** Within a pass, a page that has removed tombstones is followed by the next at once, so that the reaper keeps up with any rate of deletions. */
+  /** Within a pass, a page that has removed tombstones is followed by the next at once, so that a backlog shrinks quickly. */
   #finishPage(hasReaped: boolean): void {
     const next = this.#backlog.advance();
     if (next === "nothing") this.#isIdle = true;
