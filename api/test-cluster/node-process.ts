@@ -64,7 +64,7 @@ export class NodeProcess {
     this.#bus = network.bus(name, boot, nodesUser);
     this.#storage = new KillableStorage({ cluster, node: name, disk, defer });
     this.#running = createNode({
-      ...{ name, cluster, boot, members, settings, ensembles: {}, log: logOf(name) },
+      ...{ name, cluster, boot, members, settings, ensembles: {}, log: logOf(name), stopsAtOnce: true },
       ...{ clock: this.#clock, random: systemRandom, bus: this.#bus, storage: this.#storage },
       vnodes: new MemoryVnodeStore({ disk: vnodeDisk, defer }),
     });

@@ -57,6 +57,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       storage,
       vnodes,
       releaseDirectory,
+      stopsAtOnce: releaseDirectory === undefined,
       log,
     });
     await node.start();

@@ -286,6 +286,14 @@ export class PeerHost {
     return this.#guard(() => this.#send({ type: "updateMembers", id: this.#changes.open(respond), changes }));
   }
 
+  /** Ends the wait of PROTOCOL R11 after a restart. The caller knows that no earlier lease is in force. A promise made since the restart stays. */
+  endRestartWait(): void {
+    this.#clock.defer(() => {
+      const { leasePromise } = this.context;
+      if (leasePromise?.to === "") this.#send({ type: "leasePromiseEnded", id: leasePromise.id });
+    });
+  }
+
   settingsChanged(settings: Settings): void {
     this.#send({ type: "settingsChanged", settings });
   }

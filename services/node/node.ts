@@ -37,6 +37,7 @@ import { countCopying, type NodeFacts, notLoaded, problemsOf } from "./status.ts
 import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "#machines/protocol/public-types";
 import { Quota } from "../runtime/quota.ts";
 import { RequestMemories, RequestDedup } from "./request-dedup.ts";
+import { outlastLeases, RestartWaits } from "./restart-wait.ts";
 import { RingHost } from "../features/ring/ring-host.ts";
 import { RingPart } from "../features/ring/ring-part.ts";
 import { ringOfEnsembles } from "../features/ring/static-ring.ts";
@@ -80,6 +81,7 @@ class Node implements RunningNode {
   #runsPeers = false;
   /** Null while the manager is not running. */
   #obsolete: ObsoleteCopies | null = null;
+  readonly #restartWaits = new RestartWaits((node) => this.#identity.isAcceptedBy(node));
   readonly #sent = new SentFrames();
   #manager: Manager | undefined;
   #outbox: Outbox | null = null;
@@ -125,6 +127,7 @@ class Node implements RunningNode {
     this.#quota = new Quota(clock, () => deps.bus.flush());
     this.#peers = new PeerSet({
       ...{ clock, random, storage, tracer, log, settings, outbox, liveness: this.#liveness, metrics: this.#metrics },
+      restartWaits: this.#restartWaits,
       modifiers: modifierTable(deps.modifiers ?? {}),
       maxFrameBytes: () => bus.maxFrameBytes,
       isBusy: () => this.#quota.isBusy,
@@ -234,6 +237,7 @@ class Node implements RunningNode {
       timeoutMs: () => this.#settings.quorumTimeoutMs,
       growMs: () => this.#settings.directoryAgeMs,
       refused: (error) => this.#refuse(error),
+      accepted: () => this.#restartWaits.checkAll(),
     });
   }
 
@@ -407,6 +411,7 @@ class Node implements RunningNode {
           error: String(error),
         }),
     });
+    if (!this.#hasOpened && this.#identity.followsCleanStop) this.#restartWaits.allow(storage.labels());
     this.#hasOpened = true;
     this.#storeFailure = null;
     if (Object.keys(this.#deps.ensembles).length > 0 || this.#identity.record.manager?.phase === "member")
@@ -451,6 +456,19 @@ class Node implements RunningNode {
     this.#runsPeers = false;
     await this.#peers.stopAll();
     this.#liveness.close();
+    if (this.#stopping !== null && this.#finalError === null && this.#deps.stopsAtOnce !== true)
+      await this.#recordCleanStop();
+  }
+
+  /** Waits out the leases of the stopped peers, and records that, so that the next start need not wait (PROTOCOL R11). */
+  async #recordCleanStop(): Promise<void> {
+    const { storage, clock, boot } = this.#deps;
+    // A node without peers must not answer: clients would conclude that their ensembles do not exist.
+    this.#router.close();
+    await this.#outbox?.drained();
+    if (this.#storeFailure !== null || !(await outlastLeases(storage, clock))) return;
+    this.#identity.record.saveOutlastedLeases(boot);
+    await this.#outbox?.drained();
   }
 
   want(ensemble: EnsembleName, wanted: PeerToRun, what: "start" | "stop"): void {

@@ -10,6 +10,7 @@ import type { Clock, Log, OpenReport, Random, Storage } from "#machines/protocol
 import type { Settings } from "#machines/protocol/settings";
 import { type LeaderChange, maxLeaderChanges } from "#machines/protocol/leader-change";
 import type { ModifierTable } from "../consensus/leader/modifiers.ts";
+import type { RestartWaits } from "./restart-wait.ts";
 import { rootModifiers } from "./user-modifiers.ts";
 import { settingsFor } from "./value-limit.ts";
 import type { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
@@ -34,6 +35,7 @@ export interface PeerSetOptions {
   readonly log: Log;
   readonly metrics: Metrics;
   readonly modifiers: ModifierTable;
+  readonly restartWaits: RestartWaits;
   /** Returns the bus's frame limit, which can change with each connection. */
   maxFrameBytes(): number;
   /** Whether all members of the ensemble support this protocol feature. */
@@ -264,16 +266,19 @@ export class PeerSet {
       settings: () => settingsFor(ensemble, settings()),
       crashed: (error) => {
         this.#hosts.delete(ensemble);
+        this.#options.restartWaits.stopped(host);
         supervisor.failed(peerLabel(ensemble, self), error);
       },
       changed: () => {
         logLeader(host);
+        this.#options.restartWaits.check(host);
         this.#options.changed();
       },
       removed: () => this.#options.removed(id, self, knownFact(host.context)),
     });
     this.#hosts.set(ensemble, host);
     host.start();
+    this.#options.restartWaits.started(host);
     return host;
   }
 
@@ -292,6 +297,7 @@ export class PeerSet {
 
   #stopHost(ensemble: EnsembleName, host: PeerHost): void {
     host.stop();
+    this.#options.restartWaits.stopped(host);
     if (this.#hosts.get(ensemble) === host) this.#hosts.delete(ensemble);
   }
 }

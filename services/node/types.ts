@@ -29,6 +29,8 @@ export interface NodeDeps {
   readonly vnodes?: VnodeStore;
   /** Unlocks the data directory. It is called once, when the node has stopped for any reason and its stores are closed. */
   readonly releaseDirectory?: (() => Promise<void>) | undefined;
+  /** True if `stop` is not to wait out the node's leases, because its store is in memory. The next start waits instead (PROTOCOL R11). */
+  readonly stopsAtOnce?: boolean;
   readonly log: Log;
   /** The frame versions and features that this node supports. Only a test of an older version passes fewer than all. */
   readonly versions?: Versions;

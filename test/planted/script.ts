@@ -184,6 +184,16 @@ export class Script {
     this.cluster.crash(name, forMs);
     this.after(forMs, () => this.cluster.start(name));
   }
+
+  /** Asks the node to stop, and starts it as soon as it has ended. */
+  restartCleanly(name: string): void {
+    this.cluster.stop(name);
+    this.watch(5000, () => {
+      if (this.cluster.node(name) !== undefined) return false;
+      this.cluster.start(name);
+      return true;
+    });
+  }
 }
 
 function matches({ from, to, holding }: Pick, sender: string, channel: Channel, batch: Batch): boolean {

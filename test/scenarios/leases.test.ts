@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { Settings } from "#machines/protocol/settings";
 import { Script } from "../planted/script.ts";
-import { beginStory } from "./story.ts";
+import { beginStory, type Story } from "./story.ts";
 
 describe("a member that granted a lease and restarts with a shorter one in its settings", () => {
   const long = { leaseMs: 1500, followerTimeoutMs: 1700, quorumTimeoutMs: 1000 };
@@ -71,5 +71,67 @@ describe("a virtual machine that was paused, whose clocks both stood still", () 
   test("with a trusted lease it may answer old values, but not for longer than that lease", async () => {
     expect(await readAfterPause({ leaseMs: 300 }, 0)).toBe("old");
     expect(await readAfterPause({ leaseMs: 300 }, 300)).toBe("new");
+  });
+});
+
+describe("the wait after a restart", () => {
+  const settings = { leaseMs: 1500, followerTimeoutMs: 1700, electionJitterMs: 10 };
+
+  async function stopAll(s: Story): Promise<void> {
+    for (const name of s.cluster.nodeNames) s.cluster.stop(name);
+    await s.until("all have stopped", () => s.cluster.nodeNames.every((name) => s.cluster.node(name) === undefined));
+  }
+
+  /** Starts the nodes 30 ms apart, and returns the time until one of them leads. */
+  async function timeToLead(s: Story, names: readonly string[] = s.cluster.nodeNames): Promise<number> {
+    const sinceMs = s.nowMs;
+    for (const name of names) {
+      s.cluster.start(name);
+      await s.wait(30);
+    }
+    await s.leader();
+    return s.nowMs - sinceMs;
+  }
+
+  test("is skipped after a clean stop, but not after the crash that follows", async () => {
+    const s = beginStory("clean stop", { settings });
+    await s.client().put("k", "v");
+    await stopAll(s);
+    expect(await timeToLead(s)).toBeLessThan(500);
+    await s.wait(300);
+    for (const name of s.cluster.nodeNames) s.cluster.crash(name);
+    expect(await timeToLead(s)).toBeGreaterThan(1500);
+    expect(await s.client().get("k")).toBe("v");
+  });
+
+  test("is not skipped by a copy from a clean stop, while the leader that knows a later start is unreachable", async () => {
+    const s = beginStory("copy of a clean stop", { settings });
+    const script = new Script(s.cluster);
+    const bob = s.client(20_000);
+    await s.client().put("k", "old");
+    const leader = await s.leader();
+    const [copied = "", away = ""] = s.cluster.nodeNames.filter((name) => name !== leader);
+    await s.wait(300);
+    // `away` never hears of the next start of `copied`, and its own lease promise runs out.
+    script.isolate(away);
+    s.cluster.stop(copied);
+    await s.until("it has stopped", () => s.cluster.node(copied) === undefined);
+    const copy = s.cluster.host(copied).disk.copy();
+    // A long jitter lets the same node lead again.
+    s.cluster.host(copied).settings = { ...settings, electionJitterMs: 60_000 };
+    s.cluster.start(copied);
+    await s.wait(4000);
+    const holder = await s.leader();
+    expect(holder).toBe(leader);
+    expect(await bob.get("k")).toBe("old");
+    const epoch = s.epochOf(holder);
+    s.cluster.crash(copied);
+    s.cluster.replaceDisk(copied, copy);
+    script.heal();
+    script.isolate(holder);
+    s.cluster.start(copied);
+    await s.wait(1400);
+    expect(s.epochOf(copied)).toBeLessThanOrEqual(epoch);
+    expect(s.stateOf(copied)).toMatch(/^(probe|election)/);
   });
 });

@@ -33,6 +33,10 @@ export interface HandshakePorts {
   timeoutMs(): number;
   /** Called when this node must stop. */
   refused(error: QuorateError): void;
+  /** Whether this node needs to know which nodes have accepted its start. */
+  needsAcceptance(): boolean;
+  /** Called when `isAcceptedBy` has become true for a node. */
+  accepted(): void;
 }
 
 /** The minimum interval between two hellos to a node that has not replied. */
@@ -52,6 +56,8 @@ export class Handshake {
   readonly #greetedAt = new Map<NodeName, number>();
   /** Nodes that have not answered the first hello yet. */
   readonly #awaited = new Set<NodeName>();
+  /** The nodes that have answered a hello of this boot. Null once any node has refused this start. */
+  #accepting: Set<NodeName> | null = new Set();
   #end: ((error: QuorateError | null) => void) | null = null;
 
   constructor(ports: HandshakePorts) {
@@ -61,6 +67,7 @@ export class Handshake {
       bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
         for (const message of batch.messages)
           if (message.type === "hello" || message.type === "staleStart") this.receive(batch, message);
+        if (batch.messages.some(({ type }) => type === "hello")) this.#onAnswer(batch.sender);
       }),
       bus.listen({ undelivered: (channel) => this.#undelivered(channel) }),
     ];
@@ -74,6 +81,11 @@ export class Handshake {
   /** The versions that other nodes have announced. */
   versions(): ReadonlyMap<NodeName, Versions> {
     return new Map([...this.#known].map(([node, { versions }]) => [node, versions]));
+  }
+
+  /** Whether `node` has compared this directory's history with the last start that it knows, and has found it current. */
+  isAcceptedBy(node: NodeName): boolean {
+    return this.#accepting !== null && (node === this.#ports.node || this.#accepting.has(node));
   }
 
   /**
@@ -140,6 +152,10 @@ export class Handshake {
       // A sender can use any node name, so limit the size of the map. A node that is forgotten here gets a new hello with its next frame, and its
       // reply restores the entry.
       if (this.#known.size >= maxKnown) this.#known.clear();
+      // A node that has started after this one has missed its hellos, so it is asked now.
+      const isNew = this.#known.get(sender)?.boot !== boot;
+      if (isNew && replyTo !== "" && this.#ports.needsAcceptance() && !this.isAcceptedBy(sender))
+        this.#send(sender, this.#hello());
       this.#known.set(sender, { boot, versions });
       if (last !== undefined && (known === undefined || known.age < last.age)) record.remember(instance, last);
     }
@@ -148,6 +164,13 @@ export class Handshake {
     const to: Channel = replyTo === "" ? { kind: "peer", node: sender } : { kind: "reply", id: replyTo };
     if (replies.length > 0) this.#ports.bus.publish(to, replies);
     this.#stopAwaiting(sender);
+  }
+
+  /** A refusal precedes the hello in the same frame, so it has been handled by now. */
+  #onAnswer(node: NodeName): void {
+    if (this.#accepting === null || this.#accepting.has(node) || this.#accepting.size >= maxKnown) return;
+    this.#accepting.add(node);
+    this.#ports.accepted();
   }
 
   /** Handles a hello from another process with this node's name. One of the two processes must stop. */
@@ -193,6 +216,7 @@ export class Handshake {
   }
 
   #refuse(error: QuorateError): void {
+    this.#accepting = null;
     if (this.#end === null) this.#ports.refused(error);
     else this.#end(error);
   }

@@ -37,6 +37,8 @@ export interface IdentityPorts {
   growMs(): number;
   /** Called when this node must stop. */
   refused(error: QuorateError): void;
+  /** Called when another node has accepted this start. */
+  accepted(): void;
 }
 
 /** The minimum interval between two `askCluster` messages to an older cluster of the same name. */
@@ -50,14 +52,16 @@ export class Identity {
   #written = 0;
   #timer: unknown = null;
   #queriedOlderAt = -Infinity;
+  #followsCleanStop = false;
 
   constructor(ports: IdentityPorts) {
-    const { node, boot, clock, timeoutMs, refused, instance, versions } = ports;
+    const { node, boot, clock, timeoutMs, refused, accepted, instance, versions } = ports;
     this.#ports = ports;
     this.#filter = new ClusterIdFilter({ ...ports, onForeignBatch: (batch) => this.#onForeignBatch(batch) });
     this.record = new NodeRecord(instance, (bytes) => ports.outbox()?.saveManager(bytes));
     this.#handshake = new Handshake({
-      ...{ node, boot, clock, timeoutMs, refused, versions, bus: this.bus, record: this.record },
+      ...{ node, boot, clock, timeoutMs, refused, accepted, versions, bus: this.bus, record: this.record },
+      needsAcceptance: () => this.#followsCleanStop,
       others: () => this.#others(),
     });
   }
@@ -77,6 +81,15 @@ export class Identity {
     return this.#handshake.versions();
   }
 
+  /** Whether the directory's previous boot waited out its leases before it ended. Valid after `begin`. */
+  get followsCleanStop(): boolean {
+    return this.#followsCleanStop;
+  }
+
+  isAcceptedBy(node: NodeName): boolean {
+    return this.#handshake.isAcceptedBy(node);
+  }
+
   /**
    * Runs the handshake, then durably records this start in the directory. If the store is reopened within the same boot, this only rereads the node
    * record.
@@ -90,6 +103,7 @@ export class Identity {
     const { manager } = record;
     if (manager !== null && manager.phase !== "accepted") this.bus.identify(manager.state.id);
     if (record.starts.at(-1)?.boot === boot) return;
+    this.#followsCleanStop = record.hasOutlastedLeases;
     await this.#handshake.negotiate();
     const { bytes, onDurable } = record.grow(boot);
     await storage.commit({ records: new Map(), objects: [], removed: [], manager: bytes });

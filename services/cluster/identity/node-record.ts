@@ -23,6 +23,8 @@ interface Content {
   readonly firstCluster: string;
   /** The deleted ensembles that have no entry in the manager's state any more, and of which this directory may still hold data. */
   readonly forgotten: readonly EnsembleId[];
+  /** The last boot that waited out its leases when it stopped (PROTOCOL R11). Older versions drop this field. */
+  readonly outlastedBy?: string;
 }
 
 /**
@@ -91,6 +93,12 @@ export class NodeRecord {
     return this.#content.forgotten;
   }
 
+  /** Whether the directory's latest boot has waited out its leases. Recording the next start makes this false, durably and before any new lease. */
+  get hasOutlastedLeases(): boolean {
+    const { starts, outlastedBy } = this.#content;
+    return outlastedBy !== undefined && starts.at(-1)?.boot === outlastedBy;
+  }
+
   /**
    * Loads the record from storage, discarding changes that did not become durable.
    * @throws QuorateError CONFIG, CORRUPT
@@ -143,6 +151,10 @@ export class NodeRecord {
     this.#change({ firstCluster });
   }
 
+  saveOutlastedLeases(boot: string): void {
+    this.#change({ outlastedBy: boot });
+  }
+
   #change(change: Partial<Content>): void {
     this.#content = { ...this.#content, ...change };
     this.#save(encode(this.#content));
@@ -161,7 +173,7 @@ function encode({ others, manager, ...content }: Content): Uint8Array {
 
 function decode(bytes: Uint8Array): Content {
   const found = (parseJson(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { instance, starts, others, manager, firstCluster = "", forgotten = [] } = found;
+  const { instance, starts, others, manager, firstCluster = "", forgotten = [], outlastedBy } = found;
   if (typeof found["format"] === "number" && ![format, formatWithFeatures].includes(found["format"]))
     throw new QuorateError(
       "CONFIG",
@@ -184,6 +196,7 @@ function decode(bytes: Uint8Array): Content {
     manager: manager === null ? null : parseManagerRecord(manager),
     firstCluster,
     forgotten,
+    ...(typeof outlastedBy === "string" && { outlastedBy }),
   };
 }
 

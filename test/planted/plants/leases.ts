@@ -3,11 +3,13 @@ import type { Clock } from "#machines/protocol/ports";
 import type { RoundResult } from "#services/consensus/leader/quorum-rounds";
 import { readInstant } from "#services/runtime/instant";
 import { replace, type Plant } from "../plant.ts";
-import { firstSeeds, isReply, readers, scripted, withCommits } from "../script.ts";
+import { firstSeeds, isReply, readers, type Script, scripted, withCommits } from "../script.ts";
 
 type Guards = typeof import("#machines/peer/guards");
 type Context = typeof import("#machines/peer/context");
 type LeaseModule = typeof import("#services/consensus/lease/lease");
+type Waits = typeof import("#services/node/restart-wait");
+type Records = typeof import("#services/cluster/identity/node-record");
 type Checks = typeof import("#services/consensus/leader/epoch-checks");
 
 const seeds = firstSeeds(8);
@@ -59,6 +61,68 @@ const p5: Plant = {
         script.restart(restarted, 5);
       });
     }),
+  ),
+  seeds,
+  judge: "linearizability",
+};
+
+/** One follower has not heard the leader for long. The other has just granted a lease, and `restart` takes it down and up again. */
+function restartsGrantor(restart: (script: Script, name: string) => void, before?: typeof restart): Plant["script"] {
+  return withCommits((script) =>
+    script.repeat(1500, 3600, 2, ({ leader, others: [restarted = "", behind = ""] }) => {
+      before?.(script, restarted);
+      script.after(900, () => script.cut(leader, behind));
+      script.after(1500, () => {
+        // Only hellos pass, so that all nodes accept the new start.
+        script.heal();
+        script.isolatePeers(leader);
+        restart(script, restarted);
+      });
+    }),
+  );
+}
+
+const r11Stop: Plant = {
+  name: "R11 stop",
+  what: "a clean stop records that its leases have ended, without waiting for them",
+  variant: [
+    replace<Waits>("#services/node/restart-wait", (_, ran) => ({
+      outlastLeases: async () => {
+        ran();
+        return true;
+      },
+    })),
+  ],
+  run: scripted({ ...readers(9), settings: { leaseMs: 440, quorumTimeoutMs: 1000 } }),
+  script: restartsGrantor((script, name) => script.restartCleanly(name)),
+  seeds,
+  judge: "linearizability",
+};
+
+const r11Mark: Plant = {
+  name: "R11 mark",
+  what: "the record of a clean stop survives the next start and a crash",
+  variant: [
+    replace<Records>("#services/cluster/identity/node-record", (original, ran) => {
+      const marked = new Set<string>();
+      return {
+        NodeRecord: class extends original.NodeRecord {
+          override saveOutlastedLeases(boot: string): void {
+            marked.add(this.instance);
+            super.saveOutlastedLeases(boot);
+          }
+          override get hasOutlastedLeases(): boolean {
+            ran();
+            return marked.has(this.instance);
+          }
+        },
+      };
+    }),
+  ],
+  run: scripted({ ...readers(9), settings: { leaseMs: 440, quorumTimeoutMs: 1000 } }),
+  script: restartsGrantor(
+    (script, name) => script.restart(name, 5),
+    (script, name) => script.restartCleanly(name),
   ),
   seeds,
   judge: "linearizability",
@@ -177,4 +241,4 @@ const p4: Plant = {
   judge: "linearizability",
 };
 
-export const leases = [r11, r19Lease, r19Check, p4, p5];
+export const leases = [r11, r11Stop, r11Mark, r19Lease, r19Check, p4, p5];

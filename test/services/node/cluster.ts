@@ -194,6 +194,8 @@ export class TestCluster {
       ),
       settings: makeSettings(this.#options.settings),
       versions: this.versions,
+      // Tests await `stop` without advancing the virtual clock. test/scenarios/leases.test.ts covers the wait.
+      stopsAtOnce: true,
       ...(this.#options.modifiers === undefined ? {} : { modifiers: this.#options.modifiers }),
       ...(this.#options.membership === undefined ? {} : { membership: this.#options.membership }),
       clock,
