@@ -1,11 +1,12 @@
 /**
- * `npm run bench`: three members each of Quorate, etcd and JetStream KV, one system at a time, beside what the machine allows: how
+ * `npm run bench`: three members each of Quorate, etcd and JetStream KV with and without fsync, one system at a time, beside what the machine allows: how
  * many operations they do, how long a killed or stopped leader and a start keep a writer waiting, what memory they take; and of
  * Quorate what more nodes, ensembles, keys and bytes cost. Ends with every goal, and whether it is met.
  *
  * Machines differ and drift: carry ratios from one run.
  */
 import { execFile, fork, type ChildProcess } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { cpus, loadavg, tmpdir, totalmem } from "node:os";
 import { join, resolve } from "node:path";
@@ -14,6 +15,7 @@ import type { Measured } from "#cli/commands/bench-load";
 import { help, readOptions, type BenchOptions } from "./options.ts";
 import { plan } from "./plan.ts";
 import { bar, type Bar } from "./progress.ts";
+import { checkPage, fillPage } from "./report/page.ts";
 import { pictures } from "./report/pictures.ts";
 import { reportOf, tables, type Circumstances } from "./report/report.ts";
 import { systems } from "./systems/all.ts";
@@ -104,6 +106,8 @@ async function write(options: BenchOptions, circumstances: Circumstances, chosen
   console.log(tables(report));
   for (const failure of failures) console.log(`\nincomplete: ${failure}`);
   await writeFile(options.out, `${JSON.stringify({ ...report, failures, samples }, null, 2)}\n`);
+  if (options.page !== null && failures.length === 0)
+    await writeFile(options.page, fillPage(readFileSync(options.page, "utf8"), report));
   if (options.pictures === null) return;
   await mkdir(options.pictures, { recursive: true });
   for (const [name, svg] of pictures(report)) await writeFile(join(options.pictures, name), svg);
@@ -133,6 +137,7 @@ async function main(options: BenchOptions): Promise<void> {
     };
     const circumstances = {
       ...{ at: new Date().toISOString(), machine, commit: await commit(), loadBefore },
+      versions: [...new Set(await Promise.all(chosen.flatMap((system) => system.version?.() ?? [])))],
       took: Math.round((performance.now() - began) / 1000),
       ...{ seconds: options.ms / 1000, rounds: options.rounds },
     };
@@ -145,7 +150,9 @@ async function main(options: BenchOptions): Promise<void> {
 
 function optionsOrExit(): BenchOptions | null {
   try {
-    return readOptions(process.argv.slice(2));
+    const options = readOptions(process.argv.slice(2));
+    if (options !== null && options.page !== null) checkPage(readFileSync(options.page, "utf8"));
+    return options;
   } catch (error) {
     console.error(`${error instanceof Error ? error.message : String(error)}\n${help}`);
     process.exit(2);

@@ -5,36 +5,38 @@ import type { Operation } from "./systems/system.ts";
 
 const partNames = ["throughput", "sizes", "warm-up", "failover", "stop", "start", "memory", "scale"] as const;
 export type Part = (typeof partNames)[number];
+const defaultParts: readonly Part[] = ["throughput", "sizes", "failover", "start", "memory"];
 
 const everySystem = systems.map(({ name }) => name).join(",");
 
-export const help = `usage: npm run bench -- [options]     all goals in some 25 minutes; L is a list, like a,b
-  --parts L             default ${partNames.join(",")}
+export const help = `usage: npm run bench -- [options]     at most 10 minutes; L is a list, like a,b
+  --parts L             default ${defaultParts.join(",")}; also warm-up,stop,scale
   --systems L           default ${everySystem}
                         limit: a replicated, fsynced put without logic; round-trip: one NATS request
-throughput:
+throughput: begins with one caller on the cold cluster
   --seconds S           each measurement, default 1
   --rounds N            every system in turn, N times; medians are printed, default 2
-  --concurrency L       callers, default 1,64,256,1024
+  --concurrency L       callers, default 1,64,256
   --operations L        default put,get,update,commit; a commit checks and puts two keys
 sizes:
-  --bytes L             of a value, default 128,1024,4096,16384,65536,262144
+  --bytes L             of a value, default 1024,4096,16384,65536,262144
 warm-up: the first five seconds after a start and after an election
 failover and stop: the leader gets SIGKILL or SIGTERM
-  --trials N            of each system, default 10
+  --trials N            of each system, default 3
   --block N             so many before it is the next system's turn, default 5
 start:
   --starts N            of each system, empty and again with data, default 3
   --data-keys N         default 100000
 memory: of nodes at rest and as keys of 128 bytes are added
-  --keys L              default 10,1000,100000,1000000
+  --keys L              default 1000000
   --memory-systems L    default quorate
 scale: of Quorate
   --nodes L             default 1,3,5
   --ensembles L         default 1,16,256
   --rest S              how long nodes are left alone before memory and processor time at rest are read, and how long the
-                        latter is counted; default 10
+                        latter is counted; default 5
   --out FILE            all figures as JSON, default bench.json
+  --page FILE           write the figures into this page, like docs/PERFORMANCE.md
   --pictures DIR        where to write the figures as SVG
   --help
 
@@ -58,6 +60,7 @@ export interface BenchOptions {
   readonly bytes: readonly number[];
   readonly restMs: number;
   readonly out: string;
+  readonly page: string | null;
   readonly pictures: string | null;
 }
 
@@ -67,11 +70,12 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      ...{ parts: text(partNames.join(",")), systems: text(everySystem), seconds: text("1"), rounds: text("2") },
-      ...{ concurrency: text("1,64,256,1024"), operations: text("put,get,update,commit"), trials: text("10") },
-      ...{ block: text("5"), starts: text("3"), "data-keys": text("100000"), keys: text("10,1000,100000,1000000") },
+      ...{ parts: text(defaultParts.join(",")), systems: text(everySystem), seconds: text("1"), rounds: text("2") },
+      ...{ concurrency: text("1,64,256"), operations: text("put,get,update,commit"), trials: text("3") },
+      ...{ block: text("5"), starts: text("3"), "data-keys": text("100000"), keys: text("1000000") },
       ...{ "memory-systems": text("quorate"), nodes: text("1,3,5"), ensembles: text("1,16,256") },
-      ...{ bytes: text("128,1024,4096,16384,65536,262144"), rest: text("10"), out: text("bench.json") },
+      ...{ bytes: text("1024,4096,16384,65536,262144"), rest: text("5"), out: text("bench.json") },
+      page: { type: "string" },
       pictures: { type: "string" },
       help: { type: "boolean", default: false },
     },
@@ -97,6 +101,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
     bytes: wholes("bytes", values.bytes),
     restMs: 1000 * number("rest", values.rest, 0.1),
     out: values.out,
+    page: values.page ?? null,
     pictures: values.pictures ?? null,
   };
 }

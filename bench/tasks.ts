@@ -81,6 +81,7 @@ export type Dimension = "nodes" | "ensembles" | "bytes" | "keys";
 export type WorkerReport =
   | { readonly kind: "started"; readonly ms: number }
   | { readonly kind: "result"; readonly result: Result }
+  | { readonly kind: "cold"; readonly operation: "put" | "get"; readonly perSecond: number }
   | { readonly kind: "memory"; readonly serverMegabytes: number; readonly clientMegabytes: number }
   /** The leader's process stood still for 300 ms. */
   | { readonly kind: "pause"; readonly keptLeadership: boolean }
@@ -108,6 +109,11 @@ export type WorkerReport =
 
 export type Sample = WorkerReport & { readonly system: string };
 
+/** Commits are measured with up to 64 callers. No goal needs more. */
+export function isMeasured(operation: Operation, callers: number): boolean {
+  return operation !== "commit" || callers <= 64;
+}
+
 const counted: readonly WorkerReport["kind"][] = ["result", "outage", "start", "rest", "point", "warm-up"];
 
 /** Whether a progress bar moves by one. */
@@ -119,7 +125,7 @@ export function isStep(report: WorkerReport): boolean {
 export function stepsOf(task: Task): number {
   switch (task.part) {
     case "throughput":
-      return task.operations.length * task.levels.length;
+      return task.operations.flatMap((one) => task.levels.filter((level) => isMeasured(one, level))).length;
     case "outage":
       return task.kinds.length * task.trials;
     case "start":

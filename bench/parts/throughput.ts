@@ -5,7 +5,8 @@
 import { forEachOf, Pool, round } from "#cli/commands/bench-load";
 import { ownPeakMegabytes, peakMegabytesOf } from "../processes.ts";
 import { untilItWorks, type Operation, type Store, type System, type Version } from "../systems/system.ts";
-import type { ThroughputTask, WorkerReport } from "../tasks.ts";
+import { isMeasured, type ThroughputTask, type WorkerReport } from "../tasks.ts";
+import { measureCold } from "./cold.ts";
 import { keyCount, keyOf } from "./keys.ts";
 import { measureWithCpu } from "./with-cpu.ts";
 
@@ -14,8 +15,8 @@ const callersAtFirst = 20;
 
 /** Before anything is measured, each operation, in every system. */
 const warmUpCallers = 64;
-/** As long as two measurements. */
-const warmUpTimes = 2;
+/** In periods of one measurement. The later operations run much of the code that the first has warmed up. */
+const warmUpTimes: Readonly<Record<Operation, number>> = { put: 2, get: 1, update: 0.5, commit: 1 };
 
 /** A compare-and-swap or a commit takes keys that no other caller is using, so conflicts are not part of the measurement. */
 async function operationOn(store: Store, operation: Operation): Promise<(n: number) => Promise<unknown>> {
@@ -60,6 +61,7 @@ export async function measureThroughput(
   const running = await system.start(dir);
   try {
     report({ kind: "started", ms: Math.round(running.firstPutMs) });
+    await measureCold(running.store, task.ms, report);
     const { put } = running.store;
     if (put !== undefined) await forEachOf(0, keyCount, callersAtFirst, (n) => untilItWorks(() => put(keyOf(n))));
     // Programs that are compiled while they run have seen little of their work until now; one that has run for a while has.
@@ -67,11 +69,12 @@ export async function measureThroughput(
       await measureWithCpu(
         running.pids(),
         warmUpCallers,
-        warmUpTimes * task.ms,
+        warmUpTimes[operation] * task.ms,
         await operationOn(running.store, operation),
       );
     for (const level of task.levels) {
       for (const operation of task.operations) {
+        if (!isMeasured(operation, level)) continue;
         const once = await operationOn(running.store, operation);
         const measured = await measureWithCpu(running.pids(), level, task.ms, once);
         report({ kind: "result", result: { ...measured, operation, concurrency: level } });

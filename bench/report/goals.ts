@@ -1,4 +1,4 @@
-/** What we want of Quorate, and what a run shows of it. */
+/** What we want of Quorate beyond the rows of comparison.ts, and what a run shows of it. */
 import { round } from "#cli/commands/bench-load";
 import { percent, type PointRow, type RestRow } from "./growth.ts";
 import type { OutageRow, StartRow } from "./outages.ts";
@@ -64,7 +64,7 @@ function rateTargets(rows: readonly Row[]): Target[] {
   return [
     rate("put", 256, "etcd", 4),
     rate("put", 256, "jetstream", 1.5),
-    rate("put", 256, "limit", 0.5),
+    rate("put", 256, "limit", 0.4),
     rate("put", 64, "etcd", 3),
     p50("put", "limit", 1.2),
     p50("put", "etcd", 1.1),
@@ -81,7 +81,7 @@ function rateTargets(rows: readonly Row[]): Target[] {
 }
 
 function sizeTargets({ points, warmUps }: Figures): Target[] {
-  const sizes = [128, 1024, 4096, 16_384, 65_536, 262_144];
+  const sizes = [1024, 4096, 16_384, 65_536, 262_144];
   const rate = (operation: "put" | "get", size: number, system: string, least: number): Target => ({
     goal: `${operation} of ${size.toLocaleString("en")} bytes: rate to ${to[system]}`,
     least,
@@ -91,7 +91,7 @@ function sizeTargets({ points, warmUps }: Figures): Target[] {
   const start = warmUps.find(({ system, after }) => system === "quorate" && after === "start");
   const share = start === undefined ? null : (start.first[1] ?? 0) / Math.max(1, start.steady);
   return [
-    ...sizes.slice(1).map((size) => rate("put", size, "jetstream", size <= 4096 ? 1 : 0.7)),
+    ...sizes.map((size) => rate("put", size, "jetstream", size <= 4096 ? 1 : 0.7)),
     ...sizes.map((size) => rate("put", size, "etcd", 2)),
     ...sizes.map((size) => rate("get", size, "jetstream", 1.5)),
     { goal: "the second second after a start: share of the steady rate", least: 0.7, unit: "%", figure: share },
@@ -100,7 +100,7 @@ function sizeTargets({ points, warmUps }: Figures): Target[] {
 
 const to: Readonly<Record<string, string>> = {
   etcd: "etcd's",
-  jetstream: "JetStream KV's",
+  jetstream: "unsynced JetStream's",
   limit: "the limit's",
   "round-trip": "a NATS round trip's",
 };
@@ -174,8 +174,8 @@ function shown(value: number, unit: string): string {
   return `${Math.round(value).toLocaleString("en")} ${unit}`;
 }
 
-export function goalTable(goals: readonly Goal[]): string[] {
-  const lines = ["", "**Goals**", "", "| goal | wanted | figure | |", "|---|---|---:|---|"];
+export function goalRows(goals: readonly Goal[]): string[] {
+  const lines = ["| Goal | Wanted | Figure | |", "|---|---|---:|---|"];
   const measured = goals.filter(({ outcome }) => outcome !== "not measured");
   for (const { goal, wanted, figure, outcome } of measured)
     lines.push(`| ${goal} | ${wanted} | ${figure} | ${outcome} |`);

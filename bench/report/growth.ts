@@ -39,7 +39,7 @@ export function summarizeRests(chosen: readonly System[], samples: readonly Samp
   });
 }
 
-/** The rate is the median of all rounds. Other figures are those of the first round. */
+/** The rate is the median of all rounds. Errors are summed. Other figures are those of the first round. */
 export function summarizePoints(chosen: readonly System[], samples: readonly Sample[]): PointRow[] {
   const rows = inOrder(chosen, samples, (one, title) =>
     one.kind === "point"
@@ -49,9 +49,9 @@ export function summarizePoints(chosen: readonly System[], samples: readonly Sam
   const nameOf = ({ system, dimension, size, operation }: PointRow) => [system, dimension, size, operation].join();
   return rows.flatMap((row) => {
     const rounds = rows.filter((other) => nameOf(other) === nameOf(row));
-    return row === rounds[0]
-      ? [{ ...row, perSecond: Math.round(median(rounds.map(({ perSecond }) => perSecond))) }]
-      : [];
+    if (row !== rounds[0]) return [];
+    const errors = rounds.reduce((sum, one) => sum + one.errors, 0);
+    return [{ ...row, errors, perSecond: Math.round(median(rounds.map(({ perSecond }) => perSecond))) }];
   });
 }
 

@@ -8,7 +8,8 @@ import type { Report } from "./report.ts";
 const colors: Readonly<Record<string, string>> = {
   quorate: "#2563eb",
   etcd: "#d97706",
-  jetstream: "#059669",
+  "jetstream-sync": "#059669",
+  jetstream: "#6ee7b7",
   limit: "#94a3b8",
   "round-trip": "#94a3b8",
 };

@@ -2,10 +2,11 @@
 import type { Measured } from "#cli/commands/bench-load";
 import type { System } from "../systems/system.ts";
 import type { Sample } from "../tasks.ts";
-import { goalsOf, goalTable, type Figures, type Goal } from "./goals.ts";
+import { compare, type ComparisonRow, comparisonTable } from "./comparison.ts";
+import { goalRows, goalsOf, type Figures, type Goal } from "./goals.ts";
 import { growthTables, summarizePoints, summarizeRests } from "./growth.ts";
 import { outageTables, summarizeOutages, summarizeStarts } from "./outages.ts";
-import { sizeTable, warmUpTable } from "./sizes.ts";
+import { warmUpTable } from "./sizes.ts";
 import { summarize, throughputTables, type Summary } from "./throughput.ts";
 
 /** Of a run as a whole. */
@@ -13,6 +14,8 @@ export interface Circumstances {
   readonly at: string;
   readonly machine: { readonly cpus: number; readonly model: string; readonly memoryGb: number; readonly node: string };
   readonly commit: string;
+  /** The server programs, with their versions. */
+  readonly versions: readonly string[];
   /** Of the system's last minute, when it began: other work on the cores. */
   readonly loadBefore: number;
   readonly took: number;
@@ -21,6 +24,7 @@ export interface Circumstances {
 }
 
 export interface Report extends Circumstances, Summary, Figures {
+  readonly comparison: readonly ComparisonRow[];
   readonly goals: readonly Goal[];
 }
 
@@ -40,21 +44,31 @@ export function reportOf(
     keptLeadership: samples.flatMap((one) => (one.kind === "pause" ? [one.keptLeadership] : [])),
     warmUps: samples.filter((one) => one.kind === "warm-up"),
   };
-  return { ...circumstances, ...summary, ...figures, goals: goalsOf(figures) };
+  return { ...circumstances, ...summary, ...figures, comparison: compare(figures, samples), goals: goalsOf(figures) };
 }
 
-/** As Markdown, for docs/PERFORMANCE.md and for people. */
-export function tables(report: Report): string {
-  const { machine, disk, rounds, seconds, took, commit, loadBefore } = report;
-  const sync = Number.isNaN(disk.p50Ms) ? "" : ` append + fdatasync ${disk.p50Ms} ms (p99 ${disk.p99Ms});`;
+/** The hardware, the versions and the duration of a run. */
+export function describeRun(report: Report): string {
+  const { machine, disk, rounds, seconds, took, commit, versions, loadBefore, rows, points } = report;
+  const sync = Number.isNaN(disk.p50Ms) ? "" : ` An append with fdatasync took ${disk.p50Ms} ms (p99 ${disk.p99Ms}).`;
+  const failed = [...rows, ...points].reduce((sum, { errors }) => sum + errors, 0);
   return [
+    `Commit ${commit}; ${machine.cpus} x ${machine.model}, ${machine.memoryGb} GB; ${[`Node.js ${machine.node}`, ...versions].join(", ")}.${sync}`,
+    `Medians of ${rounds} rounds of ${seconds} s each, ${took} s in all. Load average before the run: ${loadBefore}. Failed operations: ${failed}.`,
+  ].join("\n");
+}
+
+/** As Markdown, for people. */
+export function tables(report: Report): string {
+  const comparison = comparisonTable(report.comparison);
+  return [
+    ...(comparison.length === 0 ? [] : ["**Operations a second, peers of equal durability first**", "", ...comparison]),
     ...(report.rows.length === 0 ? [] : throughputTables(report)),
-    ...sizeTable(report.points),
     ...warmUpTable(report.warmUps),
     ...outageTables(report.outages, report.starts),
     ...growthTables(report.rests, report.points),
-    ...goalTable(report.goals),
+    ...["", "**Goals**", "", ...goalRows(report.goals)],
     "",
-    `Commit ${commit}; ${machine.cpus} x ${machine.model}, ${machine.memoryGb} GB, Node.js ${machine.node};${sync} load of other work before: ${loadBefore}. ${rounds} rounds of ${seconds} s each, ${took} s in all.`,
+    describeRun(report),
   ].join("\n");
 }

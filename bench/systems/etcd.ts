@@ -10,6 +10,7 @@ import {
   untilItWorks,
   untilTrue,
   value,
+  versionOf,
   type Cluster,
   type System,
 } from "./system.ts";
@@ -111,6 +112,7 @@ export const etcd: System = {
   elects: true,
   missing: async () =>
     (await findProgram("etcd", "ETCD_BIN")) === null ? "no etcd: apt-get install etcd-server, or set ETCD_BIN" : null,
+  version: async () => `etcd ${await versionOf(await findProgram("etcd", "ETCD_BIN"))}`,
   start: async (dir) => {
     const began = performance.now();
     const { members, hosts } = await startMembers(dir);

@@ -1,4 +1,8 @@
-/** NATS's own key/value store: a stream with three replicas on three nats-servers, with their default of one fsync in two minutes. */
+/**
+ * NATS's own key/value store: a stream with three replicas on three nats-servers. By default they fsync every two minutes. With `sync_interval: always`,
+ * version 2.10 fsyncs each append to the stream's Raft log, and each message again when it is applied to the stream (`flushPendingMsgsLocked` in
+ * server/filestore.go). Version 2.9 has no such setting.
+ */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
@@ -6,21 +10,35 @@ import { Kvm, type KV } from "@nats-io/kv";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { firstPutAfter } from "../writer.ts";
 import { Member, startProcess } from "./member.ts";
-import { findProgram, freePorts, untilItWorks, untilTrue, value, type Cluster, type System } from "./system.ts";
+import {
+  findProgram,
+  freePorts,
+  untilItWorks,
+  untilTrue,
+  value,
+  versionOf,
+  type Cluster,
+  type Running,
+  type System,
+} from "./system.ts";
 
 const bucket = "bench";
 
-async function startMembers(dir: string): Promise<{ readonly members: Member[]; readonly servers: string[] }> {
+async function startMembers(
+  dir: string,
+  syncs: boolean,
+): Promise<{ readonly members: Member[]; readonly servers: string[] }> {
   const bin = (await findProgram("nats-server", "NATS_SERVER_BIN")) ?? "nats-server";
   const ports = await freePorts(6);
   const names = [0, 1, 2];
   const routes = names.map((n) => `"nats-route://127.0.0.1:${ports[n + 3]}"`).join(", ");
+  const sync = syncs ? ", sync_interval: always" : "";
   for (const n of names) {
     await mkdir(join(dir, `j${n}`));
     const config = [
       `server_name: j${n}`,
       `listen: "127.0.0.1:${ports[n]}"`,
-      `jetstream { store_dir: ${JSON.stringify(join(dir, `j${n}`))}, max_file_store: 4GB, max_memory_store: 1GB }`,
+      `jetstream { store_dir: ${JSON.stringify(join(dir, `j${n}`))}, max_file_store: 4GB, max_memory_store: 1GB${sync} }`,
       `cluster { name: bench, listen: "127.0.0.1:${ports[n + 3]}", routes: [${routes}] }`,
     ];
     await writeFile(join(dir, `j${n}.conf`), `${config.join("\n")}\n`);
@@ -104,9 +122,46 @@ class Watch implements Cluster {
   }
 }
 
+async function start(dir: string, syncs: boolean): Promise<Running> {
+  const began = performance.now();
+  const { members, servers } = await startMembers(dir, syncs);
+  const cluster = new Watch(members, servers);
+  const stop = async () => {
+    await cluster.close();
+    await Promise.all(members.map((member) => member.end("SIGTERM")));
+  };
+  try {
+    const firstPutMs = await cluster.firstPut(began);
+    const kv = () => cluster.open();
+    return {
+      store: {
+        put: async (key, bytes = value) => (await kv()).put(key, bytes),
+        get: async (key) => (await (await kv()).get(key))?.revision ?? 0,
+        list: async (prefix) => {
+          const entries = [];
+          for await (const entry of await (await kv()).history({ key: `${prefix}>` })) entries.push(entry);
+          return entries.length;
+        },
+        update: async (key, version) => (await kv()).update(key, value, Number(version)),
+      },
+      firstPutMs,
+      cluster,
+      pids: () => members.map(({ pid }) => pid),
+      stop,
+    };
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+}
+
+async function serverVersion(): Promise<string> {
+  return versionOf(await findProgram("nats-server", "NATS_SERVER_BIN"));
+}
+
 export const jetstream: System = {
   name: "jetstream",
-  title: "JetStream KV R3",
+  title: "JetStream, not syncing",
   durable: "in the memory of two of three",
   operations: ["put", "get", "update"],
   elects: true,
@@ -114,36 +169,25 @@ export const jetstream: System = {
     (await findProgram("nats-server", "NATS_SERVER_BIN")) === null
       ? "no nats-server: apt-get install nats-server, or set NATS_SERVER_BIN"
       : null,
-  start: async (dir) => {
-    const began = performance.now();
-    const { members, servers } = await startMembers(dir);
-    const cluster = new Watch(members, servers);
-    const stop = async () => {
-      await cluster.close();
-      await Promise.all(members.map((member) => member.end("SIGTERM")));
-    };
-    try {
-      const firstPutMs = await cluster.firstPut(began);
-      const kv = () => cluster.open();
-      return {
-        store: {
-          put: async (key, bytes = value) => (await kv()).put(key, bytes),
-          get: async (key) => (await (await kv()).get(key))?.revision ?? 0,
-          list: async (prefix) => {
-            const entries = [];
-            for await (const entry of await (await kv()).history({ key: `${prefix}>` })) entries.push(entry);
-            return entries.length;
-          },
-          update: async (key, version) => (await kv()).update(key, value, Number(version)),
-        },
-        firstPutMs,
-        cluster,
-        pids: () => members.map(({ pid }) => pid),
-        stop,
-      };
-    } catch (error) {
-      await stop();
-      throw error;
-    }
+  version: async () => `nats-server ${await serverVersion()}`,
+  start: (dir) => start(dir, false),
+};
+
+/** Whether a nats-server of this version knows `sync_interval`. */
+export function canSync(version: string): boolean {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  return major > 2 || (major === 2 && minor >= 10);
+}
+
+export const syncingJetstream: System = {
+  ...jetstream,
+  name: "jetstream-sync",
+  title: "JetStream, syncing",
+  durable: "fsynced by two of three",
+  missing: async () => {
+    const version = await serverVersion();
+    if (canSync(version)) return null;
+    return (await jetstream.missing()) ?? `nats-server ${version} cannot sync: set NATS_SERVER_BIN to 2.10 or later`;
   },
+  start: (dir) => start(dir, true),
 };

@@ -1,10 +1,12 @@
 /** What is measured: a store of three members that a bench's worker process has started for itself, on loopback. */
+import { execFile } from "node:child_process";
 import { constants } from "node:fs";
 import { access, mkdtemp, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
 import { bytesOf } from "#cli/commands/bench-load";
 import type { Member } from "./member.ts";
 
@@ -60,6 +62,8 @@ export interface System {
   readonly elects: boolean;
   /** What is not installed, and how to install it; null when all is here. */
   missing(): Promise<string | null>;
+  /** The name and version of its server program, if that is not Node.js. */
+  version?(): Promise<string>;
   /** @param dir an empty folder for its data. */
   start(dir: string): Promise<Running>;
 }
@@ -83,6 +87,13 @@ export async function findProgram(name: string, variable: string): Promise<strin
     )
       return path;
   return null;
+}
+
+/** The first version number that `program --version` prints, or "" if the program is missing or prints none. */
+export async function versionOf(program: string | null): Promise<string> {
+  if (program === null) return "";
+  const { stdout } = await promisify(execFile)(program, ["--version"]).catch(() => ({ stdout: "" }));
+  return /\d+\.\d+\.\d+/.exec(stdout)?.[0] ?? "";
 }
 
 /** Ports that were free a moment ago, all of them different. */

@@ -1,9 +1,12 @@
 /** What `npm run bench` makes of its samples. */
+import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
+import { fillPage } from "../../bench/report/page.ts";
 import { pictures } from "../../bench/report/pictures.ts";
 import { reportOf, tables, type Report } from "../../bench/report/report.ts";
 import { summarize } from "../../bench/report/throughput.ts";
 import { systems } from "../../bench/systems/all.ts";
+import { canSync } from "../../bench/systems/jetstream.ts";
 import type { Dimension, OutageKind, Sample } from "../../bench/tasks.ts";
 
 function result(perSecond: number, p50Ms: number, operation: "put" | "get" | "update" | "commit" = "put") {
@@ -54,6 +57,7 @@ const samples: readonly Sample[] = [
 
 const circumstances = {
   ...{ at: "2026-01-01T00:00:00.000Z", took: 60, seconds: 2, rounds: 3, commit: "abc1234", loadBefore: 0.1 },
+  versions: ["etcd 3.5.0"],
   machine: { cpus: 2, model: "some processor", memoryGb: 8, node: "v20" },
 };
 
@@ -141,13 +145,48 @@ it("compares systems at each size, and the second second with the steady rate", 
   const first = [1, 6, 7, 8, 9];
   const text = tables(
     report([
-      point(128, 1),
-      { ...point(128, 1), system: "etcd" },
+      point(1024, 1),
+      { ...point(1024, 1), system: "etcd" },
       { system: "quorate", kind: "warm-up", after: "start", first, steady: 10 },
     ]),
   );
-  expect(text).toContain("| put of 128 bytes: rate to etcd's | at least 2 times | 1 times | missed |");
+  expect(text).toContain("| put of 1,024 bytes: rate to etcd's | at least 2 times | 1 times | missed |");
   expect(text).toContain("| at least 70 % | 60 % | missed |");
+});
+
+it("judges each row against the better durable peer, and only if both have run", () => {
+  const cold = (system: string, perSecond: number): Sample => ({ system, kind: "cold", operation: "put", perSecond });
+  const start = (system: string, ms: number): Sample => ({ system, kind: "start", keys: 1000, ms });
+  const all = [
+    ...[sample("quorate", 1100, 1), sample("jetstream-sync", 1000, 1), sample("etcd", 500, 1)],
+    ...[sample("jetstream", 2200, 1), sample("quorate", 900, 1, "get"), sample("etcd", 100, 1, "get")],
+    ...[cold("quorate", 110), cold("jetstream-sync", 50), cold("etcd", 100)],
+    ...[start("quorate", 1000), start("jetstream-sync", 4000), start("etcd", 800)],
+  ];
+  expect(
+    tables(reportOf(circumstances, systems, all, []))
+      .split("\n")
+      .slice(4, 8),
+  ).toEqual([
+    "| put 128 B, one caller, cold | 110 | 50 | 100 | 1.1 | 1: met |  |  |",
+    "| put 128 B, 64 callers | 1,100 | 1,000 | 500 | 1.1 | 1.2: **missed** | 2,200 | 0.5 |",
+    "| get 128 B, 64 callers | 900 |  | 100 |  | not measured |  |  |",
+    "| start with 1,000 keys, ms | 1,000 | 4,000 | 800 | 0.8 | 1: **missed** |  |  |",
+  ]);
+});
+
+it("lets JetStream sync from version 2.10 on", () => {
+  expect(["", "2.9.25", "2.10.0", "3.0.0"].map(canSync)).toEqual([false, false, true, true]);
+});
+
+it("replaces every block of docs/PERFORMANCE.md, and nothing else", () => {
+  const page = readFileSync(new URL("../../docs/PERFORMANCE.md", import.meta.url), "utf8");
+  const filled = fillPage(page, report());
+  expect(filled).toContain("Node.js v20, etcd 3.5.0.");
+  expect(filled).toContain("| etcd | 2 | 1,450 | 1,500 |");
+  expect(fillPage(filled, report([]))).toBe(fillPage(page, report([])));
+  expect(filled.slice(filled.indexOf("## Many ensembles"))).toBe(page.slice(page.indexOf("## Many ensembles")));
+  expect(() => fillPage("# Another page", report())).toThrow("no block <!-- bench: run -->");
 });
 
 it("says what grows faster than linearly", () => {

@@ -68,6 +68,7 @@ if (isFull)
     async () => {
       const run = bench(
         ...["--systems", "quorate,limit,round-trip", "--seconds", "0.2", "--rounds", "1", "--concurrency", "1"],
+        ...["--parts", "throughput,sizes,warm-up,failover,stop,start,memory,scale"],
         ...["--trials", "1", "--starts", "1", "--data-keys", "300", "--keys", "300", "--nodes", "1"],
         ...["--ensembles", "3", "--bytes", "128,4096", "--rest", "0.1", "--pictures", join(dir, "pictures")],
       );

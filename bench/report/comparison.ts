@@ -1,0 +1,89 @@
+/** All systems side by side, with those of Quorate's durability first. Each row is also a goal, judged against the better of those. */
+import { median, round } from "#cli/commands/bench-load";
+import type { Sample } from "../tasks.ts";
+import type { PointRow } from "./growth.ts";
+import { tableLine } from "./markdown.ts";
+import type { StartRow } from "./outages.ts";
+import type { Row } from "./throughput.ts";
+
+/** The peers that fsync a put on two of three members before they acknowledge it. */
+const durablePeers = ["jetstream-sync", "etcd"];
+
+export interface ComparisonRow {
+  readonly what: string;
+  /** By system: operations per second, or milliseconds for a start. */
+  readonly figures: Readonly<Record<string, number>>;
+  /** Quorate's speed as a multiple of the better durable peer's. Null unless all three were measured. */
+  readonly ratio: number | null;
+  /** Quorate's speed as a multiple of that of JetStream without sync. */
+  readonly unsyncedRatio: number | null;
+  readonly wanted: number;
+}
+
+interface Inputs {
+  readonly rows: readonly Row[];
+  readonly points: readonly PointRow[];
+  readonly starts: readonly StartRow[];
+}
+
+type Figure = readonly [what: string, system: string, figure: number, callers: number];
+
+function sizeOf(bytes: number): string {
+  return bytes % 1024 === 0 ? `${bytes / 1024} KiB` : `${bytes} B`;
+}
+
+function nameOf(operation: string, bytes: number, callers: number): string {
+  return `${operation} ${sizeOf(bytes)}, ${callers === 1 ? "one caller" : `${callers} callers`}`;
+}
+
+function ratesOf(operation: "put" | "get", { rows, points }: Inputs, samples: readonly Sample[]): Figure[] {
+  const cold = samples.flatMap((one): Figure[] =>
+    one.kind === "cold" && one.operation === operation
+      ? [[`${nameOf(operation, 128, 1)}, cold`, one.system, one.perSecond, 1]]
+      : [],
+  );
+  const warm = [...rows.map((row) => ({ ...row, size: 128 })), ...points.filter((row) => row.dimension === "bytes")]
+    .filter((row) => row.operation === operation)
+    .map(({ size, concurrency, system, perSecond }): Figure => {
+      return [nameOf(operation, size, concurrency), system, perSecond, concurrency];
+    });
+  return [...cold, ...warm];
+}
+
+/** @param speedOf converts a figure into a number that is higher for the faster system. */
+function toRows(all: readonly Figure[], speedOf: (figure: number) => number): ComparisonRow[] {
+  return [...new Map(all.map(([what, , , callers]) => [what, callers]))].map(([what, callers]) => {
+    const own = all.filter(([name]) => name === what);
+    const medianOf = (system: string) => median(own.flatMap(([, name, figure]) => (name === system ? [figure] : [])));
+    const ratioTo = (peers: readonly string[]): number | null => {
+      const ratio = speedOf(medianOf("quorate")) / Math.max(...peers.map((peer) => speedOf(medianOf(peer))));
+      return Number.isFinite(ratio) ? round(ratio) : null;
+    };
+    const figures = Object.fromEntries(own.map(([, system]) => [system, Math.round(medianOf(system))]));
+    const wanted = callers === 1 ? 1 : 1.2;
+    return { what, figures, ratio: ratioTo(durablePeers), unsyncedRatio: ratioTo(["jetstream"]), wanted };
+  });
+}
+
+export function compare(inputs: Inputs, samples: readonly Sample[]): ComparisonRow[] {
+  const starts = inputs.starts.map(({ system, keys, ms }): Figure => {
+    return [keys === 0 ? "start, empty, ms" : `start with ${keys.toLocaleString("en")} keys, ms`, system, ms.median, 1];
+  });
+  return [
+    ...toRows([...ratesOf("put", inputs, samples), ...ratesOf("get", inputs, samples)], (rate) => rate),
+    ...toRows(starts, (ms) => 1 / ms),
+  ].filter(({ figures }) => "quorate" in figures);
+}
+
+export function comparisonTable(rows: readonly ComparisonRow[]): string[] {
+  if (rows.length === 0) return [];
+  return [
+    "| | Quorate | JetStream, syncing | etcd | Ratio to the better | Goal | JetStream, not syncing | Ratio |",
+    "|---|---:|---:|---:|---:|---|---:|---:|",
+    ...rows.map(({ what, figures, ratio, unsyncedRatio, wanted }) => {
+      const goal = ratio === null ? "not measured" : `${wanted}: ${ratio >= wanted ? "met" : "**missed**"}`;
+      const durable = ["quorate", ...durablePeers].map((system) => figures[system]);
+      return tableLine([what, ...durable, ratio, goal, figures["jetstream"], unsyncedRatio]);
+    }),
+  ];
+}
