@@ -4,6 +4,7 @@
  * The client's own `connect` is not used. It hides its socket, leaks it if the peer stays silent, mishandles TLS in the versions for Node.js 20,
  * and replaces a transport factory that the application's connections share. See docs/decisions/0030-nats-connections.md.
  */
+import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import {
   type ConnectionOptions,
@@ -14,6 +15,7 @@ import {
   ProtocolHandler,
   type Transport,
 } from "@nats-io/transport-node";
+import type { Inbound } from "./inbound.ts";
 import type { OpenSocket } from "./socket.ts";
 
 /** Logs in. Rejects if the server refuses the login, or the socket closes first. The socket is destroyed when the connection ends. */
@@ -24,6 +26,7 @@ export async function connectOver(open: OpenSocket, options: ConnectionOptions):
   const protocol = new ProtocolHandler(connection.options, connection);
   // The handler's own `prepare` would ask the global factory for a transport.
   Object.assign(protocol, { transport, prepare: () => expectLogin(protocol) });
+  Object.assign(protocol, { flushPending: () => flush(protocol, transport) });
   void transport.closed().then(() => protocol.close(open.socket.errored ?? new Error("the connection was closed")));
   await protocol.dialLoop();
   connection.protocol = protocol;
@@ -39,22 +42,32 @@ function expectLogin(protocol: ProtocolHandler): Deferred<void> {
   return login;
 }
 
+/** Below this size, one copy is cheaper than a write of several buffers. */
+const minUncopiedBytes = 16 * 1024;
+
+/** Replaces the handler's `flushPending`, which copies all queued frames into one new buffer, however large they are. */
+function flush({ infoReceived, connected, outbound }: ProtocolHandler, transport: SocketTransport): void {
+  if (!infoReceived || !connected || outbound.size() === 0) return;
+  if (outbound.size() < minUncopiedBytes) transport.send(Buffer.concat(outbound.buffers));
+  else transport.sendAll(outbound.buffers);
+  outbound.reset();
+}
+
 class SocketTransport implements Transport {
   /** The server's monitoring shows these two fields for each connection. */
   readonly lang = "nats.js";
   readonly version = "quorate";
   readonly #socket: Socket;
   readonly #closed = deferred<void>();
-  #chunks: Uint8Array[];
+  readonly #inbound: Inbound;
+  readonly #first: Uint8Array[];
   #wake = (): void => undefined;
 
-  constructor({ socket, received }: OpenSocket) {
+  constructor({ socket, inbound, received }: OpenSocket) {
     this.#socket = socket;
-    this.#chunks = [received];
-    socket.on("data", (chunk: Uint8Array) => {
-      this.#chunks.push(chunk);
-      this.#wake();
-    });
+    this.#inbound = inbound;
+    this.#first = [received];
+    inbound.onChunk = () => this.#wake();
     // Without this, a socket whose peer has closed would stay open until its queued bytes are written.
     socket.on("end", () => socket.destroy());
     socket.on("close", () => {
@@ -70,11 +83,11 @@ class SocketTransport implements Transport {
   }
 
   async *[Symbol.asyncIterator](): AsyncIterableIterator<Uint8Array> {
-    while (this.#chunks.length > 0 || !this.isClosed) {
-      if (this.#chunks.length === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
-      const chunks = this.#chunks;
-      this.#chunks = [];
+    let chunks = this.#first;
+    while (chunks.length > 0 || !this.isClosed) {
+      if (chunks.length === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
       for (const chunk of chunks) yield chunk;
+      chunks = this.#inbound.take();
     }
   }
 
@@ -88,6 +101,13 @@ class SocketTransport implements Transport {
 
   send(frame: Uint8Array): void {
     if (!this.isClosed) this.#socket.write(frame);
+  }
+
+  /** Writes the parts with one system call. They must not change afterwards. */
+  sendAll(parts: readonly Uint8Array[]): void {
+    this.#socket.cork();
+    for (const part of parts) this.send(part);
+    this.#socket.uncork();
   }
 
   /** Does not wait for queued bytes, because a hung server never takes them. A drain has confirmed all bytes before it closes. */

@@ -1,20 +1,25 @@
 /** Opens the TCP connection to a NATS server, reads the server's INFO line, and does the TLS handshake before or after that line. */
 import { Buffer } from "node:buffer";
 import { readFile } from "node:fs/promises";
-import { connect, isIP, type Socket } from "node:net";
+import { connect, isIP, type OnReadOpts, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import type { ServerInfo } from "@nats-io/transport-node";
 import { tlsFiles } from "#machines/protocol/tls-files";
+import { Inbound, maxLineBytes } from "./inbound.ts";
 import type { Endpoint } from "./server-pool.ts";
 
-const maxInfoBytes = 1024 * 1024;
+const chunkEvent = "quorate:chunk";
 
 type TlsOptions = ConnectionOptions & { readonly handshakeFirst?: boolean };
 
-export interface OpenSocket {
-  /** It is paused, and an error of it is never unhandled. */
+interface Reading {
+  /** An error of it is never unhandled. Its bytes go to `inbound`. */
   readonly socket: Socket;
-  /** The bytes that were read from the socket, beginning with the INFO line. */
+  readonly inbound: Inbound;
+}
+
+export interface OpenSocket extends Reading {
+  /** The bytes that were taken from `inbound`, beginning with the INFO line. */
   readonly received: Uint8Array;
 }
 
@@ -29,21 +34,21 @@ export async function openSocket(
 ): Promise<OpenSocket> {
   const options = await withFileContents(tls ?? {});
   signal.throwIfAborted();
-  const plain = guard(connect({ host: endpoint.host, port: endpoint.port, noDelay: true }), signal);
+  const plain = guard((onread) => connect({ host: endpoint.host, port: endpoint.port, noDelay: true, onread }), signal);
   try {
-    await nextEvent(plain, "connect");
+    await nextEvent(plain.socket, "connect");
     const first = options.handshakeFirst === true ? await secure(plain, endpoint, options, signal) : plain;
     const received = await readLine(first);
-    if (first !== plain) return { socket: first, received };
+    if (first !== plain) return { ...first, received };
     const line = received.subarray(0, received.indexOf("\r\n") + 2);
     const info = parseInfo(line);
     // Bytes that follow the INFO line before the handshake are dropped, because they would pass for encrypted ones.
     if (info.tls_required === true || info.tls_available === true)
-      return { socket: await secure(plain, endpoint, options, signal), received: line };
+      return { ...(await secure(plain, endpoint, options, signal)), received: line };
     if (tls !== undefined) throw new Error("the server does not support 'tls'");
-    return { socket: plain, received };
+    return { ...plain, received };
   } catch (error) {
-    plain.destroy();
+    plain.socket.destroy();
     throw error;
   }
 }
@@ -62,31 +67,36 @@ async function withFileContents(tls: object): Promise<TlsOptions> {
 }
 
 /** Keeps an error listener on the socket for its whole life. Without one, a reset would end the process. */
-function guard(socket: Socket, signal: AbortSignal): Socket {
+function guard(open: (onread: OnReadOpts) => Socket, signal: AbortSignal): Reading {
+  const inbound = new Inbound(() => socket.destroy(notNats()));
+  const socket: Socket = open(inbound.onread);
+  // A TLS socket that wraps another one ignores `onread`.
+  socket.on("data", (chunk: Buffer) => inbound.push(chunk));
   signal.addEventListener("abort", () => socket.destroy());
-  return socket.on("error", () => undefined);
+  return { socket: socket.on("error", () => undefined), inbound };
 }
 
 async function secure(
-  socket: Socket,
+  { socket }: Reading,
   { tlsName }: Endpoint,
   options: TlsOptions,
   signal: AbortSignal,
-): Promise<Socket> {
+): Promise<Reading> {
   // The certificate is checked against `servername`, or else `host`. RFC 6066 forbids an IP address as the server name.
   const identity = isIP(tlsName) === 0 ? { servername: tlsName.replace(/\.$/, "") } : { host: tlsName };
-  const secured = guard(connectTls({ rejectUnauthorized: true, ...identity, ...options, socket }), signal);
-  await nextEvent(secured, "secureConnect");
+  const secured = guard(() => connectTls({ rejectUnauthorized: true, ...identity, ...options, socket }), signal);
+  await nextEvent(secured.socket, "secureConnect");
   return secured;
 }
 
-async function readLine(socket: Socket): Promise<Buffer> {
-  let received = Buffer.alloc(0);
+/** Resolves with all bytes that have arrived, once they include a whole line. */
+async function readLine({ socket, inbound }: Reading): Promise<Buffer> {
+  let received = Buffer.concat(inbound.take());
+  inbound.onChunk = () => void socket.emit(chunkEvent);
   while (!received.includes("\r\n")) {
-    if (received.length > maxInfoBytes) throw notNats();
-    const chunk = socket.read() as Buffer | null;
-    if (chunk === null) await nextEvent(socket, "readable");
-    else received = Buffer.concat([received, chunk]);
+    if (received.length > maxLineBytes) throw notNats();
+    await nextEvent(socket, chunkEvent);
+    received = Buffer.concat([received, ...inbound.take()]);
   }
   return received;
 }
