@@ -3,6 +3,7 @@ import process from "node:process";
 import type { Parent, StartNode } from "./commands/node.ts";
 import { connect } from "#api/client";
 import type { Inspect } from "./commands/inspect.ts";
+import { optimizeEarly } from "./node/optimize-early.ts";
 import { runCli } from "./program.ts";
 import { runProcess } from "./run-process.ts";
 import type { Up } from "./commands/up.ts";
@@ -28,9 +29,11 @@ const parent: Parent | undefined =
 // Each command loads only what it needs, so that it starts quickly.
 const startNode: StartNode = async (options) => {
   (await import("./node/heap-growth.ts")).tuneHeapGrowth();
-  return parent === undefined
+  const node = await (parent === undefined
     ? (await import("#api/quorate")).startNode(options)
-    : (await import("./up/fault-bus.ts")).startNodeWithFaults(options);
+    : (await import("./up/fault-bus.ts")).startNodeWithFaults(options));
+  optimizeEarly();
+  return node;
 };
 const up: Up = async (...args) => (await import("./up/up.ts")).up(...args);
 const inspect: Inspect = async (...args) => (await import("./inspect/inspect.ts")).inspect(...args);

@@ -2,7 +2,6 @@
 import { join, resolve } from "node:path";
 import { forEachOf } from "#cli/commands/bench-load";
 import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
-import { nodeFlags } from "#cli/node/v8-flags";
 import { connect, QuorateError, type EnsembleClient, type QuorateClient } from "#api/quorate";
 import { firstPutAfter } from "../writer.ts";
 import { Member, startProcess } from "./member.ts";
@@ -73,7 +72,7 @@ function startNodes(count: number, dir: string, url: string, entrance: (n: numbe
   return namesOf(count).map((name, n) => {
     const args = [
       ...(profile === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${join(profile, name)}`]),
-      ...[...nodeFlags, main, "node", "--name", name, "--nats", url, "--cluster", cluster, "--data", join(dir, name)],
+      ...[main, "node", "--name", name, "--nats", url, "--cluster", cluster, "--data", join(dir, name)],
       ...["--log-level", "error", ...entrance(n)],
     ];
     return new Member(name, () => startProcess(process.execPath, args));

@@ -7,7 +7,6 @@ import { isErrorCode, QuorateError } from "#machines/protocol/errors";
 import type { NodeFaults } from "./fault-bus.ts";
 import type { NodeReport } from "../commands/node.ts";
 import type { Environment } from "#api/wiring/nats-target";
-import { nodeFlags } from "../node/v8-flags.ts";
 import { ownProcessGroup, sendSignal, shellWord, stopGracefully } from "./platform.ts";
 
 export interface NodePlan {
@@ -68,7 +67,7 @@ function spawnNode(plan: NodePlan): NodeProcess & { readonly started: Promise<vo
   const log = openSync(plan.logFile, "a");
   // Its own process group: Ctrl-C reaches `up` alone, which stops the nodes in order. The IPC channel tells the node when
   // `up` is gone.
-  const child = spawn(process.execPath, [...nodeFlags, mainFile, "node", ...plan.args], {
+  const child = spawn(process.execPath, [mainFile, "node", ...plan.args], {
     ...ownProcessGroup,
     stdio: ["ignore", log, log, "ipc"],
     env: { ...process.env, ...plan.environment },

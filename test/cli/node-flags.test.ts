@@ -1,13 +1,14 @@
-import { execFileSync } from "node:child_process";
+/** `quorate node` sets its V8 flag itself, so it runs alike under `quorate up`, the benchmark and a service manager. */
+import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { flagsFor, nodeFlags } from "#cli/node/v8-flags";
 
-test("this Node.js takes what its nodes are told", () => {
-  expect(execFileSync(process.execPath, [...nodeFlags, "--print", "1 + 1"], { encoding: "utf8" })).toBe("2\n");
-});
-
-test("later ones are not told what they refuse to start with", () => {
-  expect(flagsFor("20.19.0")).toContain("--interrupt-budget=10000");
-  for (const version of ["21.0.0", "22.12.0", "24.0.0", "200.0.0"])
-    expect(flagsFor(version)).toEqual(["--max-semi-space-size=32", "--v8-pool-size=0"]);
+test("this Node.js accepts the flag, which changes V8's configuration only on version 20", () => {
+  const script = `
+    import { cachedDataVersionTag as tag } from "node:v8";
+    import { optimizeEarly } from "${new URL("../../dist/cli/node/optimize-early.js", import.meta.url).href}";
+    const before = tag();
+    optimizeEarly();
+    console.log(tag() !== before);`;
+  const { stdout, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8" });
+  expect([stdout, stderr]).toEqual([`${process.versions.node.startsWith("20.")}\n`, ""]);
 });
