@@ -12,6 +12,8 @@ import { checkClientOptions } from "./wiring/validate.ts";
 export { type ErrorCode, QuorateError } from "#machines/protocol/errors";
 export type { LeaderChange } from "#machines/protocol/leader-change";
 export type { EnsembleSize } from "#machines/protocol/size";
+export type { RingStatus, RingTransfer } from "#machines/protocol/ring-status";
+export type { Stamp } from "#machines/protocol/ring-stamp";
 export { atom } from "#machines/protocol/ring-key";
 export type {
   AccessRules,

@@ -3,6 +3,7 @@ import type { AnyStateMachine } from "xstate";
 import { candidateMachine } from "./candidate/machine.ts";
 import { transactionMachine } from "./transaction/machine.ts";
 import { exchangeMachine } from "./exchange/machine.ts";
+import { handoffMachine } from "./handoff/machine.ts";
 import { leaseMachine } from "./lease/machine.ts";
 import { livenessMachine } from "./liveness/machine.ts";
 import { lockMachine } from "./lock/machine.ts";
@@ -20,6 +21,7 @@ export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   manager: managerMachine,
   supervisor: supervisorMachine,
   request: requestMachine,
+  handoff: handoffMachine,
   session: sessionMachine,
   lock: lockMachine,
   candidate: candidateMachine,

@@ -6,6 +6,7 @@ import { candidateEmptyCells } from "./candidate/cells.ts";
 import { transactionEmptyCells } from "./transaction/cells.ts";
 import type { EmptyCells } from "./empty-cells.ts";
 import { exchangeEmptyCells } from "./exchange/cells.ts";
+import { handoffEmptyCells } from "./handoff/cells.ts";
 import { leaseEmptyCells } from "./lease/cells.ts";
 import { livenessEmptyCells } from "./liveness/cells.ts";
 import { lockEmptyCells } from "./lock/cells.ts";
@@ -24,6 +25,7 @@ export const emptyCells: Readonly<Record<string, Readonly<Record<string, readonl
   manager: managerEmptyCells,
   supervisor: supervisorEmptyCells,
   request: requestEmptyCells,
+  handoff: handoffEmptyCells,
   session: sessionEmptyCells,
   lock: lockEmptyCells,
   candidate: candidateEmptyCells,

@@ -13,6 +13,21 @@ import {
 import { maxPartitions } from "#machines/protocol/ring";
 import type { Stamp } from "#machines/protocol/ring-stamp";
 import { isAtomText, type RingTerm } from "#machines/protocol/ring-key";
+import type { RingStatus, RingTransfer } from "#machines/protocol/ring-status";
+import {
+  type KeyVersion,
+  maxTransferItems,
+  pageEnds,
+  type RingAnswer,
+  type RingAsk,
+  type RingEntry,
+  type RingPage,
+  type RingQuestion,
+  type RingScan,
+  ringSegments,
+  type RingVerdict,
+} from "#machines/protocol/ring-transfer";
+import { hashBytes } from "#machines/protocol/object";
 import * as f from "./fields.ts";
 
 const term: f.Field<RingTerm> = {
@@ -32,6 +47,10 @@ const partition: f.Field<number> = {
     return index;
   },
 };
+
+const within = (what: string, min: number, max: number): f.Field<number> =>
+  f.judged(f.uint, (count) => (count < min || count > max ? what : null));
+const replicas = within("a number of replicas", 1, maxPartitions);
 
 const bytes: f.Field<Uint8Array> = {
   encode: (value) => value,
@@ -56,12 +75,18 @@ const bodies = {
 const body = f.tagged<VnodeBody>("a vnode's reply", "kind", bodies);
 
 const question = { op: f.oneOf(ringOps), bucket: term, key: term, value: f.value, stamp: stampOrNull };
-const reply = f.tuple<RingReply>({ partition, node: f.name, fallback: f.bool, body });
+const reply = f.tuple<RingReply>({ partition, node: f.name, fallback: f.bool, body, incomplete: f.optional(f.bool) });
 
 /** In the order of their numbers, after those of schema.ts. */
 export const ringShapes = {
-  vnodeCommand: { req: f.uint, partition, ...question } satisfies f.MessageFields<VnodeCommand>,
-  vnodeReply: { req: f.uint, partition, body } satisfies f.MessageFields<VnodeReply>,
+  vnodeCommand: {
+    req: f.uint,
+    partition,
+    ...question,
+    n: f.optional(replicas),
+    version: f.optional(f.uint),
+  } satisfies f.MessageFields<VnodeCommand>,
+  vnodeReply: { req: f.uint, partition, body, incomplete: f.optional(f.bool) } satisfies f.MessageFields<VnodeReply>,
   ringRequest: {
     id: f.uint,
     ...question,
@@ -81,3 +106,60 @@ export const ringShapes = {
     message: f.explanation,
   } satisfies f.MessageFields<RingResponse>,
 };
+
+/** An upper bound for the length of an encoded bucket and key. */
+const maxKeyTextBytes = 4096;
+const keyText: f.Field<string> = {
+  encode: (text) => Buffer.from(text, "latin1"),
+  decode: (wire) => {
+    if (!(wire instanceof Uint8Array) || wire.length > maxKeyTextBytes) throw new f.Malformed("a key of the ring");
+    return Buffer.from(wire.buffer, wire.byteOffset, wire.length).toString("latin1");
+  },
+};
+const versions = f.list(f.tuple<KeyVersion>({ key: keyText, stamp, n: replicas }), maxTransferItems);
+const entries = f.list(f.tuple<RingEntry>({ key: keyText, stamp, n: replicas, value: f.value }), maxTransferItems);
+const segment = within("a segment of the ring", 0, ringSegments);
+const span = f.tuple({ from: segment, to: segment, minN: replicas, sum: f.bytes(hashBytes) });
+/** The limit of lists with one item for each node. */
+const maxNodes = 65_536;
+
+/** In the order of their numbers, which follow `storeFailed` in schema.ts. */
+export const transferShapes = {
+  ringAsk: {
+    req: f.uint,
+    ring: f.uint,
+    body: f.tagged<RingQuestion>("a question about the ring", "kind", {
+      status: { token: f.uint },
+      compare: { spans: f.list(span, maxTransferItems) },
+      offer: { versions },
+      store: { entries },
+      forget: { versions },
+    }),
+  } satisfies f.MessageFields<RingAsk>,
+  ringAnswer: {
+    req: f.uint,
+    body: f.tagged<RingVerdict>("an answer about the ring", "kind", {
+      status: { hasData: f.bool, hasServed: f.bool, hasMoved: f.bool },
+      done: { indexes: f.list(f.uint, maxTransferItems) },
+      refused: {},
+    }),
+  } satisfies f.MessageFields<RingAnswer>,
+  ringScan: { id: f.uint, range: partition, after: keyText } satisfies f.MessageFields<RingScan>,
+  ringPage: {
+    id: f.uint,
+    end: f.oneOf(pageEnds),
+    message: f.explanation,
+    ring: f.uint,
+    nodes: f.list(f.name, maxNodes),
+    partitions: f.uint,
+    entries,
+  } satisfies f.MessageFields<RingPage>,
+};
+
+export const ringStatus = f.tuple<RingStatus>({
+  state: f.name,
+  keys: f.uint,
+  tombstones: f.uint,
+  toHandOff: f.uint,
+  transfers: f.list(f.tuple<RingTransfer>({ to: f.name, state: f.name, total: f.uint, checked: f.uint }), maxNodes),
+});

@@ -66,7 +66,7 @@ import type { ViewChange } from "#machines/protocol/views";
 import type { Change } from "#machines/protocol/watch";
 import { type LeaderChange, maxCauseLength } from "#machines/protocol/leader-change";
 import * as f from "./fields.ts";
-import { ringShapes } from "./ring-fields.ts";
+import { ringShapes, ringStatus, transferShapes } from "./ring-fields.ts";
 import { traceRecord } from "./trace-field.ts";
 
 const header = { ensemble: f.ensembleId, from: f.peer, to: f.peer };
@@ -154,6 +154,7 @@ const clusterRing = f.tuple<ClusterRing>({
   partitions: f.uint,
   owners: f.list(f.name, maxPartitions),
   spacing: f.uint,
+  former: f.optional(f.list(f.name, maxPartitions)),
 });
 const scopes = f.list(f.text(maxScopeLength), maxListed);
 const fence = f.tuple({ name: f.name, incarnation: f.uint });
@@ -264,6 +265,7 @@ const shapes = {
     versions: f.since(f.orNull(versions), null),
     requestTimeoutMs: f.since(f.uint, 0),
     leaderChanges: f.since(f.list(leaderChange, maxListed), []),
+    ring: f.optional(ringStatus),
   } satisfies f.MessageFields<Located>,
   admin: {
     id: f.uint,
@@ -357,6 +359,7 @@ const shapes = {
     position: f.since(f.uint, 0),
   } satisfies f.MessageFields<Change>,
   storeFailed: { reason: f.text(1024) } satisfies f.MessageFields<StoreFailed>,
+  ...transferShapes,
 } satisfies { readonly [T in MessageType]: object };
 
 /** Types in the order of their numbers: never reorder, only append. */

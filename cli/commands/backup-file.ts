@@ -10,10 +10,13 @@ import { QuorateError } from "#machines/protocol/errors";
 import { isStream, openInput } from "#api/wiring/input-files";
 import { MalformedText, readLines } from "#api/wiring/lines";
 import type { AccessRules } from "#machines/protocol/public-types";
+import type { RingTerm } from "#machines/protocol/ring-key";
+import type { Stamp } from "#machines/protocol/ring-stamp";
 import type { Progress } from "./progress-bar.ts";
 import { writeOutput, type WriteText } from "./output-file.ts";
 
-const format = 1;
+/** A file with entries of the ring has format 2, so that a release which would not restore them refuses it. */
+const formats = { withoutRing: 1, withRing: 2 } as const;
 
 /** Readers of lines take two more characters for the end of a line. */
 function lineOf(value: object): string {
@@ -66,7 +69,15 @@ export interface EntryLine {
 /** Belongs to the ensemble that was named last. */
 export type DataLine = EntryLine | { readonly counter: string; readonly count: number };
 
-export type BackupLine = EnsembleLine | DataLine;
+export interface RingLine {
+  readonly ring: readonly [bucket: RingTerm, key: RingTerm];
+  /** In base64. Null is a deletion, which only a dump has. */
+  readonly value: string | null;
+  readonly stamp: Stamp;
+  readonly n: number;
+}
+
+export type BackupLine = EnsembleLine | DataLine | RingLine;
 
 export function entryLine(key: string, bytes: Uint8Array, ttlMs: number | undefined): EntryLine {
   const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
@@ -82,7 +93,9 @@ export function writeBackup(
   cluster: string,
   lines: AsyncIterable<BackupLine>,
   scope: BackupScope = { omits: [] },
+  hasRing = false,
 ): Promise<number> {
+  const format = hasRing ? formats.withRing : formats.withoutRing;
   const head: BackupHeader = { quorate: "backup", format, cluster, time: new Date().toISOString(), ...scope };
   return writeOutput(path, (write) => writeLines(write, head, lines));
 }
@@ -203,8 +216,8 @@ async function* checkedLines(
     if (head === undefined) {
       head = line;
       if (head.quorate !== "backup") throw new QuorateError("CONFIG", `${name} is no backup of Quorate`);
-      if (head.format !== format)
-        throw new QuorateError("CONFIG", `${name} has format ${String(head.format)}, and this version reads ${format}`);
+      if (head.format !== formats.withoutRing && head.format !== formats.withRing)
+        throw new QuorateError("CONFIG", `${name} has format ${String(head.format)}, and this version reads 1 and 2`);
     } else if (line.sha256 === undefined) yield line as BackupLine;
     else end = line;
   }

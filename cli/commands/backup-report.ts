@@ -6,6 +6,10 @@ export interface BackupReport {
   readonly file: string;
   readonly ensembles: readonly string[];
   readonly entries: number;
+  /** The entries of the ring that were saved or restored; absent if there are none. */
+  readonly ringEntries?: number;
+  /** The entries of the ring that were not restored, because their keys have newer writes. */
+  readonly ringEntriesOutdated?: number;
   readonly damaged?: number;
   /** The ensembles whose restore had not ended; absent if there are none. */
   readonly unfinished?: readonly string[];
@@ -17,8 +21,10 @@ export interface BackupReport {
 
 export function printReport(terminal: Terminal, { json }: { readonly json?: true }, report: BackupReport): void {
   if (json === true) return terminal.out(`${toJson(report)}\n`);
-  const { file, ensembles, entries, accessRules, notRestored = [] } = report;
+  const { file, ensembles, entries, ringEntries, ringEntriesOutdated = 0, accessRules, notRestored = [] } = report;
   const lines = [`${showText(file)}: ${entries} entries of ${ensembles.join(", ") || "no ensemble"}`];
+  if (ringEntries !== undefined) lines.push(`${ringEntries} entries of the ring`);
+  if (ringEntriesOutdated > 0) lines.push(`${ringEntriesOutdated} keys of the ring keep a newer write or deletion`);
   if (accessRules !== undefined) lines.push(`access rules of ${accessRules.join(", ") || "no user"}`);
   if (notRestored.length > 0) lines.push(`not restored: ${notRestored.join("; ")}`);
   return terminal.out(`${lines.map(showText).join("\n")}\n`);

@@ -7,6 +7,7 @@ import { descriptorOf } from "#api/wiring/input-files";
 import { QuorateError } from "#machines/protocol/errors";
 import { allOmissions, type BackupLine, entryLine, writeBackup } from "./backup-file.ts";
 import { type BackupReport, printReport } from "./backup-report.ts";
+import { openRing, ringLine } from "./backup-ring.ts";
 import { ensembleLines } from "./backup-source.ts";
 import { isStandardOutput } from "./output-file.ts";
 import { Progress } from "./progress-bar.ts";
@@ -22,6 +23,7 @@ interface BackupOptions extends TargetOptions {
   readonly timeout: number;
   readonly out: string;
   readonly access?: true;
+  readonly ring: boolean;
 }
 
 interface DumpOptions {
@@ -34,9 +36,10 @@ const longTimeoutMs = 60_000;
 export function addBackupCommands(program: Command, terminal: Terminal, connect: Connect): void {
   withTargetOptions(program.command("backup"), longTimeoutMs)
     .description("write all entries and counters into a file, while others go on writing")
-    .argument("[ensembles...]", "names of ensembles (else: all)")
+    .argument("[ensembles...]", "names of ensembles (else: all, and the ring)")
     .requiredOption("--out <file>", "the file, which is complete as soon as it has this name; - is standard output")
     .option("--access", "save the access rules too")
+    .option("--no-ring", "leave out the ring")
     .addHelpText(
       "after",
       "\nExamples:\n  quorate backup --out monday.backup\n  quorate backup accounts --out accounts.backup\n  quorate backup --out - | gzip > monday.backup.gz\n",
@@ -53,6 +56,8 @@ export function addBackupCommands(program: Command, terminal: Terminal, connect:
     .option("--as <old=new>", "another name for an ensemble; repeatable", renaming)
     .option("--continue", "go on with a restore of this file that was interrupted")
     .option("--access", "restore the file's access rules too, for users who have no rule yet")
+    .option("--no-ring", "leave out the file's entries of the ring")
+    .option("--ring-only", "leave out the file's ensembles")
     .addHelpText(
       "after",
       "\nExamples:\n  quorate restore monday.backup\n  quorate restore monday.backup --as accounts=accounts2\n  gunzip -c monday.backup.gz | quorate restore -\n",
@@ -86,17 +91,33 @@ async function backup(
       throw new QuorateError("NOT_ENABLED", "no node that answered is in a cluster: no backup was written");
     const unfinished = new Set<string>();
     const access = options.access === true ? await client.admin.access({ timeoutMs }) : undefined;
-    const scope = { omits: allOmissions.filter((kind) => kind !== "access" || !access), ...(access && { access }) };
+    const warn = (text: string): void => terminal.err(`warning: ${showText(text)}\n`);
+    const ring = options.ring && wanted.length === 0 ? await openRing(client, timeoutMs, warn) : "omitted";
+    const omits = allOmissions.filter(
+      (kind) => (kind !== "access" || !access) && (kind !== "ring" || ring === "omitted"),
+    );
+    const scope = { omits, ...(access && { access }) };
+    let ringEntries = 0;
     const progress = new Progress(terminal, options);
     async function* all(): AsyncGenerator<BackupLine> {
       const source = { timeoutMs, progress, spoolDirectory: spoolDirectoryFor(out, terminal.env) };
       for (const ensemble of ensembles) yield* ensembleLines(client, ensemble, source);
+      if (typeof ring === "string") return;
+      progress.begin("writing the ring");
+      for await (const line of ring) {
+        ringEntries += 1;
+        progress.add(1, line.value?.length ?? 0);
+        yield line;
+      }
     }
-    const lines = await progress.during(() => writeBackup(out, cluster, notingMarks(all(), unfinished), scope));
+    const lines = await progress.during(() =>
+      writeBackup(out, cluster, notingMarks(all(), unfinished), scope, typeof ring !== "string"),
+    );
     printReport(await reportTerminal(terminal, out), options, {
       file: out,
       ensembles,
-      entries: lines - ensembles.length,
+      entries: lines - ensembles.length - ringEntries,
+      ...(ringEntries > 0 && { ringEntries }),
       ...(access && { accessRules: Object.keys(access) }),
       ...warnOfUnfinished(terminal, unfinished),
     });
@@ -134,39 +155,61 @@ function warnOfUnfinished(terminal: Terminal, ensembles: ReadonlySet<string>): P
 
 async function dump(dir: string, options: DumpOptions, terminal: Terminal): Promise<void> {
   const { mayHaveLostKeys, readDirectory } = await import("#services/storage/check/dump");
+  const { readRingEntries } = await import("#services/features/ring/ring-dump");
   const directory = await readDirectory(dir);
+  const ring = readRingEntries(dir);
+  let ringEntries = 0;
   const ensembles: string[] = [];
   const progress = new Progress(terminal, options);
   let damaged = 0;
-  async function* lines(): AsyncGenerator<BackupLine> {
+  const leaveOut = (what: string): void => {
+    damaged += 1;
+    progress.erase();
+    terminal.err(`left out, since it is damaged: ${showText(what)}\n`);
+  };
+  async function* lines(firstOfRing: Awaited<ReturnType<typeof ring.next>>): AsyncGenerator<BackupLine> {
     for await (const found of directory.read()) {
       if ("ensemble" in found) {
         ensembles.push(found.ensemble);
         progress.begin(`writing ${found.ensemble}`);
         yield found;
-      } else if ("damaged" in found) {
-        damaged += 1;
-        progress.erase();
-        terminal.err(`left out, since it is damaged: ${showText(found.damaged)}\n`);
-      } else {
+      } else if ("damaged" in found) leaveOut(found.damaged);
+      else {
         yield "count" in found ? found : entryLine(found.key, found.value, found.ttlMs);
         progress.add(1, "count" in found ? 0 : found.key.length + found.value.length);
+      }
+    }
+    for (let next = firstOfRing; next.done !== true; next = await ring.next()) {
+      if ("damaged" in next.value) leaveOut(next.value.damaged);
+      else {
+        ringEntries += 1;
+        yield ringLine(next.value);
       }
     }
   }
   try {
     const unfinished = new Set<string>();
+    const first = await ring.next();
+    const omits = allOmissions.filter((kind) => kind !== "ring");
     const count = await progress.during(() =>
-      writeBackup(options.out, directory.cluster, notingMarks(lines(), unfinished), { omits: allOmissions }),
+      writeBackup(
+        options.out,
+        directory.cluster,
+        notingMarks(lines(first), unfinished),
+        { omits },
+        first.done !== true,
+      ),
     );
     printReport(await reportTerminal(terminal, options.out), options, {
       file: options.out,
       ensembles,
-      entries: count - ensembles.length,
+      entries: count - ensembles.length - ringEntries,
+      ...(ringEntries > 0 && { ringEntries }),
       damaged,
       ...warnOfUnfinished(terminal, unfinished),
     });
   } finally {
+    await ring.return(undefined);
     await directory.close();
   }
   progress.begin("checking the directory");

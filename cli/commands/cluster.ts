@@ -90,7 +90,7 @@ const commands: readonly ClusterCommand[] = [
   },
   {
     name: "remove",
-    does: "take a node out of the cluster: its peers are moved to others first",
+    does: "take a node out of the cluster: its peers and the ring's data are moved to others first",
     takes: [["node", "the node to take out; it need not run"]],
     isLong: true,
     question: (node) => `Remove the node ${node} permanently?`,
@@ -329,6 +329,19 @@ function showStatus(status: ClusterStatus): string {
       node === leader ? "leader" : "",
     ]);
   });
-  if (rows.length === 0) return head;
-  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ""], ...rows])}`;
+  if (rows.length === 0) return head + showRing(status);
+  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ""], ...rows])}${showRing(status)}`;
+}
+
+/** A ring without data is left out. */
+function showRing({ ring = {} }: ClusterStatus): string {
+  const nodes = Object.entries(ring);
+  if (nodes.every(([, { keys, tombstones }]) => keys + tombstones === 0)) return "";
+  const rows = nodes.map(([node, { state, keys, tombstones, toHandOff, transfers }]) => [
+    ...[node, state, String(keys), String(tombstones), String(toHandOff)],
+    transfers
+      .map((one) => `to ${one.to}: ${one.state === "backOff" ? "waits" : `${one.checked} of ${one.total}`}`)
+      .join(", "),
+  ]);
+  return `\n${table([["RING ON", "STATE", "KEYS", "TOMBSTONES", "TO HAND OFF", "TRANSFERS"], ...rows])}`;
 }

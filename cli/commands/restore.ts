@@ -1,4 +1,4 @@
-/** `quorate restore`: creates ensembles from a backup file. */
+/** `quorate restore`: creates ensembles from a backup file, and merges its entries of the ring into the cluster's. */
 import { deletedName } from "#machines/protocol/root-operations";
 import { QuorateError } from "#machines/protocol/errors";
 import type { QuorateClient } from "#machines/protocol/public-types";
@@ -8,6 +8,7 @@ import { type Connect, type TargetOptions, withClient } from "../target.ts";
 import { showText } from "../value-text.ts";
 import {
   type BackupLine,
+  type RingLine,
   type CheckedBackup,
   type DataLine,
   type EnsembleLine,
@@ -15,7 +16,8 @@ import {
   omissions,
   openBackup,
 } from "./backup-file.ts";
-import { printReport } from "./backup-report.ts";
+import { type BackupReport, printReport } from "./backup-report.ts";
+import { restoreRingLine } from "./backup-ring.ts";
 import { Progress } from "./progress-bar.ts";
 import { repeat } from "./repeat.ts";
 import { type AccessPlan, applyAccess, planAccess } from "./restore-access.ts";
@@ -27,6 +29,8 @@ export interface RestoreOptions extends TargetOptions {
   readonly as?: Readonly<Record<string, string>>;
   readonly continue?: true;
   readonly access?: true;
+  readonly ring?: boolean;
+  readonly ringOnly?: true;
 }
 
 /** A restore has at most so many writes in flight, with so many bytes of keys and values. A larger value is written alone. */
@@ -40,6 +44,7 @@ export async function restore(
   terminal: Terminal,
   connect: Connect,
 ): Promise<void> {
+  if (options.ringOnly === true && options.ring === false) throw new UsageError("--ring-only contradicts --no-ring");
   const progress = new Progress(terminal, options);
   const checked = await progress.during(() => openBackup(file, progress));
   try {
@@ -60,7 +65,9 @@ async function restoreFrom(
   }: { readonly terminal: Terminal; readonly connect: Connect; readonly progress: Progress },
 ): Promise<void> {
   const { as: names = {}, timeout: timeoutMs } = options;
-  const { ensembles: found, sha256 } = checked;
+  const { sha256 } = checked;
+  const found = options.ringOnly === true ? [] : checked.ensembles;
+  if (options.ringOnly === true && checked.omits.includes("ring")) throw new UsageError(`${file} has no ring`);
   const unknown = Object.keys(names).find((name) => !found.some(({ ensemble }) => ensemble === name));
   if (unknown !== undefined) throw new UsageError(`${file} has no ensemble ${unknown}`);
   const saved = options.access === true ? checked.access : undefined;
@@ -78,7 +85,7 @@ async function restoreFrom(
     const missing = found.filter(({ ensemble }) => !existing.includes(nameOf(ensemble)));
     const access = saved && planAccess(saved, await client.admin.access({ timeoutMs }), nameOf);
     const unfinished = new Set(existing);
-    let entries: number;
+    let written: Written;
     try {
       for (const line of missing) {
         await create(client, line, nameOf(line.ensemble), options);
@@ -88,7 +95,7 @@ async function restoreFrom(
       const mark = entryLine(unfinishedKey(sha256), encodeValue(sha256, Infinity), undefined);
       await Promise.all(targets.map((target) => write(client, target, mark, timeoutMs)));
       for (const target of existing) await removeOlderMark(client, target, sha256, timeoutMs);
-      entries = await progress.during(() => writeAll(client, checked.lines(), nameOf, timeoutMs, progress));
+      written = await progress.during(() => writeAll(client, checked.lines(), nameOf, options, progress));
       await Promise.all(
         targets.map(async (target) => {
           await repeat(() => client.ensemble(target).delete(mark.key), timeoutMs);
@@ -107,7 +114,7 @@ async function restoreFrom(
     printReport(terminal, options, {
       file,
       ensembles: targets,
-      entries,
+      ...written,
       ...rules,
       notRestored: notRestored(checked, access),
     });
@@ -123,21 +130,28 @@ function notRestored({ omits, access: saved }: CheckedBackup, access: AccessPlan
   return parts;
 }
 
-/** @returns how many entries and counters were written. */
+type Written = Pick<BackupReport, "entries" | "ringEntries" | "ringEntriesOutdated">;
+
 async function writeAll(
   client: QuorateClient,
   lines: AsyncIterable<BackupLine>,
   nameOf: (ensemble: string) => string,
-  timeoutMs: number,
+  { timeout: timeoutMs, ring = true, ringOnly }: RestoreOptions,
   progress: Progress,
-): Promise<number> {
-  let written = 0;
+): Promise<Written> {
+  let [entries, ringEntries, ringEntriesOutdated] = [0, 0, 0];
   let target = "";
-  let batch: DataLine[] = [];
+  let batch: (DataLine | RingLine)[] = [];
   let batchBytes = 0;
+  const writeLine = async (line: DataLine | RingLine): Promise<void> => {
+    if (!("ring" in line)) {
+      await write(client, target, line, timeoutMs);
+      entries += 1;
+    } else if (await restoreRingLine(client, line, timeoutMs)) ringEntries += 1;
+    else ringEntriesOutdated += 1;
+  };
   const flush = async (): Promise<void> => {
-    await Promise.all(batch.map((line) => write(client, target, line, timeoutMs)));
-    written += batch.length;
+    await Promise.all(batch.map(writeLine));
     progress.add(batch.length);
     batch = [];
     batchBytes = 0;
@@ -148,13 +162,15 @@ async function writeAll(
       target = nameOf(line.ensemble);
       continue;
     }
-    const bytes = "key" in line ? Buffer.byteLength(line.key) + Buffer.byteLength(line.value, "base64") : 0;
+    if ("ring" in line ? !ring : ringOnly === true) continue;
+    const keyBytes = "key" in line ? Buffer.byteLength(line.key) : 0;
+    const bytes = "value" in line ? keyBytes + Buffer.byteLength(line.value ?? "", "base64") : 0;
     if (batch.length >= maxWritesInFlight || batchBytes + bytes > maxBytesInFlight) await flush();
     batch.push(line);
     batchBytes += bytes;
   }
   await flush();
-  return written;
+  return { entries, ...(ringEntries + ringEntriesOutdated > 0 && { ringEntries, ringEntriesOutdated }) };
 }
 
 /** The command line was accepted and data may have been written, so the code is never INVALID_ARGUMENT. */

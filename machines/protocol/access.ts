@@ -22,7 +22,7 @@ export interface AccessRule extends Rights {
 }
 
 /** The prefix of all ring scopes. In a ring scope, a bucket's name follows this prefix and takes the place of the ensemble's name. */
-const ringScope = "ring:";
+export const ringScope = "ring:";
 
 /** The maximum length of all rules together, in characters. They are sent in one frame with the cluster's members. */
 export const maxAccessLength = 65_536;

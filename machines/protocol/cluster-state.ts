@@ -96,6 +96,8 @@ export interface Fence {
 export interface ClusterRing extends Ring {
   /** How many consecutive partitions lie on distinct nodes where that is possible. */
   readonly spacing: number;
+  /** The owners in the last ring that had all data, while it moves to `owners`. Requests need a quorum in both rings (decision 0033). */
+  readonly former?: readonly NodeName[] | undefined;
 }
 
 export interface Members {
@@ -381,7 +383,7 @@ function compareMembers(a: Members, b: Members): number {
 function membersText({ nodes, ring, access }: Members): unknown {
   return [
     nodes.map(memberText),
-    ring === null ? null : [ring.version, ring.partitions, ring.spacing, ring.owners],
+    ring === null ? null : [ring.version, ring.partitions, ring.spacing, ring.owners, ...(ring.former ?? [])],
     access.map(({ name, read, write }) => [name, read, write]),
   ];
 }
@@ -620,9 +622,11 @@ function validateMember({ name, incarnation, instance, leaving }: ClusterMember)
 
 function validateRing({ nodes, ring }: Members): string | null {
   if (ring === null) return nodes.length === 0 ? null : "the members have no ring";
-  const { version, partitions, spacing, owners } = ring;
+  const { version, partitions, spacing, owners, former } = ring;
   if (!isPartitionCount(partitions)) return "the ring has no sound number of partitions";
   if (owners.length !== partitions) return `the ring has ${partitions} partitions, but ${owners.length} owners`;
+  if (former !== undefined && (former.length !== partitions || !former.every(isName)))
+    return "the former owners do not fit the ring";
   if (!Number.isSafeInteger(version) || version < 0) return "the version of the ring is none";
   if (!Number.isSafeInteger(spacing) || spacing < 1 || spacing > maxPartitions)
     return "the spacing of the ring is none";

@@ -24,6 +24,7 @@ export interface Versions {
  * - `nul-keys`: user keys that start with U+0000 (stored-key.ts).
  * - `parts`: messages larger than a frame.
  * - `reap-floor`: tombstones are reaped within their own epoch (decision 0029).
+ * - `ring-handoff`: the ring's data is stored by hash, and follows its partitions (decision 0033).
  * - `transactions`: commits of several keys, which every new leader must complete (decision 0028).
  * - `value-log`: large values are stored in separate files.
  */
@@ -39,6 +40,7 @@ export const ownVersions: Versions = {
     "nul-keys",
     "parts",
     "reap-floor",
+    "ring-handoff",
     "transactions",
     "value-log",
   ],

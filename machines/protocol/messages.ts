@@ -14,6 +14,8 @@ import type { Fact, Joined, Views } from "./fact.ts";
 import type { StoredObject } from "./object.ts";
 import type { ClientOp } from "./operations.ts";
 import type { RingRequest, RingResponse, VnodeCommand, VnodeReply } from "./ring-messages.ts";
+import type { RingStatus } from "./ring-status.ts";
+import type { RingAnswer, RingAsk, RingPage, RingScan } from "./ring-transfer.ts";
 import type { TraceRecord } from "./trace.ts";
 import type { InnerPage, SegmentPage } from "./tree.ts";
 import type { EnsembleSize } from "./size.ts";
@@ -329,6 +331,8 @@ export interface Located {
   readonly requestTimeoutMs: number;
   /** The changes of leader that the node remembers. Empty unless the request was for all ensembles. */
   readonly leaderChanges: readonly LeaderChange[];
+  /** The node's part of the ring. Absent unless the request was for all ensembles. */
+  readonly ring?: RingStatus | undefined;
 }
 
 /**
@@ -573,7 +577,8 @@ export interface TraceBatch {
 }
 
 /** Messages of the ring. */
-export type RingMessage = VnodeCommand | VnodeReply | RingRequest | RingResponse;
+export type RingMessage =
+  VnodeCommand | VnodeReply | RingRequest | RingResponse | RingAsk | RingAnswer | RingScan | RingPage;
 
 export type Message =
   | PeerMessage

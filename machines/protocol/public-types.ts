@@ -9,6 +9,8 @@ import type { Views } from "./fact.ts";
 import type { PeerStatus } from "./messages.ts";
 import type { Settings } from "./settings.ts";
 import type { RingTerm } from "./ring-key.ts";
+import type { Stamp } from "./ring-stamp.ts";
+import type { RingStatus } from "./ring-status.ts";
 import type { EnsembleSize } from "./size.ts";
 import type { Versions } from "./features.ts";
 import type { LeaderChange } from "./leader-change.ts";
@@ -166,6 +168,8 @@ export interface NodeStatus {
   readonly membership: MembershipStatus;
   /** The reasons why the node does not serve all its data now, one sentence each. Empty if it does. */
   readonly problems: readonly string[];
+  /** The node's part of the ring. */
+  readonly ring?: RingStatus;
 }
 
 export interface MembershipStatus {
@@ -794,6 +798,8 @@ export interface ClusterStatus {
   readonly heldBack: readonly string[];
   /** The last changes of leader that the responding nodes remember, newest first. Each node keeps 32, and forgets them when it restarts. */
   readonly leaderChanges: readonly LeaderChange[];
+  /** The ring's data and transfers on each node that responded. Absent if no node reports them. */
+  readonly ring?: Readonly<Record<NodeName, RingStatus>>;
 }
 
 /** The quorum sizes of ring requests. A vnode is the replica of one partition of the ring. */
@@ -819,6 +825,11 @@ interface VnodePlace {
   readonly node: NodeName;
   /** Whether that node is a fallback for the partition's owner, which is down. */
   readonly fallback: boolean;
+  /**
+   * In an answer to `get`, the timestamp of the write that stored the value or deleted the key. Stamps are ordered by `ms`, then `count`, then
+   * `writer`. Absent if the vnode knows no write of the key.
+   */
+  readonly stamp?: Stamp;
 }
 
 /** The reply of one vnode. Source: riak_core "Quorum Requests": `{ok, P}`, `{not_found, P, Key}`, `{found, P, {Key, Value}}`. */
@@ -829,13 +840,18 @@ export type VnodeAnswer<T = unknown> =
   | (VnodePlace & { readonly status: "error"; readonly reason: string });
 
 /**
- * The calls for one bucket of the eventually consistent ring (docs/RING.md). Each call returns the replies of the vnodes in order of arrival. A
+ * The calls for one bucket of the eventually consistent ring (docs/RING.md). Each call but `read` returns the replies of the vnodes. A
  * request that misses its quorum rejects with a `RingError`, and impossible quorum sizes give N_VAL_VIOLATION.
  */
 export interface RingClient<T = unknown> {
   readonly bucket: RingTerm;
   /**
-   * Reads a key from `r` vnodes. Their values can differ.
+   * Returns the newest value among `r` answers, or `undefined` if the newest answer is a deletion or there is none.
+   * @throws RingError UNAVAILABLE, TIMEOUT; QuorateError CORRUPT if the newest value cannot be decoded.
+   */
+  read(key: RingTerm, options?: RingCallOptions): Promise<T | undefined>;
+  /**
+   * Reads a key from `r` vnodes. Their values can differ, and the newest comes first.
    * @throws RingError UNAVAILABLE, TIMEOUT.
    */
   get(key: RingTerm, options?: RingCallOptions): Promise<VnodeAnswer<T>[]>;

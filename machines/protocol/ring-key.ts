@@ -29,6 +29,7 @@ const maxAtomLength = 255;
 const latin1 = /^[\u0000-\u00ff]*$/;
 
 const utf8 = new TextEncoder();
+const utf8Decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** @throws QuorateError INVALID_ARGUMENT unless `text` has 1 to 255 Latin-1 characters. */
 export function atom(text: string): Atom {
@@ -64,4 +65,18 @@ function encodeTerm(term: RingTerm): readonly [Uint8Array, Uint8Array] {
   }
   const bytes = Uint8Array.from(term.atom, (letter) => letter.charCodeAt(0));
   return [Uint8Array.of(atomTag, bytes.length >>> 8, bytes.length & 255), bytes];
+}
+
+/** The inverse of `encodeRingKey`. */
+export function decodeRingKey(bytes: Uint8Array): RingKey {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let at = 3;
+  const next = (): RingTerm => {
+    const isBinary = bytes[at] === binaryTag;
+    const start = at + (isBinary ? 5 : 3);
+    at = start + (isBinary ? view.getUint32(at + 1) : view.getUint16(at + 1));
+    const content = bytes.subarray(start, at);
+    return isBinary ? utf8Decoder.decode(content) : { atom: String.fromCodePoint(...content) };
+  };
+  return { bucket: next(), key: next() };
 }

@@ -1,6 +1,6 @@
 /** The messages of the ring, between clients and nodes and among nodes. */
 import type { NodeName } from "./identifiers.ts";
-import type { Stamp } from "./ring-stamp.ts";
+import { compareStamps, type Stamp } from "./ring-stamp.ts";
 import type { RingTerm } from "./ring-key.ts";
 
 export const ringOps = ["get", "put", "delete", "ping"] as const;
@@ -25,6 +25,10 @@ export interface VnodeCommand extends RingRequestFields {
   readonly type: "vnodeCommand";
   readonly req: number;
   readonly partition: number;
+  /** The number of replicas that a written key needs. Older versions do not send it. */
+  readonly n?: number | undefined;
+  /** The version of the coordinator's ring. A vnode executes the command only in that version. Absent or 0 if any version will do. */
+  readonly version?: number | undefined;
 }
 
 export const vnodeErrors = [
@@ -58,12 +62,19 @@ export type VnodeBody =
   /** If `reason` is `stale`, `stamp` is the stored timestamp. */
   | { readonly kind: "error"; readonly reason: VnodeError; readonly stamp: Stamp | null };
 
+/** The stamp of the write that a reply to a read reports, or null if it reports none. */
+export function stampOf(body: VnodeBody): Stamp | null {
+  return body.kind === "found" || body.kind === "notFound" ? body.stamp : null;
+}
+
 /** A vnode's reply. `req` is the id of the command. */
 export interface VnodeReply {
   readonly type: "vnodeReply";
   readonly req: number;
   readonly partition: number;
   readonly body: VnodeBody;
+  /** The node may have lost writes that it had acknowledged, and has not got them back yet. */
+  readonly incomplete?: boolean | undefined;
 }
 
 /**
@@ -87,6 +98,8 @@ export interface RingReply {
   readonly node: NodeName;
   readonly fallback: boolean;
   readonly body: VnodeBody;
+  /** See `VnodeReply`. */
+  readonly incomplete?: boolean | undefined;
 }
 
 export const ringEnds = [
@@ -119,4 +132,11 @@ export interface RingResponse {
   /** The partitions that got the command but did not reply. */
   readonly missing: readonly number[];
   readonly message: string;
+}
+
+/** Orders replies by their stamps, newest first. Replies without a stamp follow, and errors come last. */
+export function newestFirst({ body: one }: RingReply, { body: other }: RingReply): number {
+  const [a, b] = [stampOf(one), stampOf(other)];
+  if (a !== null && b !== null) return compareStamps(b, a);
+  return Number(a === null) - Number(b === null) || Number(one.kind === "error") - Number(other.kind === "error");
 }

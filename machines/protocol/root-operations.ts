@@ -35,6 +35,7 @@ import type { View } from "./fact.ts";
 import type { EnsembleName, NodeName, PeerId } from "./identifiers.ts";
 import { maxMembers } from "./quorum.ts";
 import { firstEpochIn } from "./recovery.ts";
+import { ringHandoffFeature } from "./ring-transfer.ts";
 
 /**
  * Part of the ENSEMBLE_EXISTS message for the name of a deleted ensemble. `ensureEnsemble` searches for this text, also
@@ -72,6 +73,8 @@ export type RootCommand =
   | ({ readonly type: "deleteEnsemble"; readonly name: EnsembleName } & Sighting)
   /** Replaces a user's rights. Null removes the user's rule. */
   | { readonly type: "setAccess"; readonly user: string; readonly rights: Rights | null }
+  /** Drops the ring's former owners, because its data has moved. Has no effect if the members have changed since the version `vsn`. */
+  | { readonly type: "ringMoved"; readonly vsn: Ballot }
   /** Permanently enables these features. */
   | { readonly type: "finalize"; readonly features: readonly string[] }
   /** Applies all commands in one write, or none if one is rejected. */
@@ -107,6 +110,8 @@ export function applyRootCommand(state: ClusterState, command: RootCommand, vsn:
       return destroy(state, command.name, command);
     case "setAccess":
       return setAccess(state, command.user, command.rights, vsn);
+    case "ringMoved":
+      return ringMoved(state, command.vsn, vsn);
     case "finalize": {
       const features = withFeatures(state.features, command.features);
       return features === state.features ? done(state) : withMembers({ ...state, features }, state.members.nodes, vsn);
@@ -136,13 +141,24 @@ function withMembers(state: ClusterState, nodes: readonly ClusterMember[], vsn: 
   if (compareBallots(vsn, state.members.vsn) <= 0)
     return refused("UNAVAILABLE", "the root ensemble's leader is behind the cluster state; ask again");
   const { ring, access } = state.members;
-  return done({ ...state, members: { vsn, nodes, access, ring: ring === null ? null : rebalancedRing(ring, nodes) } });
+  const movesData = state.features.includes(ringHandoffFeature);
+  return done({ ...state, members: { vsn, nodes, access, ring: ring && rebalancedRing(ring, nodes, movesData) } });
 }
 
-/** Reassigns the ring's partitions to the nodes that are not leaving. */
-function rebalancedRing(ring: ClusterRing, nodes: readonly ClusterMember[]): ClusterRing {
+/** Reassigns the ring's partitions to the nodes that are not leaving. If data is still moving, the former owners stay, because only they have all of it. */
+function rebalancedRing(ring: ClusterRing, nodes: readonly ClusterMember[], movesData: boolean): ClusterRing {
   const stay = nodes.filter(({ leaving }) => !leaving).map(({ name }) => name);
-  return { ...claim(ring, stay, ring.spacing), spacing: ring.spacing };
+  const next = claim(ring, stay, ring.spacing);
+  if (next === ring) return ring;
+  return { ...next, spacing: ring.spacing, ...(movesData && { former: ring.former ?? ring.owners }) };
+}
+
+function ringMoved(state: ClusterState, checked: Ballot, vsn: Ballot): RootOutcome {
+  const { members } = state;
+  if (members.ring?.former === undefined || compareBallots(checked, members.vsn) !== 0) return done(state);
+  const { version, partitions, spacing, owners } = members.ring;
+  const ring = { version, partitions, spacing, owners };
+  return withMembers({ ...state, members: { ...members, ring } }, members.nodes, vsn);
 }
 
 function join(state: ClusterState, node: NodeName, instance: string, vsn: Ballot): RootOutcome {

@@ -96,7 +96,9 @@ export interface Settings {
    * counts as down.
    */
   readonly ringPingMs: number;
-  /** How long the ring keeps a tombstone, so that a delayed older write cannot undo the deletion. */
+  /** The interval at which a node compares the ring data that has changed with the other replicas. */
+  readonly ringSyncMs: number;
+  /** The minimum time for which the ring keeps a tombstone, so that a delayed older write cannot undo the deletion. */
   readonly ringTombstoneMs: number;
   /** The maximum number of ring requests that one node runs at a time. Further requests fail with UNAVAILABLE. */
   readonly maxRingRequests: number;
@@ -129,6 +131,7 @@ export const defaultSettings: Settings = {
   ringPartitions: defaultPartitions,
   ringReplicas: 3,
   ringPingMs: 500,
+  ringSyncMs: 5000,
   ringTombstoneMs: 86_400_000,
   maxRingRequests: 20_000,
 };
@@ -203,6 +206,7 @@ export const settingRelations: readonly Relation[] = [
     holds: (s) => s.ringReplicas >= 1 && s.ringReplicas <= s.ringPartitions,
   },
   { text: "ringPingMs >= 10", holds: (s) => s.ringPingMs >= 10 },
+  { text: "ringSyncMs >= 10", holds: (s) => s.ringSyncMs >= 10 },
 ];
 
 /**

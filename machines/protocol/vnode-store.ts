@@ -5,7 +5,32 @@ export interface VnodeEntry {
   /** Null is a tombstone. It is kept for a while, so that a delayed older write cannot bring the key back. */
   readonly value: Uint8Array | null;
   readonly stamp: Stamp;
+  /** The number of replicas that the key has. Absent in the records of a cluster without the feature `ring-handoff`. */
+  readonly n?: number;
 }
+
+/** The place of a record. `partition` is any number of 16 bits: services/features/ring/layout.ts says what the numbers mean. */
+export interface VnodePosition {
+  readonly partition: number;
+  readonly key: string;
+}
+
+export function comparePositions(one: VnodePosition, other: VnodePosition): number {
+  return one.partition - other.partition || (one.key < other.key ? -1 : Number(one.key > other.key));
+}
+
+/** A store that was salvaged has this record, until its node has got the lost entries back. */
+export const lossMark: VnodePosition = { partition: 0xffff, key: "lost" };
+export const markEntry: VnodeEntry = { value: new Uint8Array(), stamp: { ms: 0, count: 0, writer: "mark" } };
+
+export interface VnodePage {
+  /** In the order of the store. The entry of a damaged record is null. */
+  readonly records: readonly VnodeWrite[];
+  readonly isLast: boolean;
+}
+
+/** A page ends with the record that takes it above this size. */
+export const maxPageBytes = 256 * 1024;
 
 export interface VnodeWrite {
   readonly partition: number;
@@ -35,9 +60,9 @@ export interface VnodeStore {
    */
   commit(writes: readonly VnodeWrite[]): Promise<void>;
   /**
-   * Returns at most `limit` keys whose tombstone is stamped before `beforeMs`. A key may have been overwritten by the
-   * time the caller gets it.
+   * Returns up to `limit` durable records that follow `after`, and whose partition is below `end`. The order is by partition, then by key. A record
+   * may have been overwritten by the time the caller gets it.
    */
-  tombstones(beforeMs: number, limit: number): Promise<{ readonly partition: number; readonly key: string }[]>;
+  scan(after: VnodePosition, end: number, limit: number): Promise<VnodePage>;
   close(): Promise<void>;
 }

@@ -5,12 +5,12 @@
 import type { EmptyCells } from "../empty-cells.ts";
 import type { RequestEvent } from "./types.ts";
 
-export const requestStates = ["init", "prepare", "execute", "waiting", "stop", "timeout"] as const;
+export const requestStates = ["init", "prepare", "execute", "waiting", "repair", "stop", "timeout"] as const;
 export type RequestState = (typeof requestStates)[number];
 
 export type RequestCells = EmptyCells<RequestState>;
 
-const begun: readonly RequestState[] = ["prepare", "execute", "waiting", "stop", "timeout"];
+const begun: readonly RequestState[] = ["prepare", "execute", "waiting", "repair", "stop", "timeout"];
 const early: readonly RequestState[] = ["init", "prepare", "execute"];
 const ended: readonly RequestState[] = ["stop", "timeout"];
 
@@ -44,7 +44,12 @@ export const requestEmptyCells: { readonly [T in RequestEvent["type"]]: readonly
       why: "nothing was sent to it yet; who is down is known from the input",
       where: early,
     },
-    { kind: "ignored", name: "ignoreLateLoss", why: "the request has ended, and asks nobody any more", where: ended },
+    {
+      kind: "ignored",
+      name: "ignoreLateLoss",
+      why: "the caller has its answer, so no fallback is asked",
+      where: ["repair", ...ended],
+    },
   ],
 };
 
@@ -54,6 +59,6 @@ export const requestFallThrough: Partial<Record<RequestEvent["type"], RequestCel
     kind: "ignored",
     name: "ignoreForeignReply",
     why: "to another request, from a node that was not asked, or the second for its partition",
-    where: ["waiting"],
+    where: ["waiting", "repair"],
   },
 };

@@ -1,34 +1,61 @@
-/** How a request counts its replies: plain functions of its context, used as guards and by whoever shows a request. */
-import type { RingReply } from "../protocol/ring-messages.ts";
-import { fallbackFor, type Placement, preferenceList } from "../protocol/ring.ts";
+/**
+ * How a request counts its replies: plain functions of its context, used as guards and by whoever shows a request.
+ *
+ * While data moves to new owners, a request has two preference lists, and needs its quorum in each. A vnode that is in both is asked once.
+ */
+import type { NodeName } from "../protocol/identifiers.ts";
+import { newestFirst, type RingReply, stampOf } from "../protocol/ring-messages.ts";
+import { fallbackFor, type Placement, preferenceList, type Ring } from "../protocol/ring.ts";
 import type { RequestContext, RequestEvent } from "./types.ts";
 
 type VnodeReplyEvent = Extract<RequestEvent, { type: "reply" }>;
 type GoneEvent = Extract<RequestEvent, { type: "nodeGone" }>;
+type Lists = Pick<RequestContext, "list" | "formerList">;
+type Tally = Lists & Pick<RequestContext, "replies" | "required" | "primaries">;
+type Vnode = Pick<Placement, "partition" | "node">;
 
-const isValid = ({ body }: RingReply): boolean => body.kind !== "error";
-
-function counts(replies: readonly { readonly fallback: boolean }[]): {
-  readonly all: number;
-  readonly primary: number;
-} {
-  return { all: replies.length, primary: replies.filter(({ fallback }) => !fallback).length };
-}
+const isSameVnode = (one: Vnode, other: Vnode): boolean => one.partition === other.partition && one.node === other.node;
 
 /**
- * How many valid replies are still awaited. A fallback's counts only as far as the request does without its primary: with
- * `primaries` = R and W both, any R and any W of a key meet in a primary when R + W > N.
+ * How many valid replies one list still awaits. A fallback's counts only as far as the request does without its primary: with `primaries` = R and W
+ * both, any R and any W of a key meet in a primary when R + W > N. A vnode that has lost its data may be that primary, so its reply counts only if
+ * all primaries reply.
+ * @param isHopeful counts the vnodes that have not replied yet as valid replies.
  */
-export function remainingOf(context: Pick<RequestContext, "replies" | "required" | "primaries">): number {
-  const { all, primary } = counts(context.replies.filter(isValid));
-  return Math.max(0, context.required - all, context.primaries - primary);
+function remainingIn(list: readonly Placement[], { replies, required, primaries }: Tally, isHopeful: boolean): number {
+  let [all, primary, incomplete] = [0, 0, 0];
+  for (const placement of list) {
+    const reply = replies.find((one) => isSameVnode(one, placement));
+    if (reply === undefined ? !isHopeful : reply.body.kind === "error") continue;
+    all += 1;
+    if (placement.fallback) continue;
+    primary += 1;
+    if (reply?.incomplete === true) incomplete += 1;
+  }
+  const uncounted = primary === list.length ? 0 : incomplete;
+  return Math.max(0, required - all + uncounted, primaries - primary + uncounted);
+}
+
+function remainingInBoth(context: Tally, isHopeful: boolean): number {
+  const { list, formerList } = context;
+  const former = formerList.length === 0 ? 0 : remainingIn(formerList, context, isHopeful);
+  return Math.max(former, remainingIn(list, context, isHopeful));
+}
+
+export function remainingOf(context: Tally): number {
+  return remainingInBoth(context, false);
+}
+
+/** Whether the replies that can still come would not be enough. */
+export function isOutOfReach(context: Tally): boolean {
+  return remainingInBoth(context, true) > 0;
 }
 
 /**
- * The preference list. Being down is a guess: where fallbacks would leave too few primaries, those taken for down are asked
+ * The preference list in one ring. Being down is a guess: where fallbacks would leave too few primaries, those taken for down are asked
  * themselves.
  */
-export function chosenList({ ring, first, n, down, primaries }: RequestContext): readonly Placement[] {
+function listIn(ring: Ring, { first, n, down, primaries }: RequestContext): readonly Placement[] {
   let fallbacks = 0;
   return preferenceList(ring, first, n, (node) => down.includes(node)).map((one) => {
     if (!one.fallback) return one;
@@ -38,16 +65,20 @@ export function chosenList({ ring, first, n, down, primaries }: RequestContext):
   });
 }
 
-/** Who was asked and has not answered. */
-export function openPlacements({ list, replies }: Pick<RequestContext, "list" | "replies">): Placement[] {
-  return list.filter(({ partition }) => !replies.some((reply) => reply.partition === partition));
+export function chosenLists(context: RequestContext): Lists {
+  const { ring, former } = context;
+  return { list: listIn(ring, context), formerList: former === undefined ? [] : listIn(former, context) };
 }
 
-/** Whether the replies that can still come would not be enough. */
-export function isOutOfReach(context: RequestContext): boolean {
-  const valid = counts(context.replies.filter(isValid));
-  const open = counts(openPlacements(context));
-  return valid.all + open.all < context.required || valid.primary + open.primary < context.primaries;
+/** The vnodes of both lists, each once. */
+export function askedPlacements({ list, formerList }: Lists): readonly Placement[] {
+  if (formerList.length === 0) return list;
+  return [...list, ...formerList.filter((one) => !list.some((other) => isSameVnode(one, other)))];
+}
+
+/** Who was asked and has not answered. */
+export function openPlacements(context: Lists & Pick<RequestContext, "replies">): Placement[] {
+  return askedPlacements(context).filter((one) => !context.replies.some((reply) => isSameVnode(reply, one)));
 }
 
 /** To this request, from whom was asked, and the first for its partition. */
@@ -58,29 +89,59 @@ export function awaitedPlacement(context: RequestContext, event: VnodeReplyEvent
 
 export function withReply(context: RequestContext, event: VnodeReplyEvent): readonly RingReply[] {
   const placement = awaitedPlacement(context, event);
-  return placement === undefined ? context.replies : [...context.replies, { ...placement, body: event.body }];
+  if (placement === undefined) return context.replies;
+  const { body, incomplete } = event;
+  return [...context.replies, incomplete === true ? { ...placement, body, incomplete } : { ...placement, body }];
 }
 
 /** The partitions of a node that is gone go to the next live node along the ring; without one they are refused. */
 export function afterNodeGone(
   context: RequestContext,
   event: GoneEvent,
-): Pick<RequestContext, "down" | "list" | "replies"> & { readonly asked: readonly Placement[] } {
+): Lists & Pick<RequestContext, "down" | "replies"> & { readonly asked: readonly Placement[] } {
   const down = [...new Set([...context.down, event.node])];
   const lost = openPlacements(context).filter(
     ({ node, partition }) => node === event.node && event.partitions.includes(partition),
   );
-  const asked: Placement[] = [];
-  const refused: RingReply[] = [];
-  const used = new Set(context.list.map(({ node }) => node));
-  for (const placement of lost) {
-    const node = fallbackFor(context.ring, placement.partition, used, (one) => down.includes(one));
-    if (node === undefined) refused.push({ ...placement, body: { kind: "error", reason: "offline", stamp: null } });
-    else {
+  const replaced = (ring: Ring, list: readonly Placement[]): readonly Placement[] => {
+    const used = new Set<NodeName>(list.map(({ node }) => node));
+    return list.map((placement) => {
+      if (!lost.some((one) => isSameVnode(one, placement))) return placement;
+      const node = fallbackFor(ring, placement.partition, used, (one) => down.includes(one));
+      if (node === undefined) return placement;
       used.add(node);
-      asked.push({ partition: placement.partition, node, fallback: true });
-    }
-  }
-  const list = context.list.map((one) => asked.find(({ partition }) => partition === one.partition) ?? one);
-  return { down, list, replies: [...context.replies, ...refused], asked };
+      return { partition: placement.partition, node, fallback: true };
+    });
+  };
+  const lists = {
+    list: replaced(context.ring, context.list),
+    formerList: replaced(context.former ?? context.ring, context.formerList),
+  };
+  const [before, after] = [askedPlacements(context), askedPlacements(lists)];
+  const refused = lost
+    .filter((one) => after.some((other) => isSameVnode(one, other)))
+    .map((one): RingReply => ({ ...one, body: { kind: "error", reason: "offline", stamp: null } }));
+  const asked = after.filter((one) => !before.some((other) => isSameVnode(one, other)));
+  return { ...lists, down, replies: [...context.replies, ...refused], asked };
+}
+
+/** The replies for the client of a request that has its quorums: as many as one list has, and among them the newest of both lists. */
+export function answersOf({ list, formerList, replies }: RequestContext): readonly RingReply[] {
+  if (formerList.length === 0) return replies;
+  const own = replies.filter((reply) => list.some((one) => isSameVnode(reply, one))).toSorted(newestFirst);
+  const [newest] = replies.toSorted(newestFirst);
+  if (newest === undefined || own[0] === undefined || newestFirst(newest, own[0]) === 0) return own;
+  const replaced = own.find(({ partition }) => partition === newest.partition) ?? own.at(-1);
+  return [newest, ...own.filter((one) => one !== replaced)];
+}
+
+/** The newest reply to a read, and the primaries whose reply is older or damaged. */
+export function repairOf({ replies }: RequestContext): { readonly newest: RingReply; readonly to: RingReply[] } | null {
+  const newest = replies.reduce((best, one) => (newestFirst(one, best) < 0 ? one : best));
+  if (stampOf(newest.body) === null) return null;
+  const to = replies.filter(
+    (one) =>
+      !one.fallback && (one.body.kind === "error" ? one.body.reason === "damaged" : newestFirst(newest, one) < 0),
+  );
+  return to.length === 0 ? null : { newest, to };
 }

@@ -6,6 +6,7 @@
  *   prepare   the preference list -> execute
  *   execute   sends to all of it -> waiting
  *   waiting   each valid reply lessens what remains; while something does it stays, at 0 -> stop; time is up -> timeout
+ *   repair    a read has its answer; when the other replies are in, replicas that are behind get the newest write -> stop
  *   stop, timeout   ended; the host answers whoever asked
  *
  * Beyond the seed: a node found to be gone is replaced by a fallback while waiting, and a request that can no longer get
@@ -13,30 +14,47 @@
  */
 import { assign, enqueueActions, setup } from "xstate";
 import { invariant } from "#machines/protocol/errors";
-import { afterNodeGone, awaitedPlacement, chosenList, isOutOfReach, remainingOf, withReply } from "./counting.ts";
-import type { RequestContext, RequestEvent, RequestInput, RequestSend } from "./types.ts";
+import {
+  afterNodeGone,
+  askedPlacements,
+  awaitedPlacement,
+  chosenLists,
+  isOutOfReach,
+  openPlacements,
+  remainingOf,
+  repairOf,
+  withReply,
+} from "./counting.ts";
+import type { RequestContext, RequestEvent, RequestInput, RequestRepair, RequestSend } from "./types.ts";
+
+/** How long a read that has its answer waits for the other replies, before it repairs the replicas that have replied. */
+const lateReplyMs = 500;
 
 function start(input: RequestInput): RequestContext {
   const { n, required, primaries, ring } = input;
   invariant(n >= 1 && n <= ring.partitions, `${n} vnodes of ${ring.partitions}`);
   invariant(required >= 1 && required <= n && primaries <= required, `${required} (${primaries}) replies of ${n}`);
-  return { ...input, list: [], replies: [], outcome: "open" };
+  return { ...input, list: [], formerList: [], replies: [], outcome: "open" };
 }
 
 export const requestMachine = setup({
   types: { context: {} as RequestContext, events: {} as RequestEvent, input: {} as RequestInput },
-  delays: { requestTimeout: ({ context }) => context.timeoutMs },
+  delays: { requestTimeout: ({ context }) => context.timeoutMs, lateReplies: lateReplyMs },
   guards: {
     isAwaited: ({ context, event }) => event.type === "reply" && awaitedPlacement(context, event) !== undefined,
     isNoneRemaining: ({ context }) => remainingOf(context) === 0,
+    isReadMet: ({ context }) => context.op === "get" && remainingOf(context) === 0,
+    hasAllReplies: ({ context }) => openPlacements(context).length === 0,
     isOutOfReach: ({ context }) => isOutOfReach(context),
   },
   actions: {
     // effects: carried out by the host
     send: (_: unknown, _params: RequestSend) => {},
+    respond: (_: unknown, _params: { readonly context: RequestContext }) => {},
+    repair: (_: unknown, _params: RequestRepair) => {},
 
     // changes
-    choosePreferenceList: assign({ list: ({ context }) => chosenList(context) }),
+    choosePreferenceList: assign(({ context }) => chosenLists(context)),
     noteReply: assign({
       replies: ({ context, event }) => (event.type === "reply" ? withReply(context, event) : context.replies),
     }),
@@ -45,6 +63,11 @@ export const requestMachine = setup({
       const { asked, ...change } = afterNodeGone(context, event);
       enqueue.assign(change);
       if (asked.length > 0) enqueue({ type: "send", params: { req: context.req, to: asked } });
+    }),
+    repairLaggards: enqueueActions(({ context, enqueue }) => {
+      const repair = repairOf(context);
+      if (repair !== null)
+        enqueue({ type: "repair", params: { req: context.req, to: repair.to, body: repair.newest.body } });
     }),
     noteMet: assign({ outcome: "met" }),
     noteOutOfReach: assign({ outcome: "outOfReach" }),
@@ -59,12 +82,13 @@ export const requestMachine = setup({
     init: { on: { begin: { target: "prepare" } } },
     prepare: { entry: ["choosePreferenceList"], always: { target: "execute" } },
     execute: {
-      entry: [{ type: "send", params: ({ context }) => ({ req: context.req, to: context.list }) }],
+      entry: [{ type: "send", params: ({ context }) => ({ req: context.req, to: askedPlacements(context) }) }],
       always: { target: "waiting" },
     },
     waiting: {
       after: { requestTimeout: { target: "timeout", actions: ["noteTimeout"] } },
       always: [
+        { guard: "isReadMet", target: "repair", actions: ["noteMet"] },
         { guard: "isNoneRemaining", target: "stop", actions: ["noteMet"] },
         { guard: "isOutOfReach", target: "stop", actions: ["noteOutOfReach"] },
       ],
@@ -73,6 +97,13 @@ export const requestMachine = setup({
         reply: [{ guard: "isAwaited", target: "waiting", actions: ["noteReply"] }, { actions: [] }],
         nodeGone: { target: "waiting", actions: ["askFallbacks"] },
       },
+    },
+    repair: {
+      entry: [{ type: "respond", params: ({ context }) => ({ context }) }],
+      exit: ["repairLaggards"],
+      after: { lateReplies: { target: "stop" } },
+      always: { guard: "hasAllReplies", target: "stop" },
+      on: { reply: [{ guard: "isAwaited", actions: ["noteReply"] }, { actions: [] }] },
     },
     stop: { type: "final" },
     timeout: { type: "final" },

@@ -8,6 +8,8 @@ export interface RequestInput {
   readonly req: number;
   readonly op: RingOp;
   readonly ring: Ring;
+  /** The ring from which data still moves to `ring`, if there is one. */
+  readonly former?: Ring | undefined;
   /** The first partition of the key's preference list. */
   readonly first: number;
   /** How many vnodes are asked. */
@@ -26,7 +28,9 @@ export type RequestOutcome = "open" | "met" | "outOfReach" | "timeout";
 export interface RequestContext extends RequestInput {
   /** The preference list: who was asked for which partition. */
   readonly list: readonly Placement[];
-  /** One a partition, in order of arrival. */
+  /** The preference list in the former ring. Empty unless data moves. */
+  readonly formerList: readonly Placement[];
+  /** One a vnode, in order of arrival. */
   readonly replies: readonly RingReply[];
   readonly outcome: RequestOutcome;
 }
@@ -40,6 +44,8 @@ export type RequestEvent =
       readonly req: number;
       readonly partition: number;
       readonly body: VnodeBody;
+      /** The node may have lost writes that it had acknowledged. */
+      readonly incomplete?: boolean | undefined;
     }
   /** What was sent to that node for these partitions reached nobody. */
   | { readonly type: "nodeGone"; readonly node: NodeName; readonly partitions: readonly number[] };
@@ -48,4 +54,9 @@ export type RequestEvent =
 export interface RequestSend {
   readonly req: number;
   readonly to: readonly Placement[];
+}
+
+/** What `repair` is told: which vnodes get which reply as a write. */
+export interface RequestRepair extends RequestSend {
+  readonly body: VnodeBody;
 }

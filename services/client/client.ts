@@ -81,7 +81,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const warn = warnOnce(options.warnings ?? log);
   const ports: EnsemblePorts = timeout.addTo({ log, warn, locks, watches, requests, clock, random, maxValueBytes });
   const rings = makeRings(timeout.addTo({ ...ports, bus, deadlines, nextId, refusal, writer: options.id }));
-  const handlers = { requests, locator, discovery, admin, ringRequests: rings.requests, locks, watches, failures };
+  const handlers = { requests, locator, discovery, admin, rings, locks, watches, failures };
 
   const inbox = bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
     if (pin.isOwn(batch)) dispatch(batch, handlers, timeout);
@@ -141,7 +141,7 @@ interface ReplyHandlers {
   readonly locator: Locator;
   readonly discovery: Discovery;
   readonly admin: Admin;
-  readonly ringRequests: RingRequests;
+  readonly rings: ReturnType<typeof makeRings>;
   readonly locks: LockAccess;
   readonly watches: OpenWatches;
   readonly failures: StoreFailures;
@@ -149,7 +149,7 @@ interface ReplyHandlers {
 
 function dispatch(
   batch: Batch,
-  { requests, locator, discovery, admin, ringRequests, locks, watches, failures }: ReplyHandlers,
+  { requests, locator, discovery, admin, rings, locks, watches, failures }: ReplyHandlers,
   timeout: DefaultTimeout,
 ): void {
   for (const message of batch.messages) {
@@ -160,16 +160,19 @@ function dispatch(
       case "located":
         // Ignore a reply that claims to describe another node than its sender.
         if (message.node !== batch.sender) break;
-        moveDeadlines(timeout.learn(message), requests, ringRequests);
+        moveDeadlines(timeout.learn(message), requests, rings.requests);
         locator.receive(batch, message);
         discovery.receive(message);
-        ringRequests.located(message);
+        rings.requests.located(message);
         break;
       case "storeFailed":
         failures.note(batch.sender, message.reason);
         break;
       case "ringResponse":
-        ringRequests.receive(batch, message);
+        rings.requests.receive(batch, message);
+        break;
+      case "ringPage":
+        rings.backup.receive(batch, message);
         break;
       case "lockGranted":
         locks.receive(message);

@@ -90,7 +90,9 @@ export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
   const versions = [...replies].map(([node, located]) => [node, located.versions] as const);
   const known = new Set(versions.flatMap(([, one]) => one?.features ?? []));
   const heldBack = membership === null ? [] : [...known].filter((one) => !membership.features.includes(one)).sort();
+  const rings = [...replies].flatMap(([node, { ring }]) => (ring === undefined ? [] : [[node, ring] as const]));
   return {
+    ...(rings.length > 0 && { ring: Object.fromEntries(rings.toSorted(([a], [b]) => (a < b ? -1 : 1))) }),
     ...{ cluster, enabled, nodes: [...nodes].sort(), ensembles: Object.fromEntries(ensembles) },
     ...{ versions: Object.fromEntries(versions), heldBack },
     leaderChanges: mergeLeaderChanges([...replies.values()].flatMap(({ leaderChanges }) => leaderChanges)),

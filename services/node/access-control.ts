@@ -14,6 +14,7 @@ import {
   type Prefixes,
   prefixesOf,
   ringKeyScope,
+  ringScope,
 } from "#machines/protocol/access";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { readListRequest } from "#machines/protocol/list";
@@ -131,6 +132,11 @@ export class AccessControl {
     const { rules } = this;
     const right = request.op === "get" || request.op === "ping" ? "read" : "write";
     return rules.length === 0 ? null : forbiddenBy(rules, user, right, ringKeyScope(request));
+  }
+
+  forbidsRingScan(user: string): string | null {
+    const { rules } = this;
+    return rules.length === 0 ? null : forbiddenBy(rules, user, "read", ringScope);
   }
 
   /** Returns a function that gives the key prefixes which the user may write, under the rules at the time of each call. */

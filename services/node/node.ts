@@ -4,7 +4,7 @@
  * The supervisor starts router, storage, peers, manager and ring in this order, with the strategy rest-for-one. Each peer has its own supervisor, so
  * that its crash never stops another peer.
  */
-import { compareBallots } from "#machines/protocol/ballot";
+import { type Ballot, compareBallots } from "#machines/protocol/ballot";
 import { ensembleNamed, rootEnsemble, wantedPeers } from "#machines/protocol/cluster-state";
 import { firstEpochOf } from "#machines/protocol/deleted-ensembles";
 import { type EnsembleId, ensembleIdOf, ensembleNameOf } from "#machines/protocol/ensemble-id";
@@ -15,6 +15,7 @@ import type { OpenReport } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { drainTimeoutMs, makeSettings } from "#machines/protocol/settings";
 import { ownVersions, type Versions } from "#machines/protocol/features";
+import { ringHandoffFeature } from "#machines/protocol/ring-transfer";
 import { drawId } from "../runtime/draw-id.ts";
 import { Identity } from "../cluster/identity/identity.ts";
 import { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
@@ -38,7 +39,6 @@ import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "#machin
 import { Quota } from "../runtime/quota.ts";
 import { RequestMemories, RequestDedup } from "./request-dedup.ts";
 import { outlastLeases, RestartWaits } from "./restart-wait.ts";
-import { RingHost } from "../features/ring/ring-host.ts";
 import { RingPart } from "../features/ring/ring-part.ts";
 import { ringOfEnsembles } from "../features/ring/static-ring.ts";
 import { Router } from "./router.ts";
@@ -165,6 +165,7 @@ class Node implements RunningNode {
       membership: deps.membership ?? this.#members,
       rootBallot: () => rootBallotOf(this.#peers.get(rootEnsemble)?.gate, storage),
       placements: () => this.#placements(),
+      ring: () => this.#ring?.host ?? null,
       waitFor: (...wait) => this.#waits.untilTimeout(...wait),
     });
     this.#access = new AccessControl({
@@ -257,15 +258,27 @@ class Node implements RunningNode {
     const versions = Object.fromEntries(this.#identity.versions());
     const peers = [...this.#peers.hosts()].map((peer) => peer.statusWithSize());
     const membership = this.#manager?.status() ?? notLoaded;
+    const ring = this.#ring?.host;
     const end = this.#finalError?.message ?? (this.#stopping === null ? this.#storeFailure : `${this.name} stops`);
-    const problems = end === null ? problemsOf(this.#facts(membership)) : [end];
-    return { node, cluster, boot, connected, refused, versions, peers, membership, problems };
+    const problems = end === null ? [...problemsOf(this.#facts(membership)), ...(ring?.problems() ?? [])] : [end];
+    return {
+      node,
+      cluster,
+      boot,
+      connected,
+      refused,
+      versions,
+      peers,
+      membership,
+      problems,
+      ...(ring && { ring: ring.status() }),
+    };
   }
 
   async metrics(): Promise<string> {
     const status = this.status();
     const traffic = this.#deps.bus.traffic?.() ?? { sent: 0, received: 0 };
-    return this.#metrics.format(status, traffic, countCopying(this.#facts(status.membership)));
+    return this.#metrics.format(status, traffic, countCopying(this.#facts(status.membership)), this.#ring?.sent);
   }
 
   #facts(membership: NodeStatus["membership"]): NodeFacts {
@@ -549,7 +562,11 @@ class Node implements RunningNode {
       settings: () => this.#settings,
       identify: (id) => this.#identity.bus.identify(id),
       changed: () => {
-        if (this.#identity.record.manager?.phase === "member") this.#ownsNameSinceMs ??= clock.now();
+        const saved = this.#identity.record.manager;
+        if (saved?.phase === "member") {
+          this.#ownsNameSinceMs ??= clock.now();
+          this.#ring?.follow(saved.state, (callback) => outbox.whenDurable(callback));
+        }
         this.#waits.check();
       },
       crashed: (error) => {
@@ -602,7 +619,14 @@ class Node implements RunningNode {
     if (store === undefined) return null;
     const fixed = ringOfEnsembles(ensembles, this.#settings);
     const parts = { name, store, bus, clock, random, log, tracer: this.#tracer, settings: () => this.#settings };
-    return new RingPart(() => new RingHost({ ...parts, ring: () => this.#manager?.state?.members.ring ?? fixed }));
+    const moveEnd = {
+      isLeader: () => this.#peers.get(rootEnsemble)?.gate.serving === true,
+      commit: (vsn: Ballot) => this.#calls.ringMoved(vsn),
+    };
+    const supportsHandoff = (node: NodeName): boolean =>
+      (node === name ? this.#versions : this.#identity.versions().get(node))?.features.includes(ringHandoffFeature) ===
+      true;
+    return new RingPart({ ...parts, moveEnd, supportsHandoff }, fixed);
   }
 
   #isFixed(ensemble: EnsembleName): boolean {

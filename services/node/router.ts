@@ -19,6 +19,7 @@ import {
 import type { LockGranted } from "#machines/protocol/lock";
 import type { Batch, Bus, Channel, Clock, Inbox, Subscription } from "#machines/protocol/ports";
 import type { RingRequest } from "#machines/protocol/ring-messages";
+import type { RingScan } from "#machines/protocol/ring-transfer";
 import type { Settings } from "#machines/protocol/settings";
 import type { Versions } from "#machines/protocol/features";
 import type { Change } from "#machines/protocol/watch";
@@ -180,6 +181,11 @@ export class Router {
         ring?.receive(batch.sender, message);
         continue;
       }
+      if (message.type === "ringAsk" || message.type === "ringAnswer") {
+        // A directory that was replaced must neither send data nor acknowledge it.
+        if (identity.isCurrent(batch)) ring?.receive(batch.sender, message);
+        continue;
+      }
       if (message.type === "hello" || message.type === "staleStart") {
         identity.receive(batch, message);
         continue;
@@ -256,6 +262,7 @@ export class Router {
   #handleClientBatch(caller: Caller, batch: Batch): void {
     for (const message of batch.messages) {
       if (message.type === "ringRequest") this.#ringRequest(caller, message);
+      if (message.type === "ringScan") this.#ringScan(caller, message);
       if (message.type !== "request") continue;
       const isRootWrite = message.ensemble === rootEnsemble && isWriteOp(message.op);
       if (!isRootWrite) this.#clientRequest(caller, message);
@@ -290,6 +297,12 @@ export class Router {
         ...{ part: 1, parts: 1, partitions: 1, replies: [], missing: [] },
       });
     });
+  }
+
+  /** A scan that arrives before the access rules are confirmed gets no reply, and its client repeats it. */
+  #ringScan({ user, address }: Caller, scan: RingScan): void {
+    const { access } = this.#ports;
+    if (access.isCurrent) this.#ports.ring()?.scan(address, scan, access.forbidsRingScan(user));
   }
 
   #request(caller: Caller, request: ClientRequest): void {
@@ -418,6 +431,7 @@ export class Router {
       versions: this.#ports.versions,
       requestTimeoutMs: Math.min(Math.ceil(this.#ports.settings().requestTimeoutMs), maxTimeoutMs),
       leaderChanges: message.ensemble === null ? peers.leaderChanges : [],
+      ring: message.ensemble === null ? this.#ports.ring()?.status() : undefined,
     });
   }
 

@@ -98,10 +98,16 @@ export class Metrics {
    * Formats all metrics. The first call turns on the measurement of request latencies.
    * @param bytes the traffic of the NATS connection.
    * @param copying the number of ensembles whose data this node does not have in full.
+   * @param ringSent the entries that the ring's handoffs have sent.
    */
-  format(status: NodeStatus, bytes: { readonly sent: number; readonly received: number }, copying = 0): string {
+  format(
+    status: NodeStatus,
+    bytes: { readonly sent: number; readonly received: number },
+    copying = 0,
+    ringSent = 0,
+  ): string {
     this.#isMeasuring = true;
-    const { peers, problems, connected, refused } = status;
+    const { peers, problems, connected, refused, ring } = status;
     const leading = peers.filter(({ serving }) => serving).length;
     const following = peers.filter(({ state }) => state === "following").length;
     return [
@@ -125,6 +131,15 @@ export class Metrics {
           size ? `quorate_ensemble_${part}{ensemble="${ensemble}"} ${size[part]}\n` : [],
         ),
       ]),
+      gauge("quorate_ring_keys", "Keys of the ring that this node stores.", ring?.keys ?? 0),
+      gauge("quorate_ring_tombstones", "Deleted keys of the ring that this node still records.", ring?.tombstones ?? 0),
+      gauge(
+        "quorate_ring_to_hand_off",
+        "Entries of the ring that this node stores but does not own.",
+        ring?.toHandOff ?? 0,
+      ),
+      gauge("quorate_ring_transfers", "Handoffs from this node that have not ended.", ring?.transfers.length ?? 0),
+      counter("quorate_ring_sent_entries_total", "Entries that handoffs from this node have sent.", ringSent),
       counter("quorate_elections_total", "How often this node has begun to lead an ensemble.", this.elections),
       counter("quorate_quorum_rounds_total", "How often its leaders have asked a quorum.", this.quorumRounds),
       counter("quorate_connection_losses_total", "Losses of the connection to NATS.", this.connectionLosses),

@@ -2,13 +2,14 @@
  * The encoding of the vnodes' LevelDB records. The key is the partition (two bytes, so that a vnode's keys are
  * adjacent) followed by the user's key. The record starts with a checksum over key and record.
  *
- *   crc32 4 | kind 1 | stamp ms 8 | stamp count 8 | length of writer 1 | writer | value
+ *   crc32 4 | kind 1 | stamp ms 8 | stamp count 8 | length of writer 1 | writer | replicas 2, in kinds 2 and 3 | value
  */
 import { crc32 } from "node:zlib";
 import type { VnodeEntry, VnodeRead } from "#machines/protocol/vnode-store";
 
 const headBytes = 22;
-const kinds = { tombstone: 0, value: 1 } as const;
+/** The bits of `kind`. */
+const [hasValue, hasReplicas] = [1, 2];
 
 export function vnodeKey(partition: number, key: string): Buffer {
   const bytes = Buffer.alloc(2 + key.length);
@@ -21,15 +22,17 @@ export function parseVnodeKey(bytes: Buffer): { readonly partition: number; read
   return { partition: bytes.readUInt16BE(0), key: bytes.toString("latin1", 2) };
 }
 
-export function encodeEntry(at: Buffer, { value, stamp }: VnodeEntry): Buffer {
+export function encodeEntry(at: Buffer, { value, stamp, n }: VnodeEntry): Buffer {
   const writer = Buffer.from(stamp.writer, "latin1");
-  const bytes = Buffer.alloc(headBytes + writer.length + (value?.length ?? 0));
-  bytes.writeUInt8(value === null ? kinds.tombstone : kinds.value, 4);
+  const valueAt = headBytes + writer.length + (n === undefined ? 0 : 2);
+  const bytes = Buffer.alloc(valueAt + (value?.length ?? 0));
+  bytes.writeUInt8((value === null ? 0 : hasValue) | (n === undefined ? 0 : hasReplicas), 4);
   bytes.writeDoubleBE(stamp.ms, 5);
   bytes.writeDoubleBE(stamp.count, 13);
   bytes.writeUInt8(writer.length, 21);
   bytes.set(writer, headBytes);
-  if (value !== null) bytes.set(value, headBytes + writer.length);
+  if (n !== undefined) bytes.writeUInt16BE(n, valueAt - 2);
+  if (value !== null) bytes.set(value, valueAt);
   bytes.writeUInt32BE(crc32(bytes.subarray(4), crc32(at)), 0);
   return bytes;
 }
@@ -44,7 +47,9 @@ export function decodeEntry(at: Buffer, bytes: Buffer | undefined): VnodeRead {
     count: bytes.readDoubleBE(13),
     writer: bytes.toString("latin1", headBytes, end),
   };
+  const kind = bytes.readUInt8(4);
+  const n = kind & hasReplicas ? bytes.readUInt16BE(end) : undefined;
   // Copy the value, because the record's memory belongs to LevelDB.
-  const value = bytes.readUInt8(4) === kinds.tombstone ? null : Uint8Array.from(bytes.subarray(end));
-  return { kind: "found", entry: { value, stamp } };
+  const value = kind & hasValue ? new Uint8Array(bytes.subarray(n === undefined ? end : end + 2)) : null;
+  return { kind: "found", entry: n === undefined ? { value, stamp } : { value, stamp, n } };
 }

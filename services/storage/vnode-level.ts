@@ -1,11 +1,20 @@
 /**
  * Stores the vnodes in a separate LevelDB (`ring/` in the data directory), with one synced batch per turn. A damaged
- * store is moved aside and rebuilt from its valid records. The vnodes may then lack data, which the ring tolerates. A
- * record that fails its checksum is reported as damaged, and repaired by the next write.
+ * store is moved aside and rebuilt from its valid records. The vnodes may then lack data, so the store gets the
+ * `lossMark`. A record that fails its checksum is reported as damaged.
  */
 import { dirname } from "node:path";
 import { invariant, QuorateError } from "#machines/protocol/errors";
-import type { VnodeRead, VnodeStore, VnodeWrite } from "#machines/protocol/vnode-store";
+import {
+  lossMark,
+  markEntry,
+  maxPageBytes,
+  type VnodePage,
+  type VnodePosition,
+  type VnodeRead,
+  type VnodeStore,
+  type VnodeWrite,
+} from "#machines/protocol/vnode-store";
 import type { Files } from "./files.ts";
 import { type Db, clearDamageMarker, isCorruption, openDb } from "./level-db.ts";
 import { DirectoryLock } from "./lock/directory-lock.ts";
@@ -54,7 +63,7 @@ export class LevelVnodeStore implements VnodeStore {
     const { db, lost } = await openDb(files, dir, isKnown, async () => "");
     if (lost !== undefined)
       await orUndo(
-        () => clearDamageMarker(files, dir),
+        () => this.#write(db, [{ ...lossMark, entry: markEntry }]).then(() => clearDamageMarker(files, dir)),
         () => db.close(),
       );
     if (lost !== undefined)
@@ -84,15 +93,24 @@ export class LevelVnodeStore implements VnodeStore {
     this.#pending.markDurable(writes);
   }
 
-  async tombstones(beforeMs: number, limit: number): Promise<{ readonly partition: number; readonly key: string }[]> {
-    const found: { readonly partition: number; readonly key: string }[] = [];
-    for await (const [at, bytes] of this.#requireOpen().iterator()) {
-      const read = decodeEntry(at, bytes);
-      if (read.kind !== "found" || read.entry.value !== null || read.entry.stamp.ms >= beforeMs) continue;
-      found.push(parseVnodeKey(at));
-      if (found.length === limit) break;
+  async scan(after: VnodePosition, end: number, limit: number): Promise<VnodePage> {
+    const [gt, lt] = [vnodeKey(after.partition, after.key), vnodeKey(end, "")];
+    const iterator = this.#requireOpen().iterator({ gt, lt, highWaterMarkBytes: maxPageBytes });
+    try {
+      const found = await iterator.nextv(limit);
+      let size = 0;
+      const records = found.map(([at, bytes]) => {
+        const read = decodeEntry(at, bytes);
+        size += at.length + bytes.length;
+        const { partition, key } = parseVnodeKey(at);
+        return { partition, key, entry: read.kind === "found" ? read.entry : null };
+      });
+      // `nextv` may return fewer records than there are, so only an empty result proves the end.
+      const isLast = found.length < limit && size < maxPageBytes && (await iterator.nextv(1)).length === 0;
+      return { records, isLast };
+    } finally {
+      await iterator.close();
     }
-    return found;
   }
 
   async close(): Promise<void> {

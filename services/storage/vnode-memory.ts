@@ -1,6 +1,15 @@
 /** Stores vnodes in memory, for diskless nodes, tests and the simulator. A `VnodeDisk` survives a simulated crash. */
 import { QuorateError } from "#machines/protocol/errors";
-import type { VnodeEntry, VnodeRead, VnodeStore, VnodeWrite } from "#machines/protocol/vnode-store";
+import {
+  comparePositions,
+  maxPageBytes,
+  type VnodeEntry,
+  type VnodePage,
+  type VnodePosition,
+  type VnodeRead,
+  type VnodeStore,
+  type VnodeWrite,
+} from "#machines/protocol/vnode-store";
 import { PendingWrites } from "./vnode-pending.ts";
 
 /** The durable entries, keyed by `PendingWrites.name`. */
@@ -23,6 +32,8 @@ export class MemoryVnodeStore implements VnodeStore {
   readonly #pending = new PendingWrites();
   #tail: Promise<void> = Promise.resolve();
   #open = false;
+  /** The positions of the durable entries, in order. */
+  #order: VnodePosition[] = [];
 
   constructor({ disk = new Map(), defer = (write) => void later(write) }: MemoryVnodeOptions = {}) {
     this.#disk = disk;
@@ -33,6 +44,7 @@ export class MemoryVnodeStore implements VnodeStore {
     this.#pending.clear();
     this.#tail = Promise.resolve();
     this.#open = true;
+    this.#order = [...this.#disk.keys()].map(PendingWrites.position).sort(comparePositions);
   }
 
   read(partition: number, key: string): VnodeRead {
@@ -52,16 +64,17 @@ export class MemoryVnodeStore implements VnodeStore {
     this.#pending.markDurable(writes);
   }
 
-  async tombstones(beforeMs: number, limit: number): Promise<{ readonly partition: number; readonly key: string }[]> {
+  async scan(after: VnodePosition, end: number, limit: number): Promise<VnodePage> {
     this.#requireOpen();
-    const found: { readonly partition: number; readonly key: string }[] = [];
-    for (const [name, { value, stamp }] of this.#disk) {
-      if (value !== null || stamp.ms >= beforeMs) continue;
-      const at = name.indexOf(" ");
-      found.push({ partition: Number(name.slice(0, at)), key: name.slice(at + 1) });
-      if (found.length === limit) break;
+    const records: VnodeWrite[] = [];
+    for (let at = this.#indexAfter(after), size = 0; ; at += 1) {
+      const { partition = end, key = "" } = this.#order[at] ?? {};
+      if (partition >= end || records.length === limit || size > maxPageBytes)
+        return { records, isLast: partition >= end };
+      const entry = this.#disk.get(PendingWrites.name(partition, key)) ?? null;
+      records.push({ partition, key, entry });
+      size += key.length + (entry?.value?.length ?? 0);
     }
-    return found;
   }
 
   async close(): Promise<void> {
@@ -73,9 +86,24 @@ export class MemoryVnodeStore implements VnodeStore {
   #write(writes: readonly VnodeWrite[]): void {
     for (const { partition, key, entry } of writes) {
       const name = PendingWrites.name(partition, key);
+      if (this.#disk.has(name) === (entry === null)) {
+        const at = this.#indexAfter({ partition, key });
+        if (entry === null) this.#order.splice(at - 1, 1);
+        else this.#order.splice(at, 0, { partition, key });
+      }
       if (entry === null) this.#disk.delete(name);
       else this.#disk.set(name, entry);
     }
+  }
+
+  #indexAfter(position: VnodePosition): number {
+    let low = 0;
+    for (let high = this.#order.length; low < high;) {
+      const middle = (low + high) >> 1;
+      if (comparePositions(this.#order[middle] as VnodePosition, position) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   #requireOpen(): void {

@@ -1,11 +1,16 @@
 /** The vnode writes that are not durable yet. Reads check them before the disk. */
-import type { VnodeRead, VnodeWrite } from "#machines/protocol/vnode-store";
+import type { VnodePosition, VnodeRead, VnodeWrite } from "#machines/protocol/vnode-store";
 
 export class PendingWrites {
   readonly #last = new Map<string, VnodeWrite>();
 
   static name(partition: number, key: string): string {
     return `${partition} ${key}`;
+  }
+
+  static position(this: void, name: string): VnodePosition {
+    const at = name.indexOf(" ");
+    return { partition: Number(name.slice(0, at)), key: name.slice(at + 1) };
   }
 
   add(writes: readonly VnodeWrite[]): void {

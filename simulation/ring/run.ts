@@ -90,7 +90,7 @@ function drawCounts(nodes: number, random: SeededRandom): RingCounts {
   return { n, r, w, ...(r === n && { pr: r }), ...(w === n && { pw: w }) };
 }
 
-function drawWeather(random: SeededRandom): LinkConditions {
+export function drawWeather(random: SeededRandom): LinkConditions {
   if (random.chance(0.3)) return calmNetwork;
   const some = (most: number): number => (random.chance(0.5) ? random.unit() * most : 0);
   return {

@@ -54,7 +54,6 @@ describe.skipIf(findNatsServer() === undefined)("the ring of processes that form
         const after = await owners().catch(() => []);
         return after.join() === before.join();
       });
-      // What moved went without its data; of each key two replicas at least stayed where they were.
       const read = await Promise.all(keys.map((key) => ring.get(key)));
       read.forEach((answers, n) => {
         const values = answers.flatMap((one) => (one.status === "found" ? [one.value] : []));
@@ -104,7 +103,7 @@ describe.skipIf(findNatsServer() === undefined)("the ring on three processes", (
     const written = await ring.put(atom("other"), "x");
     expect(by(written, "ok")).toHaveLength(3);
     const standIn = (await ring.get(atom("k1"))).find(({ fallback }) => fallback);
-    expect(standIn).toMatchObject({ partition: ids[1], status: "notFound" });
+    expect(standIn).toMatchObject({ partition: ids[1], status: "found" });
     cluster.startNode(victim);
     await eventually("its own vnode answers again", async () => {
       const answers = await ring.get(atom("k1"));

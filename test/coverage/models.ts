@@ -5,6 +5,7 @@ import type { Model } from "#coverage/coverage";
 import { candidateModel } from "./models/candidate.ts";
 import { transactionModel } from "./models/transaction.ts";
 import { exchangeModel } from "./models/exchange.ts";
+import { handoffModel } from "./models/handoff.ts";
 import { leaseModel } from "./models/lease.ts";
 import { livenessModel } from "./models/liveness.ts";
 import { lockModel } from "./models/lock.ts";
@@ -17,6 +18,7 @@ import { supervisorModel } from "./models/supervisor.ts";
 export const models: Readonly<Record<string, Model>> = Object.fromEntries(
   [
     exchangeModel,
+    handoffModel,
     leaseModel,
     livenessModel,
     managerModel,

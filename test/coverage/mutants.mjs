@@ -5,6 +5,7 @@ const machines = [
   "candidate",
   "transaction",
   "exchange",
+  "handoff",
   "lease",
   "liveness",
   "lock",

@@ -7,6 +7,7 @@ import { transactionConfigurations } from "#machines/transaction/cells";
 import { catalogue } from "#machines/catalogue";
 import { emptyCells, fallThrough } from "#machines/cells";
 import { exchangeConfigurations } from "#machines/exchange/cells";
+import { handoffStates } from "#machines/handoff/cells";
 import { leaseConfigurations } from "#machines/lease/cells";
 import { livenessConfigurations } from "#machines/liveness/cells";
 import { lockConfigurations } from "#machines/lock/cells";
@@ -23,6 +24,7 @@ it("every machine of the catalogue has a table", () => {
 
 it.each([
   ["exchange", exchangeConfigurations],
+  ["handoff", handoffStates],
   ["lease", leaseConfigurations],
   ["liveness", livenessConfigurations],
   ["supervisor", supervisorConfigurations],

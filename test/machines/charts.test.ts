@@ -8,6 +8,7 @@ import { candidateMachine } from "#machines/candidate/machine";
 import { transactionMachine } from "#machines/transaction/machine";
 import { exchangeMachine } from "#machines/exchange/machine";
 import { leaseMachine } from "#machines/lease/machine";
+import { handoffMachine } from "#machines/handoff/machine";
 import { livenessMachine } from "#machines/liveness/machine";
 import { managerMachine } from "#machines/manager/machine";
 import { peerMachine } from "#machines/peer/machine";
@@ -27,6 +28,7 @@ const machines: readonly (readonly [string, AnyStateMachine, object])[] = [
   ["manager", managerMachine, { self: "n1", settings: defaultSettings }],
   ["lease", leaseMachine, {}],
   ["liveness", livenessMachine, {}],
+  ["handoff", handoffMachine, {}],
   ["session", sessionMachine, {}],
   ["candidate", candidateMachine, {}],
   ["transaction", transactionMachine, {}],

@@ -190,6 +190,6 @@ describe("the request's cells", () => {
 
   it("takes no other event", () => {
     const taken = requestStates.flatMap((state) => [...(requestMachine.states[state]?.transitions.keys() ?? [])]);
-    expect(taken.filter((type) => !type.startsWith("xstate."))).toEqual(events);
+    expect([...new Set(taken)].filter((type) => !type.startsWith("xstate."))).toEqual(events);
   });
 });

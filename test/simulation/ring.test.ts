@@ -57,7 +57,7 @@ function bound(store: VnodeStore): VnodeStore {
     open: () => store.open(),
     read: (partition, key) => store.read(partition, key),
     commit: (writes) => store.commit(writes),
-    tombstones: (beforeMs, limit) => store.tombstones(beforeMs, limit),
+    scan: (after, end, limit) => store.scan(after, end, limit),
     close: () => store.close(),
   };
 }

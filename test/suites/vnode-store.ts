@@ -78,13 +78,24 @@ export function vnodeStoreSuite(name: string, make: () => Promise<VnodeStoreFixt
       );
     });
 
-    it("lists deletions older than a time, so many", async () => {
-      await store.commit([put("v", "x", 1), put("old", null, 5), put("older", null, 4), put("new", null, 10)]);
-      const keys = async (beforeMs: number, limit: number): Promise<string[]> =>
-        (await store.tombstones(beforeMs, limit)).map(({ partition, key }) => `${partition}/${key}`).sort();
-      expect(await keys(10, 100)).toEqual(["3/old", "3/older"]);
-      expect(await keys(10, 1)).toHaveLength(1);
-      expect(await keys(4, 100)).toEqual([]);
+    it("scans in the order of partition and key, between its bounds, in pages", async () => {
+      const long = { ...put("long", "x".repeat(300_000), 1, 4), entry: { ...entry("x".repeat(300_000)), n: 5 } };
+      const inside = [put("b", null), put("\u00e9", "v"), long, put("z", "v", 1, 4), put("a", "v", 1, 300)];
+      await store.commit([put("a", "before"), ...inside.toReversed(), put("a", "beyond", 1, 301), put("c", "gone")]);
+      await store.commit([{ partition: 3, key: "c", entry: null }]);
+      for (const limit of [1, 2, 100]) {
+        const pages: (readonly VnodeWrite[])[] = [];
+        for (let isLast = false; !isLast;) {
+          const page = await store.scan(pages.at(-1)?.at(-1) ?? { partition: 3, key: "a" }, 301, limit);
+          pages.push(page.records);
+          ({ isLast } = page);
+        }
+        expect(pages.flat().map(({ key, entry: found }) => [key, found?.value?.length, found?.n])).toEqual(
+          inside.map(({ key, entry: given }) => [key, given?.value?.length, given?.n]),
+        );
+        // The long value ends a page whatever the limit is.
+        expect(pages[0]).toHaveLength(Math.min(limit, 3));
+      }
     });
 
     it("is closed once, and then refuses", async () => {

@@ -225,6 +225,17 @@ const vnodeBody: fc.Arbitrary<VnodeBody> = oneof(
 );
 const question = { op: constantFrom(...ringOps), bucket: term, key: term, value: valueOrNull, stamp: option(stamp) };
 
+const replicas = fc.integer({ min: 1, max: 1024 });
+const keyText = fc.string({ maxLength: 40, unit: fc.nat(255).map((code) => String.fromCodePoint(code)) });
+const keyVersions = fc.array(record({ key: keyText, stamp, n: replicas }), { maxLength: 3 });
+const ringEntries = fc.array(record({ key: keyText, stamp, n: replicas, value: valueOrNull }), { maxLength: 3 });
+const span = record({
+  from: fc.nat(16_384),
+  to: fc.nat(16_384),
+  minN: replicas,
+  sum: fc.uint8Array({ minLength: 16, maxLength: 16 }),
+});
+
 const start = record({ boot: name, age: count });
 const versions = record({
   oldest: count,
@@ -339,6 +350,10 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     ),
     versions: option(versions),
     requestTimeoutMs: count,
+    ring: record({
+      ...{ state: name, keys: count, tombstones: count, toHandOff: count },
+      transfers: fc.array(record({ to: name, state: name, total: count, checked: count }), { maxLength: 2 }),
+    }),
     leaderChanges: fc.array(
       record({
         ensemble: name,
@@ -408,8 +423,58 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     message: fc.string({ maxLength: 200 }),
     leader: nameOrEmpty,
   }),
-  vnodeCommand: record({ type: constant("vnodeCommand"), req: count, partition, ...question }),
-  vnodeReply: record({ type: constant("vnodeReply"), req: count, partition, body: vnodeBody }),
+  vnodeCommand: record({
+    type: constant("vnodeCommand"),
+    req: count,
+    partition,
+    ...question,
+    n: replicas,
+    version: count,
+  }),
+  vnodeReply: record({
+    type: constant("vnodeReply"),
+    req: count,
+    partition,
+    body: vnodeBody,
+    incomplete: fc.boolean(),
+  }),
+  ringAsk: record({
+    type: constant("ringAsk"),
+    req: count,
+    ring: count,
+    body: oneof(
+      record({ kind: constant("status" as const), token: count }),
+      record({ kind: constant("compare" as const), spans: fc.array(span, { maxLength: 3 }) }),
+      record({ kind: constant("offer" as const), versions: keyVersions }),
+      record({ kind: constant("store" as const), entries: ringEntries }),
+      record({ kind: constant("forget" as const), versions: keyVersions }),
+    ),
+  }),
+  ringAnswer: record({
+    type: constant("ringAnswer"),
+    req: count,
+    body: oneof(
+      record({
+        kind: constant("status" as const),
+        hasData: fc.boolean(),
+        hasServed: fc.boolean(),
+        hasMoved: fc.boolean(),
+      }),
+      record({ kind: constant("done" as const), indexes: fc.array(count, { maxLength: 5 }) }),
+      record({ kind: constant("refused" as const) }),
+    ),
+  }),
+  ringScan: record({ type: constant("ringScan"), id: count, range: partition, after: keyText }),
+  ringPage: record({
+    type: constant("ringPage"),
+    id: count,
+    end: constantFrom("more" as const, "last" as const, "UNAVAILABLE" as const, "FORBIDDEN" as const),
+    message: fc.string({ maxLength: 200 }),
+    ring: count,
+    nodes: fc.array(name, { maxLength: 3 }),
+    partitions: count,
+    entries: ringEntries,
+  }),
   ringRequest: record({
     type: constant("ringRequest"),
     id: count,
@@ -426,7 +491,10 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     part: count,
     parts: count,
     partitions: count,
-    replies: fc.array(record({ partition, node: name, fallback: fc.boolean(), body: vnodeBody }), { maxLength: 5 }),
+    replies: fc.array(
+      record({ partition, node: name, fallback: fc.boolean(), body: vnodeBody, incomplete: fc.boolean() }),
+      { maxLength: 5 },
+    ),
     missing: fc.array(partition, { maxLength: 5 }),
     message: fc.string({ maxLength: 200 }),
   }),

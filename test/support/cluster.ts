@@ -206,6 +206,11 @@ export class ProcessCluster {
     return this.#command(["verify", directory, "--json"]);
   }
 
+  /** `quorate dump` of a stopped node's directory. */
+  dump(directory: string, file: string): Promise<CommandResult> {
+    return this.#command(["dump", directory, "--out", file]);
+  }
+
   #command(args: readonly string[]): Promise<CommandResult> {
     const all = [command, ...args];
     return new Promise((resolve) => {

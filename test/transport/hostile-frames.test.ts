@@ -45,7 +45,8 @@ test("the numbers of types stay what they are: nodes of two versions talk to eac
   expect(messageTypes.join(" ")).toBe(
     "probe prepare newEpoch commit checkEpoch exchange tree fetch put handover reply request response locate located " +
       "admin adminDone watch trace reapCheck reap askCluster knownCluster gossip " +
-      "members membersDone vnodeCommand vnodeReply ringRequest ringResponse hello staleStart beat beatReply lockGranted change storeFailed",
+      "members membersDone vnodeCommand vnodeReply ringRequest ringResponse hello staleStart beat beatReply lockGranted change storeFailed " +
+      "ringAsk ringAnswer ringScan ringPage",
   );
 });
 

@@ -121,7 +121,7 @@ function Cell({
   }
   const place = placeOf(actor.at);
   const isLeader = place === "leading";
-  const { epoch, trusted, nodes: known } = actor.context;
+  const { epoch, trusted, nodes: known, checked, total } = actor.context;
   const group = groupOf(actor.actor);
   return (
     <button
@@ -137,6 +137,7 @@ function Cell({
       <span class="cell-facts cut">
         {epoch === undefined ? "" : `epoch ${cell(epoch)}`}
         {actor.machine === "manager" && typeof known === "number" ? `knows ${known} nodes` : ""}
+        {actor.machine === "handoff" && place !== "idle" ? `${cell(checked)} of ${cell(total)}` : ""}
         {trusted === false ? " untrusted" : ""}
       </span>
       <Strip actor={actor.actor} />

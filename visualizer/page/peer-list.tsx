@@ -2,6 +2,7 @@
 import { placeOf, viewsOf, viewsText } from "../active-state.ts";
 import type { ActorNow } from "../stream.ts";
 import { chart, group, isOfClients, leaders, shown, sizeOf } from "./selection.ts";
+import { HandoffList } from "./handoff-list.tsx";
 import { LockList } from "./lock-list.tsx";
 import { RequestList } from "./request-list.tsx";
 import { route } from "./route.ts";
@@ -12,6 +13,7 @@ const columns = ["epoch", "seq", "leader", "trusted", "nodes", "ensembles"] as c
 
 export function PeerList() {
   if (chart.value?.name === "request") return <RequestList />;
+  if (chart.value?.name === "handoff") return <HandoffList />;
   if (isOfClients.value) return <LockList />;
   const rows = shown.value;
   const used = columns.filter((name) => rows.some((actor) => valueOf(actor, name) !== undefined));

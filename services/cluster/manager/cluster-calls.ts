@@ -4,6 +4,7 @@
  * Source: riak_ensemble "Removing a node", "Creating an ensemble", "Modifying ensembles", "Root ensemble".
  */
 import type { AccessRule, Rights } from "#machines/protocol/access";
+import type { Ballot } from "#machines/protocol/ballot";
 import { ensembleNamed, rootEnsemble, type ClusterState } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
@@ -41,6 +42,8 @@ export interface ClusterCallPorts {
   rootBallot(): string | null;
   /** The committed members of each ensemble that this node leads. */
   placements(): readonly PeerPlacement[];
+  /** Returns null on a node that takes no part in the ring. `checkRemoval` throws if the ring's data could not leave that node. */
+  ring?(): { checkRemoval(node: NodeName): Promise<void> } | null;
   /**
    * Resolves with true when `condition` holds, or with false at the timeout. The condition is checked after each state
    * change.
@@ -106,6 +109,11 @@ export class ClusterCalls {
     await this.#change({ type: "finalize", features }, options);
   }
 
+  /** Ends a move of the ring's data, unless the members have changed since `vsn`. */
+  ringMoved(vsn: Ballot): Promise<void> {
+    return this.#change({ type: "ringMoved", vsn });
+  }
+
   async updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void> {
     checkName("the ensemble", ensemble);
     const wanted = checkChanges(changes);
@@ -140,7 +148,7 @@ export class ClusterCalls {
     if (node === this.#ports.self) throw invalid(`node ${node} cannot remove itself: ask another node of the cluster`);
     const { clock, membership, waitFor } = this.#ports;
     const ports: RemovalPorts = {
-      ...{ clock, waitFor },
+      ...{ clock, waitFor, ring: this.#ports.ring?.() ?? null },
       isMember: () => (this.#ports.manager()?.state ?? null) !== null,
       state: () => this.#member().state,
       sync: () => this.#syncWithRoot(this.#member().state),

@@ -1,5 +1,5 @@
 /**
- * Removes a node from its cluster: marks it as leaving so that it gets no new peers, moves its peers to other nodes, then records it as removed,
+ * Removes a node from its cluster: marks it as leaving so that it gets no new peers, moves its peers and the ring's data to other nodes, then records it as removed,
  * after which other nodes drop the messages of its peers.
  */
 import {
@@ -19,6 +19,8 @@ import { planMoves, type PeerChange } from "./membership.ts";
 
 export interface RemovalPorts {
   readonly clock: Clock;
+  /** Null on a node that takes no part in the ring. */
+  readonly ring: { checkRemoval(node: NodeName): Promise<void> } | null;
   /** Whether this node runs, and is in the cluster. */
   isMember(): boolean;
   /** The cluster state as this node knows it. @throws QuorateError unless `isMember`. */
@@ -45,7 +47,7 @@ const replanMs = 250;
 /**
  * Removes the node. After a transient failure, plans again from the newest state until the timeout. A later call
  * resumes the removal.
- * @throws QuorateError NOT_IN_CLUSTER, INVALID_ARGUMENT, CANCELLED; at the timeout CHANGE_IN_PROGRESS, UNAVAILABLE or
+ * @throws QuorateError NOT_IN_CLUSTER, INVALID_ARGUMENT, CONFIG, CANCELLED; at the timeout CHANGE_IN_PROGRESS, UNAVAILABLE or
  * UNKNOWN_OUTCOME.
  */
 export async function removeNode(
@@ -62,6 +64,7 @@ export async function removeNode(
   if (leavingMember === undefined) throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster`);
   // Plan once before anything changes: this throws if an ensemble would lose its only member.
   planMoves(state, node);
+  if (ports.ring !== null) await ports.ring.checkRemoval(node);
   for (;;) {
     try {
       return await attempt(ports, node, rest);
@@ -83,8 +86,11 @@ async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOpti
     // Skip the root ensemble, whose leader moves its peers off leaving nodes by itself (`rootChanges`).
     if (ensemble !== rootEnsemble) await ports.updateMembers(ensemble, changes, rest());
   }
+  const hasRingMoved = (state: ClusterState): boolean =>
+    ports.ring === null || state.members.ring?.former === undefined;
   // The condition runs inside steps of the manager, so it must not throw if this node is itself removed meanwhile.
-  const isClear = (): boolean => !ports.isMember() || heldBy(ports.state(), node).length === 0;
+  const isClear = (): boolean =>
+    !ports.isMember() || (heldBy(ports.state(), node).length === 0 && hasRingMoved(ports.state()));
   const { timeoutMs = 0, signal } = rest();
   if (!(await ports.waitFor(isClear, Math.min(timeoutMs, 8 * replanMs), signal)))
     throw stillHoldsError(ports.state(), node);
@@ -92,6 +98,12 @@ async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOpti
 }
 
 function stillHoldsError(state: ClusterState, node: NodeName): QuorateError {
+  if (heldBy(state, node).length === 0 && state.members.ring?.former !== undefined)
+    return new QuorateError(
+      "CHANGE_IN_PROGRESS",
+      `the ring's data is still moving off node ${node}: ask again. It needs all other nodes, so start or remove those that are down. ` +
+        "quorate cluster status shows the transfers",
+    );
   const message = `node ${node} still holds peers of ${formatList(heldBy(state, node))}: ask again, or move them with updateMembers`;
   return new QuorateError("CHANGE_IN_PROGRESS", message);
 }

@@ -154,6 +154,6 @@ function ordered(state: ClusterState): Omit<ClusterState, "ensembles"> {
 
 function orderedRing(ring: ClusterRing | null): ClusterRing | null {
   if (ring === null) return null;
-  const { version, partitions, spacing, owners } = ring;
-  return { version, partitions, spacing, owners };
+  const { version, partitions, spacing, owners, former } = ring;
+  return { version, partitions, spacing, owners, ...(former && { former }) };
 }

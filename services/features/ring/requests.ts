@@ -4,13 +4,20 @@
  */
 import type { Actor } from "xstate";
 import type { NodeName } from "#machines/protocol/identifiers";
-import type { RingEnd, RingReply, RingRequest, VnodeCommand, VnodeReply } from "#machines/protocol/ring-messages";
+import {
+  type RingEnd,
+  type RingReply,
+  type RingRequest,
+  stampOf,
+  type VnodeCommand,
+  type VnodeReply,
+} from "#machines/protocol/ring-messages";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { RingTerm } from "#machines/protocol/ring-key";
 import type { Json } from "#machines/protocol/trace";
-import { openPlacements, remainingOf } from "#machines/request/counting";
+import { answersOf, askedPlacements, openPlacements, remainingOf } from "#machines/request/counting";
 import { type RequestMachine, requestMachine } from "#machines/request/machine";
-import type { RequestContext, RequestInput } from "#machines/request/types";
+import type { RequestContext, RequestInput, RequestSend } from "#machines/request/types";
 import { makeChart } from "../../runtime/actors.ts";
 import type { Tracer } from "../../runtime/tracer.ts";
 
@@ -31,11 +38,18 @@ export interface RingRequestsOptions {
   send(node: NodeName, command: VnodeCommand): void;
 }
 
+/** Where a request goes. `version` is that of the ring, for the vnodes' check (version-gate.ts). */
+export type RequestPlan = Omit<RequestInput, "req" | "op"> & { readonly version?: number };
+
 interface RunningRingRequest {
   readonly actor: Actor<RequestMachine>;
   readonly request: RingRequest;
   readonly cause: string;
   readonly ended: (result: RequestResult) => void;
+  readonly version: number | undefined;
+  readonly deadlineMs: number;
+  /** A read stays open after its response, for read repair. */
+  hasResponded: boolean;
   unfollow: () => void;
 }
 
@@ -46,6 +60,7 @@ export class RequestSupervisor {
   #req: number;
   /** The number of requests in this boot, which is part of each actor's id. */
   #count = 0;
+  #unanswered = 0;
 
   constructor(options: RingRequestsOptions) {
     this.#options = options;
@@ -53,32 +68,23 @@ export class RequestSupervisor {
     // The actions are provided once for all requests, because `provide` costs more than running a request.
     this.#machine = requestMachine.provide({
       actions: {
-        send: (_, { req, to }) => {
-          const request = this.#open.get(req)?.request;
-          if (request === undefined) return;
-          const { op, bucket, key, value, stamp } = request;
-          for (const { node, partition } of to) {
-            options.tracer.ringMessage("vnodeCommand", () => {
-              return { from: options.self, to: node, req, op, key: `partition ${partition}` };
-            });
-            options.send(node, { type: "vnodeCommand", req, partition, op, bucket, key, value, stamp });
-          }
+        send: (_, params) => this.#send(params),
+        respond: (_, { context }) => this.#respond(this.#open.get(context.req), resultOf(context)),
+        repair: (_, { body, ...params }) => {
+          const value = body.kind === "found" ? body.value : null;
+          this.#send(params, { op: value === null ? "delete" : "put", value, stamp: stampOf(body) });
         },
       },
     });
   }
 
+  /** The number of requests whose client waits. */
   get size(): number {
-    return this.#open.size;
+    return this.#unanswered;
   }
 
   /** Starts a request. `ended` is called once, unless the supervisor is stopped first. */
-  begin(
-    request: RingRequest,
-    input: Omit<RequestInput, "req" | "op">,
-    cause: string,
-    ended: (result: RequestResult) => void,
-  ): void {
+  begin(request: RingRequest, input: RequestPlan, cause: string, ended: (result: RequestResult) => void): void {
     const { clock, log, tracer, self } = this.#options;
     this.#req += 1;
     this.#count += 1;
@@ -94,7 +100,17 @@ export class RequestSupervisor {
         this.#finish(req, { end: "failed", replies: [], missing: [], message: String(error) });
       },
     });
-    const open: RunningRingRequest = { actor, request, cause, ended, unfollow: () => {} };
+    const open: RunningRingRequest = {
+      actor,
+      request,
+      cause,
+      ended,
+      version: input.version,
+      deadlineMs: clock.now() + input.timeoutMs,
+      hasResponded: false,
+      unfollow: () => {},
+    };
+    this.#unanswered += 1;
     this.#open.set(req, open);
     open.unfollow = tracer.followShortLived(id, "request", actor, (snapshot) =>
       formatForInspector((snapshot as { readonly context: RequestContext }).context),
@@ -109,13 +125,13 @@ export class RequestSupervisor {
     tracer.causedBy("");
   }
 
-  receive(from: NodeName, { req, partition, body }: VnodeReply): void {
+  receive(from: NodeName, { req, partition, body, incomplete }: VnodeReply): void {
     const open = this.#open.get(req);
     if (open === undefined) return;
     const { tracer, self } = this.#options;
     tracer.causedBy(open.cause);
     tracer.ringMessage("reply", () => ({ from, to: self, req, body: `${body.kind} of partition ${partition}` }));
-    open.actor.send({ type: "reply", from, req, partition, body });
+    open.actor.send({ type: "reply", from, req, partition, body, incomplete });
     this.#options.tracer.causedBy("");
   }
 
@@ -132,6 +148,23 @@ export class RequestSupervisor {
     }
   }
 
+  /** Starts all requests again whose client waits, because vnodes that know the new ring do not answer their commands. */
+  restart(plan: (request: RingRequest, timeoutMs: number) => RequestPlan): void {
+    for (const [req, open] of Array.from(this.#open)) {
+      if (open.hasResponded) continue;
+      const asked = askedPlacements(open.actor.getSnapshot().context).map(({ partition }) => partition);
+      this.#open.delete(req);
+      this.#unanswered -= 1;
+      open.unfollow();
+      open.actor.stop();
+      const timeoutMs = Math.max(1, open.deadlineMs - this.#options.clock.now());
+      // Vnodes of the first attempt may have applied a write, so its failure must not look like a refusal by all.
+      this.begin(open.request, plan(open.request, timeoutMs), open.cause, (result) =>
+        open.ended(result.end === "met" || result.missing.length > 0 ? result : { ...result, missing: asked }),
+      );
+    }
+  }
+
   /** Stops all requests without a response. Their clients run into their own timeouts. */
   stop(): void {
     for (const { actor, unfollow } of this.#open.values()) {
@@ -139,31 +172,51 @@ export class RequestSupervisor {
       actor.stop();
     }
     this.#open.clear();
+    this.#unanswered = 0;
+  }
+
+  /** @param write replaces the request's own operation. */
+  #send({ req, to }: RequestSend, write?: Pick<VnodeCommand, "op" | "value" | "stamp">): void {
+    const open = this.#open.get(req);
+    if (open === undefined) return;
+    const { tracer, self, send } = this.#options;
+    const { version, request } = open;
+    const { bucket, key, n } = request;
+    const { op, value, stamp } = write ?? request;
+    for (const { node, partition } of to) {
+      tracer.ringMessage("vnodeCommand", () => ({ from: self, to: node, req, op, key: `partition ${partition}` }));
+      send(node, { type: "vnodeCommand", req, partition, op, bucket, key, value, stamp, n, version });
+    }
   }
 
   #ended(req: number): void {
     const open = this.#open.get(req);
-    if (open === undefined) return;
-    const { context } = open.actor.getSnapshot();
-    const { outcome, replies } = context;
-    this.#finish(req, {
-      end: outcome === "open" ? "failed" : outcome,
-      replies,
-      missing: outcome === "met" ? [] : openPlacements(context).map(({ partition }) => partition),
-      message: "",
-    });
+    if (open !== undefined) this.#finish(req, resultOf(open.actor.getSnapshot().context));
   }
 
   #finish(req: number, result: RequestResult): void {
     const open = this.#open.get(req);
-    if (open === undefined) return;
     this.#open.delete(req);
-    open.unfollow();
+    open?.unfollow();
+    this.#respond(open, result);
+  }
+
+  #respond(open: RunningRingRequest | undefined, result: RequestResult): void {
+    if (open === undefined || open.hasResponded) return;
+    open.hasResponded = true;
+    this.#unanswered -= 1;
     const { tracer, self } = this.#options;
     const { cause, request } = open;
     tracer.ringMessage("response", () => ({ from: self, to: callerOf(cause), req: request.id, code: result.end }));
     open.ended(result);
   }
+}
+
+function resultOf(context: RequestContext): RequestResult {
+  const { outcome, replies } = context;
+  if (outcome === "met") return { end: "met", replies: answersOf(context), missing: [], message: "" };
+  const missing = [...new Set(openPlacements(context).map(({ partition }) => partition))];
+  return { end: outcome === "open" ? "failed" : outcome, replies, missing, message: "" };
 }
 
 /** Extracts the client from a trace cause of the form `<client>:<id>`. */
@@ -177,10 +230,10 @@ function textOf(term: RingTerm): string {
 
 /** Describes a request for the inspector: its preference list and the replies so far. It never includes a value. */
 function formatForInspector(context: RequestContext): { readonly [key: string]: Json } {
-  const { op, req, n, required, primaries, list, replies } = context;
+  const { op, req, n, required, primaries, replies } = context;
   return {
     ...{ op, req, n, required, primaries, remaining: remainingOf(context) },
-    preferenceList: list.map(({ partition, node, fallback }) => ({ partition, node, fallback })),
+    preferenceList: askedPlacements(context).map(({ partition, node, fallback }) => ({ partition, node, fallback })),
     replies: replies.map(({ partition, node, fallback, body }) => ({
       ...{ partition, node, fallback, kind: body.kind },
       ...(body.kind === "error" && { reason: body.reason }),

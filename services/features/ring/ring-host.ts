@@ -1,7 +1,7 @@
 /**
  * A node's part of the ring: it serves its vnodes, and coordinates quorum requests for clients.
  *
- * The supervisor starts the requests and then the vnodes, with the strategy rest-for-one. Any node can coordinate any request. Commands and replies
+ * The supervisor starts the requests and then the vnodes with their handoffs, with the strategy rest-for-one. Any node can coordinate any request. Commands and replies
  * between nodes use the peer channel.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
@@ -15,15 +15,24 @@ import type {
 } from "#machines/protocol/ring-messages";
 import { valueTooLarge } from "#machines/protocol/object";
 import type { Bus, Clock, Log, Random } from "#machines/protocol/ports";
-import { firstPartition, ownersOf, type Ring } from "#machines/protocol/ring";
+import { firstPartition } from "#machines/protocol/ring";
+import type { RingStatus } from "#machines/protocol/ring-status";
+import type { RingScan } from "#machines/protocol/ring-transfer";
+import { QuorateError } from "#machines/protocol/errors";
 import type { Settings } from "#machines/protocol/settings";
 import type { VnodeStore } from "#machines/protocol/vnode-store";
 import { Supervisor } from "../../runtime/supervision.ts";
 import type { Tracer } from "../../runtime/tracer.ts";
 import { hashOf } from "./key-hash.ts";
 import { FailureDetector } from "./failure-detector.ts";
-import { type RequestResult, RequestSupervisor } from "./requests.ts";
+import { type RequestPlan, type RequestResult, RequestSupervisor } from "./requests.ts";
 import { RingOutbox, type VnodeMessage } from "./ring-outbox.ts";
+import { Handoffs } from "./handoff/handoffs.ts";
+import type { MoveEnd } from "./handoff/polls.ts";
+import type { Replica } from "./replica/replica.ts";
+import { pageOf } from "./ring-scan.ts";
+import type { RingView } from "./ring-view.ts";
+import { VersionGate } from "./version-gate.ts";
 import { Vnodes } from "./vnodes.ts";
 
 export interface RingHostOptions {
@@ -36,7 +45,11 @@ export interface RingHostOptions {
   readonly tracer: Tracer;
   settings(): Settings;
   /** Returns the ring as this node currently knows it. */
-  ring(): Ring;
+  view(): RingView;
+  readonly moveEnd: MoveEnd;
+  /** Whether the node has announced that it supports handoff. */
+  supportsHandoff(node: NodeName): boolean;
+  countSent(entries: number): void;
 }
 
 const reqsPerBoot = 2 ** 40;
@@ -44,6 +57,12 @@ const reqsPerBoot = 2 ** 40;
 const replyOverheadBytes = 256;
 /** The failure detector's pings use this request id, which no request has. */
 const pingReq = 0;
+/** A request that arrives just before the ring runs, or before the node has stored its first ring, waits in steps of `startPollMs`. */
+const startPollMs = 20;
+const startPolls = 25;
+/** Handoffs yield to clients for this long after a command. */
+const busyMs = 1000;
+const notRunning: RingStatus = { state: "loading", keys: 0, tombstones: 0, toHandOff: 0, transfers: [] };
 
 export class RingHost {
   readonly #options: RingHostOptions;
@@ -52,6 +71,10 @@ export class RingHost {
   readonly #vnodes: Vnodes;
   readonly #supervisor: Supervisor;
   #requests: RequestSupervisor | null = null;
+  #handoffs: Handoffs | null = null;
+  readonly #gate = new VersionGate();
+  #usedAtMs = -Infinity;
+  #requestsBeforeStart = 0;
   readonly #waiting: (() => void)[] = [];
 
   constructor(options: RingHostOptions) {
@@ -69,7 +92,7 @@ export class RingHost {
       self: name,
       clock,
       settings,
-      nodes: () => ownersOf(options.ring()),
+      nodes: () => options.view().nodes,
       ping: (node) => this.#outbox.send(node, pingCommand),
     });
     const vnodes = `vnodes:${name}`;
@@ -77,7 +100,8 @@ export class RingHost {
       store,
       clock,
       settings,
-      partitions: () => options.ring().partitions,
+      partitions: () => options.view().ring.partitions,
+      opened: (replica) => this.#startHandoffs(replica),
       failed: (error) => this.#supervisor.failed(vnodes, error),
     });
     this.#supervisor = new Supervisor({
@@ -91,7 +115,7 @@ export class RingHost {
       },
       children: [
         { name: `requests:${name}`, start: async () => this.#startRequests(), stop: async () => this.#stopRequests() },
-        { name: vnodes, start: () => this.#vnodes.start(), stop: () => this.#vnodes.stop() },
+        { name: vnodes, start: () => this.#vnodes.start(), stop: () => this.#stopVnodes() },
       ],
     });
   }
@@ -116,6 +140,40 @@ export class RingHost {
 
   noteContact(node: NodeName): void {
     this.#failureDetector.noteContact(node);
+    this.#handoffs?.calls.noteContact(node);
+    this.#handoffs?.enableIfSupported();
+  }
+
+  viewChanged(before: RingView): void {
+    const { version } = this.#options.view();
+    this.#handoffs?.viewChanged();
+    if (version === before.version) return;
+    this.#gate.versionChanged(version);
+    this.#requests?.restart((request, timeoutMs) => this.#inputOf({ ...request, timeoutMs }));
+  }
+
+  status(): RingStatus {
+    return this.#handoffs?.status() ?? notRunning;
+  }
+
+  /** The reasons why the node is not ready to stand in for another one. */
+  problems(): string[] {
+    const nodes = this.#handoffs?.refillWaitsFor ?? [];
+    return nodes.length === 0 ? [] : [`${this.#options.name} still copies the ring's data from ${nodes.join(", ")}`];
+  }
+
+  /** @throws QuorateError CONFIG if the node has data of the ring that would not move, because the cluster has not enabled handoff. */
+  async checkRemoval(node: NodeName): Promise<void> {
+    const view = this.#options.view();
+    if (view.isFinalized || (await this.#handoffs?.calls.status(node, view))?.hasData !== true) return;
+    const remedy =
+      "upgrade all nodes and call quorate cluster finalize, or stop the node to remove it without its data";
+    throw new QuorateError("CONFIG", `node ${node} holds data of the ring, which cannot move yet: ${remedy}`);
+  }
+
+  scan(client: string, message: RingScan, forbidden: string | null): void {
+    const { view } = this.#options;
+    void pageOf(message, this.#vnodes.replica, view, forbidden).then((page) => this.#outbox.reply(client, page));
   }
 
   /** Handles the bus's report that a frame to `node` had no subscriber. */
@@ -124,33 +182,41 @@ export class RingHost {
     if (messages.length === 0) return;
     this.#failureDetector.gone(node);
     this.#requests?.undelivered(node, messages.filter(isCommand));
+    for (const message of messages) if (message.type === "ringAsk") this.#handoffs?.calls.undelivered(message);
   }
 
   receive(sender: NodeName, message: VnodeMessage): void {
-    if (message.type === "vnodeReply") {
-      this.#requests?.receive(sender, message);
-      return;
+    switch (message.type) {
+      case "vnodeReply":
+        return this.#requests?.receive(sender, message);
+      case "vnodeCommand":
+        return this.#gate.admit(this.#options.view().version, message, () => this.#execute(sender, message));
+      case "ringAsk":
+        return this.#handoffs?.receive(sender, message);
+      case "ringAnswer":
+        return this.#handoffs?.calls.receive(sender, message);
     }
-    const { req, partition } = message;
-    this.#vnodes.execute(message, (body) =>
-      this.#outbox.send(sender, { type: "vnodeReply", req, partition, body } satisfies VnodeReply),
-    );
   }
 
   /** Coordinates a client's request. @param forbidden the reason why access control refuses the request, or null if it is allowed. */
-  request(client: string, message: RingRequest, forbidden: string | null = null): void {
+  request(client: string, message: RingRequest, forbidden: string | null = null, polls = startPolls): void {
+    const { clock, view, settings } = this.#options;
+    const isStarting = this.#requests === null || view().owners.length === 0;
+    const mayWait = polls > 0 && message.timeoutMs > 2 * startPollMs;
+    if (isStarting && mayWait && this.#requestsBeforeStart < settings().maxRingRequests) {
+      this.#requestsBeforeStart += 1;
+      return void clock.setTimer(() => {
+        this.#requestsBeforeStart -= 1;
+        this.request(client, { ...message, timeoutMs: message.timeoutMs - startPollMs }, forbidden, polls - 1);
+      }, startPollMs);
+    }
     const refusal =
       forbidden === null ? this.#rejectReason(message) : ({ end: "FORBIDDEN", message: forbidden } as const);
     if (refusal !== null) return this.#respond(client, message, { ...nothing, ...refusal });
     this.#failureDetector.needed();
-    const { n, required, primaries, timeoutMs } = message;
-    const ring = this.#options.ring();
-    const first = firstPartition(hashOf(message), ring.partitions);
-    const input = { ring, first, n, required, primaries, timeoutMs, down: this.#failureDetector.down };
-    this.#requests?.begin(message, input, `${client}:${message.id}`, (result) =>
+    return this.#requests?.begin(message, this.#inputOf(message), `${client}:${message.id}`, (result) =>
       this.#respond(client, message, result),
     );
-    return undefined;
   }
 
   // ------------------------------------------------------------------------------------------------------------- inside
@@ -168,6 +234,42 @@ export class RingHost {
     });
   }
 
+  #startHandoffs(replica: Replica): void {
+    const { name: self, clock, random, tracer, settings, view, moveEnd, countSent, supportsHandoff } = this.#options;
+    this.#handoffs = new Handoffs({
+      ...{ self, clock, random, tracer, settings, view, moveEnd, countSent, replica },
+      allSupportHandoff: () => view().nodes.every(supportsHandoff),
+      isBusy: () => clock.now() - this.#usedAtMs < busyMs,
+      send: (node, message) => this.#outbox.send(node, message),
+    });
+    this.#handoffs.enableIfSupported();
+  }
+
+  #stopVnodes(): Promise<void> {
+    this.#handoffs?.stop();
+    this.#handoffs = null;
+    return this.#vnodes.stop();
+  }
+
+  #execute(sender: NodeName, command: VnodeCommand): void {
+    const { req, partition, op } = command;
+    if (op !== "ping") this.#usedAtMs = this.#options.clock.now();
+    // The state at the time of the read counts, and a command that waits for the store to open reads it later.
+    const wasIncomplete = this.#handoffs?.isIncomplete === true;
+    this.#vnodes.execute(command, (body) => {
+      const isIncomplete = op !== "ping" && (wasIncomplete || this.#handoffs?.isIncomplete === true);
+      const reply: VnodeReply = { type: "vnodeReply", req, partition, body };
+      this.#outbox.send(sender, isIncomplete ? { ...reply, incomplete: true } : reply);
+    });
+  }
+
+  #inputOf(request: RingRequest): RequestPlan {
+    const { n, required, primaries, timeoutMs } = request;
+    const { ring, former, version } = this.#options.view();
+    const first = firstPartition(hashOf(request), ring.partitions);
+    return { ring, former, version, first, n, required, primaries, timeoutMs, down: this.#failureDetector.down };
+  }
+
   #stopRequests(): void {
     this.#requests?.stop();
     this.#requests = null;
@@ -175,7 +277,7 @@ export class RingHost {
 
   #rejectReason(message: RingRequest): { readonly end: RingEnd; readonly message: string } | null {
     const { op, n, required, primaries, value, stamp } = message;
-    const ring = this.#options.ring();
+    const { ring, owners } = this.#options.view();
     const { partitions } = ring;
     const { maxRingRequests, maxValueBytes } = this.#options.settings();
     const refuse = (end: RingEnd, why: string) => ({ end, message: why });
@@ -188,7 +290,7 @@ export class RingHost {
       return refuse("INVALID_ARGUMENT", "a write without a stamp");
     if (value !== null && value.length > maxValueBytes)
       return refuse("INVALID_ARGUMENT", valueTooLarge(value.length, maxValueBytes));
-    if (ownersOf(ring).length === 0) return refuse("UNAVAILABLE", "the ring has no nodes");
+    if (owners.length === 0) return refuse("UNAVAILABLE", "the ring has no nodes");
     if (this.#requests === null) return refuse("UNAVAILABLE", "the ring does not run here now");
     if (this.#requests.size >= maxRingRequests)
       return refuse("UNAVAILABLE", `${maxRingRequests} ring requests run on ${this.#options.name} already`);
@@ -196,7 +298,7 @@ export class RingHost {
   }
 
   #respond(client: string, { id }: RingRequest, { end, replies, missing, message }: RequestResult): void {
-    const { partitions } = this.#options.ring();
+    const { partitions } = this.#options.view().ring;
     const parts = inParts(replies, this.#options.bus.maxFrameBytes / 2);
     parts.forEach((some, index) => {
       const part = index + 1;

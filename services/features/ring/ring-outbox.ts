@@ -4,11 +4,13 @@
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { RingResponse, VnodeCommand, VnodeReply } from "#machines/protocol/ring-messages";
+import type { RingAnswer, RingAsk, RingPage } from "#machines/protocol/ring-transfer";
 import type { Bus, Channel, Clock } from "#machines/protocol/ports";
 import { type OnSent, publishAll, push } from "../../runtime/publish.ts";
 import { SentFrames } from "../../runtime/sent-frames.ts";
 
-export type VnodeMessage = VnodeCommand | VnodeReply;
+export type VnodeMessage = VnodeCommand | VnodeReply | RingAsk | RingAnswer;
+type ClientMessage = RingResponse | RingPage;
 
 export interface RingOutboxOptions {
   readonly self: NodeName;
@@ -17,14 +19,14 @@ export interface RingOutboxOptions {
   /** Delivers a message whose destination is this node. */
   toSelf(message: VnodeMessage): void;
   /** Called when the bus refuses a message as too large. The message is lost, which the ring has to tolerate anyway. */
-  readonly onRefused: (channel: Channel, message: VnodeMessage | RingResponse, error: unknown) => void;
+  readonly onRefused: (channel: Channel, message: VnodeMessage | ClientMessage, error: unknown) => void;
 }
 
 export class RingOutbox {
   readonly #options: RingOutboxOptions;
   readonly #sent = new SentFrames<VnodeMessage>();
   #nodes = new Map<NodeName, VnodeMessage[]>();
-  #clients = new Map<string, RingResponse[]>();
+  #clients = new Map<string, ClientMessage[]>();
   #scheduled = false;
   #closed = false;
 
@@ -37,7 +39,7 @@ export class RingOutbox {
     this.#schedule();
   }
 
-  reply(client: string, message: RingResponse): void {
+  reply(client: string, message: ClientMessage): void {
     push(this.#clients, client, message);
     this.#schedule();
   }
@@ -77,7 +79,7 @@ export class RingOutbox {
     for (const [id, messages] of clients) this.#publish({ kind: "reply", id }, messages);
   }
 
-  #publish<M extends VnodeMessage | RingResponse>(channel: Channel, messages: readonly M[], onSent?: OnSent<M>): void {
+  #publish<M extends VnodeMessage | ClientMessage>(channel: Channel, messages: readonly M[], onSent?: OnSent<M>): void {
     publishAll(this.#options.bus, channel, messages, this.#options.onRefused, onSent);
   }
 }

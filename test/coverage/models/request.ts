@@ -37,11 +37,17 @@ const reply =
 
 export const requestModel = defineModel(requestMachine, {
   name: "request",
-  inputs: { quorum: input, firstDown: { ...input, down: ["n1"] }, all: { ...input, required: 3, primaries: 2 } },
+  inputs: {
+    quorum: input,
+    firstDown: { ...input, down: ["n1"] },
+    all: { ...input, required: 3, primaries: 2 },
+    read: { ...input, op: "get" },
+  },
   events: {
     reply: {
       ok: reply(ok),
       refusal: reply(full),
+      found: reply({ kind: "found", value: new Uint8Array([1]), stamp: { ms: 1, count: 0, writer: "c" } }),
       toAnother: reply(ok, { req: 6 }),
       ofStranger: reply(ok, { from: "n9" }),
     },
@@ -55,6 +61,7 @@ export const requestModel = defineModel(requestMachine, {
   },
   abstract: (context, { status }) =>
     status === "active" && {
+      op: context.op,
       remaining: remainingOf(context),
       list: context.list,
       replies: context.replies.map(({ partition, body }) => [partition, body.kind]),

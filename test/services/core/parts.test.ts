@@ -215,6 +215,7 @@ describe("settings", () => {
       { ringPartitions: 48 },
       { ringReplicas: 0 },
       { ringPingMs: 5 },
+      { ringSyncMs: 5 },
     ];
     expect(broken).toHaveLength(settingRelations.length);
     for (const [index, partial] of broken.entries()) {

@@ -16,7 +16,7 @@ async function make(commitMs = 5) {
   const disk: VnodeDisk = new Map();
   const failures: unknown[] = [];
   const store = new MemoryVnodeStore({ disk, defer: (write) => void clock.setTimer(write, commitMs) });
-  const settings = makeSettings({ maxValueBytes: 100, ringTombstoneMs: 10_000_000 });
+  const settings = makeSettings({ maxValueBytes: 100 });
   const vnodes = new Vnodes({
     ...{ store, clock, settings: () => settings, partitions: () => 64, failed: (error) => void failures.push(error) },
   });
@@ -135,22 +135,6 @@ describe("vnodes", () => {
     expect(bodies.map((body) => body.kind === "error" && body.reason)).toEqual(["storage", "storage"]);
     expect(failures.map(String)).toEqual(["Error: EIO"]);
     await vnodes.stop();
-  });
-
-  it("forget deletions after their time, and nothing else", async () => {
-    const { clock, disk, run, vnodes } = await make();
-    const now = clock.wall();
-    run("delete", at(now), null, 1);
-    run("put", at(now), "v", 2);
-    run("delete", at(now), null, 3);
-    await clock.advance(10);
-    await clock.advance(9_000_000);
-    expect(disk.size).toBe(3);
-    run("delete", at(now + 8_000_000), null, 3);
-    await clock.advance(6_000_000);
-    expect(new Set([...disk.keys()].map((name) => name.split(" ")[0]))).toEqual(new Set(["2", "3"]));
-    await vnodes.stop();
-    expect(clock.armed).toBe(0);
   });
 });
 

@@ -3,7 +3,7 @@ import type { VnodeAnswer } from "#machines/protocol/public-types";
 
 /** The error of a failed ring call. It carries the replies that did arrive. */
 export class RingError<T = unknown> extends QuorateError {
-  /** The vnodes' replies, in order of arrival. */
+  /** The vnodes' replies. */
   readonly replies: readonly VnodeAnswer<T>[];
   /** The ids of the partitions that did not reply. */
   readonly missing: readonly string[];

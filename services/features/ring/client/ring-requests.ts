@@ -156,17 +156,26 @@ export class RingRequests {
   }
 
   /** Starts the silence timer. If the node has sent nothing since the request, it is probed once. If it stays silent, another node gets the request. */
-  #armSilenceTimer(id: number, call: PendingRingCall, sent: SentRingRequest, wasProbed: boolean): void {
+  #armSilenceTimer(
+    id: number,
+    call: PendingRingCall,
+    sent: SentRingRequest,
+    wasProbed: boolean,
+    sinceMs = sent.atMs,
+  ): void {
     const { clock, deadlines } = this.#ports;
     const pauseMs = wasProbed
       ? probeTimeoutMs
       : Math.max(probeTimeoutMs, (call.deadlineMs() - sent.atMs) * silenceFraction);
     if (clock.now() + pauseMs >= call.deadlineMs()) return;
     call.silenceTimer = deadlines.set(clock.now() + pauseMs, () => {
-      if (call.sent !== sent || (this.#nodes.get(sent.node) ?? 0) > sent.atMs) return;
+      if (call.sent !== sent) return;
+      const heardAtMs = this.#nodes.get(sent.node) ?? 0;
+      // A node that has answered other requests may have failed since.
+      if (heardAtMs > sinceMs) return this.#armSilenceTimer(id, call, sent, false, heardAtMs);
       if (!wasProbed) {
         this.#locate();
-        this.#armSilenceTimer(id, call, sent, true);
+        this.#armSilenceTimer(id, call, sent, true, sinceMs);
         return;
       }
       this.#nodes.delete(sent.node);

@@ -1,6 +1,6 @@
-/** Builds the object that `client.ring(bucket)` returns. Each call returns one reply for each vnode, and the caller reconciles them. */
+/** Builds the object that `client.ring(bucket)` returns. Each call but `read` returns one reply for each vnode. */
 import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
-import type { RingOp, RingReply } from "#machines/protocol/ring-messages";
+import { newestFirst, type RingOp, type RingReply, stampOf } from "#machines/protocol/ring-messages";
 import { maxPartitions, partitionId } from "#machines/protocol/ring";
 import type { Clock } from "#machines/protocol/ports";
 import { StampClock } from "#machines/protocol/ring-stamp";
@@ -12,6 +12,7 @@ import type {
   RingOptions,
   VnodeAnswer,
 } from "#machines/protocol/public-types";
+import { RingBackupCalls } from "./ring-backup.ts";
 import { RingError } from "./ring-error.ts";
 import { checkKey, checkOptions, invalid, formatArgument, formatNumber } from "../../../rpc/arguments.ts";
 import { givenNames, ignoredByKeyReads, ignoredByKeyWrites } from "../../../rpc/shared-options.ts";
@@ -46,7 +47,7 @@ export function makeRings(
   const stamps = new StampClock(ports.writer, () => ports.clock.wall());
   const ring: QuorateClient["ring"] = (bucket, options = {}) =>
     makeRingClient(bucket, options, { ...ports, requests, stamps, defaultTimeoutMs: () => ports.timeoutMs });
-  return { requests, ring };
+  return { requests, ring, backup: new RingBackupCalls(ring, ports, requests) };
 }
 
 /** @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION. */
@@ -57,9 +58,15 @@ function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPo
   writeCounts(options);
 
   const read = async (op: "get" | "ping", key: RingTerm, call: RingCallOptions | undefined) =>
-    request<T>(ports, { op, bucket, key, value: null }, readCounts({ ...options, ...countsIn(call) }), call);
+    answersOf<T>(
+      { op, key },
+      await request(ports, { op, bucket, key, value: null }, readCounts({ ...options, ...countsIn(call) }), call),
+    );
   const write = async (op: "put" | "delete", key: RingTerm, value: Uint8Array | null, call?: RingCallOptions) =>
-    request<T>(ports, { op, bucket, key, value }, writeCounts({ ...options, ...countsIn(call) }), call);
+    answersOf<T>(
+      { op, key },
+      await request(ports, { op, bucket, key, value }, writeCounts({ ...options, ...countsIn(call) }), call),
+    );
 
   return {
     bucket,
@@ -69,6 +76,18 @@ function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPo
         throw invalid(`resolve takes a function that is called with the replies, not ${formatArgument(call.resolve)}`);
       const answers = await read("get", key, call);
       return call?.resolve === undefined ? answers : call.resolve(answers);
+    },
+    read: async (key, call) => {
+      checkTerm("the key", key);
+      const { replies } = await request(
+        ports,
+        { op: "get", bucket, key, value: null },
+        readCounts({ ...options, ...countsIn(call) }),
+        call,
+        optionNames,
+      );
+      const { body } = replies.toSorted(newestFirst)[0] ?? {};
+      return body?.kind === "found" ? (decodeValue(body.value, formatTerm(key)) as T) : undefined;
     },
     put: async (key, value, call) => {
       checkTerm("the key", key);
@@ -150,15 +169,16 @@ function checkCount(name: string, count: unknown, min: number): void {
 
 type RingCall = Pick<RingCommand, "op" | "bucket" | "key" | "value">;
 
-async function request<T>(
+async function request(
   ports: RingPorts,
   target: RingCall,
   counts: QuorumCounts,
   call: RingCallOptions | undefined,
-): Promise<VnodeAnswer<T>[]> {
+  names: readonly string[] = [...optionNames, "resolve"],
+): Promise<NonNullable<RingResult>> {
   const { requests, stamps, clock } = ports;
   const isWrite = target.op === "put" || target.op === "delete";
-  checkOptions(call, 1, [...optionNames, "resolve"], isWrite ? ignoredByKeyWrites : ignoredByKeyReads);
+  checkOptions(call, 1, names, isWrite ? ignoredByKeyWrites : ignoredByKeyReads);
   const beganMs = clock.now();
   const timeoutMs = (): number => call?.timeoutMs ?? ports.defaultTimeoutMs();
   const deadlineMs = (): number => beganMs + timeoutMs();
@@ -167,7 +187,7 @@ async function request<T>(
     const command: RingCommand = { ...target, ...counts, stamp: isWrite ? stamps.next() : null };
     const result = await requests.request(command, deadlineMs, call?.signal);
     for (const { body } of result?.replies ?? []) if ("stamp" in body && body.stamp !== null) stamps.saw(body.stamp);
-    if (result?.end === "met") return answersOf<T>(target, result);
+    if (result?.end === "met") return result;
     const isStale = result?.replies.some(({ body }) => body.kind === "error" && body.reason === "stale") === true;
     if (
       !isWrite ||
@@ -176,7 +196,7 @@ async function request<T>(
       attempt === maxAttempts ||
       clock.now() >= deadlineMs()
     ) {
-      const error = toRingError<T>(target, counts, result, timeoutMs());
+      const error = toRingError(target, counts, result, timeoutMs());
       if (!mayBeApplied || error.code === "UNKNOWN_OUTCOME") throw error;
       const message = `${error.message}; some vnodes may have applied an earlier attempt`;
       throw new RingError("UNKNOWN_OUTCOME", message, error.replies, error.missing);
@@ -185,8 +205,11 @@ async function request<T>(
   }
 }
 
-function answersOf<T>({ key }: RingCall, { partitions, replies }: NonNullable<RingResult>): VnodeAnswer<T>[] {
-  return replies.map((reply) => answerOf<T>(key, partitions, reply));
+function answersOf<T>(
+  { op, key }: Pick<RingCall, "op" | "key">,
+  { partitions, replies }: NonNullable<RingResult>,
+): VnodeAnswer<T>[] {
+  return (op === "get" ? replies.toSorted(newestFirst) : replies).map((reply) => answerOf<T>(key, partitions, reply));
 }
 
 function answerOf<T>(
@@ -195,16 +218,23 @@ function answerOf<T>(
   { partition, node, fallback, body }: RingReply,
 ): VnodeAnswer<T> {
   const place = { partition: partitionId(partitions, partition), node, fallback };
+  const stamp = stampOf(body);
   switch (body.kind) {
     case "ok":
       return { status: "ok", ...place };
     case "notFound":
-      return { status: "notFound", ...place, key };
+      return { status: "notFound", ...place, key, ...(stamp && { stamp }) };
     case "error":
       return { status: "error", ...place, reason: body.reason };
     case "found":
       try {
-        return { status: "found", ...place, key, value: decodeValue(body.value, formatTerm(key)) as T };
+        return {
+          status: "found",
+          ...place,
+          key,
+          value: decodeValue(body.value, formatTerm(key)) as T,
+          stamp: body.stamp,
+        };
       } catch {
         return { status: "error", ...place, reason: "damaged" };
       }
@@ -237,6 +267,11 @@ function toRingError<T>(target: RingCall, counts: QuorumCounts, result: RingResu
   const parts = [
     `${what}: ${valid} of ${counts.required} replies${end === "timeout" ? ` within ${timeoutMs} ms` : ""}`,
     ...(valid >= counts.required ? [`${counts.primaries} had to be of primaries`] : []),
+    ...new Set(
+      result.replies.flatMap((one) =>
+        one.incomplete === true ? `${one.node} is being refilled, and does not count` : [],
+      ),
+    ),
     ...(missing.length > 0 ? [`no reply from partition ${missing.join(", ")}`] : []),
     ...errors,
     ...(code === "UNKNOWN_OUTCOME" ? ["some vnodes may have applied it"] : []),

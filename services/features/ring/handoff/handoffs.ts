@@ -1,0 +1,207 @@
+/** The ring's background work on one node, from one opening of its store to the next: a handoff to each other node, the polls and the reaper. */
+import { QuorateError } from "#machines/protocol/errors";
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { Clock, Random } from "#machines/protocol/ports";
+import type { RingStatus } from "#machines/protocol/ring-status";
+import type { NodeProgress, RingAnswer, RingAsk, RingVerdict } from "#machines/protocol/ring-transfer";
+import type { Settings } from "#machines/protocol/settings";
+import type { Tracer } from "../../../runtime/tracer.ts";
+import type { Replica } from "../replica/replica.ts";
+import type { RingView } from "../ring-view.ts";
+import { Handoff, type HandoffHost, nothingAcknowledged } from "./handoff.ts";
+import { NodeCalls } from "./node-calls.ts";
+import { awaitMove, type MoveEnd, refill } from "./polls.ts";
+import { Sleeps } from "./ports.ts";
+import { reapForever } from "./reaper.ts";
+import { applyQuestion } from "./receive.ts";
+import { isForeign, isReleasable, release } from "./release.ts";
+
+export interface HandoffsOptions {
+  readonly self: NodeName;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly tracer: Tracer;
+  readonly replica: Replica;
+  readonly moveEnd: MoveEnd;
+  settings(): Settings;
+  view(): RingView;
+  /** Whether all nodes of a ring of fixed members have announced that they support handoff. */
+  allSupportHandoff(): boolean;
+  /** Whether clients have used this node's vnodes in the last moments. */
+  isBusy(): boolean;
+  countSent(entries: number): void;
+  send(node: NodeName, message: RingAsk | RingAnswer): void;
+}
+
+/** While clients use the ring, each running handoff of a node pauses this many times as long as its last step took, but at most `maxPauseMs`. */
+const pauseFactor = 3;
+const maxPauseMs = 250;
+const refused: RingVerdict = { kind: "refused" };
+
+export class Handoffs {
+  readonly calls: NodeCalls;
+  readonly #options: HandoffsOptions;
+  readonly #host: HandoffHost;
+  readonly #handoffs = new Map<NodeName, Handoff>();
+  /** The token with which each node has last asked for a complete handoff. */
+  readonly #tokens = new Map<NodeName, number>();
+  /** The checksum of the ring in which the handoffs run. */
+  #checksum: number | undefined;
+  #releasing: Promise<void> = Promise.resolve();
+  #isAwaitingMove = false;
+  #refillWaitsFor: readonly NodeName[] = [];
+
+  constructor(options: HandoffsOptions) {
+    const { self, clock, random, tracer, replica, settings, view, countSent } = options;
+    this.#options = options;
+    this.calls = new NodeCalls(clock, random.below(2 ** 48), options.send);
+    this.#host = {
+      ...{ self, clock, tracer, replica, settings, view, countSent, calls: this.calls, sleeps: new Sleeps(clock) },
+      pauseMs: (workMs) => (options.isBusy() ? Math.min(maxPauseMs, workMs * pauseFactor * this.#running()) : 0),
+      release: () => (this.#releasing = this.#releasing.then(() => release(this.#host, this.#acknowledgedUpTo))),
+    };
+  }
+
+  stop(): void {
+    this.#host.sleeps.close();
+    this.calls.close();
+    for (const handoff of this.#handoffs.values()) handoff.stop();
+    this.#handoffs.clear();
+  }
+
+  /** Starts the background work, once all nodes support it. */
+  enableIfSupported(): void {
+    const { replica, view, allSupportHandoff } = this.#options;
+    if (replica.isHashed || !replica.isOpen || view().owners.length === 0) return;
+    if (view().version > 0 ? view().isFinalized : allSupportHandoff() || replica.wasHashed) this.#spawn(this.#run());
+  }
+
+  viewChanged(): void {
+    this.enableIfSupported();
+    const { self, replica } = this.#options;
+    if (!replica.isLoaded) return;
+    const { nodes, checksum, former } = this.#options.view();
+    const isNewRing = checksum !== this.#checksum;
+    this.#checksum = checksum;
+    for (const [node, handoff] of this.#handoffs) {
+      if (nodes.includes(node)) continue;
+      handoff.stop();
+      this.#handoffs.delete(node);
+      this.#tokens.delete(node);
+    }
+    for (const node of nodes)
+      if (node !== self && !this.#handoffs.has(node)) this.#handoffs.set(node, new Handoff(this.#host, node));
+    // All acknowledgements are void before the first handoff of the new ring can delete anything.
+    if (isNewRing) for (const handoff of this.#handoffs.values()) handoff.acknowledgedUpTo = nothingAcknowledged;
+    if (isNewRing) for (const handoff of this.#handoffs.values()) handoff.restart();
+    this.#sync();
+    if (former !== undefined && !this.#isAwaitingMove) this.#spawn(this.#awaitMove());
+  }
+
+  receive(sender: NodeName, { req, ring, body }: RingAsk): void {
+    const { replica, view, send } = this.#options;
+    const answer = (verdict: RingVerdict): void => send(sender, { type: "ringAnswer", req, body: verdict });
+    // A removed node may hold writes whose tombstones were reaped.
+    const isReady = replica.isLoaded && ring === view().checksum && view().nodes.includes(sender);
+    if (body.kind === "status") return this.#answerStatus(sender, body.token, isReady, answer);
+    if (!isReady) return answer(refused);
+    try {
+      const indexes = applyQuestion(this.#host, body);
+      return replica.whenDurable((isDurable) => answer(isDurable ? { kind: "done", indexes } : refused));
+    } catch (error) {
+      replica.fail(error);
+      return answer(refused);
+    }
+  }
+
+  status(): RingStatus {
+    const status = { state: this.#state(), keys: 0, tombstones: 0, toHandOff: 0 };
+    for (const block of this.#options.replica.tree.blocks()) {
+      status.keys += block.entries - block.tombstones;
+      status.tombstones += block.tombstones;
+      if (isForeign(this.#host, block)) status.toHandOff += block.entries;
+    }
+    return { ...status, transfers: [...this.#handoffs.values()].flatMap(({ transfer }) => transfer ?? []) };
+  }
+
+  /** The nodes whose data this node needs before its replies count again. Empty if the ring has no data, or if this node is new in it. */
+  get refillWaitsFor(): readonly NodeName[] {
+    return this.isIncomplete ? this.#refillWaitsFor : [];
+  }
+
+  /** Whether replies of this node may lack writes that it has acknowledged. A node that is only about to get its first data has acknowledged none. */
+  get isIncomplete(): boolean {
+    const { self, replica, view } = this.#options;
+    return replica.isIncomplete && view().former?.owners.includes(self) !== false;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------- inside
+
+  readonly #acknowledgedUpTo = (node: NodeName): number =>
+    this.#handoffs.get(node)?.acknowledgedUpTo ?? nothingAcknowledged;
+
+  #spawn(work: Promise<void>): void {
+    work.catch((error: unknown) => this.#options.replica.fail(error));
+  }
+
+  async #run(): Promise<void> {
+    const { replica, view, random, settings } = this.#options;
+    await replica.startHashing(view);
+    if (!replica.isOpen) throw new QuorateError("CLOSED", "the vnodes' store is not open");
+    this.viewChanged();
+    this.#spawn(refill(this.#host, 1 + random.below(2 ** 48), (nodes) => void (this.#refillWaitsFor = nodes)));
+    this.#spawn(reapForever(this.#host));
+    for (;;) {
+      await this.#host.sleeps.sleep(settings().ringSyncMs);
+      this.#sync();
+    }
+  }
+
+  async #awaitMove(): Promise<void> {
+    this.#isAwaitingMove = true;
+    while (this.#options.view().former !== undefined) await awaitMove(this.#host, this.#options.moveEnd);
+    this.#isAwaitingMove = false;
+  }
+
+  #sync(): void {
+    const { replica, view } = this.#options;
+    for (const handoff of this.#handoffs.values()) handoff.sync();
+    // The end of a move makes entries releasable without any new acknowledgement.
+    const block = replica.tree.blocks().find((one) => isReleasable(this.#host, this.#acknowledgedUpTo, one));
+    const [owner = ""] = block === undefined ? [] : view().replicas(view().rangeOf(block.from), 1);
+    this.#handoffs.get(owner)?.release();
+  }
+
+  #running(): number {
+    const isRunning = ({ transfer }: Handoff): boolean =>
+      transfer?.state === "sending" || transfer?.state === "pausing";
+    return Math.max(1, [...this.#handoffs.values()].filter(isRunning).length);
+  }
+
+  #state(): string {
+    const { replica, view } = this.#options;
+    if (!replica.isHashed) return "disabled";
+    if (!replica.isLoaded) return "loading";
+    if (this.isIncomplete) return "refilling";
+    return view().former === undefined ? "settled" : "moving";
+  }
+
+  #answerStatus(sender: NodeName, token: number, isReady: boolean, answer: (progress: NodeProgress) => void): void {
+    const { self, replica, view } = this.#options;
+    const unready = { kind: "status", hasServed: false, hasMoved: false } as const;
+    if (token !== 0 && view().nodes.includes(sender) && this.#tokens.get(sender) !== token) {
+      this.#tokens.set(sender, token);
+      this.#handoffs.get(sender)?.restart();
+    }
+    if (!replica.isHashed)
+      return this.#spawn(replica.hasOldRecords().then((hasData) => answer({ ...unready, hasData })));
+    if (!isReady) return answer({ ...unready, hasData: true });
+    const isServed = (node: NodeName): boolean => node === self || this.#acknowledgedUpTo(node) !== nothingAcknowledged;
+    return answer({
+      kind: "status",
+      hasData: !replica.tree.isEmpty,
+      hasServed: isServed(sender),
+      hasMoved: !replica.isIncomplete && view().owners.every(isServed),
+    });
+  }
+}

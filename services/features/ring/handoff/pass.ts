@@ -1,0 +1,113 @@
+/**
+ * One attempt of a handoff: descends the hash tree from ranges to segments, offers the keys of the segments that differ, and sends the entries that
+ * the other node wants. It holds one batch in memory. When it ends, the other node has on disk what this node had for it at the start.
+ */
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { KeyVersion, RingEntry, Span } from "#machines/protocol/ring-transfer";
+import { maxPageBytes } from "#machines/protocol/vnode-store";
+import { type Cursor, pageRecords } from "../replica/replica.ts";
+import type { SumTree } from "../replica/sum-tree.ts";
+import type { RingView } from "../ring-view.ts";
+import type { HandoffPorts } from "./ports.ts";
+
+/** The ranges with entries that `node` owns, and that have changed after the tree's count of changes was `since`. */
+export function changedRanges(tree: SumTree, view: RingView, node: NodeName, since: number): Span[] {
+  const minNs = new Map<number, number>();
+  const changed = new Set<number>();
+  for (const { from, n, changedAt } of tree.changes > since ? tree.blocks() : []) {
+    const range = view.rangeOf(from);
+    if (n < view.minN(range, node)) continue;
+    // The other node may own keys with fewer replicas, which this node lacks. They must not enter its sum.
+    minNs.set(range, Math.min(n, minNs.get(range) ?? n));
+    if (changedAt > since) changed.add(range);
+  }
+  const width = view.segmentsPerRange;
+  return [...changed].map((range) => ({ from: range * width, to: (range + 1) * width, minN: minNs.get(range) ?? 1 }));
+}
+
+export class Pass {
+  /** The tree's count of changes when the pass began. */
+  readonly upTo: number;
+  readonly #ports: HandoffPorts;
+  readonly #to: NodeName;
+  readonly #view: RingView;
+  #ranges: Span[];
+  /** The runs of differing segments in the current range, and the position in the first. */
+  #runs: Span[] = [];
+  #cursor: Cursor | null = null;
+
+  constructor(ports: HandoffPorts, to: NodeName, since: number) {
+    this.#ports = ports;
+    this.#to = to;
+    this.#view = ports.view();
+    this.upTo = ports.replica.tree.changes;
+    this.#ranges = changedRanges(ports.replica.tree, this.#view, to, since);
+  }
+
+  /** Compares the ranges. @returns the number of entries in those that differ. */
+  async compare(): Promise<number> {
+    const { replica } = this.#ports;
+    // Scans see only durable entries.
+    await replica.durable();
+    this.#ranges = await this.#differing(this.#ranges);
+    return this.#entriesIn(this.#ranges);
+  }
+
+  /** Handles the next batch. @returns null if there is none. */
+  async step(): Promise<{ readonly checked: number; readonly sent: number } | null> {
+    if (this.#runs.length > 0) return this.#sendBatch();
+    const range = this.#ranges.shift();
+    if (range === undefined) return null;
+    const { minN } = range;
+    const segments = this.#ports.replica.tree.segmentsIn(range).map((from) => ({ from, to: from + 1, minN }));
+    const differing = new Set(await this.#differing(segments));
+    segments.forEach((segment, at) => {
+      if (!differing.has(segment)) return;
+      const run = differing.has(segments[at - 1] as Span) ? this.#runs.pop() : segment;
+      this.#runs.push({ from: (run ?? segment).from, to: segment.to, minN });
+    });
+    return { checked: this.#entriesIn(segments.filter((one) => !differing.has(one))), sent: 0 };
+  }
+
+  #entriesIn(spans: readonly Span[]): number {
+    return spans.reduce((sum, span) => sum + this.#ports.replica.tree.summarize(span).entries, 0);
+  }
+
+  async #differing(spans: readonly Span[]): Promise<Span[]> {
+    if (spans.length === 0) return [];
+    const { calls, replica } = this.#ports;
+    const indexes = await calls.ask(this.#to, this.#view, () => ({
+      kind: "compare",
+      spans: spans.map((span) => ({ ...span, sum: replica.tree.summarize(span).sum })),
+    }));
+    return indexes.flatMap((index) => spans[index] ?? []);
+  }
+
+  async #sendBatch(): Promise<{ readonly checked: number; readonly sent: number }> {
+    const { calls, replica } = this.#ports;
+    const versions: KeyVersion[] = [];
+    for (let run = this.#runs[0], bytes = 0; run !== undefined; run = this.#runs[0]) {
+      const { entries, next } = await replica.page(this.#cursor ?? { segment: run.from, key: "" }, run.to);
+      for (const { key, stamp, n, value } of entries) {
+        if (n < run.minN) continue;
+        versions.push({ key, stamp, n });
+        bytes += key.length + (value?.length ?? 0);
+      }
+      this.#cursor = next;
+      if (next === null) this.#runs.shift();
+      if (next !== null || versions.length >= pageRecords || bytes > maxPageBytes) break;
+    }
+    if (versions.length === 0) return { checked: 0, sent: 0 };
+    const wanted = await calls.ask(this.#to, this.#view, () => ({ kind: "offer", versions }));
+    const keys = wanted.flatMap((index) => versions[index]?.key ?? []);
+    if (keys.length > 0) await calls.ask(this.#to, this.#view, () => ({ kind: "store", entries: this.#entries(keys) }));
+    return { checked: versions.length, sent: keys.length };
+  }
+
+  #entries(keys: readonly string[]): RingEntry[] {
+    return keys.flatMap((key) => {
+      const entry = this.#ports.replica.entry(key);
+      return entry?.n === undefined ? [] : { key, stamp: entry.stamp, n: entry.n, value: entry.value };
+    });
+  }
+}

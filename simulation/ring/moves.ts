@@ -1,0 +1,284 @@
+/**
+ * A cluster whose ring changes while clients use it, in virtual time: joins, removals, outages, lost disks and an upgrade, with crashes in the
+ * middle of transfers. At most one node at a time has lost its data. Crashes and cuts have no such limit.
+ */
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { AdminClient } from "#machines/protocol/public-types";
+import type { RingStatus } from "#machines/protocol/ring-status";
+import { MemoryVnodeStore } from "#services/storage/vnode-memory";
+import type { Violation } from "../checkers/verdict.ts";
+import { Cluster, type SimulatedClient } from "../cluster.ts";
+import { type SeededRandom, streamOf } from "../random.ts";
+import { calmNetwork } from "../network.ts";
+import { judgeDisks } from "./convergence.ts";
+import { KeyHistory } from "./key-history.ts";
+import { drawWeather } from "./run.ts";
+
+export const ringEvents = [
+  "join",
+  "remove",
+  "removeDead",
+  "outage",
+  "cut",
+  "lostDisk",
+  "lostRing",
+  "blackout",
+] as const;
+export type RingEvent = (typeof ringEvents)[number];
+
+export interface RingMovesOptions {
+  readonly seed: string | number;
+  /** The events to draw from. Default: all. */
+  readonly events?: readonly RingEvent[];
+}
+
+export interface RingMovesResult {
+  readonly violations: readonly Violation[];
+  /** How often each event, and each outcome of a client's call, has occurred. */
+  readonly counts: Readonly<Record<string, number>>;
+  readonly traceHash: string;
+}
+
+const tombstoneMs = 2500;
+/** An absence of this length outlasts a tombstone's minimum life, the search for it and the wait before its removal. */
+const longAbsenceMs = 4 * tombstoneMs;
+/** The limit for late frames. A node with a lost disk stays down for longer, as it does in reality. */
+const lateMs = 300;
+const patienceMs = 120_000;
+const firstMembers = ["n1", "n2", "n3"];
+
+export async function simulateRingMoves(options: RingMovesOptions): Promise<RingMovesResult> {
+  const run = new RingMoves(options.seed);
+  await run.play(options.events ?? [...ringEvents, "remove"]);
+  return run.result();
+}
+
+class RingMoves {
+  readonly #cluster: Cluster;
+  readonly #random: SeededRandom;
+  readonly #history: KeyHistory;
+  readonly #operator: SimulatedClient;
+  readonly #counts: Record<string, number> = {};
+  readonly #isUpgraded: boolean;
+  #members: NodeName[] = [...firstMembers];
+  /** The nodes that a crash in a transfer has hit, and that have not started again. */
+  readonly #crashed = new Set<NodeName>();
+
+  constructor(seed: string | number) {
+    const random = streamOf(seed, "ring/moves");
+    this.#random = random;
+    this.#isUpgraded = random.chance(0.15);
+    this.#cluster = new Cluster({
+      ...{ seed, nodes: 6, ensembles: {}, members: firstMembers, upgradedAtMs: this.#isUpgraded ? 1 : 0 },
+      settings: {
+        ...{ ringPartitions: random.pick([8, 16, 64]), ringSyncMs: random.pick([300, 1000]) },
+        ...{ ringTombstoneMs: tombstoneMs, rootPeers: 3, restartMaxMs: 2000 },
+      },
+      vnodes: (disk, defer) => new MemoryVnodeStore({ disk, defer }),
+    });
+    this.#history = new KeyHistory(this.#cluster, random.pick([12, 24, 48]), streamOf(seed, "ring/workload"));
+    this.#operator = this.#cluster.client("operator");
+  }
+
+  result(): RingMovesResult {
+    const { violations, hash } = this.#cluster;
+    return { violations, counts: { ...this.#counts, ...this.#history.counts }, traceHash: hash.digest };
+  }
+
+  async play(events: readonly RingEvent[]): Promise<void> {
+    const [cluster, random, history] = [this.#cluster, this.#random, this.#history];
+    for (const name of firstMembers) cluster.start(name);
+    await this.#until("the cluster forms", () => cluster.leader("root") !== undefined && this.#haveJoined());
+    history.writeAll();
+    await this.#until("the first writes end", () => history.isIdle);
+    history.start(random.pick([25, 60]));
+    if (this.#isUpgraded) await this.#upgrade();
+    await this.#until("the ring starts", () => this.#everyRing(({ state }) => state === "settled"));
+    const weather = drawWeather(random);
+    cluster.network.conditions = { ...weather, lateUs: Math.min(weather.lateUs, lateMs * 1000) };
+    for (let left = random.between(2, 3); left > 0 && cluster.violations.length === 0; left -= 1) {
+      const drawn = random.pick(events);
+      const isRemoval = drawn === "remove" || drawn === "removeDead";
+      if (isRemoval && this.#members.length <= 3) await this.#happen("join");
+      await this.#happen(drawn);
+      await this.#pass(random.pick([0, 50, 500]));
+    }
+    history.stop();
+    cluster.network.conditions = calmNetwork;
+    const reapsAll = random.chance(0.3);
+    const isAtRest = ({ state, transfers, tombstones }: RingStatus): boolean =>
+      state === "settled" && transfers.length === 0 && (!reapsAll || tombstones === 0);
+    await this.#until("the ring comes to rest", () => history.isIdle && this.#everyRing(isAtRest));
+    let difference: string | null = null;
+    await this.#until(
+      () => `the replicas converge (${difference})`,
+      () => (difference = judgeDisks(cluster, this.#members, history)) === null,
+    );
+  }
+
+  // ------------------------------------------------------------------------------------------------------------- events
+
+  async #happen(event: RingEvent): Promise<void> {
+    const [cluster, random] = [this.#cluster, this.#random];
+    const losesData = event === "lostDisk" || event === "lostRing" || event === "removeDead";
+    // The root ensemble, too, survives only one loss at a time.
+    if (losesData) await this.#until("earlier losses are repaired", () => this.#isWhole());
+    else await this.#until("crashed nodes start", () => this.#crashed.size === 0);
+    const node = random.pick(this.#members);
+    const absenceMs = random.chance(0.25) ? longAbsenceMs : random.between(100, 2000);
+    this.#count(event);
+    if (event === "join") return this.#join();
+    if (event === "remove" || event === "removeDead") return this.#remove(node, event === "removeDead");
+    if (event === "cut") return this.#cut(node, absenceMs);
+    const down = event === "blackout" ? this.#members : [node];
+    for (const name of down) cluster.crash(name, random.pick([0, 100]));
+    await this.#pass(losesData ? 2 * lateMs : absenceMs);
+    if (event === "lostDisk") cluster.replaceDisk(node);
+    if (losesData) cluster.host(node).vnodeDisk.clear();
+    for (const name of down) cluster.start(name);
+    await this.#until("the nodes are back", () => this.#haveJoined());
+    return this.#maybeCrashInTransfer();
+  }
+
+  async #upgrade(): Promise<void> {
+    this.#count("upgrade");
+    for (const name of firstMembers) {
+      this.#cluster.crash(name);
+      await this.#pass(this.#random.between(10, 500));
+      this.#cluster.start(name);
+      await this.#pass(100);
+    }
+    await this.#ask("finalize", (admin) => admin.finalize());
+  }
+
+  async #join(): Promise<void> {
+    const free = this.#cluster.nodeNames.filter((name) => !this.#members.includes(name));
+    const joining = free.slice(0, this.#random.between(1, 3));
+    for (const name of joining) this.#cluster.start(name);
+    this.#members = [...this.#members, ...joining];
+    await this.#until("the nodes join", () => this.#haveJoined());
+    this.#maybeCrashInTransfer();
+  }
+
+  async #remove(node: NodeName, isDead: boolean): Promise<void> {
+    const cluster = this.#cluster;
+    // Nodes join through the first members, so two of those stay: one of them may lose its disk.
+    const mustStay = firstMembers.includes(node) && !firstMembers.every((name) => this.#members.includes(name));
+    const leaving = mustStay ? (this.#members.find((name) => !firstMembers.includes(name)) ?? node) : node;
+    if (isDead) cluster.crash(leaving);
+    this.#maybeCrashInTransfer();
+    await this.#ask(
+      `the removal of ${leaving}`,
+      (admin) => admin.remove(leaving, { timeoutMs: 3000 }),
+      "NOT_IN_CLUSTER",
+    );
+    this.#members = this.#members.filter((name) => name !== leaving);
+    cluster.crash(leaving);
+    cluster.replaceDisk(leaving);
+    cluster.host(leaving).vnodeDisk.clear();
+  }
+
+  async #cut(node: NodeName, forMs: number): Promise<void> {
+    const { network } = this.#cluster;
+    const links = this.#members.flatMap((other) =>
+      other === node ? [] : [[node, other] as const, [other, node] as const],
+    );
+    for (const [from, to] of links) network.cut(from, to);
+    await this.#pass(forMs);
+    for (const [from, to] of links) network.healLink(from, to);
+  }
+
+  /** Watches for a transfer in the next second, and crashes its sender or its receiver. */
+  #maybeCrashInTransfer(): void {
+    const [cluster, random] = [this.#cluster, this.#random];
+    if (!random.chance(0.6)) return;
+    const untilMs = cluster.nowMs + 1000;
+    const look = (): void => {
+      const from = random.pick(this.#members);
+      const transfer = this.#ringOf(from)?.transfers.find(({ state }) => state !== "backOff" && state !== "comparing");
+      const victim = transfer === undefined || random.chance(0.5) ? from : transfer.to;
+      if (transfer === undefined || !cluster.isUp(victim)) {
+        if (cluster.nowMs < untilMs) cluster.time.after(random.between(1000, 8000), look);
+        return;
+      }
+      this.#count("crashInTransfer");
+      this.#crashed.add(victim);
+      cluster.crash(victim, random.pick([0, 100]));
+      cluster.time.after(random.between(10, 1000) * 1000, () => {
+        this.#crashed.delete(victim);
+        if (this.#members.includes(victim)) cluster.start(victim);
+      });
+    };
+    look();
+  }
+
+  // ------------------------------------------------------------------------------------------------------------- inside
+
+  #count(name: string): void {
+    this.#counts[name] = (this.#counts[name] ?? 0) + 1;
+  }
+
+  #ringOf(name: NodeName): RingStatus | undefined {
+    return this.#cluster.node(name)?.status().ring;
+  }
+
+  #everyRing(holds: (ring: RingStatus) => boolean): boolean {
+    return this.#members.every((name) => {
+      const ring = this.#ringOf(name);
+      return ring !== undefined && holds(ring);
+    });
+  }
+
+  #haveJoined(): boolean {
+    return this.#members.every((name) => this.#cluster.node(name)?.status().membership.state === "enabled");
+  }
+
+  #isWhole(): boolean {
+    const cluster = this.#cluster;
+    const isReady = (name: NodeName): boolean => cluster.node(name)?.status().problems.length === 0;
+    const root = cluster.node(cluster.leader("root") ?? "")?.status().peers[0]?.views ?? [];
+    const isRootWhole =
+      root.length === 1 && root[0]?.length === 3 && root[0].every((peer) => cluster.hasDirectoryOf(peer));
+    return (
+      isRootWhole &&
+      this.#members.every(isReady) &&
+      this.#everyRing(({ state }) => state === "settled" || state === "moving")
+    );
+  }
+
+  /** Repeats an operator's call until it succeeds, or fails with the code `done`. */
+  async #ask(what: string, call: (admin: AdminClient) => Promise<unknown>, done = ""): Promise<void> {
+    const { api, clock } = this.#operator;
+    let outcome = "no answer";
+    const attempt = (): void =>
+      clock.enter(() => {
+        call(api.admin).then(
+          () => void (outcome = "ok"),
+          (error: Error & { readonly code?: string }) => {
+            outcome = error.code === done ? "ok" : error.message;
+            if (outcome !== "ok") this.#cluster.time.after(200_000, attempt);
+          },
+        );
+      });
+    attempt();
+    await this.#until(
+      () => `${what} ends (${outcome})`,
+      () => outcome === "ok",
+    );
+  }
+
+  #pass(ms: number): Promise<void> {
+    return this.#cluster.runUntil(this.#cluster.nowMs + ms);
+  }
+
+  async #until(what: string | (() => string), isDone: () => boolean): Promise<void> {
+    const cluster = this.#cluster;
+    for (const untilMs = cluster.nowMs + patienceMs; cluster.violations.length === 0 && !isDone();) {
+      await this.#pass(cluster.nowMs < untilMs - patienceMs + 200 ? 10 : 100);
+      if (cluster.nowMs < untilMs) continue;
+      const states = this.#members.map((name) => `${name}: ${JSON.stringify(this.#ringOf(name))}`).join("; ");
+      const text = `waited in vain until ${typeof what === "string" ? what : what()}. ${states}`;
+      cluster.violate({ judge: "ring-convergence", what: text, atMs: cluster.nowMs });
+    }
+  }
+}
