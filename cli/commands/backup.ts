@@ -155,9 +155,11 @@ function warnOfUnfinished(terminal: Terminal, ensembles: ReadonlySet<string>): P
 
 async function dump(dir: string, options: DumpOptions, terminal: Terminal): Promise<void> {
   const { mayHaveLostKeys, readDirectory } = await import("#services/storage/check/dump");
-  const { readRingEntries } = await import("#services/features/ring/ring-dump");
+  const { hasRingEntries, readRingEntries } = await import("#services/features/ring/ring-dump");
+  const hasRing = await hasRingEntries(dir);
   const directory = await readDirectory(dir);
-  const ring = readRingEntries(dir);
+  let closing: Promise<void> | undefined;
+  const closeDirectory = (): Promise<void> => (closing ??= directory.close());
   let ringEntries = 0;
   const ensembles: string[] = [];
   const progress = new Progress(terminal, options);
@@ -167,7 +169,7 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
     progress.erase();
     terminal.err(`left out, since it is damaged: ${showText(what)}\n`);
   };
-  async function* lines(firstOfRing: Awaited<ReturnType<typeof ring.next>>): AsyncGenerator<BackupLine> {
+  async function* lines(): AsyncGenerator<BackupLine> {
     for await (const found of directory.read()) {
       if ("ensemble" in found) {
         ensembles.push(found.ensemble);
@@ -179,25 +181,26 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
         progress.add(1, "count" in found ? 0 : found.key.length + found.value.length);
       }
     }
-    for (let next = firstOfRing; next.done !== true; next = await ring.next()) {
-      if ("damaged" in next.value) leaveOut(next.value.damaged);
+    // The ring's reader takes the directory's lock itself.
+    await closeDirectory();
+    for await (const found of hasRing ? readRingEntries(dir) : []) {
+      if ("damaged" in found) leaveOut(found.damaged);
       else {
         ringEntries += 1;
-        yield ringLine(next.value);
+        yield ringLine(found);
       }
     }
   }
   try {
     const unfinished = new Set<string>();
-    const first = await ring.next();
     const omits = allOmissions.filter((kind) => kind !== "ring");
     const count = await progress.during(() =>
       writeBackup(
         options.out,
         directory.cluster,
-        notingMarks(lines(first), unfinished),
+        notingMarks(lines(), unfinished),
         { omits },
-        first.done !== true,
+        hasRing,
       ),
     );
     printReport(await reportTerminal(terminal, options.out), options, {
@@ -209,8 +212,7 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
       ...warnOfUnfinished(terminal, unfinished),
     });
   } finally {
-    await ring.return(undefined);
-    await directory.close();
+    await closeDirectory();
   }
   progress.begin("checking the directory");
   const onProgress = (stage: string, share: number): void =>

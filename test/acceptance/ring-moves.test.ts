@@ -42,7 +42,7 @@ class Workload {
 
   async readAll(): Promise<void> {
     await Promise.all(keys.map((key) => eventually(`${key} is read`, () => this.#read(key))));
-    expect(this.wrong).toEqual([]);
+    if (this.wrong.length > 0) throw new Error(`reads returned ${this.wrong.join("; ")}`);
   }
 
   /** Reads all keys and writes half of them, again and again, until `event` has ended. */

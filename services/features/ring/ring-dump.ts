@@ -9,6 +9,13 @@ import { defaultReplicas } from "./replica/layout.ts";
 
 export type RingDumpItem = RingEntry | { readonly damaged: string };
 
+export async function hasRingEntries(dir: string): Promise<boolean> {
+  const entries = readRingEntries(dir);
+  const { done } = await entries.next();
+  await entries.return(undefined);
+  return done !== true;
+}
+
 /** A key may occur more than once. @throws QuorateError LOCKED if a node uses the directory. */
 export async function* readRingEntries(dir: string): AsyncGenerator<RingDumpItem> {
   const path = `${dir}/ring`;
