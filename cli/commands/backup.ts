@@ -195,13 +195,7 @@ async function dump(dir: string, options: DumpOptions, terminal: Terminal): Prom
     const unfinished = new Set<string>();
     const omits = allOmissions.filter((kind) => kind !== "ring");
     const count = await progress.during(() =>
-      writeBackup(
-        options.out,
-        directory.cluster,
-        notingMarks(lines(), unfinished),
-        { omits },
-        hasRing,
-      ),
+      writeBackup(options.out, directory.cluster, notingMarks(lines(), unfinished), { omits }, hasRing),
     );
     printReport(await reportTerminal(terminal, options.out), options, {
       file: options.out,

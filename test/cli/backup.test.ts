@@ -167,7 +167,7 @@ it("damage of the file is found before anything is written", async () => {
   await refuses(sound.subarray(0, sound.lastIndexOf("\n", sound.length - 2) + 1), "CORRUPT");
   await refuses(Buffer.concat([sound, sound]), "CORRUPT");
   await refuses(Buffer.from("hello\n"), "CONFIG");
-  await refuses(Buffer.from(sound.toString().replace('"format":1', '"format":2')), "CONFIG");
+  await refuses(Buffer.from(sound.toString().replace('"format":1', '"format":3')), "CONFIG");
   await refuses(Buffer.alloc(0), "CORRUPT");
   expect(await client.ensembles()).not.toContain("damaged");
 });
@@ -320,7 +320,7 @@ it.each(["", '{"quorate":"backup","format":1}\n'])("a file without line ends aft
 it("access rules are saved and restored on request, and a restore says what it has left out", async () => {
   const [plain, file] = [join(directory, "orders.backup"), join(directory, "access.backup")];
   expect((await quorate("restore", plain, "--as", "orders=r1")).out).toMatch(
-    /\nnot restored: locks.*ring; access rules\n$/,
+    /\nnot restored: locks.*counters; access rules\n$/,
   );
   expect((await quorate("restore", plain, "--as", "orders=r2", "--access")).err).toContain("has no access rules");
 

@@ -117,7 +117,14 @@ describe.each(messageTypes)("%s", (type) => {
     expect(reasonOf(wrapped(tuple))).toBe("accepted");
     expect(decodeFrame(wrapped([...tuple, null]), limit)).toMatchObject({ ok: true, skipped: 1 });
     // An older version does not send the last fields of these.
-    const least = tuple.length - (type === "located" ? 3 : type === "hello" || type === "change" ? 1 : 0);
+    const added: Partial<Record<MessageType, number>> = {
+      located: 4,
+      hello: 1,
+      change: 1,
+      vnodeCommand: 2,
+      vnodeReply: 1,
+    };
+    const least = tuple.length - (added[type] ?? 0);
     for (const changed of [tuple.slice(0, least - 1), ["__proto__", ...tuple.slice(1)], [], null])
       expect(reasonOf(wrapped(changed))).toMatch(/^expected /);
   });

@@ -25,6 +25,8 @@ const input: RequestInput = {
 };
 
 const ok: VnodeBody = { kind: "ok" };
+const found: VnodeBody = { kind: "found", value: new Uint8Array([1]), stamp: { ms: 1, count: 0, writer: "c" } };
+const notFound: VnodeBody = { kind: "notFound", stamp: null };
 const full: VnodeBody = { kind: "error", reason: "storage", stamp: null };
 
 /** Of whoever was asked and has not answered, the first. */
@@ -45,9 +47,9 @@ export const requestModel = defineModel(requestMachine, {
   },
   events: {
     reply: {
-      ok: reply(ok),
+      // In a read, only the first vnode has the key, so that the others need a repair.
+      ok: (at) => reply(at.context.op === "put" ? ok : at.context.replies.length === 0 ? found : notFound)(at),
       refusal: reply(full),
-      found: reply({ kind: "found", value: new Uint8Array([1]), stamp: { ms: 1, count: 0, writer: "c" } }),
       toAnother: reply(ok, { req: 6 }),
       ofStranger: reply(ok, { from: "n9" }),
     },
@@ -59,6 +61,7 @@ export const requestModel = defineModel(requestMachine, {
       other: { node: "n9", partitions: [0] },
     },
   },
+  limits: { perConfiguration: 2000 },
   abstract: (context, { status }) =>
     status === "active" && {
       op: context.op,
