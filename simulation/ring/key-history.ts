@@ -16,6 +16,8 @@ export class KeyHistory {
   readonly #random: SeededRandom;
   readonly #clients: readonly SimulatedClient[];
   readonly #writes = new Map<string, RingWrite[]>();
+  /** A third of the keys is never touched again, so that only handoff can move or heal them. */
+  readonly #used: readonly string[];
   #open = 0;
   #isRunning = false;
 
@@ -23,6 +25,7 @@ export class KeyHistory {
     this.#cluster = cluster;
     this.#random = random;
     this.keys = Array.from({ length: keys }, (_, index) => `k${index}`);
+    this.#used = this.keys.slice(0, Math.ceil((2 * keys) / 3));
     this.#clients = ["c1", "c2", "c3"].map((name) => cluster.client(name, callMs));
   }
 
@@ -39,12 +42,17 @@ export class KeyHistory {
     for (const key of this.keys) this.#write(key, false);
   }
 
-  /** A third of the keys is never touched again, so that only handoff can move or heal them. */
+  /** Writes or reads all keys that are in use at once, for the short moments in which a fault can show. */
+  burst(kind: "write" | "read"): void {
+    for (const key of this.#used)
+      if (kind === "read") this.#read(key);
+      else this.#write(key, this.#random.chance(0.3));
+  }
+
   start(meanMs: number): void {
-    const used = this.keys.slice(0, Math.ceil((2 * this.keys.length) / 3));
     const next = (): void => {
       if (!this.#isRunning) return;
-      const key = this.#random.pick(used);
+      const key = this.#random.pick(this.#used);
       if (this.#random.chance(0.6)) this.#read(key);
       else this.#write(key, this.#random.chance(0.3));
       this.#cluster.time.after(this.#random.exponential(meanMs) * 1000, next);

@@ -129,14 +129,27 @@ class RingMoves {
     this.#count(event);
     if (event === "join") return this.#join();
     if (event === "remove" || event === "removeDead") return this.#remove(node, event === "removeDead");
-    if (event === "cut") return this.#cut(node, absenceMs);
+    if (event === "cut") {
+      const heal = this.#cut(node);
+      await this.#pass(absenceMs);
+      return heal();
+    }
+    // A lost disk matters most if another replica has missed the last writes.
+    const lagging = losesData && random.chance(0.5) ? this.#members.find((name) => name !== node) : undefined;
+    const heal = lagging === undefined ? undefined : this.#cut(lagging);
+    if (event !== "outage") this.#history.burst("write");
+    await this.#pass(random.between(1, 30));
     const down = event === "blackout" ? this.#members : [node];
     for (const name of down) cluster.crash(name, random.pick([0, 100]));
-    await this.#pass(losesData ? 2 * lateMs : absenceMs);
+    await this.#pass(2 * lateMs);
+    if (event === "outage") this.#history.burst("write");
+    if (!losesData) await this.#pass(absenceMs);
     if (event === "lostDisk") cluster.replaceDisk(node);
     if (losesData) cluster.host(node).vnodeDisk.clear();
+    heal?.();
     for (const name of down) cluster.start(name);
     await this.#until("the nodes are back", () => this.#haveJoined());
+    this.#history.burst("read");
     return this.#maybeCrashInTransfer();
   }
 
@@ -157,6 +170,7 @@ class RingMoves {
     for (const name of joining) this.#cluster.start(name);
     this.#members = [...this.#members, ...joining];
     await this.#until("the nodes join", () => this.#haveJoined());
+    this.#history.burst(this.#random.pick(["read", "write"]));
     this.#maybeCrashInTransfer();
   }
 
@@ -173,19 +187,22 @@ class RingMoves {
       "NOT_IN_CLUSTER",
     );
     this.#members = this.#members.filter((name) => name !== leaving);
+    this.#history.burst("read");
     cluster.crash(leaving);
     cluster.replaceDisk(leaving);
     cluster.host(leaving).vnodeDisk.clear();
   }
 
-  async #cut(node: NodeName, forMs: number): Promise<void> {
+  /** Cuts a node off from the others. @returns what ends that. */
+  #cut(node: NodeName): () => void {
     const { network } = this.#cluster;
     const links = this.#members.flatMap((other) =>
       other === node ? [] : [[node, other] as const, [other, node] as const],
     );
     for (const [from, to] of links) network.cut(from, to);
-    await this.#pass(forMs);
-    for (const [from, to] of links) network.healLink(from, to);
+    return () => {
+      for (const [from, to] of links) network.healLink(from, to);
+    };
   }
 
   /** Watches for a transfer in the next second, and crashes its sender or its receiver. */

@@ -50,19 +50,19 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a handoff ends before it has sent anything", judge: "ring-lost", events: ["remove"], seed: 1 },
+    ...{ bug: "a handoff ends before it has sent anything", judge: "ring-lost", events: ["remove"], seed: 3 },
     plant: () => void vi.spyOn(Pass.prototype, "step").mockResolvedValue(null),
   },
   {
-    ...{ bug: "a node with a lost disk counts as a replica", judge: "ring-lost", events: ["cut", "lostRing"], seed: 1 },
+    ...{ bug: "a node with a lost disk counts as a replica", judge: "ring-lost", events: ["lostRing"], seed: 7 },
     plant: () => void vi.spyOn(Handoffs.prototype, "isIncomplete", "get").mockReturnValue(false),
   },
   {
-    ...{ bug: "a node acknowledges before its fsync", judge: "ring-lost", events: ["blackout"], seed: 1 },
+    ...{ bug: "a node acknowledges before its fsync", judge: "ring-lost", events: ["blackout"], seed: 7 },
     plant: () => void vi.spyOn(Replica.prototype, "whenDurable").mockImplementation((callback) => callback(true)),
   },
   {
-    ...{ bug: "tombstones are reaped while a node is away", judge: "ring-returned", events: ["outage"], seed: 1 },
+    ...{ bug: "tombstones are reaped while a node is away", judge: "ring-returned", events: ["outage"], seed: 13 },
     plant: () =>
       wrap(
         NodeCalls.prototype,
@@ -78,7 +78,7 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a restarted node is given nothing", judge: "ring-convergence", events: ["lostRing"], seed: 1 },
+    ...{ bug: "a restarted node is given nothing", judge: "ring-convergence", events: ["lostRing"], seed: 2 },
     plant: () =>
       void vi.spyOn(Handoff.prototype, "restart").mockImplementation(function (this: Handoff) {
         this.sync();
@@ -99,7 +99,6 @@ describe("the ring's checkers", () => {
       if (violations.some((violation) => violation.judge === judge)) caught = seed;
       vi.clearAllMocks();
     }
-    console.log("CAUGHT", judge, events, caught);
     expect(caught).toBeDefined();
   });
 });
