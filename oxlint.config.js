@@ -48,6 +48,7 @@ const portFiles = [
   "visualizer/page/**", // runs in a browser, for people
   "coverage/run/waiting.ts", // waits for systems that are no part of a node
   "coverage/freeze.ts", // makes time and chance of others stand still
+  "services/storage/level-database.ts", // implements the port Database
   "test/**",
   "bench/**",
 ];

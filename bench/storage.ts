@@ -1,6 +1,6 @@
 /**
- * What a commit of the store on disk costs, beside what it is made of: a bare fdatasync of as many bytes, and a bare synced
- * LevelDB batch of as many records of the same sizes. Interleaved rounds of one run, medians: carry ratios, not figures.
+ * What a commit of the store on disk costs, beside a bare fdatasync of as many bytes.
+ * Interleaved rounds of one run, medians: carry ratios, not figures.
  *
  * Run: npm run build && node dist/bench/storage.js
  */
@@ -8,20 +8,16 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { Level } from "level";
 import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { StoredObject } from "#machines/protocol/object";
 import { contentHash } from "#services/storage/content-hash";
 import { nodeFiles } from "#services/storage/node-files";
-import { encodeObject, objectKeyOf } from "#services/storage/object-codec";
 import { openStorage } from "#services/storage/open";
 
 const rounds = 15;
 const commitsARound = 100;
 const keys = 1000;
 const value = Buffer.alloc(128, 7);
-/** About as long as a tree segment of one key. */
-const segment = Buffer.alloc(70, 7);
 
 /** The n-th of the objects that are written, over and over, under `keys` keys. */
 function objectAt(n: number): StoredObject {
@@ -39,8 +35,6 @@ async function makeContenders(dir: string): Promise<{ contenders: Contender[]; c
   const file = await nodeFiles.open(join(dir, "raw"));
   await file.write(Buffer.alloc(1 << 20), 0);
   await file.datasync();
-  const db = new Level<Buffer, Buffer>(join(dir, "bare"), { keyEncoding: "buffer", valueEncoding: "buffer" });
-  await db.open();
   const store = openStorage({ dir: join(dir, "store"), cluster: "bench", node: "n1", backend: "level" });
   await store.open();
   const none = { records: new Map<string, PeerRecord>(), removed: [] };
@@ -60,18 +54,6 @@ async function makeContenders(dir: string): Promise<{ contenders: Contender[]; c
       },
     },
     {
-      name: "bare batch",
-      write: async (count) => {
-        const batch = db.batch();
-        for (let at = 0; at < count; at++) {
-          const object = objectAt(n++);
-          const objectKey = objectKeyOf("demo", object.key);
-          batch.put(objectKey, encodeObject(objectKey, object)).put(Buffer.from(`s${object.key}`), segment);
-        }
-        await batch.write({ sync: true });
-      },
-    },
-    {
       name: "commit",
       write: (count) =>
         store.commit({
@@ -86,7 +68,6 @@ async function makeContenders(dir: string): Promise<{ contenders: Contender[]; c
   ];
   const close = async () => {
     await file.close();
-    await db.close();
     await store.close();
   };
   return { contenders, close };
@@ -122,10 +103,10 @@ async function benchStorage(count: number): Promise<Map<string, number>> {
 async function printStorageBench(): Promise<void> {
   for (const count of [1, 64]) {
     const times = await benchStorage(count);
-    const bare = times.get("bare batch") ?? Number.NaN;
+    const bare = times.get("fdatasync") ?? Number.NaN;
     for (const [name, micros] of times) {
       const line = [`${count} objects`.padEnd(12), name.padEnd(20), `${micros.toFixed(0)} µs`.padStart(9)];
-      console.log(`${line.join("")}${(micros / bare).toFixed(2).padStart(7)} x bare batch`);
+      console.log(`${line.join("")}${(micros / bare).toFixed(2).padStart(7)} x fdatasync`);
     }
   }
 }

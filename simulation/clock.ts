@@ -37,7 +37,8 @@ export class VirtualTime {
   #cancelled = 0;
   #deferred: (() => void)[] = [];
   #deferredFrom = 0;
-  #settled = false;
+  /** The rounds of promise jobs that are due before the next event. */
+  #rounds = 0;
 
   at(atUs: number, run: () => void): Due {
     const due: Due = { atUs: Math.max(this.nowUs, Math.ceil(atUs)), order: this.#order, run };
@@ -63,28 +64,27 @@ export class VirtualTime {
     this.#deferred.push(run);
   }
 
-  /** To be called by whoever settles a promise that node or client code may await. */
-  settled(): void {
-    this.#settled = true;
+  /** To be called by whoever settles a promise that node or client code may await. @param rounds more for a long chain of awaits. */
+  settled(rounds: number = fullDrain): void {
+    if (rounds > this.#rounds) this.#rounds = rounds;
   }
 
   /** Runs every event that is due until `untilUs`; ends early, without moving on, once `done` says so. */
   async runUntil(untilUs: number, done?: () => boolean): Promise<void> {
     for (;;) {
       // Not in a function of its own, which would have a promise of its own.
-      if (this.#settled) {
-        this.#settled = false;
-        for (let left = fullDrain; left > 0; left -= 1) await nothing;
+      while (this.#rounds > 0) {
+        this.#rounds -= 1;
+        await nothing;
       }
       const deferred = this.#nextDeferred();
       if (deferred !== undefined) {
         deferred();
         continue;
       }
-      this.#settled = false;
       for (let left = shortDrain; left > 0; left -= 1) await nothing;
       // The drain may have deferred or settled something: that belongs to the present instant.
-      if (this.#settled || this.#deferredFrom < this.#deferred.length) continue;
+      if (this.#rounds > 0 || this.#deferredFrom < this.#deferred.length) continue;
       if (done?.() === true) return;
       const next = this.#pop(untilUs);
       if (next === undefined) break;

@@ -42,6 +42,8 @@ export interface Setup {
   /** Conditions while no fault changes them. */
   readonly network: LinkConditions;
   readonly disk: DiskConditions;
+  /** Each start of a node draws how often its store takes checkpoints, and which values stay in the log. By default each commit is a checkpoint. */
+  readonly variesStores?: boolean;
   /** The time of an fsync on each node with a slow disk, from the first fault to the end of the run. */
   readonly fsyncMs?: Readonly<Record<NodeName, number>>;
 }
@@ -166,6 +168,7 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
     nodeSettings,
     network,
     disk,
+    ...(schedule === undefined && streamOf(seed, "stores").chance(0.9) ? { variesStores: true } : {}),
     ...(options.fsyncMs === undefined ? {} : { fsyncMs: drawSlowDisks(seed, names, options.fsyncMs) }),
   };
   const restarts = upgradedAtMs === 0 ? [] : planRestarts(names, upgradedAtMs);

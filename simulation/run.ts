@@ -95,6 +95,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
     settings: setup.settings,
     upgradedAtMs,
     modifiers,
+    variesStores: setup.variesStores === true,
     freeze: options.freeze ?? false,
     ...(options.recode === undefined ? {} : { recode: options.recode }),
     ...(options.onLog === undefined ? {} : { onLog: options.onLog }),

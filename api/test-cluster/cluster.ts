@@ -6,7 +6,7 @@ import type { Bus } from "#machines/protocol/ports";
 import type { ClientOptions, QuorateClient, QuorateNode } from "#machines/protocol/public-types";
 import type { Settings } from "#machines/protocol/settings";
 import { checkName, formatArgument, invalid } from "#services/rpc/arguments";
-import { MemoryDisk } from "#services/storage/memory-storage";
+import { MemoryDisk } from "#services/storage/memory-disk";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { assembleClient } from "../wiring/assemble-client.ts";
 import { userOf } from "../wiring/nats-target.ts";

@@ -2,12 +2,13 @@
 import { debuglog } from "node:util";
 import { QuorateError } from "#machines/protocol/errors";
 import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
-import type { Bus, Clock, Log, OpenReport } from "#machines/protocol/ports";
+import type { Bus, Clock, Log } from "#machines/protocol/ports";
 import type { QuorateNode } from "#machines/protocol/public-types";
 import type { Settings } from "#machines/protocol/settings";
 import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
-import { type MemoryDisk, MemoryStorage } from "#services/storage/memory-storage";
+import type { AttachedDisk, MemoryDisk } from "#services/storage/memory-disk";
+import { Store } from "#services/storage/store";
 import { MemoryVnodeStore, type VnodeDisk } from "#services/storage/vnode-memory";
 import type { MemoryNetwork } from "#transport/memory-bus";
 import { toPublicNode } from "../wiring/public-node.ts";
@@ -32,27 +33,18 @@ function logOf(name: NodeName): Log {
   return { write: (level, message, fields = {}) => debug("%s %s: %s %j", name, level, message, fields) };
 }
 
-/** A store that cannot be opened after a kill. Promise callbacks of a killed node still run, and must not open the disk that the next boot needs. */
-class KillableStorage extends MemoryStorage {
-  isKilled = false;
-
-  override async open(): Promise<OpenReport> {
-    if (this.isKilled) throw new QuorateError("CLOSED", "the node was killed");
-    return super.open();
-  }
-}
-
 export class NodeProcess {
   /** The node as a test sees it. Its pending and later calls fail with CLOSED when it is killed. */
   readonly node: QuorateNode;
   readonly #host: Host;
   readonly #clock: HaltableClock;
   readonly #bus: Bus;
-  readonly #storage: KillableStorage;
+  readonly #disk: AttachedDisk;
   readonly #running: RunningNode;
   /** One function for each pending call, which rejects that call when the node is killed. */
   readonly #onKill = new Set<() => void>();
   #isStopping = false;
+  #isKilled = false;
 
   constructor(host: Host) {
     const { name, members, settings, network, disk, vnodeDisk } = host;
@@ -62,17 +54,18 @@ export class NodeProcess {
     const boot = makeId("b", systemRandom);
     this.#host = host;
     this.#bus = network.bus(name, boot, nodesUser);
-    this.#storage = new KillableStorage({ cluster, node: name, disk, defer });
+    this.#disk = disk.attach(() => new Promise((resolve) => defer(resolve)));
+    const storage = new Store(this.#disk, { cluster, node: name });
     this.#running = createNode({
       ...{ name, cluster, boot, members, settings, ensembles: {}, log: logOf(name), stopsAtOnce: true },
-      ...{ clock: this.#clock, random: systemRandom, bus: this.#bus, storage: this.#storage },
+      ...{ clock: this.#clock, random: systemRandom, bus: this.#bus, storage },
       vnodes: new MemoryVnodeStore({ disk: vnodeDisk, defer }),
     });
     this.node = this.#killable(toPublicNode(this.#running, this.#bus, () => (this.#isStopping = true)));
   }
 
   get isRunning(): boolean {
-    return !this.#storage.isKilled && !this.#isStopping;
+    return !this.#isKilled && !this.#isStopping;
   }
 
   /**
@@ -88,11 +81,11 @@ export class NodeProcess {
     }
   }
 
-  /** Kills the node at once: it sends nothing more, and its storage commits that are not durable yet are lost. */
+  /** Kills the node at once: it sends nothing more, and writes nothing more to its disk. */
   kill(): void {
-    if (this.#storage.isKilled) return;
-    this.#storage.isKilled = true;
-    this.#host.disk.cutOff();
+    if (this.#isKilled) return;
+    this.#isKilled = true;
+    this.#disk.cutOff();
     this.#clock.halt();
     void this.#bus.close();
     for (const end of this.#onKill) end();
@@ -107,13 +100,13 @@ export class NodeProcess {
       ...(Object.fromEntries(guarded) as typeof calls),
       name,
       status: () => {
-        if (this.#storage.isKilled) throw this.#killedError();
+        if (this.#isKilled) throw this.#killedError();
         return status();
       },
       // If the node is killed during a graceful stop, `stop` resolves, because the node is down either way.
       stop: () =>
         this.#untilKilled(stop).catch((error: unknown) => {
-          if (!this.#storage.isKilled) throw error;
+          if (!this.#isKilled) throw error;
         }),
       // This promise stays pending after a kill, as it does on a stopped node, because programs do not expect it to reject.
       whenRemoved: calls.whenRemoved,
@@ -124,7 +117,7 @@ export class NodeProcess {
   #untilKilled<T>(call: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const end = (): void => reject(this.#killedError());
-      if (this.#storage.isKilled) return end();
+      if (this.#isKilled) return end();
       const result = call().finally(() => this.#onKill.delete(end));
       this.#onKill.add(end);
       return void result.then(resolve, reject);

@@ -5,6 +5,7 @@ import { makeSettings, restartWaitMs } from "#machines/protocol/settings";
 import { enterCluster } from "#services/node/join-cluster";
 import { createNode } from "#services/node/node";
 import type { NodeOptions, QuorateNode } from "#machines/protocol/public-types";
+import { openIfVolatile } from "#services/storage/backend";
 import { DirectoryLock } from "#services/storage/lock/directory-lock";
 import { openStorage, openVnodes } from "#services/storage/open";
 import { logOf, type MakeBus } from "./assemble-client.ts";
@@ -24,8 +25,11 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
   const lock = new DirectoryLock(dataDir);
   let releaseDirectory: (() => Promise<void>) | undefined;
   try {
+    const { backend: given = "level" } = options;
+    const db = typeof given === "function" ? await openIfVolatile(given, dataDir) : undefined;
+    const backend = db === undefined ? given : "memory";
     // The node locks its directory before it serves any request. It keeps the lock while it reopens its store after a disk error.
-    if (options.backend !== "memory") releaseDirectory = await lock.hold();
+    if (backend !== "memory") releaseDirectory = await lock.hold();
     const storage = openStorage({
       dir: dataDir,
       lock,
@@ -33,13 +37,14 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       node: name,
       restartWaitMs: restartWaitMs(settings),
       clock: systemClock,
-      backend: options.backend ?? "level",
+      backend,
+      memory: { db },
       onEvent: (event) => log.write("warn", event.what, { type: event.type }),
     });
     const vnodes = openVnodes({
       dir: dataDir,
       lock,
-      backend: options.backend ?? "level",
+      backend,
       onLost: (what) => log.write("warn", what),
     });
     const ensembles = options.ensembles ?? {};

@@ -43,7 +43,7 @@ export function checkNodeOptions(options: NodeOptions): void {
   if (options.join !== undefined && options.members !== undefined) refuse("members and join exclude each other");
   for (const [ensemble, config] of Object.entries(options.ensembles ?? {})) checkEnsemble(ensemble, config);
   checkModifiers(options.modifiers);
-  checkChoice("backend", options.backend, backends);
+  if (typeof options.backend !== "function") checkChoice("backend", options.backend, backends);
   checkChoice("logLevel", options.logLevel, logLevels);
   if (options.thread !== undefined && typeof options.thread !== "boolean") refuse("thread takes true or false");
   checkLogger(options.log);

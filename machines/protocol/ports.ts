@@ -148,8 +148,6 @@ export interface WriteBatch {
   readonly dropped?: readonly { readonly ensemble: EnsembleName; readonly segment: number }[];
   /** An immutable index of `objects` and `removed` (as null), which serves reads until the batch is durable. */
   readonly byKey?: WritesByKey;
-  /** Whether the feature `value-log` is enabled. Only then may the store use the value log, which older versions cannot read. */
-  readonly mayUseValueLog?: boolean;
   /** Replaces the manager's state. It is opaque to the store, and is protected like the peer records. */
   readonly manager?: Uint8Array;
 }
@@ -187,7 +185,7 @@ export interface ScannedKey {
   /** Zero if the record is damaged. */
   readonly ballot: Ballot;
   readonly isDeleted: boolean;
-  /** Absent if the object was not read, for example because its value is in the value log. */
+  /** Absent if the object was not read, for example because its value is large. */
   readonly object?: StoredObject;
 }
 
@@ -212,13 +210,21 @@ export interface DamageReport {
   }[];
 }
 
+/** Receives what an open store finds in the background. */
+export interface StorageWatcher {
+  /** An object of the ensemble is damaged. `verify` identifies it. */
+  damaged(ensemble: EnsembleName, what: string): void;
+  /** The store cannot write any more, and has to be closed and opened again. */
+  failed(error: unknown): void;
+}
+
 /**
  * A node's store. Reads see every resolved and every pending `commit`. One commit is in progress at a time. The store knows an ensemble by its id
  * (ensemble-id.ts), also in the labels of peers.
  */
 export interface Storage {
   /** @throws QuorateError LOCKED, CORRUPT, CONFIG. */
-  open(): Promise<OpenReport>;
+  open(watcher?: StorageWatcher): Promise<OpenReport>;
   record(peerLabel: string): PeerRecord | undefined;
   /** The labels of all peer records. */
   labels(): readonly string[];
@@ -231,13 +237,13 @@ export interface Storage {
   /** Like `read`, but returns only the tree entry, and does not read the object. */
   leaf(ensemble: EnsembleName, key: string): LeafResult;
   /**
-   * Visits the durable records of a range in key order, until `visit` returns false. The tree is not consulted, so a
+   * Visits the stored records of a range in key order, until `visit` returns false. The tree is not consulted, so a
    * record can be stale or missing. If a store lacks this method, each page of a list reads the whole tree.
    */
   scan?(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void>;
   /** Temporarily keeps a copy of the bytes outside the process's memory. Returns null if that is not possible. */
   spill?(bytes: Uint8Array): SpillHandle | null;
-  /** Whether `open` found damaged objects under an intact tree. `verify` identifies them. */
+  /** Whether the store has found damaged objects under an intact tree. `verify` identifies them. */
   hasDamage?(ensemble: EnsembleName): boolean;
   /** The size of the ensemble's objects, or undefined while they are being counted. */
   size?(ensemble: EnsembleName): EnsembleSize | undefined;
@@ -247,7 +253,7 @@ export interface Storage {
   pages(ensemble: EnsembleName, level: number, indices: readonly number[]): TreeRead<InnerPage>;
   /** Reads segments with their entries. */
   segments(ensemble: EnsembleName, indices: readonly number[]): TreeRead<SegmentPage>;
-  /** Verifies the tree's inner pages, and returns the damaged ones. */
+  /** Verifies a bounded number of the tree's inner pages that are not in memory yet, and returns the damaged ones. */
   verifyUpper(ensemble: EnsembleName): Promise<readonly TreeDamage[]>;
   /**
    * Rebuilds damaged inner pages in memory from the segments, then verifies every segment, and every object against its

@@ -147,11 +147,21 @@ export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
   /** The functions that clients can apply by name with `modifyWith`. Pass the same functions to all nodes. */
   readonly modifiers?: Readonly<Record<string, Modifier>>;
   readonly settings?: Partial<Settings>;
-  /** `level` (default) stores objects in LevelDB under `dataDir`. `memory` loses them when the process ends. */
-  readonly backend?: "level" | "memory";
+  /**
+   * `level` (default) stores objects in LevelDB under `dataDir`. `memory` loses them when the process ends. A function returns a new `abstract-level`
+   * database in place of LevelDB; `location` is a folder inside `dataDir`. docs/STORAGE.md lists what the database must guarantee.
+   */
+  readonly backend?: "level" | "memory" | ((location: string) => LevelBackend);
   readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent";
-  /** Runs the node in a worker thread, which your code cannot block. It cannot be combined with `modifiers`, `log`, `connection`, or a function in `nats`. */
+  /** Runs the node in a worker thread, which your code cannot block. It cannot be combined with `modifiers`, `log`, `connection`, or a function in `backend` or `nats`. */
   readonly thread?: boolean;
+}
+
+/** An `abstract-level` database, with any types of keys and values. */
+export interface LevelBackend {
+  readonly supports: { readonly permanence: boolean };
+  open(): Promise<void>;
+  close(): Promise<void>;
 }
 
 export interface NodeStatus {

@@ -263,6 +263,11 @@ export class PeerHost {
     return successorOf(this.context);
   }
 
+  /** Makes the peer verify all its data, because the store has found damage in it. */
+  verifyData(reason: string): void {
+    this.#damage.foundInTree(reason);
+  }
+
   /** Gives up the leadership after the running operations have ended. @returns false if this peer does not lead. */
   stepDown(reason: string): boolean {
     const { epoch, state } = this.#gate;

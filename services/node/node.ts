@@ -396,7 +396,10 @@ class Node implements RunningNode {
     const { bus } = this.#identity;
     let openedAtMs: number;
     try {
-      this.#report = await storage.open();
+      this.#report = await storage.open({
+        damaged: (id, what) => this.#peers.withId(id)?.verifyData(what),
+        failed: (error) => this.#storeFailed(error),
+      });
       openedAtMs = clock.now();
       await this.#identity.begin(storage);
       // A node whose identity was rejected must not announce itself, because the rightful owner of its name could stop in response.
@@ -411,12 +414,8 @@ class Node implements RunningNode {
     }
     this.#outbox = new Outbox({
       ...{ bus, clock, storage, metrics: this.#metrics },
-      mayUseValueLog: () => this.#manager?.state?.features.includes("value-log") === true,
       onSent: (node, frame, frames, messages) => this.#sent.add(node, frame, frames, messages.filter(isRemembered)),
-      onFailure: (error) => {
-        this.#noteStoreFailure(error);
-        this.#supervisor.failed("storage", error);
-      },
+      onFailure: (error) => this.#storeFailed(error),
       onRefused: (channel, message, error) =>
         this.#deps.log.write("error", "the bus refused a message", {
           channel: channel.kind,
@@ -439,6 +438,14 @@ class Node implements RunningNode {
     await this.#deps.storage.close().catch((error: unknown) => {
       this.#deps.log.write("error", "closing the store failed", { error: String(error) });
     });
+  }
+
+  /** Closes the outbox first, so that a failure that both the store and a commit report restarts the store once. */
+  #storeFailed(error: unknown): void {
+    if (this.#outbox === null) return;
+    this.#outbox.close();
+    this.#noteStoreFailure(error);
+    this.#supervisor.failed("storage", error);
   }
 
   #noteStoreFailure(error: unknown): void {

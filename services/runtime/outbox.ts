@@ -78,7 +78,7 @@ function hasWrites(turn: OutboxTurn): boolean {
  * Builds the write batch of a turn. The batch has only the last write of each key. Dropping earlier ones is safe, because they were not acknowledged
  * yet.
  */
-function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
+function toBatch(turn: OutboxTurn): WriteBatch {
   const objects: { readonly ensemble: EnsembleName; readonly object: StoredObject }[] = [];
   const removed: { readonly ensemble: EnsembleName; readonly key: string }[] = [];
   for (const [ensemble, keys] of turn.objects) {
@@ -92,7 +92,6 @@ function toBatch(turn: OutboxTurn, mayUseValueLog: boolean): WriteBatch {
     records,
     objects,
     removed,
-    mayUseValueLog,
     byKey: turn.objects,
     dropped: [...turn.dropped].flatMap(([ensemble, segments]) =>
       [...segments].map((segment) => ({ ensemble, segment })),
@@ -112,7 +111,6 @@ export interface OutboxOptions {
   readonly clock: Clock;
   readonly storage: Storage;
   readonly metrics?: WriteTimes;
-  readonly mayUseValueLog?: () => boolean;
   /** Called when a disk write fails. The outbox is closed by then, and sends nothing more. */
   readonly onFailure: (error: unknown) => void;
   /**
@@ -347,7 +345,7 @@ export class Outbox {
   async #commit(turn: OutboxTurn): Promise<void> {
     const { storage, clock, metrics } = this.#options;
     const sinceMs = clock.now();
-    const batch = toBatch(turn, this.#options.mayUseValueLog?.() === true);
+    const batch = toBatch(turn);
     this.#latency.began(batch, sinceMs);
     await storage.commit(batch);
     const durationMs = clock.now() - sinceMs;

@@ -1,15 +1,12 @@
 /**
- * The file system port of the store. node-files.ts implements it with node:fs, the simulator with a faulty disk, and
+ * The file system port of the store. node-files.ts implements it with node:fs, memory-disk.ts in memory, and
  * tests with a recorder. Paths are joined with `/`.
  */
 
 export interface OpenFile {
   /** Writes all of `bytes` at `position`, extending the file if needed. The data is not durable until `datasync`. */
   write(bytes: Uint8Array, position: number): Promise<void>;
-  /**
-   * Synchronously overwrites a few bytes inside the file, without syncing. They survive a crash of the process, but not
-   * necessarily a power loss.
-   */
+  /** Like `write`, but synchronous. The bytes survive a crash of the process, but not necessarily a power loss. */
   writeSync(bytes: Uint8Array, position: number): void;
   /** Resolves when all earlier writes are durable. */
   datasync(): Promise<void>;
@@ -32,6 +29,10 @@ export interface Files {
    * into it.
    */
   read(path: string, buffer?: ReadBuffer): Promise<Uint8Array | undefined>;
+  /** Synchronously reads a part of a file. Returns undefined if the file is missing or too short, or on an I/O error. */
+  readAt(path: string, position: number, length: number): Buffer | undefined;
+  /** The length of a file, or 0 if it does not exist. */
+  size(path: string): Promise<number>;
   /** Opens a file for reading and writing, and creates it if it does not exist. */
   open(path: string): Promise<OpenFile>;
   /** Renames a file or directory, replacing `to`. The change is durable after `syncDirectory`. */

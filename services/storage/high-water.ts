@@ -1,6 +1,6 @@
 /**
- * The high-water mark is a small file that records the last turn written to LevelDB, and the last generation (save count) of the metadata file.
- * LevelDB silently drops a damaged or truncated end of its log. A mark that is ahead of the store reveals that loss.
+ * The high-water mark is a small file that records the last turn written to the log, and the last generation (save count) of the metadata file.
+ * A damaged or truncated end of the log looks like a torn write. A mark that is ahead of the log reveals that it is a loss.
  *
  * The mark is written after each commit and before the commit resolves, but is not synced. The write takes a few microseconds and reaches the page
  * cache, so the mark covers every acknowledged commit even if the process is killed. A power loss may leave an older mark, which detects less but
@@ -12,7 +12,7 @@ import type { Files, OpenFile } from "./files.ts";
 import { orUndo, runAll } from "./run-all.ts";
 
 export interface Mark {
-  /** The last turn in the object store. `chain` is that turn's value in the commit chain. */
+  /** The last turn in the log. `chain` is that turn's chain value (log/frame.ts). */
   readonly turn: number;
   readonly chain: number;
   /** The generation of the metadata file. */

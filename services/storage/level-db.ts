@@ -9,20 +9,15 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "./files.ts";
 import { type Damage, findDamage, salvage } from "./leveldb/salvage.ts";
 import { orUndo } from "./run-all.ts";
-import { type ReadValue, valueReader } from "./value-log.ts";
 
-export type Db = Level<Buffer, Buffer> & {
-  /** Reads a value from the value log that this store's records refer to. */
-  readValue?: ReadValue;
-};
+export type Db = Level<Buffer, Buffer>;
 
 export interface OpenedDb {
   readonly db: Db;
   /** Set if an existing store was damaged and has been replaced by a salvaged one. Describes the damage. */
   readonly lost: string | undefined;
   /**
-   * The damage was confined to blocks within files, so the commit chain and the trees may show which records are
-   * missing.
+   * The damage was confined to blocks within files, so the trees may show which records are missing.
    */
   readonly isBlockDamage: boolean;
 }
@@ -33,11 +28,8 @@ interface LevelError {
   readonly cause?: LevelError;
 }
 
-/**
- * @param original if `path` is a copy, the path of the original store, whose value log is used.
- * @throws LevelDB's error, which `classifyOpenError` interprets.
- */
-export async function openLevel(path: string, createIfMissing: boolean, original = path): Promise<Db> {
+/** @throws LevelDB's error, which `classifyOpenError` interprets. */
+export async function openLevel(path: string, createIfMissing: boolean): Promise<Db> {
   const db: Db = new (await loadLevel())<Buffer, Buffer>(path, {
     keyEncoding: "buffer",
     valueEncoding: "buffer",
@@ -45,7 +37,6 @@ export async function openLevel(path: string, createIfMissing: boolean, original
     // Values are opaque bytes, and uncompressed tables can be verified without a decompressor.
     compression: false,
   });
-  db.readValue = valueReader(dirname(original));
   await db.open();
   withoutHeldSnapshots(db);
   return db;
@@ -58,7 +49,8 @@ export async function openLevel(path: string, createIfMissing: boolean, original
  * A LevelDB iterator copies the snapshot's sequence number when it is created, and pins the tables and memtables that it reads. So it keeps its
  * view without the snapshot. The asynchronous `get`, `getMany`, `has` and `clear` hold a snapshot too, and must not run beside writes.
  */
-function withoutHeldSnapshots(db: Db): void {
+export function withoutHeldSnapshots(level: object): void {
+  const db = level as Db;
   const open = db.iterator.bind(db);
   db.iterator = ((options?: object) => {
     // Each read of the iterator calls `ref`, which would refuse a closed snapshot.
@@ -99,6 +91,7 @@ export function classifyOpenError(error: unknown): {
  * `<path>.damaged` (replacing an older one), and a new store is built from the records that verify. The caller must then check the new store for lost
  * records. Table files are verified before LevelDB reads them, because a damaged table can hide keys or crash the process. The caller holds the lock
  * of the data directory.
+ * @param checksTables false leaves the verification of the tables to the caller.
  * @throws QuorateError LOCKED, or CONFIG on an operating system error.
  */
 export async function openDb(
@@ -107,9 +100,10 @@ export async function openDb(
   known: boolean,
   owner: () => Promise<string>,
   isCommit: (key: Buffer) => boolean = () => true,
+  checksTables = true,
 ): Promise<OpenedDb> {
   if (known) await finishReplacing(files, path);
-  const damage = known ? await findDamage(files, path, isCommit) : undefined;
+  const damage = known ? await findDamage(files, path, isCommit, checksTables) : undefined;
   if (damage !== undefined) {
     // A file that another process is still writing looks damaged, so check the lock first.
     await refuseIfLocked(path, owner);
@@ -190,7 +184,7 @@ async function replace(
 
 /** Creates a new store at `salvaged` from the valid records of the store at `path`. */
 export async function salvageInto(files: Files, path: string, salvaged: string): Promise<Db> {
-  const db = await openLevel(salvaged, true, path);
+  const db = await openLevel(salvaged, true);
   const copyRecords = async (): Promise<void> => {
     let batch = db.batch();
     await salvage(files, path, {
@@ -210,7 +204,7 @@ export async function salvageInto(files: Files, path: string, salvaged: string):
 }
 
 /**
- * Verifies a record's own checksum. Object, tree and chain records have a CRC-32 over key and content, at offset 0 or
+ * Verifies a record's own checksum. Object, tree and checkpoint records have a CRC-32 over key and content, at offset 0 or
  * 1.
  */
 function hasOwnChecksum(key: Buffer, record: Buffer): boolean {

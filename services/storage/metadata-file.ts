@@ -86,7 +86,15 @@ function decodeCopy(bytes: Buffer, start: number): Copy | undefined {
 }
 
 async function readFileState(files: Files, path: string): Promise<FileState> {
-  const found = await files.read(path);
+  return fileStateOf(path, await files.read(path));
+}
+
+/** Returns the newest valid blob in the contents of the files. */
+export function newestBlobIn(contents: readonly (Uint8Array | undefined)[]): Uint8Array | undefined {
+  return newestCopy(contents.map((content) => fileStateOf("", content)))?.blob;
+}
+
+function fileStateOf(path: string, found: Uint8Array | undefined): FileState {
   if (found === undefined) return { path, missing: true, copies: [undefined, undefined], slotBytes: 0 };
   const bytes = Buffer.from(found.buffer, found.byteOffset, found.byteLength);
   const half = Math.floor(bytes.length / 2);

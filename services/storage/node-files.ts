@@ -2,7 +2,7 @@
  * Implements the `Files` port with node:fs. It uses the callback API, whose `fdatasync` is cheaper than that of
  * fs/promises.
  */
-import { close, fdatasync, fstat, fsync, open, read, write, writeSync } from "node:fs";
+import { close, closeSync, fdatasync, fstat, fsync, open, openSync, read, readSync, write, writeSync } from "node:fs";
 import { chmod, mkdir, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Files, OpenFile, ReadBuffer } from "./files.ts";
@@ -44,7 +44,11 @@ class NodeFile implements OpenFile {
   }
 
   writeSync(bytes: Uint8Array, position: number): void {
-    writeSync(this.#descriptor, bytes, 0, bytes.length, position);
+    for (let start = 0; start < bytes.length;) {
+      const written = writeSync(this.#descriptor, bytes, start, bytes.length - start, position + start);
+      if (written === 0) throw new Error("the file system took no bytes");
+      start += written;
+    }
   }
 
   /** Writes the bytes from `start` on, and continues after a short write. */
@@ -154,6 +158,22 @@ export const nodeFiles: Files = {
 
   read: (path, buffer) =>
     unlessMissing<Uint8Array | undefined>(buffer === undefined ? readFile(path) : readInto(buffer, path), undefined),
+
+  readAt(path, position, length) {
+    let descriptor: number | undefined;
+    try {
+      descriptor = openSync(path, "r");
+      const bytes = Buffer.allocUnsafe(length);
+      return readSync(descriptor, bytes, 0, length, position) === length ? bytes : undefined;
+    } catch (error) {
+      if (["ENOENT", "EIO"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
+      throw error;
+    } finally {
+      if (descriptor !== undefined) closeSync(descriptor);
+    }
+  },
+
+  size: async (path) => (await unlessMissing<{ readonly size: number }>(stat(path), { size: 0 })).size,
 
   async open(path) {
     const known = await unlessMissing(

@@ -7,15 +7,18 @@ import type { StoredObject } from "#machines/protocol/object";
 import { segmentCount } from "#machines/protocol/tree";
 import { LruCache } from "./tree/lru-cache.ts";
 
-/** The size in bytes of each of the LRU cache's two generations (tree/lru-cache.ts). */
-const cacheBytes = 16 * 2 ** 20;
 /** Each object counts as at least this many bytes. That limits the number of small objects, which would slow down the garbage collector. */
 const minWeight = 2048;
 
 export class ObjectCache {
   /** The cache key is one number that combines ensemble and segment. If several keys share a segment, only the last one is cached. */
-  readonly #objects = new LruCache<number, StoredObject>(cacheBytes);
+  readonly #objects: LruCache<number, StoredObject>;
   readonly #keyBases = new Map<EnsembleName, number>();
+
+  /** @param generationBytes the size of each of the cache's two generations (tree/lru-cache.ts). */
+  constructor(generationBytes: number) {
+    this.#objects = new LruCache(generationBytes);
+  }
 
   /** @param segment the segment of `key`. */
   get(ensemble: EnsembleName, segment: number, key: string): StoredObject | undefined {

@@ -6,7 +6,7 @@
  * are prefixes of each other. Keys sort by their UTF-8 bytes.
  *
  * Record: format, CRC-32, kind (0 tombstone, 1 value), epoch, seq (doubles), content hash, length of the version (16
- * bits), version, value. Kind 2 has a location in the value log instead of the value: file, offset, length (32 bits
+ * bits), version, value. Kind 2 has a place in the log instead of the value: file, offset, length (32 bits
  * each).
  */
 import { type Ballot, sameBallot, zeroBallot } from "#machines/protocol/ballot";
@@ -17,12 +17,22 @@ import type { ReadResult, ScannedKey } from "#machines/protocol/ports";
 import { treeHeight, type TreeDamage } from "#machines/protocol/tree";
 import { crcOfBytes, crcOfText, writeText } from "./bytes.ts";
 import { hasContentHash, sameHash } from "./content-hash.ts";
-import type { ReadValue, ValuePlace } from "./value-log.ts";
+import { isHashAt } from "./tree/hashes.ts";
 
 /** A decoded value, or a description of why decoding failed. */
 export type Decoded<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly what: string };
 
-export const objectKind = 0x6f; // o
+/** The place of a large value in the log. */
+export interface ValuePlace {
+  readonly file: number;
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** Reads a large value. Returns undefined if it cannot be read. */
+export type ReadValue = (place: ValuePlace) => Buffer | undefined;
+
+const objectKind = 0x6f; // o
 
 const format = 1;
 const crcAt = 1;
@@ -39,7 +49,7 @@ const placeBytes = 12;
 const prefixes = new Map<EnsembleName, Buffer>();
 
 /** The common prefix of all object keys of `ensemble`. */
-function objectPrefix(ensemble: EnsembleName): Buffer {
+export function objectPrefix(ensemble: EnsembleName): Buffer {
   let prefix = prefixes.get(ensemble);
   if (prefix === undefined) {
     const name = Buffer.from(ensemble);
@@ -50,7 +60,7 @@ function objectPrefix(ensemble: EnsembleName): Buffer {
   return prefix;
 }
 
-/** Returns the LevelDB key of an object's record. */
+/** Returns the database key of an object's record. */
 export function objectKeyOf(ensemble: EnsembleName, key: string): Buffer {
   const prefix = objectPrefix(ensemble);
   const bytes = Buffer.allocUnsafe(prefix.length + Buffer.byteLength(key));
@@ -59,85 +69,76 @@ export function objectKeyOf(ensemble: EnsembleName, key: string): Buffer {
   return bytes;
 }
 
-/** The range of an ensemble's object keys: `gte` is inclusive, and `lt` is exclusive. */
-export function objectRange(ensemble: EnsembleName): { gte: Buffer; lt: Buffer } {
-  const gte = objectPrefix(ensemble);
-  const lt = Buffer.from(gte);
-  // UTF-8 has no byte 0xff, so the last byte can always be incremented.
-  lt[lt.length - 1] = (lt.at(-1) ?? 0) + 1;
-  return { gte, lt };
-}
-
-/** Extracts the bytes of the user's key from a record's key. */
-export function userKeyBytes(ensemble: EnsembleName, recordKeyBytes: Buffer): Buffer {
-  return recordKeyBytes.subarray(objectPrefix(ensemble).length);
-}
-
 // ------------------------------------------------------------------------------------------------------------- records
 
-function checksum(recordKeyBytes: Buffer | string, record: Buffer): number {
+function checksum(recordKeyBytes: Uint8Array | string, record: Buffer): number {
   const ofKey = typeof recordKeyBytes === "string" ? crcOfText(recordKeyBytes) : crcOfBytes(recordKeyBytes);
   return crcOfBytes(record, coveredAt, ofKey);
 }
 
-function writeBallot(record: Buffer, ballot: Ballot, at: number): void {
+export function writeBallot(record: Buffer, ballot: Ballot, at: number): void {
   record.writeDoubleBE(ballot.epoch, at);
   record.writeDoubleBE(ballot.seq, at + 8);
 }
 
-function readBallot(record: Buffer, at: number): Ballot {
+export function readBallot(record: Buffer, at: number): Ballot {
   return { epoch: record.readDoubleBE(at), seq: record.readDoubleBE(at + 8) };
 }
 
-/** @param place the value's location, if it is stored in the value log. */
-export function encodeObject(recordKeyBytes: Buffer, object: StoredObject, place?: ValuePlace): Buffer {
+/** @param isLarge the record refers to the value instead of holding it. */
+export function recordBytes(object: StoredObject, isLarge: boolean): number {
+  return versionAt + Buffer.byteLength(object.version) + (isLarge ? placeBytes : (object.value?.length ?? 0));
+}
+
+/** Encodes an object into `record`, which has the length that `recordBytes` gives. @param place the place of a large value. */
+export function writeObject(
+  record: Buffer,
+  recordKeyBytes: Uint8Array,
+  object: StoredObject,
+  place?: ValuePlace,
+): Buffer {
   invariant(object.hash.length === hashBytes, `a content hash has ${hashBytes} bytes`);
-  const versionBytes = Buffer.byteLength(object.version);
+  const versionBytes = writeText(record, object.version, versionAt);
   invariant(versionBytes < 65_536, "a version has less than 65,536 bytes");
-  const record = Buffer.allocUnsafe(
-    versionAt + versionBytes + (place === undefined ? (object.value?.length ?? 0) : placeBytes),
-  );
+  const valueAt = versionAt + versionBytes;
   record[0] = format;
-  record[coveredAt] = object.value === null ? 0 : 1;
+  record[coveredAt] = object.value === null ? 0 : place === undefined ? 1 : referenceKind;
   writeBallot(record, object.ballot, objectEpochAt);
   record.set(object.hash, objectHashAt);
   record.writeUInt16BE(versionBytes, versionLengthAt);
-  writeText(record, object.version, versionAt);
-  if (place !== undefined) return setValuePlace(recordKeyBytes, record, place);
-  if (object.value !== null) record.set(object.value, versionAt + versionBytes);
+  if (place !== undefined)
+    for (const [n, number] of [place.file, place.offset, place.length].entries())
+      record.writeUInt32BE(number, valueAt + 4 * n);
+  else if (object.value !== null) record.set(object.value, valueAt);
   record.writeUInt32BE(checksum(recordKeyBytes, record), crcAt);
   return record;
 }
 
-/**
- * Writes a value log location into the last `placeBytes` of a record, and updates the checksum. Changes the record in
- * place.
- */
-export function setValuePlace(recordKeyBytes: Buffer, record: Buffer, { file, offset, length }: ValuePlace): Buffer {
-  record[coveredAt] = referenceKind;
-  for (const [n, number] of [file, offset, length].entries())
-    record.writeUInt32BE(number, record.length - placeBytes + 4 * n);
-  record.writeUInt32BE(checksum(recordKeyBytes, record), crcAt);
-  return record;
-}
-
-/** Returns the value log location in a record. Undefined if the value is stored inline, or the record is damaged. */
-export function placeIn(recordKeyBytes: Buffer | string, record: Buffer): ValuePlace | undefined {
+/** Returns the place of a large value, without verifying the record. Undefined if the record holds its value. */
+export function uncheckedPlaceIn(record: Buffer): ValuePlace | undefined {
   const at = record.length - placeBytes;
   if (record[coveredAt] !== referenceKind || at < versionAt) return undefined;
-  if (record.readUInt32BE(crcAt) !== checksum(recordKeyBytes, record)) return undefined;
   return { file: record.readUInt32BE(at), offset: record.readUInt32BE(at + 4), length: record.readUInt32BE(at + 8) };
 }
 
-/**
- * Returns the length of a record's value without verifying the record, or null for a tombstone.
- * @param hash if it is given and the record has another content hash, the result is undefined, as for a malformed record.
- */
-export function valueBytesIn(record: Buffer, hash?: Uint8Array): number | null | undefined {
-  if (record.length < versionAt) return undefined;
-  if (hash !== undefined && !sameHash(hash, record.subarray(objectHashAt, versionLengthAt))) return undefined;
+/** Like `uncheckedPlaceIn`, but also undefined if the record is damaged. */
+export function placeIn(recordKeyBytes: Buffer | string, record: Buffer): ValuePlace | undefined {
+  const place = uncheckedPlaceIn(record);
+  return place !== undefined && record.readUInt32BE(crcAt) === checksum(recordKeyBytes, record) ? place : undefined;
+}
+
+/** Returns the length of a record's value without verifying the record, or null for a tombstone. */
+export function valueBytesIn(record: Buffer): number | null {
+  if (record.length < versionAt || record[coveredAt] === 0) return null;
   if (record[coveredAt] === referenceKind) return record.readUInt32BE(record.length - 4);
-  return record[coveredAt] === 0 ? null : record.length - versionAt - record.readUInt16BE(versionLengthAt);
+  return Math.max(0, record.length - versionAt - record.readUInt16BE(versionLengthAt));
+}
+
+/** Whether a record has the entry's ballot and hash, and, if it refers to a large value, passes its checksum. */
+export function isIntactRecordOf(ensemble: EnsembleName, { key, ballot, hash }: LeafEntry, record: Buffer): boolean {
+  if (record.length < versionAt || !isHashAt(hash, record, objectHashAt)) return false;
+  if (!sameBallot(ballot, readBallot(record, objectEpochAt))) return false;
+  return record[coveredAt] !== referenceKind || placeIn(objectKeyOf(ensemble, key), record) !== undefined;
 }
 
 /**
@@ -157,7 +158,7 @@ export function decodeObject(
   record: Buffer,
   readValue?: ReadValue,
 ): Decoded<StoredObject> {
-  if (record.length < versionAt) return { ok: false, what: "the object's record is too short" };
+  if (record.length < versionAt) return { ok: false, what: "the object's record is too short, or cannot be read" };
   if (record[0] !== format) return { ok: false, what: "the object's record has no known format" };
   if (record.readUInt32BE(crcAt) !== checksum(recordKeyBytes, record)) {
     return { ok: false, what: "the object's record fails its checksum" };
@@ -169,7 +170,7 @@ export function decodeObject(
     return { ok: false, what: "the object's record is malformed" };
   }
   const value = place === undefined ? record.subarray(valueAt) : readValue?.(place);
-  if (value === undefined) return { ok: false, what: "the object's value is missing from the value log" };
+  if (value === undefined) return { ok: false, what: "the object's value is missing from the log" };
   const object: StoredObject = {
     key,
     value: kind === 0 ? null : value,
@@ -196,7 +197,7 @@ export function decodeVerified(
   return { ok: false, what: "the object's content does not have its hash" };
 }
 
-/** Decodes a record for a scan, without reading the value log. */
+/** Decodes a record for a scan, without reading a large value. */
 export function scannedKey(key: string, objectKey: Buffer | string, record: Buffer): ScannedKey {
   const decoded = decodeVerified(key, objectKey, record);
   if (decoded.ok)

@@ -1,9 +1,12 @@
 /** Creates the stores of a node, on disk or in memory. The caller must call `open` on each. */
-import type { Storage } from "#machines/protocol/ports";
+import { defaultSettings, restartWaitMs } from "#machines/protocol/settings";
 import type { VnodeStore } from "#machines/protocol/vnode-store";
-import { LevelStorage } from "./level-storage.ts";
-import type { DirectoryLock } from "./lock/directory-lock.ts";
-import { MemoryDisk, MemoryStorage } from "./memory-storage.ts";
+import type { OwnBackend } from "./backend.ts";
+import type { Database } from "./database.ts";
+import { DirectoryLock } from "./lock/directory-lock.ts";
+import { MemoryDisk } from "./memory-disk.ts";
+import { NodeDisk } from "./node-disk.ts";
+import { Store } from "./store.ts";
 import type { Files } from "./files.ts";
 import { nodeFiles } from "./node-files.ts";
 import type { StorageOptions } from "./storage-options.ts";
@@ -11,33 +14,31 @@ import { LevelVnodeStore } from "./vnode-level.ts";
 import { MemoryVnodeStore } from "./vnode-memory.ts";
 
 export interface OpenStorageOptions extends StorageOptions {
-  /** `level` stores everything below `dir`. `memory` touches no file, and loses its data when the process ends. */
-  readonly backend: "level" | "memory";
-  /** For `level`: the file system. Defaults to the real one. */
+  /** The data directory. It is created if it does not exist. */
+  readonly dir: string;
+  /** `level` and a function store everything below `dir`. `memory` touches no file, and loses its data when the process ends. */
+  readonly backend: "level" | "memory" | OwnBackend;
+  /** The file system. Defaults to the real one. */
   readonly files?: Files;
-  /** For `level`: the lock of `dir`, if other parts of the node use the directory too. */
+  /** The lock of `dir`, if other parts of the node use the directory too. */
   readonly lock?: DirectoryLock;
-  /** For `level`: how long a restarted peer waits for a lease that it may have granted. A migration writes this into each peer's record. */
+  /** How long a restarted peer waits for a lease that it may have granted. The migration of format 2 writes this into each peer's record. */
   readonly restartWaitMs?: number;
-  /** For `memory`: the disk that lets the store be reopened, and the function that delays a commit. */
-  readonly memory?: { readonly disk?: MemoryDisk; readonly defer?: (callback: () => void) => void };
-}
-
-async function later(callback: () => void): Promise<void> {
-  await Promise.resolve();
-  callback();
+  /** For `memory`: the disk that lets another store reopen the data, and a database in place of the disk's own. */
+  readonly memory?: { readonly disk?: MemoryDisk; readonly db?: Database | undefined };
 }
 
 /** Creates the store of a node's ensembles, without opening it. */
-export function openStorage(options: OpenStorageOptions): Storage {
-  const { dir, cluster, node, onEvent } = options;
-  if (options.backend === "memory") {
-    const disk = options.memory?.disk ?? new MemoryDisk();
-    const defer = options.memory?.defer ?? ((callback) => void later(callback));
-    return new MemoryStorage({ cluster, node, onEvent, disk, defer });
-  }
-  const { files = nodeFiles, lock, restartWaitMs, clock } = options;
-  return new LevelStorage({ dir, cluster, node, onEvent, files, lock, restartWaitMs, clock, processId: process.pid });
+export function openStorage(options: OpenStorageOptions): Store {
+  const { dir, cluster, node, backend, memory, files = nodeFiles, lock = new DirectoryLock(dir) } = options;
+  if (backend === "memory") return new Store((memory?.disk ?? new MemoryDisk()).attach(undefined, memory?.db), options);
+  const disk = new NodeDisk({
+    ...{ ...options, files, lock },
+    backend: backend === "level" ? undefined : backend,
+    restartWaitMs: options.restartWaitMs ?? restartWaitMs(defaultSettings),
+    makeStore: (at) => openStorage({ dir: at, cluster, node, files, backend: "level" }),
+  });
+  return new Store(disk, options);
 }
 
 export interface OpenVnodesOptions extends Pick<OpenStorageOptions, "backend" | "files" | "lock"> {

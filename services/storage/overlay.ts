@@ -20,11 +20,6 @@ export class Overlay {
     if (at !== -1) this.#pending.splice(at, 1);
   }
 
-  /** Discards writes that never became durable. Called when the store is reopened. */
-  clear(): void {
-    this.#pending = [];
-  }
-
   /** Returns the key's pending object, null if its removal is pending, or undefined if it has no pending write. */
   get(ensemble: EnsembleName, key: string): StoredObject | null | undefined {
     for (let at = this.#pending.length - 1; at >= 0; at -= 1) {

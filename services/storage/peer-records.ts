@@ -1,6 +1,6 @@
 /**
  * The content of the metadata file in memory: the node's name, its peers' records, and for each trusted peer the turn that stored the last objects it
- * needed (`trustedFromTurn`). The on-disk store and the in-memory store both use it.
+ * needed (`trustedFromTurn`).
  */
 import { QuorateError } from "#machines/protocol/errors";
 import type { PeerRecord } from "#machines/protocol/fact";
@@ -44,6 +44,11 @@ export class PeerRecords {
 
   labels(): string[] {
     return [...this.#peers.keys()];
+  }
+
+  /** Whether any peer of the ensemble is trusted. */
+  isTrusted(ensemble: EnsembleName): boolean {
+    return [...this.#peers].some(([label, { record }]) => record.trusted && label.startsWith(`${ensemble}/`));
   }
 
   /** Applies the peer records and manager state of a batch. @returns whether the metadata file must be written. */

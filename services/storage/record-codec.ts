@@ -4,7 +4,7 @@
  * that earlier versions cannot read.
  *
  * Layout: format (16 bits), cluster, node, count (32 bits), then for each peer: label, `trustedFromTurn`, record; then
- * the manager's state. Format 4 appends the copied epoch of each peer, in the same order. Strings have a 16-bit length, the manager's state has a 32-bit length, and numbers are doubles.
+ * the manager's state. Formats 4 and 5 append the copied epoch of each peer, in the same order. Strings have a 16-bit length, the manager's state has a 32-bit length, and numbers are doubles.
  */
 import type { Ballot } from "#machines/protocol/ballot";
 import { invariant, QuorateError } from "#machines/protocol/errors";
@@ -30,13 +30,10 @@ export interface Metadata {
 }
 
 /**
- * The formats that this version opens. `previous` is migrated (format-2/migrate.ts), and `swapping` marks the last
- * steps of that migration. No release has written format 1.
- *
- * `withCopiedEpochs` differs from `current` only in this blob. It is written only when a peer has a copied epoch, which is after the upgrade has been
- * finalized. So a node can be rolled back until then.
+ * The formats that this version opens. `previous` is migrated (format-2/migrate.ts), and `swapping` marks the last steps of that migration. `chained`
+ * and `withCopiedEpochs`, which differ only in this blob, are converted in place (format-3/convert.ts). No release has written format 1.
  */
-export const formats = { previous: 2, current: 3, withCopiedEpochs: 4, swapping: 0x8203 } as const;
+export const formats = { previous: 2, chained: 3, withCopiedEpochs: 4, current: 5, swapping: 0x8203 } as const;
 
 /** The whole content of the metadata file while the directory has the format `swapping`: only the format number. */
 export const swappingBlob: Uint8Array = Uint8Array.of(formats.swapping >> 8, formats.swapping & 255);
@@ -141,15 +138,13 @@ function encodePeer(label: string, peer: PeerMetadata): Uint8Array {
 
 export function encodeMetadata(metadata: Metadata): Buffer {
   const writer = new Writer();
-  const copiedEpochs = Array.from(metadata.peers.values(), ({ record }) => record.copiedEpoch ?? 0);
-  const hasCopiedEpochs = copiedEpochs.some((epoch) => epoch > 0);
-  writer.count(hasCopiedEpochs ? formats.withCopiedEpochs : formats.current, 2);
+  writer.count(formats.current, 2);
   writer.text(metadata.cluster);
   writer.text(metadata.node);
   writer.count(metadata.peers.size, 4);
   for (const [label, peer] of metadata.peers) writer.raw(encodePeer(label, peer));
   writer.bytes(metadata.manager);
-  if (hasCopiedEpochs) for (const epoch of copiedEpochs) writer.number(epoch);
+  for (const { record } of metadata.peers.values()) writer.number(record.copiedEpoch ?? 0);
   return writer.take();
 }
 
@@ -268,11 +263,11 @@ export function checkFormat(bytes: Uint8Array): void {
   );
 }
 
-/** Reads the formats 2, 3 and 4. Never throws. */
+/** Reads the formats 2 to 5. Never throws. */
 export function decodeMetadata(bytes: Uint8Array): Decoded<Metadata> {
   const reader = new Reader(bytes);
   const found = reader.count(2);
-  if (found !== formats.current && found !== formats.previous && found !== formats.withCopiedEpochs)
+  if (found < formats.previous || found > formats.current)
     return { ok: false, what: `format ${found} is not known to this version` };
   const cluster = reader.text();
   const node = reader.text();
@@ -286,7 +281,7 @@ export function decodeMetadata(bytes: Uint8Array): Decoded<Metadata> {
     peers.set(label, peer);
   }
   const manager = reader.bytes();
-  if (found === formats.withCopiedEpochs)
+  if (found >= formats.withCopiedEpochs)
     for (const [label, peer] of peers) {
       const copiedEpoch = reader.number();
       if (copiedEpoch > 0) peers.set(label, { ...peer, record: { ...peer.record, copiedEpoch } });

@@ -8,9 +8,9 @@ export interface StorageEvent {
    * - `segmentRestored`: a damaged tree segment was rebuilt from its objects.
    * - `distrusted`: a peer's objects may be incomplete.
    * - `markFailed`: the high-water mark could not be written, so a later loss may go undetected.
-   * - `notClean`: the clean marker could not be written, so the next open scans all segments.
+   * - `notClean`: the final checkpoint could not be written, so the next open scans all segments.
    * - `valueDamaged`: a value of an ensemble is missing or damaged.
-   * - `compactionFailed`: space in the value log could not be freed.
+   * - `compactionFailed`: objects could not be counted, or space in the log could not be freed.
    * - `salvaged`: LevelDB had damaged blocks, and was rebuilt from its valid records.
    * - `migration`: the start, progress or end of a migration from an earlier format.
    */
@@ -27,12 +27,23 @@ export interface StorageEvent {
   readonly what: string;
 }
 
+/** The sizes that shape a store's work. Tests and the simulator use small ones. */
+export interface Tuning {
+  /** A checkpoint begins when this much was written since the last one. Bytes other than large values count eightfold. */
+  readonly checkpointBytes: number;
+  /** A value of at least this length stays in the log, and the database holds only its place. */
+  readonly largeValueBytes: number;
+  /** The size of the object cache. */
+  readonly cacheBytes: number;
+}
+
+export const defaultTuning: Tuning = { checkpointBytes: 32 * 2 ** 20, largeValueBytes: 2048, cacheBytes: 32 * 2 ** 20 };
+
 export interface StorageOptions {
-  /** The data directory. It is created if it does not exist. */
-  readonly dir: string;
   readonly cluster: string;
   readonly node: NodeName;
-  /** Paces the compactions of the value log. Without a clock, each starts as soon as it is due. */
+  /** Starts the scrub after each open. Without a clock, only a call of `Store.scrub` does. */
   readonly clock?: Clock | undefined;
+  readonly tuning?: Partial<Tuning> | undefined;
   readonly onEvent?: ((event: StorageEvent) => void) | undefined;
 }

@@ -6,7 +6,7 @@
  * vanished value is ever answered: every call is recorded and judged. With QUORATE_FULL=1 all of them; docs/RELIABILITY.md
  * summarizes the results.
  */
-import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { StoreReport } from "#services/storage/check/findings";
@@ -19,12 +19,12 @@ import {
   flipByte,
   flipObjects,
   flipPage,
-  logFile,
   manifestFile,
   putBack,
   removeCurrent,
   spoilFactFile,
   tableFile,
+  walFile,
 } from "#test/support/damage";
 import { History, RecordedEnsemble } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
@@ -55,21 +55,27 @@ const baseKeys = Array.from({ length: 150 }, (_, index) => `base ${index}`);
 
 const cases: readonly Case[] = [
   {
-    name: "a byte of LevelDB's log",
+    name: "a byte of the log",
     stop: "SIGKILL",
     was: "leader",
-    // In its first turn. The last one may fill most of the log, and may never have been acknowledged.
-    damage: async (dir) => flipByte(await logFile(dir), 100),
-    noticed:
-      /a batch fails its checksum|a header is damaged|turn \d+ of \d+ is missing|the object store ends at turn \d+, but turn \d+ was written/,
+    // In the index of its first turn. The last one may never have been acknowledged.
+    damage: (dir) => flipByte(walFile(dir), 80),
+    noticed: /turn \d+ is missing from the log/,
     inShort: true,
   },
   {
-    name: "LevelDB's log cut to a third",
+    name: "the log cut short",
     stop: "SIGKILL",
     was: "follower",
-    damage: async (dir) => cutFile(await logFile(dir), 1 / 3),
-    noticed: /the object store ends at turn \d+, but turn \d+ was written/,
+    damage: (dir) => truncateSync(walFile(dir), 1000),
+    noticed: /the log ends at turn \d+, and lacks turn \d+/,
+  },
+  {
+    name: "a value in the log",
+    stop: "SIGKILL",
+    was: "follower",
+    damage: (dir) => flipByte(walFile(dir), readFileSync(walFile(dir)).lastIndexOf(" base 70 ")),
+    noticed: /an object of demo is damaged in the log/,
   },
   {
     name: "a byte of a table's data",
@@ -96,7 +102,7 @@ const cases: readonly Case[] = [
     stop: "SIGKILL",
     was: "follower",
     damage: async (dir) => cutFile(await manifestFile(dir), 0.5),
-    noticed: /could not be opened|is missing|ends at turn/,
+    noticed: /could not be opened|is missing|does not continue/,
   },
   {
     name: "a byte of the manifest",
@@ -185,7 +191,7 @@ const cases: readonly Case[] = [
     stop: "SIGKILL",
     was: "leader",
     damage: (dir) => flipPage(dir, { ...page, kind: "segment", sealed: true }),
-    noticed: /segments of the tree were missing, or older/,
+    noticed: /segments of the tree are missing from the object store, or are older/,
   },
   {
     name: "a segment after a clean stop, with a checksum that fits",
@@ -206,7 +212,7 @@ const cases: readonly Case[] = [
     stop: "SIGKILL",
     was: "follower",
     damage: (dir, old) => putBack(join(old, "objects"), join(dir, "objects")),
-    noticed: /the object store ends at turn \d+, but turn \d+ was written/,
+    noticed: /the log does not continue the object store/,
   },
   {
     name: "an old copy of the whole directory",

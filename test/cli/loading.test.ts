@@ -42,7 +42,7 @@ function partsOf(...args: string[]): string[] {
   const own = loaded
     .filter((url) => url.includes("/dist/cli/bundled"))
     .map((url) => readFileSync(new URL(url), "utf8"));
-  return ["Requests", "KvLeader", "LevelStorage", "SimulatedDisk"].filter((name) =>
+  return ["Requests", "KvLeader", "NodeDisk", "SimulatedDisk"].filter((name) =>
     own.some((text) => text.includes(`${name} = class`)),
   );
 }
@@ -55,10 +55,10 @@ it("the bundle has all parts of a node, and nothing of the tools", () => {
   const folder = join(root, "dist/cli/bundled");
   const files = readdirSync(folder).filter((name) => name.endsWith(".js"));
   const bundle = files.map((name) => readFileSync(join(folder, name), "utf8")).join("\n");
-  const parts = ["KvLeader", "LevelStorage", "SimulatedDisk", "Nemesis"].filter((name) =>
+  const parts = ["KvLeader", "NodeDisk", "SimulatedDisk", "Nemesis"].filter((name) =>
     bundle.includes(`${name} = class`),
   );
-  expect(parts).toEqual(["KvLeader", "LevelStorage"]);
+  expect(parts).toEqual(["KvLeader", "NodeDisk"]);
 });
 
 it("a command that is not known, and help, know every command", () => {

@@ -1,7 +1,7 @@
 /** `quorate verify DIR`: what it finds, and that it changes nothing. Source: docs/CLI.md. */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -20,12 +20,12 @@ import {
   flipByte,
   flipObjects,
   flipPage,
-  logFile,
   manifestFile,
   putBack,
   removeCurrent,
   spoilFactFile,
   tableFile,
+  walFile,
 } from "#test/support/damage";
 
 const main = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
@@ -47,7 +47,14 @@ async function fill(at: string, from: number, to: number): Promise<void> {
       }),
     );
   await store.commit(makeBatch({ objects: [["demo", makeObject("deleted", null)]] }));
+  putBack(at, `${at}-killed`);
   await store.close();
+}
+
+/** Replaces the directory by its state before the last stop, whose newest turns are only in the log. */
+function killedLog(): string {
+  putBack(join(root, "whole-killed"), dir);
+  return walFile(dir);
 }
 
 interface Ran {
@@ -132,8 +139,9 @@ describe("quorate verify", () => {
   });
 
   const damages: readonly [name: string, damage: () => unknown, parts: readonly Finding["part"][]][] = [
-    ["a byte of the log", async () => flipByte(await logFile(dir), 9000), ["log", "turns"]],
-    ["half of the log", async () => cutFile(await logFile(dir), 0.2), ["turns"]],
+    ["a value in the log", () => flipByte(killedLog(), readFileSync(walFile(dir)).indexOf("key 200 key")), ["log", "object"]],
+    ["a header in the log", () => flipByte(killedLog(), 50), ["turns"]],
+    ["the end of the log", () => truncateSync(killedLog(), 9000), ["turns"]],
     ["a byte of a table's data", async () => flipByte(await tableFile(dir), 5000), ["table"]],
     ["a byte of a table's footer", async () => flipByte(await tableFile(dir), -3), ["table"]],
     ["a table that is gone", async () => rmSync(await tableFile(dir)), ["table"]],
@@ -219,7 +227,7 @@ describe("quorate verify", () => {
 describe("quorate dump", () => {
   it.each<[string, () => unknown]>([
     ["a damaged object", () => flipObjects(dir, "demo", ["key 17"])],
-    ["a log that is cut", async () => cutFile(await logFile(dir), 0.2)],
+    ["a log that is cut", () => truncateSync(killedLog(), 9000)],
     ["a table that is gone", async () => rmSync(await tableFile(dir))],
   ])("writes the rest and fails if it leaves keys out: %s", async (_, damage) => {
     await damage();
@@ -230,6 +238,12 @@ describe("quorate dump", () => {
     expect(entries).toBeLessThan(keys.length);
     expect([code, err]).toEqual([1, expect.stringContaining("CORRUPT")]);
     await (await openBackup(file)).close();
+  });
+
+  it("has the keys that are only in the log", async () => {
+    killedLog();
+    const { code, out } = await quorate("dump", dir, "--out", join(root, "log.backup"), "--json");
+    expect([code, JSON.parse(out)]).toMatchObject([0, { entries: keys.length }]);
   });
 
   it("succeeds if only a copy of the promises is damaged", async () => {

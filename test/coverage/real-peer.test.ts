@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { planTests, runPlan, type Criterion, type Plan, type RunResult } from "#coverage/coverage";
-import { MemoryDisk } from "#services/storage/memory-storage";
+import { MemoryDisk } from "#services/storage/memory-disk";
 import { openStorage } from "#services/storage/open";
 import { connectNatsBus } from "#transport/nats-bus";
 import { startTestNats, type TestNats } from "#test/support/nats-server";

@@ -7,6 +7,7 @@ import type { Batch, Channel } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { ensembleName, type Cluster } from "#simulation/cluster";
 import { calmDisk } from "#simulation/disk";
+import { rememberRecords } from "#test/support/stored";
 import type { LinkConditions } from "#simulation/network";
 import type { SimulateOptions } from "#simulation/run";
 import type { OpKind } from "#simulation/checkers/history";
@@ -229,20 +230,9 @@ export function restartAccepter(script: Script, before: (accepter: string) => vo
 
 /** Everything that a disk holds of the ensemble, to be put back later: a directory restored from an old copy. */
 export function copyOf(cluster: Cluster, node: string): { readonly restore: (parts: "objects" | "all") => void } {
-  const ensembleData = cluster.host(node).disk.dataOf(ensembleName);
-  const objects = new Map(ensembleData.objects);
-  const segments = ensembleData.segmentsNow();
-  return {
-    restore: (parts) => {
-      for (const key of [...ensembleData.objects.keys()]) ensembleData.remove(key);
-      for (const object of objects.values()) ensembleData.put(object);
-      if (parts === "objects") return;
-      ensembleData.writeSegments(ensembleData.segmentsNow().map(({ index }) => ({ index, content: undefined })));
-      ensembleData.writeSegments(
-        segments.map(({ index, read }) => ({ index, content: read.ok ? read.bytes : undefined })),
-      );
-    },
-  };
+  const isChosen = (name: string): boolean => /^[os]/.test(name) && name.startsWith(`\u0004${ensembleName}`, 1);
+  const restore = rememberRecords(cluster.host(node).disk, isChosen);
+  return { restore: (parts) => restore((name) => parts === "all" || name.startsWith("o")) };
 }
 
 export interface Traffic {

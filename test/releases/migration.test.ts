@@ -23,6 +23,7 @@ import {
   removeCurrent,
   spoilFactFile,
 } from "#test/support/damage";
+import { leavesOf } from "#test/suites/storage-parts";
 import { fingerprint } from "#test/support/fingerprint";
 import { copyOf, factsOf, fixtures, offline, owner, scratch } from "./fixtures.ts";
 
@@ -63,7 +64,7 @@ async function expectMigrated(dir: string, step = "") {
   expect({ step, ...(await opened(dir)) }).toMatchObject({ step, ...whole });
   expect({ step, names: readdirSync(dir).toSorted(), old: filesIn(join(dir, "format-2")) }).toEqual({
     step,
-    names: ["facts.a", "facts.b", "format-2", "high-water", "objects", "owner.lock", "ring"],
+    names: ["closed", "facts.a", "facts.b", "format-2", "high-water", "log", "objects", "owner.lock", "ring"],
     old: filesIn(original),
   });
 }
@@ -105,7 +106,7 @@ it("keeps the old data as a directory of format 2, logs, and migrates once", asy
   const more = { restartWaitMs: 5000, onEvent: ({ what }: { what: string }) => void said.push(what) };
   expect(await opened(dir, more)).toMatchObject({ ...whole, restartWaitMs: 5000 });
   expect(said).toEqual([
-    expect.stringContaining("from format 2 to format 3"),
+    expect.stringContaining("from format 2 to format 5"),
     expect.stringMatching(/^migrated (\d+) of \1 objects$/),
     expect.stringContaining(`remove the old data in ${dir}/format-2`),
   ]);
@@ -231,8 +232,61 @@ describe("damage", () => {
   });
 });
 
+describe("the conversion of format 3", () => {
+  const three = factsOf("format-3").versions;
+
+  async function look(dir: string, more = {}) {
+    const store = storeAt(dir, more);
+    const distrusted = [...(await store.open()).distrusted.keys()];
+    const reads = Object.keys(three).map((key) => [key, store.read("main", storedKey(key))] as const);
+    const found = reads.map(([key, read]) => [key, read.kind === "found" ? read.object.version : read.kind]);
+    const { trusted } = store.record("main/n1")!;
+    await store.close();
+    return { versions: Object.fromEntries(found), distrusted, trusted };
+  }
+
+  async function imagesOf(dir: string): Promise<string[]> {
+    const images: string[] = [];
+    const root = scratch();
+    await look(dir, { files: watched(() => cpSync(dir, (images[images.length] = join(root, `${images.length}`)), { recursive: true })) });
+    return images;
+  }
+
+  it("completes after a kill at any step, and leaves no record of the old format", async () => {
+    const images = await imagesOf(copyOf("format-3"));
+    expect(images.length).toBeGreaterThan(5);
+    for (const image of images) {
+      expect(await look(image)).toEqual({ versions: three, distrusted: [], trusted: true });
+      expect((await checkStore(image)).findings).toEqual([]);
+      const db = await openLevel(join(image, "objects"), false);
+      expect(new Set((await db.keys().all()).map((key) => String.fromCharCode(key[0]!)))).toEqual(new Set("knos"));
+      await db.close();
+    }
+  });
+
+  it("revokes the trust after a loss, wherever it is killed", async () => {
+    const dir = copyOf("format-3");
+    cutFile(await logFile(dir), 0.5);
+    for (const image of await imagesOf(dir)) expect(await look(image)).toMatchObject({ trusted: false });
+  });
+
+  it("removes the old value files when their values are replaced", async () => {
+    const dir = copyOf("format-3");
+    const store = storeAt(dir);
+    await store.open();
+    const all = store.labels().flatMap((label) => {
+      const ensemble = label.split("/")[0]!;
+      return leavesOf(store, ensemble).map(({ key }) => ({ ensemble, key }));
+    });
+    await store.commit({ records: new Map(), objects: [], removed: all });
+    await store.scrub();
+    await store.close();
+    expect(readdirSync(join(dir, "values"))).toEqual([]);
+  });
+});
+
 describe("a refusal", () => {
-  it.each([1, 5, 0xffff])("of format %i changes no byte", async (format) => {
+  it.each([1, 6, 0xffff])("of format %i changes no byte", async (format) => {
     const dir = copyOf("format-3");
     const saveFile = new MetadataFile(nodeFiles, dir);
     const blob = Buffer.from((await saveFile.load()).blob as Uint8Array);

@@ -1,7 +1,7 @@
 /** What disks do to a story: damage as it is written, copies of an earlier time, and what a key's copies are worth. */
-import type { StoredObject } from "#machines/protocol/object";
 import { ensembleName } from "#simulation/cluster";
-import { segmentOf } from "#services/storage/tree/shape";
+import { objectName, segmentName } from "#simulation/disk";
+import { rememberRecords } from "#test/support/stored";
 import type { Entry } from "#machines/protocol/public-types";
 import type { Story, SerialClient } from "./story.ts";
 
@@ -20,30 +20,24 @@ export function rotObjectAsWritten(s: Story, node: string, key: string): () => v
 
 function asWritten(s: Story, node: string, key: string, spoil: () => void, once = false): () => void {
   const { disk } = s.cluster.host(node);
-  const apply = disk.applyObjects.bind(disk);
+  const { observer } = disk.options;
+  const observe = observer.object.bind(observer);
   const seen = new Set<string>();
-  disk.applyObjects = (batch, trees) => {
-    apply(batch, trees);
-    const ballots = batch.objects.filter(({ object }) => object.key === key).map(({ object }) => object.ballot);
-    const fresh = ballots.filter(({ epoch, seq }) => !once || !seen.has(`${epoch}.${seq}`));
-    for (const { epoch, seq } of fresh) seen.add(`${epoch}.${seq}`);
-    if (fresh.length > 0) spoil();
+  observer.object = (name, ensemble, object) => {
+    observe(name, ensemble, object);
+    const ballot = `${object.ballot.epoch}.${object.ballot.seq}`;
+    if (object.key !== key || (once && seen.has(ballot))) return;
+    seen.add(ballot);
+    spoil();
   };
-  return () => (disk.applyObjects = apply);
+  return () => (observer.object = observe);
 }
 
 /** What a disk holds of one key, to be put back later: a directory restored from an old copy. */
 export function copyOf(s: Story, node: string, key: string): { readonly restore: (parts?: "object" | "all") => void } {
-  const ensembleData = s.cluster.host(node).disk.dataOf(ensembleName);
-  const object = ensembleData.objects.get(key) as StoredObject;
-  const read = ensembleData.segment(segmentOf(key));
-  const content = read.ok ? read.bytes : undefined;
-  return {
-    restore: (parts = "all") => {
-      ensembleData.put(object);
-      if (parts === "all") ensembleData.writeSegments([{ index: segmentOf(key), content }]);
-    },
-  };
+  const names = [objectName(ensembleName, key), segmentName(ensembleName, key)];
+  const restore = rememberRecords(s.cluster.host(node).disk, (name) => names.includes(name));
+  return { restore: (parts = "all") => restore((name) => parts === "all" || name === names[0]) };
 }
 
 /** How a node's store answers for a key: the version that it verifies, or what is wrong. */

@@ -232,8 +232,7 @@ describe("H2: facts are compared by their commit ballot", () => {
         trusted: true,
         restartWaitMs: 0,
       };
-      const batch = { records: new Map([[`demo/${name}`, record]]), objects: [], removed: [] };
-      s.cluster.host(name).disk.applyRecords(batch);
+      s.cluster.host(name).disk.plantedRecords = new Map([[`demo/${name}`, record]]);
     };
     for (const name of ["n1", "n2", "n4"]) save(name, now, 2);
     save("n3", old, 50);

@@ -46,8 +46,6 @@ describe("settle", () => {
     const [holder = "", third = ""] = s.cluster.nodeNames.filter((name) => name !== leader);
     await s.wait(100);
     const before = copyOf(s.cluster, leader);
-    const ensembleData = s.cluster.host(leader).disk.dataOf(ensembleName);
-    const { sum } = ensembleData;
     script.lose({ from: [leader], to: [third], holding: isOf("put") });
     script.lose({ from: [holder], to: [leader], holding: (message) => message.type === "reply" });
     const write = alice.ensemble.create("k", "leftover", { timeoutMs: 200 }).catch(() => undefined);
@@ -58,7 +56,6 @@ describe("settle", () => {
     // The leader was killed before its own disk had it.
     script.heal();
     before.restore("all");
-    ensembleData.sum = sum;
     s.cluster.start(leader);
     await s.leader();
     const found = await s.settle(bob.ensemble[how]("k"));

@@ -1,4 +1,5 @@
 /** Disks that lose records, members that change and leaders that fail, together. Source: docs/decisions/0015; PROTOCOL R12, R21; HAZARDS P21. */
+import { storedObject } from "#test/support/stored";
 import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import { Script, copyOf, isOf } from "../planted/script.ts";
@@ -38,10 +39,7 @@ describe("a deleted key stays deleted", () => {
       await deleteForGood(s, "k");
       for (const name of s.cluster.nodeNames) s.cluster.crash(name);
       // The store notices: its last write says what the tree should be.
-      const ensembleData = s.cluster.host(victim).disk.dataOf(ensembleName);
-      const { sum } = ensembleData;
       old.restore("all");
-      ensembleData.sum = sum;
       letOnlyBeRead(s, victim, s.cluster.nodeNames);
       for (const name of s.cluster.nodeNames) s.cluster.start(name);
       expect(await alice.get("k")).toBeUndefined();
@@ -68,10 +66,7 @@ describe("a deleted key stays deleted", () => {
       if (isCopying) await s.changeEarly("+n4", `-${out}`);
       else expect(await s.change("+n4", `-${out}`)).toBe("ok");
       s.cluster.crash(hurt);
-      const ensembleData = s.cluster.host(hurt).disk.dataOf(ensembleName);
-      const { sum } = ensembleData;
       copies.get(hurt)?.restore("all");
-      ensembleData.sum = sum;
       s.cluster.crash(whole);
       letOnlyBeRead(s, hurt, [whole, hurt, "n4"]);
       s.cluster.start(hurt);
@@ -94,7 +89,7 @@ describe("while a member is replaced", () => {
     await alice.put("k", "one");
     await s.until("all hold it", () => s.holders("k").length === 3);
     const holdsTwo = (name: string): boolean => {
-      const bytes = s.cluster.host(name).disk.dataOf(ensembleName).objects.get("k")?.value;
+      const bytes = storedObject(s.cluster.host(name).disk, ensembleName, "k")?.value;
       return Buffer.from(bytes ?? [])
         .toString("latin1")
         .endsWith("two");

@@ -3,10 +3,11 @@ import { expect, test } from "vitest";
 import { initialFact, type PeerRecord } from "#machines/protocol/fact";
 import type { StoredObject } from "#machines/protocol/object";
 import type { WriteBatch } from "#machines/protocol/ports";
+import { contentHash } from "#services/storage/content-hash";
 import { ProcessClock, VirtualTime } from "#simulation/clock";
-import { calmDisk, compareText, SimulatedDisk } from "#simulation/disk";
+import { calmDisk, SimulatedDisk } from "#simulation/disk";
 import { SeededRandom } from "#simulation/random";
-import { SimulatedStorage } from "#simulation/storage";
+import { promptTuning, SimulatedStorage } from "#simulation/storage";
 
 function makeDisk(seed = "disk") {
   const time = new VirtualTime();
@@ -27,7 +28,7 @@ function makeDisk(seed = "disk") {
     };
     const options = { rate: 1, startMs: 0, wallOffsetMs: 0, timerSlackUs: 0, random, onError };
     const clock = new ProcessClock({ time, name: "n1", ...options });
-    const storage = new SimulatedStorage(disk, clock);
+    const storage = new SimulatedStorage(disk, clock, { cluster: "c", node: "n1", tuning: promptTuning });
     const crash = (): void => {
       clock.kill();
       storage.crash();
@@ -42,7 +43,7 @@ const object = (key: string, seq: number): StoredObject => ({
   value: null,
   version: `1.${seq}`,
   ballot: { epoch: 1, seq },
-  hash: new Uint8Array(16).fill(seq),
+  hash: contentHash(key, `1.${seq}`, null),
 });
 const record = (epoch: number): PeerRecord => ({
   promised: { epoch, candidate: "n1" },
@@ -74,19 +75,21 @@ test("a crash in the middle of a commit leaves nothing, records only, or all; ne
   const seen = new Set<string>();
   for (let seed = 0; seed < 60; seed += 1) {
     const { time, disk, start } = makeDisk(`crash ${seed}`);
+    disk.fsyncUs = 50;
     const first = start();
     void first.storage.open();
     await time.runUntil(1000);
     let resolved = false;
     void first.storage.commit(batch([["demo/n1", record(3)]], [object("a", 1)])).then(() => (resolved = true));
-    disk.onceWriting(() => {});
+    await time.runUntil(1000 + 10 * seed);
+    const wasResolved = resolved;
     first.crash();
     await time.runUntil(2_000_000);
     const { storage } = start();
     void storage.open();
     await time.runUntil(3_000_000);
     seen.add(`${storage.record("demo/n1") !== undefined} ${storage.read("demo", "a").kind}`);
-    expect(resolved).toBe(false);
+    expect(resolved).toBe(wasResolved);
   }
   expect([...seen].sort()).toEqual(["false absent", "true absent", "true found"]);
 });
@@ -101,6 +104,8 @@ test("a full disk refuses and keeps nothing of it", async () => {
   storage.commit(batch([], [object("a", 1)])).catch((error: unknown) => void told.push(String(error)));
   await time.runUntil(100_000);
   expect(told.join()).toContain("ENOSPC");
+  void storage.close().then(() => storage.open());
+  await time.runUntil(200_000);
   expect([durable, storage.read("demo", "a").kind]).toEqual([[], "absent"]);
 });
 
@@ -108,6 +113,7 @@ test("rot is noticed when it is read, and gone when the key is written again", a
   const { time, disk, start } = makeDisk();
   const { storage } = start();
   void storage.open();
+  await time.runUntil(1000);
   void storage.commit(batch([], [object("a", 1), object("b", 2)]));
   await time.runUntil(100_000);
   expect(disk.rot("demo", "a")).toBe(true);
@@ -125,6 +131,7 @@ test("lost objects cost the peer its trust, and a crash right after the start do
   const { time, disk, start } = makeDisk();
   const first = start();
   void first.storage.open();
+  await time.runUntil(1000);
   void first.storage.commit(batch([["demo/n1", record(3)]], [object("a", 1)]));
   await time.runUntil(100_000);
   first.crash();
@@ -146,9 +153,11 @@ async function restarted(stop: "clean" | "crash", happens: (disk: SimulatedDisk)
   const { time, disk, start } = makeDisk();
   const first = start();
   void first.storage.open();
+  await time.runUntil(1000);
   void first.storage.commit(batch([["demo/n1", record(3)]], [object("a", 1), object("b", 2)]));
   await time.runUntil(100_000);
-  if (stop === "clean") await first.storage.close();
+  if (stop === "clean") void first.storage.close();
+  await time.runUntil(150_000);
   first.crash();
   happens(disk);
   const { storage } = start();
@@ -207,6 +216,7 @@ test("a write that the disk only pretends to make is damage, not an absent key o
   const { time, disk, start } = makeDisk();
   const { storage } = start();
   void storage.open();
+  await time.runUntil(1000);
   void storage.commit(batch([], [object("kept", 1), object("drop 1", 2)]));
   await time.runUntil(100_000);
   disk.conditions = { ...calmDisk, drops: (key) => key.startsWith("drop") };
@@ -215,10 +225,4 @@ test("a write that the disk only pretends to make is damage, not an absent key o
   const kinds = ["kept", "drop 1", "drop 2"].map((key) => storage.read("demo", key).kind);
   expect(kinds).toEqual(["found", "damaged", "damaged"]);
   expect(disk.counts.dropped).toBe(2);
-});
-
-test("compareText orders like UTF-8 bytes", () => {
-  const keys = ["a", "\uffee", "\u{1f600}", "ab", "\ud7ff", "é"];
-  const bytes = [...keys].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
-  expect([...keys].sort(compareText)).toEqual(bytes);
 });

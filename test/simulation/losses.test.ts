@@ -1,4 +1,5 @@
 /** Disks that return to older states, and how much may be lost at a time. */
+import { storedObject } from "#test/support/stored";
 import { describe, expect, it } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import { DataLossBudget } from "#simulation/data-loss-budget";
@@ -15,7 +16,7 @@ async function withValues(): Promise<{ readonly s: Story; readonly follower: str
 }
 
 const valueAt = (s: Story, node: string): string =>
-  Buffer.from(s.cluster.host(node).disk.dataOf(ensembleName).objects.get("k")?.value ?? []).toString("latin1");
+  Buffer.from(storedObject(s.cluster.host(node).disk, ensembleName, "k")?.value ?? []).toString("latin1");
 
 describe("a disk", () => {
   it("that has lost its newest commits is noticed by its node, and mended by the others", async () => {

@@ -1,4 +1,5 @@
 /** Faults that were found in production code, each told in the fewest steps: it must not come back. */
+import { storedObject } from "#test/support/stored";
 import { describe, expect, it } from "vitest";
 import type { Message } from "#machines/protocol/messages";
 import { ensembleName } from "#simulation/cluster";
@@ -162,7 +163,7 @@ describe("R21: a member of five loses what only the leader has besides", () => {
     const deliver = script.hold({ from: [leader], to: [late], holding: isOf("put") });
     const acknowledged = alice.ensemble.put("k", "two");
     const { disk } = s.cluster.host(hurt);
-    await s.until("one has stored it", () => disk.dataOf(ensembleName).objects.get("k")?.ballot.seq === 2);
+    await s.until("one has stored it", () => storedObject(disk, ensembleName, "k")?.ballot.seq === 2);
     await s.wait(5);
 
     // It rots where it was stored, and is noticed by a restart; the leader's answers are slow.

@@ -120,10 +120,7 @@ export class Schedule {
 
   /** The store's sum is newer than the rest: its node notices. */
   #revert(node: NodeName): void {
-    const data = this.#story.cluster.host(node).disk.dataOf(ensembleName);
-    const { sum } = data;
     this.#copy?.restore("all");
-    data.sum = sum;
     this.#hasLost = true;
   }
 

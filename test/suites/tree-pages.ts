@@ -67,7 +67,7 @@ export function treePagesSuite(name: string, makeHarness: () => Promise<TreePage
       expect([shown(pages.segment(5)), shown(pages.node(4, 5))]).toEqual(["none", "none"]);
     });
 
-    it("walks segments by index, inner pages by level and index", async () => {
+    it("walks segments by index", async () => {
       const pages = harness.pages("demo");
       await harness.write(
         "demo",
@@ -79,8 +79,7 @@ export function treePagesSuite(name: string, makeHarness: () => Promise<TreePage
           { level: 1, index: 15, page: bytes("d") },
         ],
       );
-      expect(await all(pages.segments())).toEqual(["2=2", "300=300", "70000=70000"]);
-      expect(await all(each(pages.nodes()))).toEqual(["0/0=b", "1/15=d", "4/256=c", "4/65535=a"]);
+      expect(await all(each(pages.segments()))).toEqual(["2=2", "300=300", "70000=70000"]);
       await pages.pause();
     });
 
@@ -92,8 +91,7 @@ export function treePagesSuite(name: string, makeHarness: () => Promise<TreePage
       await harness.write("aa", [{ index: 7, content: undefined }], [{ level: 1, index: 7, page: undefined }]);
       for (const name of names) {
         const expected = name === "aa" ? [] : [name];
-        expect(await all(harness.pages(name).segments())).toEqual(expected.map((text) => `7=${text}`));
-        expect(await all(each(harness.pages(name).nodes()))).toEqual(expected.map((text) => `1/7=${text}`));
+        expect(await all(each(harness.pages(name).segments()))).toEqual(expected.map((text) => `7=${text}`));
         expect(shown(harness.pages(name).segment(7))).toBe(name === "aa" ? "none" : `=${name}`);
       }
     });
@@ -122,8 +120,7 @@ export function treePagesSuite(name: string, makeHarness: () => Promise<TreePage
       await harness.damage("demo", { segment: 7 }, { from: { segment: 8 } });
       await harness.damage("demo", { level: 2, index: 7 }, { from: { level: 2, index: 8 } });
       expect([shown(pages.segment(7)), shown(pages.node(2, 7))]).toEqual(["damaged", "damaged"]);
-      expect(await all(pages.segments())).toEqual(["7damaged", "8=segment 8"]);
-      expect(await all(each(pages.nodes()))).toEqual(["2/7damaged", "2/8=page 8"]);
+      expect(await all(each(pages.segments()))).toEqual(["7damaged", "8=segment 8"]);
     });
   });
 
@@ -233,55 +230,22 @@ export function treePagesSuite(name: string, makeHarness: () => Promise<TreePage
       expect(new Tree(harness.pages("demo"), state).get("key 11").kind).toBe("found");
     });
 
-    it("takes its pages in ahead of their use, but for what does not verify and what lies below that", async () => {
-      const first = await resumed(await filled());
-      await first.verifyUpper();
-      const state = { topHash: first.topHash(), sum: first.sum };
-      const fresh = (): Tree => new Tree(harness.pages("demo"), state);
-      const unneeded = fresh();
-      await unneeded.loadUpper(() => true);
-      expect(unneeded.loadedPages).toBe(0);
-      const tree = fresh();
-      const loading = tree.loadUpper();
-      tree.insert(entryOf("key 0", 2));
-      tree.remove("key 1");
-      await loading;
-      expect(tree.loadedPages).toBe(first.loadedPages);
-      const index = segmentOf("key 0") >> 12;
-      await harness.damage("demo", { level: 2, index }, { at: 9, mask: 1 });
-      // In memory by now, and changed.
-      expect(await tree.verifyUpper()).toEqual([]);
-      expect(tree.get("key 0")).toEqual({ kind: "found", entry: entryOf("key 0", 2) });
-      first.insert(entryOf("key 0", 2));
-      first.remove("key 1");
-      expect([tree.topHash(), tree.sum]).toEqual([first.topHash(), first.sum]);
-      const damaged = fresh();
-      await damaged.loadUpper();
-      expect(damaged.loadedPages).toBeLessThan(first.loadedPages);
-      expect(damaged.loadedPages).toBeGreaterThan(0);
-      expect(damaged.get("key 0")).toMatchObject({ kind: "damaged", level: 2, index });
-      expect(await damaged.verifyUpper()).toMatchObject([{ level: 2, index }]);
+    it("verifies no more pages than it is asked to", async () => {
+      const tree = await resumed(await filled());
+      expect([await tree.verifyUpper(5), tree.loadedPages]).toEqual([[], 5]);
     });
 
-    it("rebuilds damaged inner pages from segments, or from the lowest inner pages (P9)", async () => {
+    it("rebuilds damaged inner pages from segments (P9)", async () => {
       const first = await resumed(await filled());
       const state = { topHash: first.topHash(), sum: first.sum };
       const index = segmentOf("key 0") >> 12;
       await harness.damage("demo", { level: 2, index }, { at: 9, mask: 1 });
-      for (const mend of ["rehash", "rehashUpper"] as const) {
-        const tree = new Tree(harness.pages("demo"), state);
-        expect(await tree.verifyUpper()).toMatchObject([{ level: 2, index }]);
-        expect(await tree[mend]()).toEqual([]);
-        expect(await tree.verify()).toEqual([]);
-        expect([tree.topHash(), tree.sum]).toEqual([state.topHash, state.sum]);
-        expect(keys.every((key) => tree.get(key).kind === "found")).toBe(true);
-      }
-      // Of the lowest level only the segments know.
       await harness.damage("demo", { level: 4, index: segmentOf("key 0") >> 4 }, { at: 9, mask: 1 });
       const tree = new Tree(harness.pages("demo"), state);
-      expect(await tree.rehashUpper()).toMatchObject([{ level: 4, index: segmentOf("key 0") >> 4 }]);
+      expect(await tree.verifyUpper()).toMatchObject([{ level: 2, index }]);
       expect(await tree.rehash()).toEqual([]);
-      expect(tree.topHash()).toEqual(state.topHash);
+      expect([tree.topHash(), tree.sum]).toEqual([state.topHash, state.sum]);
+      expect(keys.every((key) => tree.get(key).kind === "found")).toBe(true);
       const { replacesAll, writes } = tree.takeNodeWrites();
       expect(replacesAll).toBe(true);
       await harness.write("demo", [], writes);

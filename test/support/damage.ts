@@ -60,6 +60,8 @@ async function objectFile(dir: string, ending: RegExp): Promise<string> {
 }
 
 export const logFile = (dir: string): Promise<string> => objectFile(dir, /\.log$/);
+/** The newest file of the store's own log. */
+export const walFile = (dir: string): string => join(dir, "log", readdirSync(join(dir, "log")).toSorted().at(-1) ?? "");
 export const tableFile = (dir: string): Promise<string> => objectFile(dir, /\.ldb$/);
 export const manifestFile = (dir: string): Promise<string> => objectFile(dir, /^MANIFEST-/);
 

@@ -13,10 +13,16 @@ import { convertManager } from "../format-2/convert.ts";
 import { findObjects } from "../level-db.ts";
 import { nodeFiles } from "../node-files.ts";
 import { checkTables } from "../leveldb/salvage.ts";
-import { objectRange, decodeVerified, userKeyBytes } from "../object-codec.ts";
-import type { Metadata } from "../record-codec.ts";
+import { Contents } from "../contents.ts";
+import { decodeVerified } from "../object-codec.ts";
+import type { ScannedRecord } from "../object-records.ts";
+import { formats, type Metadata } from "../record-codec.ts";
+import { readCheckpoint } from "../checkpoint.ts";
+import { readTail } from "../log/tail.ts";
+import type { Source } from "../recovery.ts";
 import { checkPromises } from "./promises.ts";
-import { openReadCopy, openTempDirectory, type ReadCopy } from "./read-copy.ts";
+import { openReadCopy, openTempDirectory } from "./read-copy.ts";
+import { sourceOf } from "./source.ts";
 import { type CheckOptions, checkStore, isStore } from "./store-check.ts";
 
 export type DumpItem =
@@ -41,14 +47,16 @@ export async function readDirectory(dir: string): Promise<Directory> {
   const temp = await openTempDirectory(dir);
   try {
     const objects = await findObjects(nodeFiles, dir);
-    const { metadata, isPreviousFormat } = await checkPromises(nodeFiles, dir, () => undefined);
+    const promises = await checkPromises(nodeFiles, dir, () => undefined);
+    const { metadata } = promises;
     if (metadata === undefined) throw noMetadataError(dir);
     let isDamaged = false;
     for await (const { damages } of checkTables(nodeFiles, objects)) isDamaged ||= damages.length > 0;
     const copy = await openReadCopy(nodeFiles, objects, temp.dir, isDamaged);
+    const source = await sourceOf(nodeFiles, dir, copy.db, promises);
     return {
       cluster: metadata.cluster,
-      read: () => readAll(metadata, copy.db, isPreviousFormat),
+      read: () => readAll(metadata, source, promises.format === formats.previous),
       close: async () => {
         await copy.db.close();
         await temp.close();
@@ -73,11 +81,28 @@ export async function mayHaveLostKeys(dir: string, options?: CheckOptions): Prom
   return findings.some(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
 }
 
+/** Returns the records of the database with those of the log's tail. The trees are left out, because a dump does not need them. */
+async function withTail(source: Source): Promise<Contents> {
+  const { db, log, mark, isFormat3, wasClosed } = source;
+  const contents = new Contents(db, log.readValue, 0);
+  const frames = isFormat3 ? [] : (await readTail(source, readCheckpoint(db), mark, wasClosed)).frames;
+  for (const { removed, objects, records } of frames) {
+    for (const { ensemble, key } of removed) contents.records.set(ensemble, key, null);
+    objects.forEach(({ ensemble, object }, at) => contents.records.set(ensemble, object.key, records[at] as Buffer));
+  }
+  return contents;
+}
+
+async function* flatten(lists: AsyncIterable<ScannedRecord[]>): AsyncGenerator<ScannedRecord> {
+  for await (const list of lists) yield* list;
+}
+
 async function* readAll(
   { peers, manager }: Metadata,
-  db: ReadCopy["db"],
+  source: Source,
   isPreviousFormat: boolean,
 ): AsyncGenerator<DumpItem> {
+  const contents = await withTail(source);
   const known = storedKnowledge(isPreviousFormat ? convertManager(manager) : manager);
   for (const [label, { record }] of peers) {
     const { id, peer } = parseLabel(label);
@@ -92,7 +117,7 @@ async function* readAll(
       members: (fact.views[0] ?? []).map(nodeOf),
       epoch: Math.max(promised.epoch, fact.epoch),
     };
-    yield* readEnsemble(id, db, isPreviousFormat);
+    yield* readEnsemble(id, contents, isPreviousFormat);
   }
 }
 
@@ -103,13 +128,12 @@ async function* readAll(
  */
 async function* readEnsemble(
   ensemble: string,
-  db: ReadCopy["db"],
+  contents: Contents,
   isPreviousFormat: boolean,
 ): AsyncGenerator<DumpItem> {
   const recorded = new Map<string, RecordedWrite>();
-  for await (const [recordKey, bytes] of db.iterator(objectRange(ensemble))) {
-    const stored = userKeyBytes(ensemble, recordKey).toString();
-    const found = decodeVerified(stored, recordKey, bytes, db.readValue);
+  for await (const [stored, objectKey, record] of flatten(contents.records.scan(ensemble))) {
+    const found = decodeVerified(stored, objectKey, record, contents.readValue);
     if (!found.ok) {
       yield { damaged: `${ensemble}, key ${JSON.stringify(stored)}: ${found.what}` };
       // Drop the commit record's write of this key, because the damaged object may be newer than that write.

@@ -13,8 +13,8 @@ export interface CheckedPromises {
   readonly mark: Mark | undefined;
   /** A node has already started in this directory, so a missing object store means data loss. */
   readonly isKnown: boolean;
-  /** The directory has format 2, and is not migrated yet. */
-  readonly isPreviousFormat: boolean;
+  /** The directory's format, or the current one if the metadata cannot be read. */
+  readonly format: number;
 }
 
 /** @throws QuorateError CONFIG when the directory has an unknown format, or its migration was interrupted. */
@@ -38,7 +38,7 @@ export async function checkPromises(
   if (newest === undefined) {
     if (!inspected.isMissing)
       add("promises", metadataFileNames.join(", "), "no copy verifies: the node refuses to start");
-    return { metadata: undefined, generation: 0, mark, isKnown: !inspected.isMissing, isPreviousFormat: false };
+    return { metadata: undefined, generation: 0, mark, isKnown: !inspected.isMissing, format: formats.current };
   }
   checkFormat(newest.blob);
   const format = formatOf(newest.blob);
@@ -56,7 +56,7 @@ export async function checkPromises(
     generation: newest.generation,
     mark,
     isKnown: true,
-    isPreviousFormat: format === formats.previous,
+    format,
   };
 }
 

@@ -9,13 +9,17 @@ import { copyFile, mkdir, mkdtemp, realpath, rm, symlink } from "node:fs/promise
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
+import { backendFolder } from "../backend.ts";
+import type { Database } from "../database.ts";
 import type { Files } from "../files.ts";
-import { type Db, classifyOpenError, openLevel, salvageInto } from "../level-db.ts";
+import { LevelDatabase } from "../level-database.ts";
+import { classifyOpenError, openLevel, salvageInto } from "../level-db.ts";
 import { lockForReading } from "../lock/directory-lock.ts";
+import { nodeFiles } from "../node-files.ts";
 import { orUndo, runAll } from "../run-all.ts";
 
 export interface ReadCopy {
-  readonly db: Db;
+  readonly db: Database;
   /** Set if LevelDB refused to open the store although its tables verify. `db` then holds the salvaged records. */
   readonly refused: string | undefined;
 }
@@ -31,8 +35,13 @@ export interface TempDirectory {
 const tableName = /^\d{6,}\.(ldb|sst)$/;
 const copiedName = /^(CURRENT|MANIFEST-\d{6,}|\d{6,}\.log)$/;
 
-/** @throws QuorateError LOCKED if another node or command uses `dataDir`. */
+/** @throws QuorateError LOCKED if another node or command uses `dataDir`, CONFIG if it has a user's backend. */
 export async function openTempDirectory(dataDir: string): Promise<TempDirectory> {
+  if ((await nodeFiles.list(join(dataDir, backendFolder))).length > 0)
+    throw new QuorateError(
+      "CONFIG",
+      `${dataDir} was written with a backend of your own, which this command cannot open: use \`quorate backup\` on the running cluster`,
+    );
   const { isComplete, release } = await lockForReading(dataDir);
   const dir = await orUndo(() => mkdtemp(join(tmpdir(), "quorate-verify-")), release);
   return { dir, isLocked: isComplete, close: () => runAll([() => rm(dir, { recursive: true, force: true }), release]) };
@@ -44,8 +53,9 @@ export async function openTempDirectory(dataDir: string): Promise<TempDirectory>
  * @param isDamaged salvage the records instead, because damaged tables can crash LevelDB (leveldb/table-file.ts).
  */
 export async function openReadCopy(files: Files, path: string, scratch: string, isDamaged: boolean): Promise<ReadCopy> {
-  if (isDamaged) return { db: await salvageInto(files, path, join(scratch, "saved")), refused: undefined };
-  const copy = join(scratch, "objects");
+  const [copy, saved] = [join(scratch, "objects"), join(scratch, "saved")];
+  const salvaged = async (): Promise<Database> => new LevelDatabase(await salvageInto(files, path, saved), saved);
+  if (isDamaged) return { db: await salvaged(), refused: undefined };
   await mkdir(copy);
   for (const name of await files.list(path)) {
     const [from, to] = [`${path}/${name}`, join(copy, name)];
@@ -54,10 +64,10 @@ export async function openReadCopy(files: Files, path: string, scratch: string, 
     else if (copiedName.test(name)) await copyFile(from, to);
   }
   try {
-    return { db: await openLevel(copy, false, path), refused: undefined };
+    return { db: new LevelDatabase(await openLevel(copy, false), copy), refused: undefined };
   } catch (error) {
     const { gone, text } = classifyOpenError(error);
     if (!gone) throw new QuorateError("CONFIG", `a copy of ${path} cannot be opened: ${text}`, { cause: error });
-    return { db: await salvageInto(files, path, join(scratch, "saved")), refused: text.replaceAll(copy, path) };
+    return { db: await salvaged(), refused: text.replaceAll(copy, path) };
   }
 }

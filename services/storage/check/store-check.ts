@@ -1,6 +1,6 @@
 /**
  * The offline check of one node's store. It covers everything that a start checks, plus what a start defers to the
- * first read: all four copies of the metadata, tables, logs, the commit chain against the high-water mark, every page
+ * first read: all four copies of the metadata, tables, logs, the log against the checkpoint and the high-water mark, every page
  * and segment of every tree, and every object against its tree entry. It changes nothing in the directory.
  */
 import type { Files } from "../files.ts";
@@ -9,11 +9,15 @@ import { nodeFiles } from "../node-files.ts";
 import { findObjects } from "../level-db.ts";
 import { checkLogs, checkTables, readLiveTables } from "../leveldb/salvage.ts";
 import { metadataFileNames } from "../metadata-file.ts";
-import { checkChain } from "../commit-chain.ts";
+import { checkChain } from "../format-3/commit-chain.ts";
+import { formats } from "../record-codec.ts";
+import { recover } from "../recovery.ts";
+import type { Database } from "../database.ts";
 import { type Finding, parts, type StoreReport } from "./findings.ts";
 import { checkPromises, type CheckedPromises } from "./promises.ts";
 import { openReadCopy, openTempDirectory, type TempDirectory } from "./read-copy.ts";
-import { checkTrees } from "./trees.ts";
+import { sourceOf } from "./source.ts";
+import { type CheckedTrees, checkTrees } from "./trees.ts";
 
 export interface CheckOptions {
   readonly files?: Files;
@@ -70,13 +74,13 @@ async function checkObjects(
   check: Check,
   promises: CheckedPromises,
 ): Promise<Pick<StoreReport, "closedCleanly" | "counts">> {
-  const { files, objects, temp, report, onProgress } = check;
-  if (promises.isPreviousFormat)
+  const { files, objects, temp, report } = check;
+  if (promises.format !== formats.current)
     report({
       part: "promises",
       severity: "note",
       where: metadataFileNames.join(", "),
-      what: "the directory has format 2: the next start migrates it",
+      what: `the directory has format ${promises.format}: the next start migrates it`,
     });
   if (!temp.isLocked)
     report({
@@ -90,18 +94,43 @@ async function checkObjects(
   try {
     if (refused !== undefined && promises.isKnown)
       report({ part: "manifest", severity: "damage", where: "objects", what: `LevelDB cannot open it: ${refused}` });
-    const chainReport = await checkChain(db, promises.mark);
-    reportChain(check, promises, chainReport.turn, chainReport.problem);
-    const checkAll = promises.isPreviousFormat ? checkFormat2Trees : checkTrees;
-    const trees = await checkAll(db, chainReport, report, (share) => onProgress("trees and objects", share));
-    const { closedCleanly, ...counts } = trees;
+    const { closedCleanly, logFiles, logBytes, ...counts } = await checkContents(check, promises, db);
     return {
       closedCleanly: closedCleanly && !isDamaged && refused === undefined,
-      counts: { generation: promises.generation, turn: chainReport.turn, tables, logs, bytes, ...counts },
+      counts: { generation: promises.generation, tables, logs: logs + logFiles, bytes: bytes + logBytes, ...counts },
     };
   } finally {
     await db.close();
   }
+}
+
+async function checkContents(
+  check: Check,
+  promises: CheckedPromises,
+  db: Database,
+): Promise<CheckedTrees & Readonly<Record<"turn" | "logFiles" | "logBytes", number>>> {
+  const { files, dir, report } = check;
+  const progress = (share: number): void => check.onProgress("trees and objects", share);
+  if (promises.format === formats.previous) {
+    const chain = await checkChain(db, promises.mark);
+    reportChain(check, promises, chain.turn, chain.problem);
+    return { ...(await checkFormat2Trees(db, chain, report, progress)), turn: chain.turn, logFiles: 0, logBytes: 0 };
+  }
+  const source = await sourceOf(files, dir, db, promises);
+  const scanned = await recover(source, false);
+  const { last, problem, frames } = scanned.tail;
+  reportChain(check, promises, last.turn, problem);
+  for (const { file, turn } of frames.filter(({ isBodyIntact }) => !isBodyIntact))
+    report({
+      part: "log",
+      severity: "damage",
+      where: source.log.pathOf(file),
+      what: `turn ${turn} fails its checksum`,
+    });
+  let logBytes = 0;
+  for (const file of source.log.numbers) logBytes += await files.size(source.log.pathOf(file));
+  const trees = await checkTrees(source, scanned, report, progress);
+  return { ...trees, turn: last.turn, logFiles: source.log.numbers.length, logBytes };
 }
 
 function reportChain(check: Check, promises: CheckedPromises, last: number, problem: string | undefined): void {

@@ -5,13 +5,13 @@
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Finding } from "../check/findings.ts";
 import type { CheckedTrees } from "../check/trees.ts";
-import { readMarker } from "../clean-marker.ts";
-import type { Db } from "../level-db.ts";
-import type { ChainReport } from "../commit-chain.ts";
+import type { Database } from "../database.ts";
+import { hasCleanMarker } from "../format-3/clean-marker.ts";
+import type { ChainReport } from "../format-3/commit-chain.ts";
 import { readTree, surveyTrees } from "./trees.ts";
 
 export async function checkFormat2Trees(
-  db: Db,
+  db: Database,
   chainReport: ChainReport,
   note: (finding: Finding) => void,
   progress: (share: number) => void,
@@ -33,6 +33,6 @@ export async function checkFormat2Trees(
       if (++counts.objects % 256 === 0) progress(Math.min(1, counts.objects / total));
     }
   }
-  const closedCleanly = chainReport.problem === undefined && (await readMarker(db, chainReport)).trees !== undefined;
+  const closedCleanly = chainReport.problem === undefined && hasCleanMarker(db, chainReport);
   return { closedCleanly, ensembles: surveys.size, ...counts };
 }

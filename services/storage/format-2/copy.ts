@@ -1,11 +1,11 @@
-/** Copies the content of a format 2 store into an empty format 3 store, in batches of bounded size. */
+/** Copies the content of a format 2 store into an empty store, in batches of bounded size. */
 import type { PeerRecord } from "#machines/protocol/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Storage, WriteBatch } from "#machines/protocol/ports";
-import type { Db } from "../level-db.ts";
+import type { Database } from "../database.ts";
 import type { Metadata } from "../record-codec.ts";
 import type { StorageEvent } from "../storage-options.ts";
-import type { ChainReport } from "../commit-chain.ts";
+import type { ChainReport } from "../format-3/commit-chain.ts";
 import { convertManager, convertObject, damagedObject } from "./convert.ts";
 import { readTree, surveyTrees } from "./trees.ts";
 
@@ -14,7 +14,7 @@ const batchBytes = 4 * 2 ** 20;
 const batchesPerReport = 25;
 
 export interface PreviousStore {
-  readonly db: Db;
+  readonly db: Database;
   readonly metadata: Metadata;
   readonly chainReport: ChainReport;
   /** A problem that affects the whole object store, if any. */

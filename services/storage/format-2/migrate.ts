@@ -1,12 +1,12 @@
 /**
- * Migrates a data directory from format 2 to format 3. The caller holds the directory's lock. All work happens inside
+ * Migrates a data directory from format 2 to the current format. The caller holds the directory's lock. All work happens inside
  * the directory, which may be a mount point. The format number in the metadata file records the migration's progress:
  *
  *   2          The old store is unchanged. `format-3.tmp/` is built from scratch: `new/` is a complete store, and
  *              `old/` has copies of the files that are about to change.
  *   swapping   `format-3.tmp/` is durable and complete. The stores are swapped by idempotent renames.
  *              No other version opens a directory of this format.
- *   3          Done. `format-2/` is a complete format 2 data directory, which only the operator removes.
+ *   3 or more  Done. `format-2/` is a complete format 2 data directory, which only the operator removes.
  *
  * The ring's store is the same in both formats, and is not moved.
  */
@@ -24,7 +24,7 @@ import { formatOf, formats, type Metadata, swappingBlob } from "../record-codec.
 import { runAll } from "../run-all.ts";
 import { inspectMetadataFile, MetadataFile, metadataFileNames } from "../metadata-file.ts";
 import type { StorageEvent, StorageOptions } from "../storage-options.ts";
-import { checkChain, isChainKey } from "../commit-chain.ts";
+import { checkChain, isChainKey } from "../format-3/commit-chain.ts";
 import { type Copied, copyStore, type PreviousStore } from "./copy.ts";
 
 const stagingName = "format-3.tmp";
@@ -33,9 +33,10 @@ const archiveName = "format-2";
 const stampName = "migrated";
 
 export interface Migration extends StorageOptions {
+  readonly dir: string;
   readonly files: Files;
   readonly restartWaitMs: number;
-  /** Creates a format 3 store in an empty directory. */
+  /** Creates a store in an empty directory. */
   makeStore(dir: string): Storage;
 }
 
@@ -101,7 +102,7 @@ async function prepare(
   // Take LevelDB's lock, the only lock that a format 2 node respects. If such a node ran during the migration, its writes would be lost.
   const unlock = await lockLevel(dir);
   try {
-    onEvent?.({ type: "migration", what: `migrating ${dir} from format 2 to format 3` });
+    onEvent?.({ type: "migration", what: `migrating ${dir} from format 2 to format ${formats.current}` });
     let copied: Copied;
     try {
       await files.remove(staging);
@@ -219,7 +220,7 @@ async function swap({ dir, files, onEvent }: Migration): Promise<void> {
       }
       await move(fresh, "objects", dir);
     }
-    await move(fresh, "high-water", dir);
+    for (const name of ["log", "high-water"]) await move(fresh, name, dir);
     const names = await files.list(dir);
     let archive = archiveName;
     for (let n = 2; names.includes(archive); n += 1) archive = `${archiveName}.${n}`;
@@ -232,7 +233,7 @@ async function swap({ dir, files, onEvent }: Migration): Promise<void> {
     const where = `${dir}/${isMoving ? archive : archiveName}`;
     onEvent?.({
       type: "migration",
-      what: `${dir} has format 3; remove the old data in ${where} once the cluster works`,
+      what: `${dir} has format ${formatOf(newest.blob)}; remove the old data in ${where} once the cluster works`,
     });
   });
 }
@@ -261,7 +262,7 @@ async function withMigrationError<T>(dir: string, step: () => Promise<T>): Promi
     const why = cause instanceof Error && !message.includes(cause.message) ? `${message}: ${cause.message}` : message;
     throw new QuorateError(
       "CONFIG",
-      `the migration of ${dir} to format 3 has stopped: ${why}. Nothing is lost, and the next start completes it. ` +
+      `the migration of ${dir} from format 2 has stopped: ${why}. Nothing is lost, and the next start completes it. ` +
         "It needs free space of up to twice the size of the directory",
       { cause: error },
     );

@@ -10,13 +10,12 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/object";
 import { treeHeight } from "#machines/protocol/tree";
 import { hashInto, Sum, zeroHash } from "../tree/hashes.ts";
-import { records } from "../level-scan.ts";
-import { decodeRecord, rangeOf, segmentKey, segmentKind, segmentPlace, treePrefix } from "../tree/records.ts";
+import { decodeRecord, segmentKey, segmentKind, segmentPlace, treePrefix } from "../tree/records.ts";
 import { segmentOf } from "../tree/shape.ts";
 import { sameHash } from "../content-hash.ts";
-import type { Db } from "../level-db.ts";
-import { verifyObject, objectKeyOf, objectRange, placeName, decodeVerified, userKeyBytes } from "../object-codec.ts";
-import type { ChainReport } from "../commit-chain.ts";
+import { type Database, type Range, rangeOf } from "../database.ts";
+import { verifyObject, objectKeyOf, objectPrefix, placeName, decodeVerified } from "../object-codec.ts";
+import type { ChainReport } from "../format-3/commit-chain.ts";
 
 const entriesAt = 20;
 /** The size of the fields that follow the key in a segment's entry. */
@@ -49,9 +48,13 @@ interface Segment {
   readonly entries: readonly LeafEntry[];
 }
 
+async function* records(db: Database, range: Range): AsyncGenerator<readonly [Buffer, Buffer]> {
+  for await (const list of db.scan(range)) yield* list;
+}
+
 /** Scans all segments once. The result also has an entry for each ensemble in `known` or in the commit chain. */
 export async function surveyTrees(
-  db: Db,
+  db: Database,
   chainReport: ChainReport,
   known: Iterable<EnsembleName>,
 ): Promise<ReadonlyMap<EnsembleName, TreeSurvey>> {
@@ -76,7 +79,7 @@ export async function surveyTrees(
 
 /** Yields all objects of an ensemble. If the tree is incomplete, the objects without a tree entry come last. */
 export async function* readTree(
-  db: Db,
+  db: Database,
   ensemble: EnsembleName,
   survey: TreeSurvey,
   chainReport: ChainReport,
@@ -84,7 +87,7 @@ export async function* readTree(
   for await (const [key, record] of records(db, rangeOf(treePrefix(segmentKind, ensemble)))) {
     for (const entry of decodeSegment(key, record)?.entries ?? []) {
       const objectKey = objectKeyOf(ensemble, entry.key);
-      const found = verifyObject(entry, objectKey, db.getSync(objectKey));
+      const found = verifyObject(entry, objectKey, db.get(objectKey));
       if (found.kind === "found") yield { kind: "object", object: found.object };
       else if (found.kind === "damaged") yield { kind: "damagedObject", entry, what: found.what };
     }
@@ -107,9 +110,9 @@ export async function* readTree(
 }
 
 /** Yields valid objects whose segment is lost, has no entry for them, or has an older entry. */
-async function* unlistedObjects(db: Db, ensemble: EnsembleName): AsyncGenerator<StoredObject> {
-  for await (const [objectKey, record] of records(db, objectRange(ensemble))) {
-    const key = userKeyBytes(ensemble, objectKey).toString();
+async function* unlistedObjects(db: Database, ensemble: EnsembleName): AsyncGenerator<StoredObject> {
+  for await (const [objectKey, record] of records(db, rangeOf(objectPrefix(ensemble)))) {
+    const key = objectKey.toString("utf8", objectPrefix(ensemble).length);
     const decoded = decodeVerified(key, objectKey, record);
     if (!decoded.ok) continue;
     const entry = segmentAt(db, ensemble, segmentOf(key))?.entries.find((one) => one.key === key);
@@ -118,7 +121,7 @@ async function* unlistedObjects(db: Db, ensemble: EnsembleName): AsyncGenerator<
 }
 
 /** Returns the sum that the tree would have if the entries `added` were inserted into its segments. */
-function sumWith(db: Db, ensemble: EnsembleName, before: Sum, added: readonly LeafEntry[]): Sum {
+function sumWith(db: Database, ensemble: EnsembleName, before: Sum, added: readonly LeafEntry[]): Sum {
   const bySegment = new Map<number, LeafEntry[]>();
   for (const entry of added) {
     const index = segmentOf(entry.key);
@@ -138,9 +141,9 @@ function sumWith(db: Db, ensemble: EnsembleName, before: Sum, added: readonly Le
   return sum;
 }
 
-function segmentAt(db: Db, ensemble: EnsembleName, index: number): Segment | undefined {
+function segmentAt(db: Database, ensemble: EnsembleName, index: number): Segment | undefined {
   const key = segmentKey(treePrefix(segmentKind, ensemble), index);
-  const record = db.getSync(key);
+  const record = db.get(key);
   return record === undefined ? undefined : decodeSegment(key, record);
 }
 

@@ -42,11 +42,17 @@ export async function* checkLogs(files: Files, dir: string): AsyncGenerator<Chec
 }
 
 /** Describes the damage in the live table files of `dir`. Returns undefined if they all verify. */
-export async function describeTableDamage(files: Files, dir: string): Promise<string | undefined> {
+export async function describeTableDamage(
+  files: Files,
+  dir: string,
+  isCancelled?: () => boolean,
+): Promise<string | undefined> {
   const damages: string[] = [];
   // A damaged manifest or a missing table needs no check here, because LevelDB refuses to open such a store.
-  for await (const table of checkTables(files, dir))
+  for await (const table of checkTables(files, dir)) {
     for (const what of table.damages) damages.push(`${table.name}: ${what}`);
+    if (isCancelled?.() === true) break;
+  }
   if (damages.length === 0) return undefined;
   const more = damages.length > 3 ? `, and ${damages.length - 3} more` : "";
   return `${damages.slice(0, 3).join(", ")}${more}`;
@@ -70,8 +76,9 @@ export async function findDamage(
   files: Files,
   dir: string,
   isCommit: (key: Buffer) => boolean,
+  checksTables = true,
 ): Promise<Damage | undefined> {
-  let what = await describeTableDamage(files, dir);
+  let what = checksTables ? await describeTableDamage(files, dir) : undefined;
   if (what !== undefined)
     for await (const { isReadable } of checkTables(files, dir)) if (!isReadable) return { what, isBlockDamage: false };
   for (const name of await files.list(dir)) {

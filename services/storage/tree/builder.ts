@@ -1,4 +1,4 @@
-/** Rebuilds a tree's inner pages, from its segments or from the pages of the lowest inner level. */
+/** Rebuilds a tree's inner pages from its segments. */
 import { hashBytes } from "#machines/protocol/object";
 import { treeHeight, type TreeDamage } from "#machines/protocol/tree";
 import { hashInto, isZero, lostHash, Sum, zeroHash } from "./hashes.ts";
@@ -27,20 +27,6 @@ export class TreeBuilder {
     else if (bytes === undefined) page.set(zeroHash, at);
     else hashInto(bytes, page, at);
     this.#inner.touch(parentOf(index));
-  }
-
-  /** Adds a page of the lowest inner level, without verifying the hashes in it. */
-  adopt(index: number, read: PageRead): void {
-    const name = `page ${index}`;
-    if (!read.ok || (read.bytes !== undefined && read.bytes.length !== pageBytes)) {
-      const what = `the page does not verify: ${read.ok ? "it has the wrong length" : read.what}`;
-      this.#damages.set(name, { level: lowest, index, what });
-      return;
-    }
-    this.#damages.delete(name);
-    if (read.bytes === undefined) return;
-    this.#inner.make(lowest, index).set(read.bytes);
-    this.#inner.touch(index);
   }
 
   finish(): { readonly inner: InnerPages; readonly sum: Sum; readonly damages: TreeDamage[] } {

@@ -3,12 +3,11 @@
  * takes about 25 MB. A page in memory is authoritative, whatever is on disk. The hash of a changed page is written to its parent page only when
  * `refresh` is called.
  */
-import { QuorateError } from "#machines/protocol/errors";
 import { hashBytes } from "#machines/protocol/object";
 import { treeHeight, treeWidth } from "#machines/protocol/tree";
 import { copyBytes } from "../bytes.ts";
 import { hashInto, isHashAt, isZero } from "./hashes.ts";
-import type { PageRead, TreePages } from "./pages.ts";
+import type { PageRead } from "./pages.ts";
 import { pageNumber, parentOf, placeOf, slotOf } from "./shape.ts";
 
 export const pageBytes = treeWidth * hashBytes;
@@ -175,30 +174,4 @@ export function verifyPage(read: PageRead, bytes: Uint8Array, at: number): Buffe
   if (read.bytes.length !== pageBytes) return "the page has the wrong length";
   hashInto(read.bytes, scratchHash);
   return isHashAt(scratchHash, bytes, at) ? read.bytes : "the page is not the one that its parent names";
-}
-
-/**
- * Loads all inner pages in one scan, which costs less than half as much as single reads. A page that does not verify is skipped with its descendants,
- * and a later read of it reports the damage. Pages already in memory are newer, and are kept.
- * @param inner returns the `InnerPages` to load into, or null to end the scan. It is called for each batch of pages, because the tree may be rebuilt
- * during the scan.
- */
-export async function loadPages(pages: TreePages, inner: () => InnerPages | null): Promise<void> {
-  try {
-    for await (const list of pages.nodes()) {
-      const target = inner();
-      if (target === null) return;
-      for (const { level, index, read } of list) {
-        if (target.has(level, index)) continue;
-        // The expected hash is zero if the parent page is not loaded.
-        const { bytes, at } = target.expected(level, index);
-        if (isZero(bytes, at)) continue;
-        const page = verifyPage(read, bytes, at);
-        if (typeof page !== "string") target.load(level, index, page);
-      }
-    }
-  } catch (error) {
-    // Ignore a scan that the store cannot finish. Single reads find the unreadable pages later.
-    if (!(error instanceof QuorateError)) throw error;
-  }
 }

@@ -1,4 +1,4 @@
-/** The storage port of a tree. It is implemented by memory-pages.ts and level-pages.ts. */
+/** The storage port of a tree. database-pages.ts implements it. */
 
 /** The result of reading a record: its verified bytes, undefined if there is no record, or why it does not verify. */
 export type PageRead =
@@ -18,12 +18,6 @@ export interface SegmentCache {
   delete(index: number): void;
 }
 
-export interface StoredNode {
-  readonly level: number;
-  readonly index: number;
-  readonly read: PageRead;
-}
-
 export interface TreePages {
   /** Without a cache, every read goes to the store. */
   readonly cache?: SegmentCache;
@@ -32,15 +26,10 @@ export interface TreePages {
   /** Reads the content of a segment. */
   segment(index: number): PageRead;
   /**
-   * Yields a snapshot of all stored segments, ordered by index.
+   * Yields a snapshot of all stored segments in lists, ordered by index.
    * @throws QuorateError CORRUPT if the store cannot be read to the end.
    */
-  segments(): AsyncIterable<{ readonly index: number; readonly read: PageRead }>;
-  /**
-   * Yields a snapshot of all stored inner pages in batches, ordered by level and index.
-   * @throws QuorateError CORRUPT if the store cannot be read to the end.
-   */
-  nodes(): AsyncIterable<readonly StoredNode[]>;
+  segments(): AsyncIterable<readonly { readonly index: number; readonly read: PageRead }[]>;
   /** Yields to the event loop. Long walks call this periodically. */
   pause(): Promise<void>;
 }

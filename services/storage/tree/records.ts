@@ -8,7 +8,7 @@
  */
 import { invariant } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { segmentCount, treeHeight } from "#machines/protocol/tree";
+import { segmentCount } from "#machines/protocol/tree";
 import { crcOfBytes } from "../bytes.ts";
 import type { PageRead } from "./pages.ts";
 
@@ -41,28 +41,12 @@ export function nodeKey(prefix: Buffer, level: number, index: number): Buffer {
   return key;
 }
 
-/** The range of all keys with this prefix: `gte` is inclusive, and `lt` is exclusive. */
-export function rangeOf(prefix: Buffer): { gte: Buffer; lt: Buffer } {
-  const lt = Buffer.from(prefix);
-  // UTF-8 has no byte 0xff, so the name's last byte can always be incremented.
-  lt[lt.length - 1] = (lt.at(-1) ?? 0) + 1;
-  return { gte: prefix, lt };
-}
-
 /** Parses a segment's key. Returns undefined if the key is malformed. */
 export function segmentPlace(key: Buffer): { ensemble: EnsembleName; index: number } | undefined {
   const end = 2 + (key[1] ?? 0);
   if (key.length !== end + 3 || end === 2) return undefined;
   const index = key.readUIntBE(end, 3);
   return index < segmentCount ? { ensemble: key.toString("utf8", 2, end), index } : undefined;
-}
-
-/** Parses an inner page's key that starts with `prefix`. Returns undefined if the key is malformed. */
-export function nodePlace(key: Buffer, prefix: Buffer): { level: number; index: number } | undefined {
-  if (key.length !== prefix.length + 4) return undefined;
-  const level = key[prefix.length] as number;
-  const index = key.readUIntBE(prefix.length + 1, 3);
-  return level < treeHeight && index < 16 ** level ? { level, index } : undefined;
 }
 
 export function encodeRecord(key: Buffer, content: Uint8Array): Buffer {
@@ -74,7 +58,7 @@ export function encodeRecord(key: Buffer, content: Uint8Array): Buffer {
 }
 
 export function decodeRecord(key: Buffer, record: Buffer): PageRead {
-  if (record.length < contentAt) return { ok: false, what: "its record is too short" };
+  if (record.length < contentAt) return { ok: false, what: "its record is too short, or cannot be read" };
   if (record[0] !== format) return { ok: false, what: "its record has no known format" };
   const bytes = record.subarray(contentAt);
   if (record.readUInt32BE(1) !== crcOfBytes(bytes, 0, crcOfBytes(key)))

@@ -6,7 +6,7 @@
  * the segment. An inner page is verified once, when it is loaded, and then stays in memory. A segment, even a cached one, is checked against the hash
  * in its parent page on each read. So a key is reported as absent only if the tree proves that.
  *
- * A changed segment stays in memory until its batch is durable (`takeSegmentWrites`, `markDurable`). Its hash is written to its parent page at once,
+ * A changed segment stays in memory until its checkpoint is durable (`takeSegmentWrites`, `markDurable`). Its hash is written to its parent page at once,
  * and higher pages are updated on demand (`topHash`, `readPages`). Inner pages are written when the store closes (`takeNodeWrites`).
  *
  * A change is never applied to a damaged segment, because the new hash would make the damage look valid. The segment is "given up" instead: it is
@@ -24,11 +24,10 @@ import {
 } from "#machines/protocol/tree";
 import { TreeBuilder } from "./builder.ts";
 import { hashInto, isHashAt, isZero, Sum, zeroHash } from "./hashes.ts";
-import { compactPage, InnerPages, loadPages, verifyPage } from "./inner-pages.ts";
+import { compactPage, InnerPages, verifyPage } from "./inner-pages.ts";
 import type { NodeWrite, PageRead, SegmentWrite, TreePages } from "./pages.ts";
 import { decodeSegment, findEntry, hasEntry, withEntry, withoutEntry } from "./segment.ts";
 import { parentOf, segmentOf, slotOf } from "./shape.ts";
-import { InFlight } from "../../runtime/in-flight.ts";
 
 export type Lookup =
   | { readonly kind: "found"; readonly entry: LeafEntry }
@@ -72,7 +71,7 @@ export class Tree {
   readonly #pages: TreePages;
   #inner: InnerPages;
   #sum: Sum;
-  readonly #pending = new InFlight<number, PendingSegment>();
+  readonly #pending = new Map<number, PendingSegment>();
   /** The indices of the segments that `takeSegmentWrites` returned, by token. */
   readonly #taken = new Map<number, readonly number[]>();
   #changed = new Set<number>();
@@ -83,7 +82,6 @@ export class Tree {
    */
   #journal: Set<number> | null = null;
   #rehashing: Promise<TreeDamage[]> | null = null;
-  #loading: Promise<void> | null = null;
   /** The inner pages were rebuilt in memory, so the stored ones are obsolete. */
   #isRebuilt = false;
 
@@ -97,11 +95,7 @@ export class Tree {
   // ---------------------------------------------------------------------------------------------------------- reading
 
   get(key: string): Lookup {
-    const content = this.#content(segmentOf(key));
-    if (content === undefined) return absent;
-    if (isDamage(content)) return { kind: "damaged", ...content };
-    const entry = findEntry(content, key);
-    return entry === undefined ? absent : { kind: "found", entry };
+    return lookUp(this.#content(segmentOf(key)), key);
   }
 
   /**
@@ -121,6 +115,11 @@ export class Tree {
   /** A copy of the running sum over all segments (`Sum` in hashes.ts). */
   get sum(): Uint8Array {
     return this.#sum.toBytes();
+  }
+
+  /** Whether any changed segment is not durable yet. */
+  get hasUnsavedSegments(): boolean {
+    return this.#pending.size > 0;
   }
 
   /** The number of inner pages in memory. */
@@ -153,13 +152,14 @@ export class Tree {
 
   // --------------------------------------------------------------------------------------------------------- changing
 
-  insert(entry: LeafEntry): void {
-    const index = segmentOf(entry.key);
-    this.#change(index, (content) => withEntry(content, index, entry));
+  /** @returns the entry that was replaced. */
+  insert(entry: LeafEntry): Lookup {
+    return this.#change(entry.key, entry);
   }
 
-  remove(key: string): void {
-    this.#change(segmentOf(key), (content) => withoutEntry(content, key));
+  /** @returns the entry that was removed. */
+  remove(key: string): Lookup {
+    return this.#change(key, undefined);
   }
 
   /** Empties a segment, damaged or not. */
@@ -181,7 +181,7 @@ export class Tree {
     return sum.toBytes();
   }
 
-  /** Returns the segments changed since the last call. The next batch must write them. */
+  /** Returns the segments changed since the last call. The next checkpoint must write them. */
   takeSegmentWrites(): SegmentWrites {
     const token = this.#token;
     this.#token += 1;
@@ -198,7 +198,13 @@ export class Tree {
   /** Called when the batch for `token` is durable. From then on, its segments are read from the store. */
   markDurable(token: number): void {
     for (const index of this.#taken.get(token) ?? []) {
-      if (this.#pending.get(index)?.token === token) this.#pending.delete(index);
+      const pending = this.#pending.get(index);
+      if (pending?.token !== token) continue;
+      this.#pending.delete(index);
+      // The cache gets a segment only now, so that a segment that changes often costs no cache entry each time.
+      const page = this.#inner.get(treeHeight - 1, parentOf(index));
+      if (pending.content === undefined || page === undefined) this.#pages.cache?.delete(index);
+      else this.#pages.cache?.set(index, pending.content, page, slotOf(index) * hashBytes);
     }
     this.#taken.delete(token);
   }
@@ -235,31 +241,16 @@ export class Tree {
     }
   }
 
-  /**
-   * Loads all inner pages that verify. Calling this early saves time in `verifyUpper`.
-   * @param isCancelled polled during the load. Returning true cancels it.
-   */
-  loadUpper(isCancelled: () => boolean = () => false): Promise<void> {
-    // Load the pages only once, because they stay in memory. A rebuilt tree has all its pages already.
-    this.#loading ??= loadPages(this.#pages, () => (this.#isRebuilt || isCancelled() ? null : this.#inner)).catch(
-      (error: unknown) => {
-        this.#loading = null;
-        throw error;
-      },
-    );
-    return this.#loading;
-  }
-
-  /** Verifies the inner pages, and returns the damaged ones. */
-  async verifyUpper(): Promise<TreeDamage[]> {
-    await this.loadUpper();
+  /** Verifies the inner pages, and returns the damaged ones. @param limit the maximum number of pages to load. */
+  async verifyUpper(limit = Infinity): Promise<TreeDamage[]> {
     this.#inner.refresh();
     const damages: TreeDamage[] = [];
     let steps = 0;
     for (const { level, index } of this.#inner.missing()) {
       const page = this.#page(level, index);
       if (isDamage(page)) damages.push(page);
-      if (++steps % stepsPerPause === 0) await this.#pages.pause();
+      if (++steps >= limit) break;
+      if (steps % stepsPerPause === 0) await this.#pages.pause();
     }
     return damages;
   }
@@ -286,33 +277,11 @@ export class Tree {
   async #rehash(): Promise<TreeDamage[]> {
     const builder = this.beginRehash();
     try {
-      for await (const { index, read } of this.#pages.segments()) builder.add(index, read);
+      for await (const list of this.#pages.segments()) for (const { index, read } of list) builder.add(index, read);
     } catch (error) {
       this.#journal = null;
       throw error;
     }
-    return this.endRehash(builder);
-  }
-
-  /**
-   * Rebuilds the inner pages from those of the lowest inner level, taken from memory or else from the store.
-   * @returns the damaged pages of that level. Their segments count as empty until `rehash`.
-   */
-  async rehashUpper(): Promise<TreeDamage[]> {
-    const lowest = treeHeight - 1;
-    const builder = this.beginRehash();
-    try {
-      // After a rebuild, the stored pages are obsolete and all pages are in memory.
-      if (!this.#isRebuilt) {
-        for await (const list of this.#pages.nodes())
-          for (const { level, index, read } of list) if (level === lowest) builder.adopt(index, read);
-      }
-    } catch (error) {
-      this.#journal = null;
-      throw error;
-    }
-    for (const index of this.#inner.indices(lowest))
-      builder.adopt(index, { ok: true, bytes: this.#inner.get(lowest, index) });
     return this.endRehash(builder);
   }
 
@@ -381,12 +350,15 @@ export class Tree {
     return content;
   }
 
-  #change(index: number, make: (content: Buffer | undefined) => Buffer | undefined): void {
+  #change(key: string, entry: LeafEntry | undefined): Lookup {
+    const index = segmentOf(key);
     const content = this.#content(index);
-    if (isDamage(content)) return this.#giveUp(index);
-    const next = make(content);
-    if (next !== content) this.#put(index, next);
-    return undefined;
+    if (isDamage(content)) this.#giveUp(index);
+    else {
+      const next = entry === undefined ? withoutEntry(content, key) : withEntry(content, index, entry);
+      if (next !== content) this.#put(index, next);
+    }
+    return lookUp(content, key);
   }
 
   #put(index: number, content: Buffer | undefined): void {
@@ -399,10 +371,7 @@ export class Tree {
     const at = slotOf(index) * hashBytes;
     this.#sum.subtract(page, at);
     if (content === undefined) page.fill(0, at, at + hashBytes);
-    else {
-      hashInto(content, page, at);
-      this.#pages.cache?.set(index, content, page, at);
-    }
+    else hashInto(content, page, at);
     this.#sum.add(page, at);
     this.#inner.touch(parentOf(index));
   }
@@ -417,6 +386,13 @@ export class Tree {
     this.#changed.add(index);
     this.#journal?.add(index);
   }
+}
+
+function lookUp(content: Found<Buffer>, key: string): Lookup {
+  if (content === undefined) return absent;
+  if (isDamage(content)) return { kind: "damaged", ...content };
+  const entry = findEntry(content, key);
+  return entry === undefined ? absent : { kind: "found", entry };
 }
 
 /** Returns the content if it has the expected hash (in `bytes` at `at`), and otherwise a description of the damage. */

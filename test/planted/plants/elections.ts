@@ -118,8 +118,7 @@ const r4: Plant = {
       n5: recordOf(1, [oldView]),
     };
     for (const [name, record] of Object.entries(records)) {
-      const batch = { records: new Map([[`demo/${name}`, record]]), objects: [], removed: [] };
-      script.cluster.host(name).disk.applyRecords(batch);
+      script.cluster.host(name).disk.plantedRecords = new Map([[`demo/${name}`, record]]);
     }
     script.at(0, () => {
       for (const old of ["n4", "n5"]) for (const other of ["n1", "n2", "n3"]) script.cut(old, other);

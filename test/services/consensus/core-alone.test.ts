@@ -14,7 +14,8 @@ import { PeerTimeouts } from "#services/consensus/timeouts";
 import { ByteBudget } from "#services/runtime/byte-budget";
 import { Outbox } from "#services/runtime/outbox";
 import { Tracer } from "#services/runtime/tracer";
-import { MemoryDisk, MemoryStorage } from "#services/storage/memory-storage";
+import { MemoryDisk } from "#services/storage/memory-disk";
+import { Store } from "#services/storage/store";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { MemoryNetwork } from "#transport/memory-bus";
 
@@ -24,12 +25,7 @@ const root = join(import.meta.dirname, "../../..");
 async function startPeer(self: string, clock: VirtualClock, network: MemoryNetwork, failures: unknown[]) {
   const fail = (error: unknown) => void failures.push(error);
   const settings = () => defaultSettings;
-  const storage = new MemoryStorage({
-    cluster: "core",
-    node: self,
-    disk: new MemoryDisk(),
-    defer: (run) => clock.defer(run),
-  });
+  const storage = new Store(new MemoryDisk().attach(), { cluster: "core", node: self });
   await storage.open();
   const bus = network.bus(self, "1");
   const outbox = new Outbox({ bus, clock, storage, onFailure: fail, onRefused: fail, onSent: () => undefined });

@@ -17,7 +17,7 @@ import type {
 import type { TreeDamage } from "#machines/protocol/tree";
 import { Outbox } from "#services/runtime/outbox";
 import { contentHash } from "#services/storage/content-hash";
-import { MemoryPages } from "#services/storage/tree/memory-pages";
+import { MemoryPages } from "#test/support/memory-pages";
 import { segmentOf } from "#services/storage/tree/shape";
 import { Tree } from "#services/storage/tree/tree";
 

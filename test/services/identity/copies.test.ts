@@ -1,6 +1,6 @@
 /** Data directories that are copied, put back, or used twice. Source: docs/decisions/0016-identity.md. */
 import { describe, expect, it } from "vitest";
-import { MemoryDisk } from "#services/storage/memory-storage";
+import { MemoryDisk } from "#services/storage/memory-disk";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { copyDisk } from "#test/support/copy-disk";
 import { VirtualClock } from "#test/support/virtual-clock";

@@ -16,23 +16,24 @@ import { guardedClock } from "#services/consensus/guarded-clock";
 import { PeerObjects } from "#services/consensus/objects";
 import type { Outbox } from "#services/runtime/outbox";
 import { openLevel } from "#services/storage/level-db";
-import { LevelStorage } from "#services/storage/level-storage";
-import { nodeFiles } from "#services/storage/node-files";
-import { encodeObject, objectKeyOf } from "#services/storage/object-codec";
+import { openStorage } from "#services/storage/open";
+import type { Store } from "#services/storage/store";
+import { objectKeyOf } from "#services/storage/object-codec";
+import { encodeObject } from "#test/support/stored";
 import { objectOf, quietOutbox } from "../core/fakes.ts";
 import { seededRandom } from "../node/cluster.ts";
 
 const model = new Map<string, StoredObject>();
-const closed = new WeakSet<LevelStorage>();
+const closed = new WeakSet<Store>();
 let dir: string;
-let storage: LevelStorage;
+let storage: Store;
 let outbox: Outbox;
 let objects: PeerObjects;
 let index: KeyIndex;
 let seq = 0;
 
 async function open(): Promise<void> {
-  storage = new LevelStorage({ dir, cluster: "c", node: "n1", files: nodeFiles, processId: 1 });
+  storage = openStorage({ dir, cluster: "c", node: "n1", backend: "level" });
   await storage.open();
   outbox = quietOutbox(storage, systemClock);
   // As in a peer, nothing runs after the stop.

@@ -1,7 +1,7 @@
 /** Lists and watches with large values, with too many requests, and after the loss of all disks. */
 import { expect, it, vi } from "vitest";
 import { toJsonBytes } from "#machines/protocol/lock";
-import { MemoryStorage } from "#services/storage/memory-storage";
+import { Store } from "#services/storage/store";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 
 /** `told` has the key of each put, and the type of each other event. */
@@ -48,7 +48,7 @@ it("a leader does not read the disk for a page that nobody waits for any more", 
   const cluster = await serving();
   await cluster.put();
   const slowly = () => new Promise<void>((resolve) => cluster.clock.setTimer(resolve, 100));
-  const scan = vi.spyOn(MemoryStorage.prototype, "scan").mockImplementation(slowly);
+  const scan = vi.spyOn(Store.prototype, "scan").mockImplementation(slowly);
   const leader = await cluster.serving();
   for (let limit = 1; limit <= 50; limit += 1) {
     const value = toJsonBytes({ start: "", end: "", after: "", reverse: false, values: true, limit });

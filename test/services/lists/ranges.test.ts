@@ -8,7 +8,8 @@ import type { EnsembleClient } from "#machines/protocol/public-types";
 import { Block } from "#services/features/lists/blocks";
 import { isBoundary } from "#services/features/lists/key-sum";
 import { PeerObjects } from "#services/consensus/objects";
-import { MemoryStorage } from "#services/storage/memory-storage";
+import { objectName } from "#simulation/disk";
+import { Store } from "#services/storage/store";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 import { seededRandom, type TestCluster } from "../node/cluster.ts";
 
@@ -26,8 +27,8 @@ async function filled(): Promise<{ cluster: TestCluster; store: EnsembleClient }
 /** Counts the records that all nodes scan. */
 function countScanned(): { records: number } {
   const counted = { records: 0 };
-  const scan = Reflect.get(MemoryStorage.prototype, "scan");
-  vi.spyOn(MemoryStorage.prototype, "scan").mockImplementation(function (this: MemoryStorage, name, range, visit) {
+  const scan = Reflect.get(Store.prototype, "scan");
+  vi.spyOn(Store.prototype, "scan").mockImplementation(function (this: Store, name, range, visit) {
     return scan.call(this, name, range, (found) => (counted.records += 1) > 0 && visit(found));
   });
   return counted;
@@ -112,7 +113,8 @@ it("a lost object is fetched for a list, and is an error if nobody has it (S4)",
   const { cluster, store } = await filled();
   // Otherwise a block would have the entry.
   vi.spyOn(Block.prototype, "read").mockReturnValue(null);
-  const lose = (name: string, key: string) => cluster.disks.get(name)?.dataOf("demo").objects.delete(key);
+  for (const { storage } of cluster.members.values()) await storage.checkpoint();
+  const lose = (name: string, key: string) => cluster.disks.get(name)?.records.delete(objectName("demo", key));
   lose((await cluster.serving()).name, "s/1234");
   expect((await ended(cluster, store.list().toArray())).map(({ key }) => key)).toEqual(keys);
   for (const name of cluster.members.keys()) lose(name, "s/2345");
@@ -208,9 +210,10 @@ it("a page of one entry settles many old tombstones at a time (S3)", async () =>
 
 it("a list repairs a lost object beside its selection, so the next one need not read the tree (S3)", async () => {
   const { cluster, store } = await filled();
-  const { objects } = cluster.disks.get((await cluster.serving()).name)?.dataOf("demo") ?? {};
-  objects?.delete("s/1229");
+  const { name, storage } = await cluster.serving();
+  await storage.checkpoint();
+  expect(cluster.disks.get(name)?.records.delete(objectName("demo", "s/1229"))).toBe(true);
   await ended(cluster, store.list({ prefix: "s/123" }).toArray());
   await cluster.clock.advance(100);
-  expect(objects?.has("s/1229")).toBe(true);
+  expect(storage.read("demo", "s/1229").kind).toBe("found");
 });

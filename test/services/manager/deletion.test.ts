@@ -60,8 +60,12 @@ describe("a deleted ensemble", () => {
 
   it("is removed although a segment of its tree is damaged", async () => {
     const { cluster, client } = await withData(["n3"]);
-    const { segmentRecords } = cluster.disks.get("n3")!.dataOf("e").pages;
-    segmentRecords.set([...segmentRecords.keys()][0]!, Buffer.from("damaged"));
+    await cluster.result(cluster.member("n3").storage.checkpoint());
+    const { records } = cluster.disks.get("n3")!;
+    records.set(
+      [...records.keys()].find((name) => name.startsWith("s\u0001e"))!,
+      Buffer.from("damaged"),
+    );
     await cluster.result(client.admin.deleteEnsemble("e"));
     await cluster.until(() => keysOn(cluster, "n3") === 0 && labelsOn(cluster, "n3").length === 0);
   });

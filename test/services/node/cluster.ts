@@ -12,12 +12,15 @@ import type { PeerMembership } from "#services/cluster/manager/membership";
 import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
 import type { Modifier, QuorateClient } from "#machines/protocol/public-types";
-import { MemoryDisk, MemoryStorage } from "#services/storage/memory-storage";
+import { MemoryDisk } from "#services/storage/memory-disk";
+import { Store } from "#services/storage/store";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 /** A store whose next calls do what the test says. */
-class TrickyStorage extends MemoryStorage {
+class TrickyStorage extends Store {
+  /** A commit has begun, and its first sync has not. */
+  isWriting = false;
   /** Commits that are rejected from now on. */
   failures = 0;
   /** Thrown by the next read of an object. */
@@ -25,8 +28,8 @@ class TrickyStorage extends MemoryStorage {
   opened = 0;
   closed = 0;
 
-  override async open() {
-    const report = await super.open();
+  override async open(...args: Parameters<Storage["open"]>) {
+    const report = await super.open(...args);
     this.opened += 1;
     return report;
   }
@@ -45,6 +48,7 @@ class TrickyStorage extends MemoryStorage {
       this.failures -= 1;
       return Promise.reject(new Error("EIO"));
     }
+    this.isWriting = true;
     return super.commit(batch);
   }
 }
@@ -172,12 +176,14 @@ export class TestCluster {
     const boot = `boot${this.#boots}`;
     const disk = this.disks.get(name) ?? new MemoryDisk();
     this.disks.set(name, disk);
-    const storage = new TrickyStorage({
-      cluster: "test",
-      node: name,
-      disk,
-      defer: (callback) => void this.clock.setTimer(callback, this.commitMs),
-    });
+    // Each operation of the disk defers something, so that virtual time stands still until the store has finished its promise chain.
+    Object.assign(disk, { accessed: () => this.clock.defer(() => undefined) });
+    const sync = async (): Promise<void> => {
+      if (!storage.isWriting) return;
+      storage.isWriting = false;
+      await new Promise<void>((resolve) => this.clock.setTimer(resolve, this.commitMs));
+    };
+    const storage = new TrickyStorage(disk.attach(sync), { cluster: "test", node: name, tuning: { cacheBytes: 0 } });
     const bus = this.#counted(name, this.network.bus(name, boot, nodesUser));
     const clock = new NodeClock(this.clock);
     const subscribe = bus.subscribe.bind(bus);

@@ -7,7 +7,7 @@ import { treeHeight } from "#machines/protocol/tree";
 import { ExchangeRunner, firstReqOf } from "#services/consensus/exchange-runner";
 import { PeerObjects } from "#services/consensus/objects";
 import { segmentOf } from "#services/storage/tree/shape";
-import { MemoryPages } from "#services/storage/tree/memory-pages";
+import { MemoryPages } from "#test/support/memory-pages";
 import { Tree } from "#services/storage/tree/tree";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";

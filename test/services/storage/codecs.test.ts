@@ -4,7 +4,9 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { PeerRecord } from "#machines/protocol/fact";
 import { isTombstoneHash, contentHash } from "#services/storage/content-hash";
-import { decodeObject, encodeObject, objectKeyOf, objectRange } from "#services/storage/object-codec";
+import { decodeObject, objectKeyOf, objectPrefix } from "#services/storage/object-codec";
+import { rangeOf } from "#services/storage/database";
+import { encodeObject } from "#test/support/stored";
 import { decodeMetadata, encodeMetadata, type Metadata } from "#services/storage/record-codec";
 import { makeObject, makeRecord } from "#test/suites/storage-parts";
 
@@ -92,7 +94,7 @@ describe("object records", () => {
     const ensembles = fc.stringMatching(/^[A-Za-z0-9][A-Za-z0-9_-]{0,4}$/);
     fc.assert(
       fc.property(ensembles, ensembles, fc.string({ unit: "grapheme" }), (ensemble, other, key) => {
-        const { gte, lt } = objectRange(other);
+        const { gte, lt } = rangeOf(objectPrefix(other));
         const bytes = objectKeyOf(ensemble, key);
         expect(bytes.compare(gte) >= 0 && bytes.compare(lt) < 0).toBe(ensemble === other);
       }),

@@ -27,6 +27,8 @@ function tricky(isBroken: () => boolean): Files {
     makeDirectory: guarded(nodeFiles.makeDirectory),
     list: guarded(nodeFiles.list),
     read: guarded(nodeFiles.read),
+    readAt: nodeFiles.readAt,
+    size: guarded(nodeFiles.size),
     rename: guarded(nodeFiles.rename),
     remove: guarded(nodeFiles.remove),
     syncDirectory: guarded(nodeFiles.syncDirectory),

@@ -1,13 +1,14 @@
 /** Objects that a store remembers. */
 import { expect, it } from "vitest";
-import { encodeObject, inRecord, objectKeyOf } from "#services/storage/object-codec";
+import { inRecord, objectKeyOf } from "#services/storage/object-codec";
+import { encodeObject } from "#test/support/stored";
 import { ObjectCache } from "#services/storage/object-cache";
 import { makeObject } from "#test/suites/storage-parts";
 
 const bytes = (length: number) => new Uint8Array(length).fill(7);
 
 it("keeps those that were written last, by ensemble, and forgets on demand", () => {
-  const recent = new ObjectCache();
+  const recent = new ObjectCache(16 * 2 ** 20);
   const object = makeObject("k", "1");
   recent.set("a", 7, object);
   expect(recent.get("a", 7, "k")).toBe(object);
@@ -20,7 +21,7 @@ it("keeps those that were written last, by ensemble, and forgets on demand", () 
 });
 
 it("knows keys that share a segment apart: the last one is remembered", () => {
-  const recent = new ObjectCache();
+  const recent = new ObjectCache(16 * 2 ** 20);
   recent.set("a", 7, makeObject("k", "1"));
   recent.set("a", 7, makeObject("l", "1"));
   expect(recent.get("a", 7, "k")).toBeUndefined();
@@ -28,7 +29,7 @@ it("knows keys that share a segment apart: the last one is remembered", () => {
 });
 
 it("holds no more than some megabytes, and nothing that is large by itself", () => {
-  const recent = new ObjectCache();
+  const recent = new ObjectCache(16 * 2 ** 20);
   const first = makeObject("first", "1");
   recent.set("a", 1000, first);
   for (let n = 0; n < 200; n += 1) recent.set("a", n, { ...makeObject(`k${n}`, "1"), value: bytes(200_000) });

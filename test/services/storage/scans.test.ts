@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { AbstractIterator } from "abstract-level";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { openLevel } from "#services/storage/level-db";
-import { encodeObject, objectKeyOf } from "#services/storage/object-codec";
+import { objectKeyOf } from "#services/storage/object-codec";
+import { encodeObject } from "#test/support/stored";
 import { openStorage } from "#services/storage/open";
 import { makeBatch, makeObject } from "#test/suites/storage-parts";
 
@@ -45,13 +46,12 @@ async function openWithStrayRecords(keys: string[]) {
 it("verify deletes no record that was written after its scan had passed the key", async () => {
   const store = await openWithStrayRecords(["a", "b", ...Array.from({ length: 3000 }, (_, n) => `k${n}`)]);
   const write = (key: string) => store.commit(makeBatch({ objects: [["e", makeObject(key, "new")]] }));
-  // The second batch of records is read after the first has been compared with the tree.
+  // The third list of records is read after the first has been compared with the tree.
   const { nextv } = AbstractIterator.prototype;
-  let hasPassed = false;
+  let reads = 0;
   const spy = vi.spyOn(AbstractIterator.prototype, "nextv").mockImplementation(async function (this: never, size) {
-    if (hasPassed) await write("a");
+    if ((reads += 1) === 3) await write("a");
     const records = await nextv.call(this, size);
-    hasPassed = records[0]?.[0].equals(objectKeyOf("e", "a")) === true;
     return records;
   });
   await store.verify("e");

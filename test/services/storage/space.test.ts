@@ -6,19 +6,17 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { newCluster } from "#machines/protocol/cluster-state";
 import { readDirectory } from "#services/storage/check/dump";
 import { checkStore } from "#services/storage/check/store-check";
-import { openLevel } from "#services/storage/level-db";
-import { sizeKeyOf } from "#services/storage/level-sizes";
-import { LevelStorage } from "#services/storage/level-storage";
-import { nodeFiles } from "#services/storage/node-files";
+import { openStorage } from "#services/storage/open";
+import type { Store } from "#services/storage/store";
 import { makeObject, makeRecord } from "#test/suites/storage-parts";
 import { afterCommands } from "#test/support/churn";
 
 let dir: string;
-let store: LevelStorage;
+let store: Store;
 let seq = 0;
 
 async function open() {
-  store = new LevelStorage({ dir, cluster: "c", node: "n1", files: nodeFiles, processId: 1 });
+  store = openStorage({ dir, cluster: "c", node: "n1", backend: "level" });
   await store.open();
 }
 
@@ -34,7 +32,7 @@ afterEach(async () => {
 
 function put(key: string, text: string | null, ensemble = "e") {
   const objects = [{ ensemble, object: makeObject(key, text, 1, (seq += 1)) }];
-  return store.commit({ records: new Map(), objects, removed: [], mayUseValueLog: true });
+  return store.commit({ records: new Map(), objects, removed: [] });
 }
 
 const remove = (...keys: string[]) =>
@@ -62,13 +60,10 @@ it("reports keys, tombstones and bytes, at once after a restart too", async () =
   expect(store.size("e")).toEqual({ keys: 1, tombstones: 1, bytes: 3 + 2 + 9 });
 });
 
-it("counts the objects of an older version's directory, including the writes during the count", async () => {
+it("counts the objects again after a repair, including the writes during the count", async () => {
   const size = await fill();
-  await store.close();
-  const db = await openLevel(join(dir, "objects"), false);
-  await db.del(sizeKeyOf("e"));
-  await db.close();
-  await open();
+  await store.commit({ records: new Map(), objects: [], removed: [], dropped: [{ ensemble: "e", segment: 0 }] });
+  expect(store.size("e")).toBeUndefined();
   await Promise.all([put("b", "12"), put("a", "1")]);
   await vi.waitFor(() => expect(store.size("e")).toEqual({ ...size, keys: 3 }));
 });
@@ -83,7 +78,7 @@ it("leaves no value of a released ensemble in any file, and the other ensembles 
   await remove("small", "large");
   await store.release("e", true);
   const files = () =>
-    ["objects", "values"].flatMap((part) => readdirSync(join(dir, part)).map((name) => join(dir, part, name)));
+    ["objects", "log"].flatMap((part) => readdirSync(join(dir, part)).map((name) => join(dir, part, name)));
   await vi.waitFor(() => expect(files().filter((file) => readFileSync(file).includes("secret-"))).toEqual([]), 10_000);
   expect(store.read("e2", "large").kind).toBe("found");
   await store.close();

@@ -8,14 +8,13 @@ import { commitRecordKey, encodeCommitRecord } from "#machines/protocol/commit";
 import { initialFact, noPromise } from "#machines/protocol/fact";
 import { readDirectory } from "#services/storage/check/dump";
 import { contentHash } from "#services/storage/content-hash";
-import { LevelStorage } from "#services/storage/level-storage";
-import { nodeFiles } from "#services/storage/node-files";
+import { openStorage } from "#services/storage/open";
 import { objectOf, quietOutbox } from "../core/fakes.ts";
 
 it("applies each recorded write whose key is older or absent", async () => {
   const dir = mkdtempSync(join(tmpdir(), "quorate-dump-"));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const storage = new LevelStorage({ dir, cluster: "c", node: "n1", files: nodeFiles, processId: 1 });
+  const storage = openStorage({ dir, cluster: "c", node: "n1", backend: "level" });
   await storage.open();
   const outbox = quietOutbox(storage, systemClock);
   outbox.saveRecord("demo/n1", { promised: noPromise, fact: initialFact(["n1"]), trusted: true, restartWaitMs: 0 });

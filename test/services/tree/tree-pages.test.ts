@@ -1,4 +1,4 @@
-/** Trees in memory and in LevelDB pass one suite. Source: SCENARIOS S12, S13. */
+/** Trees in LevelDB pass the suite. Source: SCENARIOS S12, S13. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,10 +6,10 @@ import { Level } from "level";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { hashBytes, type LeafEntry } from "#machines/protocol/object";
 import { hashInto } from "#services/storage/tree/hashes";
-import { LevelPages, SharedSegmentCache } from "#services/storage/tree/level-pages";
-import { MemoryPages } from "#services/storage/tree/memory-pages";
+import { DatabasePages, SharedSegmentCache } from "#services/storage/tree/database-pages";
+import { LevelDatabase } from "#services/storage/level-database";
 import { nodeKey, nodeKind, segmentKey, segmentKind, treePrefix } from "#services/storage/tree/records";
-import { pageNumber, segmentOf } from "#services/storage/tree/shape";
+import { segmentOf } from "#services/storage/tree/shape";
 import { Tree } from "#services/storage/tree/tree";
 import { type Change, type Place, treePagesSuite } from "#test/suites/tree-pages";
 
@@ -30,34 +30,7 @@ function changed(record: Buffer | undefined, change: Change, other: (place: Plac
   return bytes;
 }
 
-treePagesSuite("MemoryPages", async () => {
-  const trees = new Map<string, MemoryPages>();
-  const pages = (ensemble: string): MemoryPages => {
-    let tree = trees.get(ensemble);
-    if (tree === undefined) trees.set(ensemble, (tree = new MemoryPages(ensemble)));
-    return tree;
-  };
-  return {
-    pages,
-    write: async (ensemble, segments, nodes = []) => {
-      pages(ensemble).writeSegments(segments);
-      pages(ensemble).writeNodes(nodes);
-    },
-    damage: async (ensemble, place, change) => {
-      const { segmentRecords, nodeRecords } = pages(ensemble);
-      const at = (where: Place): [Map<number, Buffer>, number] =>
-        "segment" in where ? [segmentRecords, where.segment] : [nodeRecords, pageNumber(where.level, where.index)];
-      const [records, index] = at(place);
-      const record = changed(records.get(index), change, (from) => at(from)[0].get(at(from)[1]));
-      if (record === undefined) records.delete(index);
-      else records.set(index, record);
-      return record?.length ?? 0;
-    },
-    dispose: async () => undefined,
-  };
-});
-
-treePagesSuite("LevelPages", async () => {
+treePagesSuite("DatabasePages", async () => {
   const dir = mkdtempSync(join(tmpdir(), "quorate-tree-"));
   const db = new Level<Buffer, Buffer>(dir, { keyEncoding: "buffer", valueEncoding: "buffer" });
   await db.open();
@@ -66,9 +39,9 @@ treePagesSuite("LevelPages", async () => {
       ? segmentKey(treePrefix(segmentKind, ensemble), place.segment)
       : nodeKey(treePrefix(nodeKind, ensemble), place.level, place.index);
   return {
-    pages: (ensemble) => new LevelPages(db, ensemble),
+    pages: (ensemble) => new DatabasePages(new LevelDatabase(db), ensemble),
     write: async (ensemble, segments, nodes = []) => {
-      const pages = new LevelPages(db, ensemble);
+      const pages = new DatabasePages(new LevelDatabase(db), ensemble);
       const batch = db.batch();
       for (const write of segments) pages.addSegment(batch, write);
       for (const write of nodes) pages.addNode(batch, write);
@@ -101,8 +74,8 @@ describe("a tree that remembers segments", () => {
     const db = new Level<Buffer, Buffer>(dir, { keyEncoding: "buffer", valueEncoding: "buffer" });
     await db.open();
     onTestFinished(() => db.close());
-    const memories = new SharedSegmentCache();
-    const pages = new LevelPages(db, "demo", memories);
+    const memories = new SharedSegmentCache(4 * 2 ** 20);
+    const pages = new DatabasePages(new LevelDatabase(db), "demo", memories);
     const tree = new Tree(pages);
     const write = async (one: LeafEntry) => {
       tree.insert(one);
@@ -140,7 +113,7 @@ describe("a tree that remembers segments", () => {
 
   it("shares one memory of bounded size with other trees, each with its own segments", async () => {
     const { db, tree, write } = await make();
-    const memories = new SharedSegmentCache();
+    const memories = new SharedSegmentCache(4 * 2 ** 20);
     const [first, second] = [memories.of("a"), memories.of("b")];
     await write(entry("k", 1));
     const [kept, page] = [Buffer.from("kept"), hashed("kept")];
@@ -149,7 +122,7 @@ describe("a tree that remembers segments", () => {
     for (let index = 0; index < 100_000; index += 1) second.set(index, kept, page, 0);
     expect(first.get(7, page, 0)).toBeUndefined();
     expect(second.get(99_999, page, 0)).toBe(kept);
-    expect(new Tree(new LevelPages(db, "demo")).get("k")).toEqual({ kind: "absent" });
+    expect(new Tree(new DatabasePages(new LevelDatabase(db), "demo")).get("k")).toEqual({ kind: "absent" });
     expect(tree.get("k").kind).toBe("found");
   });
 });

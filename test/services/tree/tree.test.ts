@@ -12,7 +12,7 @@ import {
 } from "#machines/exchange/comparison";
 
 import { isInnerPage, segmentCount, treeHeight, treeWidth } from "#machines/protocol/tree";
-import { MemoryPages } from "#services/storage/tree/memory-pages";
+import { MemoryPages } from "#test/support/memory-pages";
 import { segmentOf } from "#services/storage/tree/shape";
 import { Tree } from "#services/storage/tree/tree";
 import { entryOf } from "#test/suites/tree-pages";

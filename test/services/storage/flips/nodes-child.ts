@@ -16,8 +16,6 @@ import { createClient } from "#services/client/client";
 import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
 import type { EnsembleClient, QuorateClient } from "#machines/protocol/public-types";
-import { markerKey } from "#services/storage/clean-marker";
-import { openLevel } from "#services/storage/level-db";
 import { openStorage } from "#services/storage/open";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { type End, flip, type Kind, printLine } from "./flip.ts";
@@ -203,13 +201,6 @@ class Nodes {
   }
 }
 
-/** Without it a store looks as a kill leaves it. */
-async function unmarkClean(dir: string): Promise<void> {
-  const db = await openLevel(`${dir}/objects`, false);
-  await db.del(markerKey, { sync: true });
-  await db.close();
-}
-
 export async function flipNodes(kind: string, work: string, from: string, to: string): Promise<void> {
   const nodes = new Nodes(work);
   for (const name of members) await nodes.start(name);
@@ -231,7 +222,8 @@ async function flipOne(nodes: Nodes, kind: Kind, number: number, saved: string):
   const name = victims[number % victims.length] as string;
   const dir = nodes.dirOf(name);
   await nodes.stop(name);
-  if (number % 4 < 2) await unmarkClean(dir);
+  // Without this file, a store starts as after a kill.
+  if (number % 4 < 2) rmSync(`${dir}/closed`);
   rmSync(saved, { recursive: true, force: true });
   cpSync(dir, saved, { recursive: true });
   printLine({ type: "begin", flip: number, where: `${name}: ${await flip(kind, dir, number)}` });

@@ -9,7 +9,7 @@ import { type End, flip, type Kind, printLine } from "./flip.ts";
 
 const label = "demo/n1";
 const keys = Array.from({ length: 120 }, (_, index) => `key ${index}`);
-const valueOf = (key: string): string => `${key} `.repeat(20);
+const valueOf = (key: string): string => `${key} `.repeat(key.endsWith("7") ? 400 : 20);
 const record = makeRecord(7);
 const starts = [0, 1, 2, 3];
 
@@ -20,7 +20,7 @@ function store(dir: string): Storage {
   return openStorage({ dir, backend: "level", cluster: "c1", node: "n1", onEvent });
 }
 
-/** A store with data in table files and in the log, by several starts; overwritten and removed keys too. */
+/** A store with small, large, overwritten and removed keys, from several starts. `DIR-killed` gets its state before the last stop. */
 export async function fillStore(dir: string): Promise<void> {
   for (const start of starts) {
     const opened = store(dir);
@@ -34,6 +34,7 @@ export async function fillStore(dir: string): Promise<void> {
     }
     await opened.commit(makeBatch({ objects: [["demo", makeObject(`gone ${start}`, "x")]] }));
     await opened.commit(makeBatch({ removed: [["demo", `gone ${start}`]] }));
+    if (start === starts.at(-1)) cpSync(dir, `${dir}-killed`, { recursive: true });
     await opened.close();
   }
 }
@@ -48,7 +49,7 @@ export async function flipStores(
   const dir = join(work, "flipped");
   for (let number = Number(from); number < Number(to); number += 1) {
     rmSync(dir, { recursive: true, force: true });
-    cpSync(original, dir, { recursive: true });
+    cpSync(number % 2 === 0 ? original : `${original}-killed`, dir, { recursive: true });
     printLine({ type: "begin", flip: number, where: await flip(kind as Kind, dir, number) });
     try {
       printLine({ type: "end", flip: number, end: await look(dir) });

@@ -1,5 +1,5 @@
 /**
- * What LevelDB does not notice, the store does: real files, damaged while nobody has them open. Source:
+ * Damage to the log, to LevelDB and to the other files never goes unnoticed: real files, damaged while nobody has them open. Source:
  * HAZARDS P8, P18.
  */
 import {
@@ -9,6 +9,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   truncateSync,
   writeFileSync,
@@ -17,17 +18,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Level } from "level";
-import { openDb, openLevel } from "#services/storage/level-db";
-import { nodeFiles } from "#services/storage/node-files";
+import { checkpointKey } from "#services/storage/checkpoint";
+import { contentHash } from "#services/storage/content-hash";
+import { openLevel } from "#services/storage/level-db";
+import { objectKeyOf } from "#services/storage/object-codec";
+import { segmentKey, segmentKind, treePrefix } from "#services/storage/tree/records";
+import { segmentOf } from "#services/storage/tree/shape";
 import { openStorage } from "#services/storage/open";
 import type { StorageEvent } from "#services/storage/storage-options";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
-import { flipByte } from "#test/support/damage";
+import { flipByte, flipPage, logFile, tableFile, walFile } from "#test/support/damage";
+import { sized } from "#test/support/short-run";
 
 const turns = 12;
 const keys = Array.from({ length: turns }, (_, at) => `k${at}`);
-/** Long enough that the log spans several of LevelDB's 32 KiB blocks: damage in one leaves the turns of later ones. */
-const valueOf = (key: string): string => key.padEnd(10_000, ".");
+const valueOf = (key: string): string => key.padEnd(2000, ".");
 
 describe("a damaged directory", () => {
   let root: string;
@@ -44,38 +49,8 @@ describe("a damaged directory", () => {
     });
   }
 
-  it("is not trusted if an erased block brings back a key that was deleted and reaped", async () => {
-    const store = make();
-    await store.open();
-    const write = (key: string, value: string | null, seq: number) =>
-      store.commit(
-        makeBatch({ records: { "demo/n1": makeRecord(1) }, objects: [["demo", makeObject(key, value, 1, seq)]] }),
-      );
-    await write("gone", "long ago", 1);
-    for (const key of keys.slice(0, 4)) await write(key, valueOf(key), 2);
-    await write("gone", null, 3);
-    await store.commit(makeBatch({ removed: [["demo", "gone"]] }));
-    for (const key of keys.slice(4)) await write(key, valueOf(key), 4);
-    const killed = join(root, "killed");
-    cpSync(dir, killed, { recursive: true });
-    await store.close();
-    const log = join(
-      killed,
-      "objects",
-      readdirSync(join(killed, "objects")).find((name) => name.endsWith(".log")) ?? "",
-    );
-    const bytes = readFileSync(log);
-    // In the block of 32 KiB that holds the deletion.
-    bytes.fill(0, 32_768, 65_536);
-    writeFileSync(log, bytes);
-    const again = make(killed);
-    const { distrusted } = await again.open();
-    expect([shown(again.read("demo", "gone")), distrusted.has("demo/n1")]).toEqual(["=long ago", true]);
-    await again.close();
-  });
-
-  /** One turn a key, so that the log holds them apart; the record before. */
-  async function fill(from: number, to: number): Promise<void> {
+  /** Writes one key in each turn. A kill leaves the turns in the log, and a kill after a checkpoint in LevelDB's own log. */
+  async function fill(from: number, to: number, stop: "close" | "kill" | "checkpoint and kill" = "close") {
     const store = make();
     await store.open();
     for (const key of keys.slice(from, to)) {
@@ -83,7 +58,12 @@ describe("a damaged directory", () => {
         makeBatch({ records: { "demo/n1": makeRecord(from + 1) }, objects: [["demo", makeObject(key, valueOf(key))]] }),
       );
     }
+    if (stop === "checkpoint and kill") await store.checkpoint();
+    if (stop !== "close") cpSync(dir, `${root}/killed`, { recursive: true });
     await store.close();
+    if (stop === "close") return;
+    rmSync(dir, { recursive: true });
+    renameSync(`${root}/killed`, dir);
   }
 
   /** Opens, reads all, closes. A value that is returned must be the right one. */
@@ -111,16 +91,10 @@ describe("a damaged directory", () => {
       compression: false,
     });
     await db.open();
-    if (asKilled) await db.del(Buffer.from("c"), { sync: true });
+    if (asKilled) rmSync(`${dir}/closed`, { force: true });
     const compacting = db as unknown as { compactRange(start: Buffer, end: Buffer): Promise<void> };
     await compacting.compactRange(Buffer.from([0]), Buffer.from([255]));
     await db.close();
-  }
-
-  function logFile(at = dir): string {
-    const name = readdirSync(`${at}/objects`).find((found) => found.endsWith(".log"));
-    if (name === undefined) throw new Error("no log");
-    return `${at}/objects/${name}`;
   }
 
   beforeEach(() => {
@@ -138,52 +112,108 @@ describe("a damaged directory", () => {
   });
 
   it("is distrusted, for good, when an erased part of the log drops turns", async () => {
-    await fill(0, turns);
-    const original = readFileSync(logFile());
+    await fill(0, turns, "kill");
+    const original = readFileSync(walFile(dir));
     const copy = `${root}/copy`;
-    const reasons: string[] = [];
-    let trustLeft = false;
-    for (let at = 0; at < original.length; at += 2503) {
+    for (let at = 0; at < turns * 2000; at += 2503) {
       rmSync(copy, { recursive: true, force: true });
       cpSync(dir, copy, { recursive: true });
-      const bytes = Buffer.from(original);
-      bytes.fill(0, at, Math.min(bytes.length, at + 12_000));
-      writeFileSync(logFile(copy), bytes);
-      const first = await look(copy);
-      expect(first.whole || first.reason !== undefined, `byte ${at}`).toBe(true);
-      if (first.reason === undefined) continue;
-      reasons.push(first.reason);
-      const second = await look(copy);
-      // Once told, it is written down: the next start has nothing to find and still no trust.
-      trustLeft ||= first.record?.trusted !== false || second.record?.trusted !== false || second.reason !== undefined;
+      writeFileSync(walFile(copy), Buffer.from(original).fill(0, at, at + 4096));
+      const [first, second] = [await look(copy), await look(copy)];
+      expect(first.reason, `byte ${at}`).toMatch(/turn \d+ is missing|lacks turn 12|does not continue/);
+      // The loss is recorded: the next start finds nothing, and the peer still has no trust.
+      expect([first.record?.trusted, second.record?.trusted, second.reason]).toEqual([false, false, undefined]);
     }
-    expect(trustLeft).toBe(false);
-    expect(reasons.some((reason) => /turn \d+ of 12 is missing/.test(reason))).toBe(true);
-    expect(reasons.some((reason) => /ends at turn \d+/.test(reason))).toBe(true);
   });
 
-  it("is distrusted once, and not at each start from then on, when a turn's record does not verify", async () => {
+  it("notices every flipped byte of the log: it costs one object, or the trust", async () => {
+    await fill(0, 6);
+    await fill(6, turns, "kill");
+    const [original, copy] = [readFileSync(walFile(dir)), `${root}/copy`];
+    const end = original.findLastIndex((byte) => byte !== 0);
+    const seen = new Set<string>();
+    for (let at = 0; at <= end; at += at < 200 ? sized(9, 1) : sized(701, 101)) {
+      rmSync(copy, { recursive: true, force: true });
+      cpSync(dir, copy, { recursive: true });
+      flipByte(walFile(copy), at);
+      const store = make(copy);
+      const isDistrusted = (await store.open()).distrusted.size > 0;
+      const lost = keys.map((key) => shown(store.read("demo", key))).filter((one, n) => one !== `=${valueOf(`k${n}`)}`);
+      seen.add(isDistrusted ? `distrusted, ${lost.length <= 1}` : `${lost.join()}, ${store.hasDamage("demo")}`);
+      await store.close();
+    }
+    expect([...seen].sort()).toEqual(["damaged, true", "distrusted, true"]);
+  });
+
+  it("is distrusted once, and not at each start from then on, when the checkpoint does not verify", async () => {
     await fill(0, turns);
     const db = await openLevel(`${dir}/objects`, false);
-    const key = Buffer.from([0x74, 0, 5]);
-    const record = (await db.get(key)) as Buffer;
-    record[8] = (record[8] as number) ^ 1;
-    await db.put(key, record);
+    await db.put(checkpointKey, (await db.get(checkpointKey))!.fill(0, 8, 9));
     await db.close();
-    expect((await look()).reason).toMatch(/a turn's record fails its checksum/);
+    expect((await look()).reason).toMatch(/no checkpoint/);
     expect(await look()).toMatchObject({ reason: undefined, whole: true });
   });
 
-  it("is distrusted when the log lost its end", async () => {
+  it.each<[string, () => void]>([
+    ["lost its end", () => truncateSync(walFile(dir), 10_000)],
+    ["is empty", () => truncateSync(walFile(dir), 0)],
+    ["is gone", () => rmSync(`${dir}/log`, { recursive: true })],
+  ])("is distrusted when the log %s after a kill", async (_, damage) => {
+    await fill(0, turns, "kill");
+    damage();
+    expect((await look()).reason).toMatch(/lacks turn 12|does not continue/);
+  });
+
+  it("loses nothing with the log of a clean stop", async () => {
     await fill(0, turns);
-    // The very end is what the clean stop wrote: without it the segments are read, and found whole.
-    const { length } = readFileSync(logFile());
-    truncateSync(logFile(), length - 300);
+    rmSync(`${dir}/log`, { recursive: true });
     expect(await look()).toMatchObject({ reason: undefined, whole: true });
-    rmSync(dir, { recursive: true });
+  });
+
+  it("is distrusted when the database is behind the log's checkpoint, also without the mark", async () => {
+    await fill(0, 6);
+    await fill(6, turns, "checkpoint and kill");
+    truncateSync(await logFile(dir), 3000);
+    rmSync(`${dir}/high-water`);
+    expect((await look()).reason).toMatch(/does not continue the object store, which ends at turn 6/);
+  });
+
+  it("is distrusted after a restart that interrupts the repair of a tree which lacks entries", async () => {
     await fill(0, turns);
-    truncateSync(logFile(), length - 12_000);
-    expect((await look()).reason).toMatch(/ends at turn \d+, but turn 12 was written/);
+    await flipPage(dir, { ensemble: "demo", kind: "page", key: "k5", sealed: false });
+    const db = await openLevel(`${dir}/objects`, false);
+    await db.del(objectKeyOf("demo", "k3"));
+    await db.del(segmentKey(treePrefix(segmentKind, "demo"), segmentOf("k3")));
+    await db.close();
+    const store = make();
+    await store.open();
+    expect((await store.verify("demo")).isWhole).toBe(false);
+    await store.close();
+    expect((await look()).reason).toMatch(/was rebuilt/);
+  });
+
+  it("finds a damaged table of a large store in the background, and salvages it at the next open", async () => {
+    const store = make();
+    await store.open();
+    for (let part = 0; part < 10; part += 1) {
+      const names = Array.from({ length: 1500 }, (_, n) => `${part} ${n}`);
+      await store.commit(makeBatch({ objects: names.map((key) => ["demo", makeObject(key, valueOf(key))]) }));
+    }
+    await store.commit(makeBatch({ records: { "demo/n1": makeRecord(1) } }));
+    await store.close();
+    await compact(false);
+    const tables = readdirSync(`${dir}/objects`).map((name) => `${dir}/objects/${name}`);
+    const table = tables.find((path) => readFileSync(path).includes("5 700....")) ?? "";
+    flipByte(table, readFileSync(table).indexOf("5 700....") + 6);
+    const failures: unknown[] = [];
+    await store.open({ damaged: () => undefined, failed: (error) => failures.push(error) });
+    expect(events).toEqual([]);
+    await expect(store.scrub()).rejects.toMatchObject({ code: "CORRUPT" });
+    expect(failures).toHaveLength(1);
+    await store.close();
+    expect([(await store.open()).distrusted.size, store.hasDamage("demo")]).toEqual([0, true]);
+    expect((await store.verify("demo")).keys).toEqual(["5 700"]);
+    await store.close();
   });
 
   it.each(["after a clean stop", "after a kill"])(
@@ -218,110 +248,103 @@ describe("a damaged directory", () => {
     },
   );
 
-  describe.each([".log", ".ldb"])("with a flipped bit in its %s file", (ending) => {
-    const { hash } = makeObject("k5", valueOf("k5"));
-    const places = {
-      value: (bytes: Buffer) => bytes.indexOf("k5....") + 3,
-      segment: (bytes: Buffer) => bytes.lastIndexOf(hash),
-    };
-    it.each([
-      ["value", ["k5"]],
-      ["segment", []],
-    ] as const)("in a %s: stays trusted, and lacks only %j", async (place, lacking) => {
-      await fill(0, turns);
-      if (ending === ".ldb") await compact(true);
-      const path = `${dir}/objects/${readdirSync(`${dir}/objects`).find((name) => name.endsWith(ending))}`;
-      flipByte(path, places[place](readFileSync(path)));
-      const store = make();
-      expect((await store.open()).distrusted.size).toBe(0);
-      expect(store.hasDamage?.("demo")).toBe(true);
-      await store.close();
-      await store.open();
-      expect(await store.verify("demo")).toEqual({ keys: lacking, segments: [], isWhole: true });
-      await store.close();
-    });
+  it.each([
+    ["value", (bytes: Buffer) => bytes.indexOf("k5....") + 3, ["k5"]],
+    ["segment", (bytes: Buffer) => bytes.lastIndexOf(makeObject("k5", valueOf("k5")).hash), []],
+  ])("stays trusted after a flipped bit in a %s of a table", async (_, placeIn, lacking) => {
+    await fill(0, turns);
+    await compact(true);
+    const path = await tableFile(dir);
+    flipByte(path, placeIn(readFileSync(path)));
+    const store = make();
+    expect((await store.open()).distrusted.size).toBe(0);
+    expect(store.hasDamage("demo")).toBe(true);
+    await store.close();
+    await store.open();
+    expect(await store.verify("demo")).toEqual({ keys: lacking, segments: [], isWhole: true });
+    await store.close();
   });
 
   describe("whose high-water mark a power cut has left behind", () => {
     beforeEach(async () => {
       await fill(0, 6);
       const mark = readFileSync(`${dir}/high-water`);
-      const store = make();
-      await store.open();
-      for (const key of ["a", "b", "c"]) await store.commit(makeBatch({ objects: [["demo", makeObject(key, "new")]] }));
-      await store.close();
+      await fill(6, 9);
+      await fill(9, turns, "kill");
       writeFileSync(`${dir}/high-water`, mark);
     });
 
-    it("is distrusted if a header in its log is erased", async () => {
-      writeFileSync(logFile(), readFileSync(logFile()).fill(0, 0, 64));
-      expect((await look()).reason).toMatch(/a header is damaged/);
+    it("is trusted", async () => {
+      expect(await look()).toMatchObject({ reason: undefined, whole: true });
     });
 
-    it("is distrusted if its newest table cannot be read, also if the first start after that crashes", async () => {
-      await (await openLevel(`${dir}/objects`, false)).close();
+    it("is distrusted if a header in its log is erased", async () => {
+      writeFileSync(walFile(dir), readFileSync(walFile(dir)).fill(0, 36, 72));
+      expect((await look()).reason).toMatch(/turn 10 is missing/);
+    });
+
+    it("is distrusted if its newest table cannot be read", async () => {
       const tables = readdirSync(`${dir}/objects`).filter((name) => name.endsWith(".ldb"));
       flipByte(`${dir}/objects/${tables.toSorted().at(-1)}`, -1);
-      await (await openDb(nodeFiles, `${dir}/objects`, true, async () => "")).db.close();
-      expect((await look()).reason).toMatch(/an earlier start has found/);
+      expect((await look()).reason).toMatch(/does not continue/);
       expect((await look()).reason).toBeUndefined();
     });
   });
 
-  it("takes nothing of a last write that a power cut has torn", async () => {
+  it.each([
+    ["body", 1000],
+    ["index", 2100],
+  ])("takes nothing of a last write whose %s a power cut has torn", async (_, before) => {
     await fill(0, turns - 1);
-    const store = make();
-    await store.open();
-    const cut = `${root}/cut`;
-    cpSync(dir, cut, { recursive: true });
-    await store.commit(makeBatch({ objects: [["demo", makeObject("k11", valueOf("k11"))]] }));
-    copyFileSync(logFile(), logFile(cut));
-    await store.close();
-    flipByte(logFile(cut), 5000);
-    const again = make(cut);
+    const mark = readFileSync(`${dir}/high-water`);
+    await fill(turns - 1, turns, "kill");
+    writeFileSync(`${dir}/high-water`, mark);
+    flipByte(walFile(dir), readFileSync(walFile(dir)).findLastIndex((byte) => byte !== 0) - before);
+    const again = make();
     expect([(await again.open()).distrusted.size, shown(again.read("demo", "k11"))]).toEqual([0, "absent"]);
     await again.close();
   });
 
-  it("is distrusted when a table is gone", async () => {
-    await fill(0, turns);
-    await compact(false);
-    for (const name of readdirSync(`${dir}/objects`)) if (name.endsWith(".ldb")) rmSync(`${dir}/objects/${name}`);
-    expect((await look()).reason).toMatch(/could not be opened/);
+  it("does not take a frame inside a value for one of its own", async () => {
+    await fill(0, turns, "kill");
+    const value = readFileSync(walFile(dir)).subarray(0, 30_000);
+    rmSync(dir, { recursive: true });
+    const store = make();
+    await store.open();
+    const object = { ...makeObject("copy", ""), value, hash: contentHash("copy", "1.1", value) };
+    cpSync(dir, `${root}/cut`, { recursive: true });
+    await store.commit(makeBatch({ objects: [["demo", object]] }));
+    writeFileSync(walFile(`${root}/cut`), readFileSync(walFile(dir)).fill(0, 36, 72));
+    await store.close();
+    const again = make(`${root}/cut`);
+    await again.open();
+    expect(again.topHash("demo")).toEqual(new Uint8Array(16));
+    await again.close();
   });
 
   it("does not believe a clean stop that is not the last (a marker that came back)", async () => {
     await fill(0, 6);
-    const db = new Level<Buffer, Buffer>(`${dir}/objects`, {
-      keyEncoding: "buffer",
-      valueEncoding: "buffer",
-      compression: false,
-    });
-    await db.open();
-    const marker = await db.get(Buffer.from("c"));
-    await db.close();
-    await fill(6, turns);
-    await db.open();
-    await db.put(Buffer.from("c"), marker as Buffer);
-    await db.close();
+    await fill(6, turns, "kill");
+    writeFileSync(`${dir}/closed`, "");
     expect(await look()).toMatchObject({ reason: undefined, whole: true });
   });
 
-  it.each(["CURRENT", "MANIFEST"])("is distrusted, and its objects set aside, without %s", async (name) => {
+  it.each(["CURRENT", "MANIFEST"])("is salvaged without %s, and proved whole by the log and the sums", async (name) => {
     await fill(0, turns);
     const file = readdirSync(`${dir}/objects`).find((found) => found.startsWith(name));
     rmSync(`${dir}/objects/${file}`);
-    const { reason, record } = await look();
-    expect(reason).toMatch(/could not be opened/);
-    expect(record).toEqual(makeRecord(1, false));
+    expect(await look()).toEqual({ reason: undefined, whole: true, record: makeRecord(1) });
     expect(existsSync(`${dir}/objects.damaged`)).toBe(true);
-    expect((await look()).reason).toBeUndefined();
   });
 
-  it("is distrusted when the objects are gone", async () => {
+  it.each<[string, () => unknown]>([
+    ["a table is", async () => rmSync(await tableFile(dir))],
+    ["the objects are", () => rmSync(`${dir}/objects`, { recursive: true })],
+  ])("is distrusted when %s gone", async (_, damage) => {
     await fill(0, turns);
-    rmSync(`${dir}/objects`, { recursive: true });
-    expect((await look()).reason).toMatch(/could not be opened/);
+    await compact(false);
+    await damage();
+    expect((await look()).reason).toMatch(/no checkpoint/);
   });
 
   it("is distrusted when an empty store stands in the place of the objects", async () => {
@@ -354,7 +377,7 @@ describe("a damaged directory", () => {
     await fill(6, turns);
     rmSync(`${dir}/objects`, { recursive: true });
     cpSync(`${root}/fork/objects`, `${dir}/objects`, { recursive: true });
-    expect((await look()).reason).toMatch(/another's, or a copy/);
+    expect((await look()).reason).toMatch(/another's, or a copy|does not continue/);
   });
 
   it("refuses promises that were put back from an old copy (CORRUPT)", async () => {

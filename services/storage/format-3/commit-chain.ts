@@ -1,5 +1,5 @@
 /**
- * The commit chain detects writes that LevelDB has lost: LevelDB silently drops unreadable parts of its log. Each storage commit that changes objects
+ * Reads the commit chain of the formats 2 to 4. It detects writes that LevelDB has lost: LevelDB silently drops unreadable parts of its log. Each storage commit that changes objects
  * has a number, its turn, and adds a chain record to its LevelDB batch. The record has a checksum, the chain value, that also covers the previous
  * record's chain value. A turn lost from the middle then leaves a gap, and a turn lost from the end leaves the last turn below the high-water mark
  * (high-water.ts). If the LevelDB was replaced by another one, its chain value differs from the mark's.
@@ -8,7 +8,7 @@
  * a turn takes more than 128 bytes, so the ring buffer covers the whole log.
  *
  * A record also carries the sum of each tree that its turn changed: a checksum over all the tree's segments (`Sum` in tree/hashes.ts). The first
- * record of a chain and every `fullEvery`th record carry the sums of all trees. A tree that is rebuilt from the store is compared with these sums,
+ * record of a chain and every 4,096th record carry the sums of all trees. A tree that is rebuilt from the store is compared with these sums,
  * because LevelDB can also lose data that was written long ago.
  *
  * Layout: CRC-32 (also covers the record's key), flags (1: starts a chain, 2: has all trees), turn (double), seal, chain value, number of sums (16
@@ -16,9 +16,11 @@
  * chain value is a checksum over the previous chain value, turn, seal and sums.
  */
 import { crc32 } from "node:zlib";
+import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes } from "#machines/protocol/object";
-import { type Db, isCorruption } from "./level-db.ts";
+import { type Database, rangeOf } from "../database.ts";
+import type { ChainPosition } from "../log/frame.ts";
 
 const chainKind = 0x74; // t
 const ringTurns = 65_536;
@@ -28,73 +30,22 @@ const sumsAt = 21;
 const minRecordBytes = sumsAt + 2;
 const startFlag = 1;
 const fullFlag = 2;
-const fullEvery = 4096;
-
-export interface ChainPosition {
-  readonly turn: number;
-  readonly chain: number;
-}
 
 export interface ChainReport extends ChainPosition {
   /** A human-readable description of what is wrong with the chain. Undefined if the chain is intact. */
   readonly problem: string | undefined;
   /** The sum of every non-empty tree as of the last turn. Valid only if there is no `problem`. */
   readonly sums: Sums;
-  /** Keys of corrupt chain records. The caller must delete them, or every start would report the problem again. */
-  readonly unreferenced: readonly Buffer[];
 }
 
 export type Sums = ReadonlyMap<EnsembleName, Uint8Array>;
-
-function slotKey(slot: number): Buffer {
-  return Buffer.from([chainKind, slot >> 8, slot & 255]);
-}
 
 export function isChainKey(key: Buffer): boolean {
   return key[0] === chainKind;
 }
 
-/** Whether the record of this turn carries the sums of all trees. */
-export function isFull(turn: number): boolean {
-  return turn % fullEvery === 0;
-}
-
-/**
- * Encodes the record that follows `before`, and returns the new chain position as `after`.
- * @param start whether the record begins a new chain.
- * @param sums the sums of the changed trees, or of all trees if `start` or `isFull` is true.
- */
-export function encodeChainRecord(
-  before: ChainPosition,
-  seal: number,
-  start: boolean,
-  sums: Sums,
-): { key: Buffer; record: Buffer; after: ChainPosition } {
-  const turn = before.turn + 1;
-  const tail = encodeSums(sums);
-  const record = Buffer.allocUnsafe(sumsAt + tail.length);
-  record[coveredAt] = (start ? startFlag : 0) | (start || isFull(turn) ? fullFlag : 0);
-  record.writeDoubleBE(turn, 5);
-  record.writeUInt32BE(seal, 13);
-  record.set(tail, sumsAt);
-  const chain = chainAfter(start ? 0 : before.chain, record);
-  record.writeUInt32BE(chain, chainAt);
-  const key = slotKey(turn % ringTurns);
-  record.writeUInt32BE(crc32(record.subarray(coveredAt), crc32(key)), 0);
-  return { key, record, after: { turn, chain } };
-}
-
 function chainAfter(chain: number, record: Buffer): number {
   return crc32(record.subarray(sumsAt), crc32(record.subarray(5, chainAt), chain));
-}
-
-function encodeSums(sums: Sums): Buffer {
-  const parts: Uint8Array[] = [Buffer.from([sums.size >> 8, sums.size & 255])];
-  for (const [ensemble, sum] of sums) {
-    const name = Buffer.from(ensemble);
-    parts.push(Buffer.from([name.length]), name, sum);
-  }
-  return Buffer.concat(parts);
 }
 
 /** Decodes the tree sums in a chain record. The caller has verified the record's checksum. */
@@ -113,24 +64,17 @@ interface Ring {
   /** The turn stored in each slot, or -1 for an empty slot. */
   readonly turns: Float64Array;
   readonly records: Map<number, Buffer>;
-  readonly unreferenced: Buffer[];
   problem: string | undefined;
 }
 
-async function readRing(db: Db): Promise<Ring> {
+async function readRing(db: Database): Promise<Ring> {
   const ring: Ring = {
     turns: new Float64Array(ringTurns).fill(-1),
     records: new Map(),
-    unreferenced: [],
     problem: undefined,
   };
-  const iterator = db.iterator({
-    gte: Buffer.from([chainKind]),
-    lt: Buffer.from([chainKind + 1]),
-    highWaterMarkBytes: 262_144,
-  });
   try {
-    for (let page = await iterator.nextv(4096); page.length > 0; page = await iterator.nextv(4096)) {
+    for await (const page of db.scan(rangeOf(Buffer.from([chainKind])))) {
       for (const [key, record] of page) {
         const slot = key.length === 3 ? key.readUInt16BE(1) : -1;
         if (
@@ -139,7 +83,6 @@ async function readRing(db: Db): Promise<Ring> {
           record.readUInt32BE(0) !== crc32(record.subarray(coveredAt), crc32(key))
         ) {
           ring.problem = "a turn's record fails its checksum";
-          ring.unreferenced.push(key);
           continue;
         }
         ring.turns[slot] = record.readDoubleBE(5);
@@ -147,10 +90,8 @@ async function readRing(db: Db): Promise<Ring> {
       }
     }
   } catch (error) {
-    if (!isCorruption(error)) throw error;
+    if (!(error instanceof QuorateError)) throw error;
     ring.problem = "the turns in the object store cannot be read through";
-  } finally {
-    await iterator.close();
   }
   return ring;
 }
@@ -159,7 +100,7 @@ async function readRing(db: Db): Promise<Ring> {
  * Verifies the chain backwards from the last turn, and compares it with the high-water mark. An empty store reports
  * turn -1.
  */
-export async function checkChain(db: Db, mark: ChainPosition | undefined): Promise<ChainReport> {
+export async function checkChain(db: Database, mark: ChainPosition | undefined): Promise<ChainReport> {
   const ring = await readRing(db);
   let last = -1;
   for (const turn of ring.turns) if (turn > last) last = turn;
@@ -169,7 +110,6 @@ export async function checkChain(db: Db, mark: ChainPosition | undefined): Promi
       chain: 0,
       problem: ring.problem ?? "the object store is empty",
       sums: new Map(),
-      unreferenced: ring.unreferenced,
     };
   }
   const at = (turn: number): Buffer | undefined => {
@@ -178,7 +118,7 @@ export async function checkChain(db: Db, mark: ChainPosition | undefined): Promi
   };
   const chain = at(last)?.readUInt32BE(chainAt) ?? 0;
   const problem = ring.problem ?? findGap(at, last) ?? compareMark(at, last, mark);
-  return { turn: last, chain, problem, sums: collectSums(at, last), unreferenced: ring.unreferenced };
+  return { turn: last, chain, problem, sums: collectSums(at, last) };
 }
 
 /** Collects the newest sum of each tree, walking back to the last record that carries all sums. */

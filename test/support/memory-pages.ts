@@ -1,8 +1,22 @@
 /** A tree's records in memory, encoded and verified as on disk. They outlive the tree, and tests may change them. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { nothing, type NodeWrite, type PageRead, type SegmentWrite, type TreePages } from "./pages.ts";
-import { decodeRecord, encodeRecord, nodeKey, nodeKind, segmentKey, segmentKind, treePrefix } from "./records.ts";
-import { pageNumber, placeOf } from "./shape.ts";
+import {
+  nothing,
+  type NodeWrite,
+  type PageRead,
+  type SegmentWrite,
+  type TreePages,
+} from "#services/storage/tree/pages";
+import {
+  decodeRecord,
+  encodeRecord,
+  nodeKey,
+  nodeKind,
+  segmentKey,
+  segmentKind,
+  treePrefix,
+} from "#services/storage/tree/records";
+import { pageNumber } from "#services/storage/tree/shape";
 
 export class MemoryPages implements TreePages {
   readonly segmentRecords = new Map<number, Buffer>();
@@ -27,17 +41,7 @@ export class MemoryPages implements TreePages {
   }
 
   async *segments() {
-    yield* this.segmentsNow();
-  }
-
-  /** The synchronous version of `segments`. */
-  segmentsNow(): { readonly index: number; readonly read: PageRead }[] {
-    return ordered(this.segmentRecords).map((index) => ({ index, read: this.segment(index) }));
-  }
-
-  async *nodes() {
-    const found = ordered(this.nodeRecords).map((page) => ({ ...placeOf(page), page }));
-    yield found.map(({ level, index }) => ({ level, index, read: this.node(level, index) }));
+    yield ordered(this.segmentRecords).map((index) => ({ index, read: this.segment(index) }));
   }
 
   async pause(): Promise<void> {

@@ -1,0 +1,186 @@
+/** The background work of an open store: it counts objects, compacts the log, verifies what the start has left out, and frees deleted ensembles. */
+import { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { StoredObject } from "#machines/protocol/object";
+import type { WriteBatch } from "#machines/protocol/ports";
+import { type Contents, forgetUsage } from "./contents.ts";
+import { clearRange, rangeOf } from "./database.ts";
+import { decodeVerified, objectPrefix, placeIn, uncheckedPlaceIn } from "./object-codec.ts";
+import type { ScannedRecord } from "./object-records.ts";
+import type { Tuning } from "./storage-options.ts";
+import { isZero } from "./tree/hashes.ts";
+import { Usage } from "./usage.ts";
+import type { Writer } from "./writer.ts";
+
+/** Values are moved and verified in steps of about this many bytes, so that commits can run in between. */
+const stepBytes = 2 ** 20;
+
+export interface UpkeepPorts {
+  readonly contents: Contents;
+  readonly writer: Writer;
+  readonly tuning: Tuning;
+  commit(objects: WriteBatch["objects"]): Promise<void>;
+  failed(error: unknown): void;
+}
+
+export class Upkeep {
+  readonly #ports: UpkeepPorts;
+  #queue: Promise<unknown> = Promise.resolve();
+  #isDue = false;
+  #isStopped = false;
+  /** The files that a compaction has tried. One that is still there has a damaged value, and is not tried again. */
+  readonly #tried = new Set<number>();
+  /** The counts that failed. They are repeated after the next start or damage. */
+  readonly #uncountable = new WeakSet<Usage>();
+
+  constructor(ports: UpkeepPorts) {
+    this.#ports = ports;
+  }
+
+  /** Counts and compacts in the background, if either is needed. */
+  schedule(): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    this.#run(async () => {
+      this.#isDue = false;
+      await this.#countAll();
+      await this.#compact(false);
+    }).catch((error: unknown) => (this.#isStopped ? undefined : this.#ports.failed(error)));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#queue;
+  }
+
+  /** Reads every large value. @returns the ensembles that have a damaged one. */
+  verifyValues(): Promise<EnsembleName[]> {
+    const { contents } = this.#ports;
+    return this.#run(async () => {
+      const damaged = new Set<EnsembleName>();
+      await this.#countAll();
+      for (const ensemble of this.#ensemblesWith(() => true))
+        for await (const step of this.#largeValues(ensemble, () => true)) {
+          if (step.some((one) => !decodeVerified(...one, contents.readValue).ok && this.#isCurrent(ensemble, one)))
+            damaged.add(ensemble);
+          await contents.db.pause();
+        }
+      return [...damaged];
+    });
+  }
+
+  /** Implements `Storage.release`. */
+  release(ensemble: EnsembleName, hasRemoved: boolean): Promise<void> {
+    const { contents, writer } = this.#ports;
+    return this.#run(async () => {
+      const { tree, pages } = contents.of(ensemble);
+      if (!isZero(tree.topHash(), 0)) return;
+      // The ensemble's removals must reach the database before its tree is dropped, and its frames must leave the log.
+      if (hasRemoved || tree.hasUnsavedSegments) await writer.checkpoint();
+      const isUnused = (): boolean => !this.#isStopped && !contents.ensembles.has(ensemble);
+      let hasRecords = hasRemoved;
+      const ranges = [objectPrefix(ensemble), pages.segmentPrefix, pages.nodePrefix].map(rangeOf);
+      await writer.inDatabaseOrder(async () => {
+        if (isZero(tree.topHash(), 0) && !tree.hasUnsavedSegments) contents.ensembles.delete(ensemble);
+        // Besides inner pages, only damage leaves records outside the tree.
+        for (const range of ranges) if (await clearRange(contents.db, range, isUnused)) hasRecords = true;
+      });
+      for (const range of hasRecords ? ranges : []) if (!this.#isStopped) await contents.db.compact(range);
+      if (hasRemoved) await this.#countAll().then(() => this.#compact(true));
+    });
+  }
+
+  #run<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#queue.then(() => (this.#throwIfStopped(), work()));
+    this.#queue = done.catch(() => undefined);
+    return done;
+  }
+
+  #throwIfStopped(): void {
+    if (this.#isStopped) throw new QuorateError("CLOSED", "the store is closed");
+  }
+
+  async #countAll(): Promise<void> {
+    const { contents, writer } = this.#ports;
+    let hasCounted = false;
+    for (const [ensemble, data] of contents.ensembles) {
+      if (data.isCounted || this.#uncountable.has(data.usage)) continue;
+      // The scan takes its snapshot now, so the new `usage` gets exactly the changes that the scan does not see.
+      forgetUsage(data);
+      const [changes, found] = [data.usage, new Usage()];
+      this.#uncountable.add(changes);
+      for await (const list of contents.records.scan(ensemble)) {
+        this.#throwIfStopped();
+        for (const [key, objectKey, record] of list)
+          if (uncheckedPlaceIn(record) === undefined || placeIn(objectKey, record)) found.add(key, record, 1);
+      }
+      if (data.usage !== changes) this.schedule();
+      else [data.usage, data.isCounted, hasCounted] = [changes.merge(found.save()), true, true];
+    }
+    if (hasCounted && writer.kept.size > 0) await writer.checkpoint();
+  }
+
+  /**
+   * Commits the live values of sparse log files again, so that the next checkpoint removes these files. A compaction scans the records of the
+   * ensembles concerned. It waits until the garbage is half as large as their data, which keeps its cost in proportion to the writes.
+   * @param isUrgent an ensemble was deleted, so any amount of garbage is worth a compaction.
+   */
+  async #compact(isUrgent: boolean): Promise<void> {
+    const { contents, writer, tuning } = this.#ports;
+    const live = writer.liveBytes();
+    const sparse = new Set<number>();
+    let garbage = 0;
+    for (const [file, bytes] of writer.kept) {
+      const used = live?.get(file) ?? bytes;
+      const isSparse = used < Math.max(bytes, isUrgent ? tuning.checkpointBytes / 4 : 0) / 2;
+      if (live === undefined || file >= writer.checkpointedFile || !isSparse || this.#tried.has(file)) continue;
+      sparse.add(file);
+      garbage += bytes - used;
+    }
+    const ensembles = this.#ensemblesWith((file) => sparse.has(file));
+    const dataBytes = ensembles.reduce((sum, ensemble) => sum + contents.of(ensemble).usage.bytes, 0);
+    if (sparse.size === 0 || (!isUrgent && garbage <= Math.max(2 * tuning.checkpointBytes, dataBytes / 2))) return;
+    for (const file of sparse) this.#tried.add(file);
+    for (const ensemble of ensembles)
+      for await (const step of this.#largeValues(ensemble, (file) => sparse.has(file))) {
+        const objects = step.flatMap((one): { ensemble: EnsembleName; object: StoredObject }[] => {
+          const read = this.#isCurrent(ensemble, one) ? contents.readStored(ensemble, one[0]) : undefined;
+          return read?.kind === "found" && !contents.of(ensemble).isInDoubt ? [{ ensemble, object: read.object }] : [];
+        });
+        if (objects.length > 0) await this.#ports.commit(objects);
+      }
+    await writer.checkpoint();
+    for (const file of this.#tried) if (!writer.kept.has(file)) this.#tried.delete(file);
+  }
+
+  #ensemblesWith(isWanted: (file: number) => boolean): EnsembleName[] {
+    const { ensembles } = this.#ports.contents;
+    return [...ensembles].flatMap(([ensemble, { usage }]) =>
+      [...usage.files.keys()].some(isWanted) ? [ensemble] : [],
+    );
+  }
+
+  /** Whether a scanned record has not been replaced, and its value is not in a commit that is still being written. */
+  #isCurrent(ensemble: EnsembleName, [key, , record]: ScannedRecord): boolean {
+    const { contents, writer } = this.#ports;
+    const isWritten = (uncheckedPlaceIn(record)?.file ?? 0) < writer.checkpointedFile;
+    return isWritten && contents.records.get(ensemble, key)?.equals(record) === true;
+  }
+
+  /** Yields the records whose values are in the wanted files, in steps of `stepBytes`. */
+  async *#largeValues(ensemble: EnsembleName, isWanted: (file: number) => boolean): AsyncGenerator<ScannedRecord[]> {
+    let [step, bytes]: [ScannedRecord[], number] = [[], 0];
+    for await (const list of this.#ports.contents.records.scan(ensemble))
+      for (const scanned of list) {
+        this.#throwIfStopped();
+        const place = placeIn(scanned[1], scanned[2]);
+        if (place === undefined || !isWanted(place.file)) continue;
+        step.push(scanned);
+        if ((bytes += place.length) < stepBytes) continue;
+        yield step;
+        [step, bytes] = [[], 0];
+      }
+    this.#throwIfStopped();
+    yield step;
+  }
+}
