@@ -266,7 +266,7 @@ describe("the conversion of format 3", () => {
 
   it("revokes the trust after a loss, wherever it is killed", async () => {
     const dir = copyOf("format-3");
-    cutFile(await logFile(dir), 0.5);
+    cutFile(await logFile(dir), 0.01);
     for (const image of await imagesOf(dir)) expect(await look(image)).toMatchObject({ trusted: false });
   });
 

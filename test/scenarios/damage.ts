@@ -1,6 +1,7 @@
 /** What disks do to a story: damage as it is written, copies of an earlier time, and what a key's copies are worth. */
 import { ensembleName } from "#simulation/cluster";
 import { objectName, segmentName } from "#simulation/disk";
+import { segmentOf } from "#services/storage/tree/shape";
 import { rememberRecords } from "#test/support/stored";
 import type { Entry } from "#machines/protocol/public-types";
 import type { Story, SerialClient } from "./story.ts";

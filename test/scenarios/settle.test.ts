@@ -1,7 +1,7 @@
 /** `settle(key)`: what it returns stays true of every write before it. Source: docs/API.md; next after UNKNOWN_OUTCOME. */
 import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
-import { Script, copyOf, isOf, isReply } from "../planted/script.ts";
+import { Script, isOf, isReply } from "../planted/script.ts";
 import { beginStory } from "./story.ts";
 
 const unknown = { code: "UNKNOWN_OUTCOME", message: expect.stringContaining("settle") as string };
@@ -45,7 +45,7 @@ describe("settle", () => {
     const leader = await s.leader();
     const [holder = "", third = ""] = s.cluster.nodeNames.filter((name) => name !== leader);
     await s.wait(100);
-    const before = copyOf(s.cluster, leader);
+    const before = s.cluster.host(leader).disk.copy();
     script.lose({ from: [leader], to: [third], holding: isOf("put") });
     script.lose({ from: [holder], to: [leader], holding: (message) => message.type === "reply" });
     const write = alice.ensemble.create("k", "leftover", { timeoutMs: 200 }).catch(() => undefined);
@@ -55,7 +55,7 @@ describe("settle", () => {
     await s.settle(write);
     // The leader was killed before its own disk had it.
     script.heal();
-    before.restore("all");
+    s.cluster.host(leader).disk.replace(before);
     s.cluster.start(leader);
     await s.leader();
     const found = await s.settle(bob.ensemble[how]("k"));
