@@ -40,7 +40,10 @@ async function create(backend: OwnBackend, location: string): Promise<AnyLevel> 
     await level.open();
     return level;
   } catch (error) {
-    await Promise.allSettled([level, level?.close?.()]);
+    // The function may have returned a promise of a database, or anything else.
+    await Promise.resolve(level)
+      .then((returned) => returned?.close())
+      .catch(() => undefined);
     if (error instanceof QuorateError) throw error;
     const { cause = error } = Object(error) as Error;
     throw refusal(`cannot be opened in ${location}: ${String(cause)}`, error);

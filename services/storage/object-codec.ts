@@ -223,7 +223,7 @@ export function verifyObject(
   return damaged("the object is not the one that the tree names");
 }
 
-export function isNamedBy(object: StoredObject, entry: LeafEntry): boolean {
+function isNamedBy(object: StoredObject, entry: LeafEntry): boolean {
   return sameBallot(object.ballot, entry.ballot) && sameHash(object.hash, entry.hash);
 }
 

@@ -139,7 +139,11 @@ describe("quorate verify", () => {
   });
 
   const damages: readonly [name: string, damage: () => unknown, parts: readonly Finding["part"][]][] = [
-    ["a value in the log", () => flipByte(killedLog(), readFileSync(walFile(dir)).indexOf("key 200 key")), ["log", "object"]],
+    [
+      "a value in the log",
+      () => flipByte(killedLog(), readFileSync(walFile(dir)).indexOf("key 200 key")),
+      ["log", "object"],
+    ],
     ["a header in the log", () => flipByte(killedLog(), 50), ["turns"]],
     ["the end of the log", () => truncateSync(killedLog(), 9000), ["turns"]],
     ["a byte of a table's data", async () => flipByte(await tableFile(dir), 5000), ["table"]],

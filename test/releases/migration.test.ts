@@ -248,7 +248,9 @@ describe("the conversion of format 3", () => {
   async function imagesOf(dir: string): Promise<string[]> {
     const images: string[] = [];
     const root = scratch();
-    await look(dir, { files: watched(() => cpSync(dir, (images[images.length] = join(root, `${images.length}`)), { recursive: true })) });
+    await look(dir, {
+      files: watched(() => cpSync(dir, (images[images.length] = join(root, `${images.length}`)), { recursive: true })),
+    });
     return images;
   }
 

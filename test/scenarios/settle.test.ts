@@ -1,6 +1,5 @@
 /** `settle(key)`: what it returns stays true of every write before it. Source: docs/API.md; next after UNKNOWN_OUTCOME. */
 import { describe, expect, test } from "vitest";
-import { ensembleName } from "#simulation/cluster";
 import { Script, isOf, isReply } from "../planted/script.ts";
 import { beginStory } from "./story.ts";
 

@@ -67,11 +67,11 @@ export class Schedule {
         return void (this.#copy = copyOf(cluster, node));
       case "revert":
         cluster.crash(node);
-        this.#revert(node);
+        this.#revert();
         return cluster.start(node);
       case "powerCut":
         for (const name of cluster.nodeNames) cluster.crash(name);
-        if (what !== "") this.#revert(node);
+        if (what !== "") this.#revert();
         return this.#startAll();
       case "cut":
         return this.#script.isolate(node);
@@ -119,7 +119,7 @@ export class Schedule {
   }
 
   /** The store's sum is newer than the rest: its node notices. */
-  #revert(node: NodeName): void {
+  #revert(): void {
     this.#copy?.restore("all");
     this.#hasLost = true;
   }

@@ -284,9 +284,12 @@ const p10: Plant = {
   what: "an object is accepted without comparing its ballot and content with the tree",
   variant: [
     replace<ObjectCodec>("#services/storage/object-codec", (original, ran) => ({
-      isNamedBy: (object, entry) => {
-        if (!original.isNamedBy(object, entry)) ran();
-        return true;
+      verifyObject: (entry, objectKey, record, readValue) => {
+        const read = original.verifyObject(entry, objectKey, record, readValue);
+        const decoded = record && original.decodeVerified(entry.key, objectKey, record, readValue);
+        if (read.kind === "found" || decoded?.ok !== true) return read;
+        ran();
+        return { kind: "found", object: decoded.value };
       },
     })),
   ],

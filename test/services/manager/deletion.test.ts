@@ -27,8 +27,11 @@ async function withData(members = three, nodes = three, keys = 3) {
   return { cluster, client, store, reuse };
 }
 
-const keysOn = (cluster: TestCluster, node: string, id = "e") =>
-  cluster.disks.get(node)?.ensembleData.get(id)?.objects.size ?? 0;
+/** The number of the ensemble's objects on a node, or NaN while its store is opening or counting. */
+function keysOn(cluster: TestCluster, node: string, id = "e"): number {
+  const size = cluster.member(node).storage.size(id);
+  return size === undefined ? Number.NaN : size.keys + size.tombstones;
+}
 const labelsOn = (cluster: TestCluster, node: string) =>
   cluster
     .member(node)
@@ -44,15 +47,17 @@ describe("a deleted ensemble", () => {
     cluster.start(["n3"]);
     await cluster.clock.advance(50);
     await cluster.until(() => three.every((node) => labelsOn(cluster, node).length === 0));
-    expect(three.map((node) => cluster.disks.get(node)?.ensembleData.has("e"))).toEqual([false, false, false]);
+    expect(
+      three.map((node) => [...cluster.disks.get(node)!.records.keys()].some((name) => name.startsWith("\u0001e", 1))),
+    ).toEqual([false, false, false]);
   });
 
   it("is removed in steps, and a crash between them delays only the rest", async () => {
     const { cluster, client } = await withData(["n3"], three, 1200);
     const deleted = client.admin.deleteEnsemble("e");
     while (keysOn(cluster, "n3") === 1200) await cluster.clock.advance(1);
-    cluster.kill("n3");
     expect(keysOn(cluster, "n3")).toBeGreaterThan(0);
+    cluster.kill("n3");
     await cluster.result(deleted);
     cluster.start(["n3"]);
     await cluster.until(() => keysOn(cluster, "n3") === 0 && labelsOn(cluster, "n3").length === 0);

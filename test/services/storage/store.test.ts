@@ -57,7 +57,9 @@ function inDirectory(backend: "level" | "lmdb", tuning: Partial<Tuning>): Storag
     damage: damageIn(async (use) => {
       const level = backend === "lmdb" ? lmdb(`${dir}/backend`) : await openLevel(`${dir}/objects`, false);
       await level.open();
-      return use(new LevelDatabase(level)).finally(() => level.close());
+      const length = await use(new LevelDatabase(level));
+      await level.close();
+      return length;
     }),
     // Everything that was synced is in the files: what a copy shows now is what a kill would leave.
     kill: async (store) => {
@@ -77,7 +79,9 @@ function inMemory(db: Database | undefined, tuning: Partial<Tuning>): StorageHar
     damage: damageIn(async (use) => {
       const attached = disk.attach(undefined, db);
       const release = await attached.lock();
-      return use((await attached.openDatabase(true, false)).db).finally(release);
+      const length = await use((await attached.openDatabase(true, false)).db);
+      await release();
+      return length;
     }),
     kill: async (store) => {
       disk.cutOff();
