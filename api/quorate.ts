@@ -58,7 +58,7 @@ export type {
   WatchOptions,
   WriteOptions,
 } from "./client.ts";
-export type { Modifier, NodeOptions, NodeStatus, QuorateNode } from "#machines/protocol/public-types";
+export type { LevelBackend, Modifier, NodeOptions, NodeStatus, QuorateNode } from "#machines/protocol/public-types";
 export type { Settings } from "#machines/protocol/settings";
 
 /**

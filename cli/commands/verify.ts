@@ -13,7 +13,7 @@ interface VerifyFlags {
 const maxShown = 40;
 
 const details = `
-It reads everything and changes nothing: promises in all copies, tables, logs, the chain of turns against the
+It reads everything and changes nothing: promises in all copies, tables, the log against the checkpoint and the
 high-water mark, trees, and every object against its entry. A directory that a node uses is refused (LOCKED).
 
 Examples:

@@ -26,7 +26,7 @@ export interface Versions {
  * - `reap-floor`: tombstones are reaped within their own epoch (decision 0029).
  * - `ring-handoff`: the ring's data is stored by hash, and follows its partitions (decision 0033).
  * - `transactions`: commits of several keys, which every new leader must complete (decision 0028).
- * - `value-log`: large values are stored in separate files.
+ * - `value-log`: release b3d3653 may store large values in separate files. Later versions only announce it.
  */
 export const ownVersions: Versions = {
   oldest: 3,

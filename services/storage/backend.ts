@@ -24,7 +24,7 @@ function findUnmet(level: AnyLevel): string | undefined {
   const { getSync, implicitSnapshots, permanence, sync } = level.supports as unknown as Record<string, unknown>;
   if (!getSync || typeof level.getSync !== "function") return "has no getSync (supports.getSync)";
   if (!implicitSnapshots) return "does not iterate over a snapshot (supports.implicitSnapshots)";
-  if (level.valueEncoding("buffer").format === "utf8") return "stores only text, and would change binary data";
+  if (level.supports.encodings["buffer"] !== true) return "stores only text, and would change binary data";
   return sync === false && permanence ? "cannot sync a write (supports.sync)" : undefined;
 }
 

@@ -89,6 +89,8 @@ test.skipIf(findNatsServer() === undefined && directory === root)(
       running.build = build;
       for (const node of running.nodes) {
         await running.kill(node, "SIGTERM");
+        // The last release cannot open a converted directory, so a rollback begins with an empty one.
+        if (build !== thisBuild) rmSync(join(running.directory, node), { recursive: true });
         running.startNode(node);
         await running.allInPlace();
         await takeTurns();
