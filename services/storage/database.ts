@@ -37,6 +37,11 @@ export function rangeOf(prefix: Buffer): Range {
   return { gte: prefix, lt };
 }
 
+/** Like `Database.scan`, but yields single records. */
+export async function* eachRecord(db: Database, range: Range): AsyncGenerator<readonly [Buffer, Buffer]> {
+  for await (const list of db.scan(range)) yield* list;
+}
+
 /** Deletes the records of a range, in batches of bounded size. @returns whether there were any. */
 export async function clearRange(db: Database, range: Range, isWanted: () => boolean = () => true): Promise<boolean> {
   let hasRecords = false;

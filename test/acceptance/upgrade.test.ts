@@ -2,7 +2,7 @@
  * Nodes of two builds work together, and so do their clients. `npm run test:upgrade` builds the last release, and names it in
  * `QUORATE_OTHER_BUILD`. Without that variable both builds are this one, so the test only checks a rolling restart.
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterEach, expect, test } from "vitest";

@@ -2,6 +2,7 @@
 import type { RingEntry } from "#machines/protocol/ring-transfer";
 import { lossMark } from "#machines/protocol/vnode-store";
 import { openReadCopy, openTempDirectory } from "../../storage/check/read-copy.ts";
+import { eachRecord } from "../../storage/database.ts";
 import { checkTables } from "../../storage/leveldb/salvage.ts";
 import { nodeFiles } from "../../storage/node-files.ts";
 import { decodeEntry, parseVnodeKey } from "../../storage/vnode-codec.ts";
@@ -27,7 +28,7 @@ export async function* readRingEntries(dir: string): AsyncGenerator<RingDumpItem
     const { db, refused } = await openReadCopy(nodeFiles, path, temp.dir, isDamaged);
     try {
       if (isDamaged || refused !== undefined) yield { damaged: `a part of ${path}` };
-      for await (const [at, bytes] of db.iterator()) {
+      for await (const [at, bytes] of eachRecord(db, { gte: Buffer.alloc(1), lt: Buffer.alloc(3, 0xff) })) {
         const found = decodeEntry(at, bytes);
         if (found.kind !== "found") yield { damaged: "a record of the ring" };
         else {

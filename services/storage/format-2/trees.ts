@@ -13,7 +13,7 @@ import { hashInto, Sum, zeroHash } from "../tree/hashes.ts";
 import { decodeRecord, segmentKey, segmentKind, segmentPlace, treePrefix } from "../tree/records.ts";
 import { segmentOf } from "../tree/shape.ts";
 import { sameHash } from "../content-hash.ts";
-import { type Database, type Range, rangeOf } from "../database.ts";
+import { type Database, eachRecord, rangeOf } from "../database.ts";
 import { verifyObject, objectKeyOf, objectPrefix, placeName, decodeVerified } from "../object-codec.ts";
 import type { ChainReport } from "../format-3/commit-chain.ts";
 
@@ -48,10 +48,6 @@ interface Segment {
   readonly entries: readonly LeafEntry[];
 }
 
-async function* records(db: Database, range: Range): AsyncGenerator<readonly [Buffer, Buffer]> {
-  for await (const list of db.scan(range)) yield* list;
-}
-
 /** Scans all segments once. The result also has an entry for each ensemble in `known` or in the commit chain. */
 export async function surveyTrees(
   db: Database,
@@ -61,7 +57,7 @@ export async function surveyTrees(
   const empty = (): TreeSurvey => ({ sum: new Sum(), segments: 0, entries: 0, damage: undefined });
   const surveys = new Map([...known, ...chainReport.sums.keys()].map((ensemble) => [ensemble, empty()]));
   const all = { gte: Buffer.from([segmentKind]), lt: Buffer.from([segmentKind + 1]) };
-  for await (const [key, record] of records(db, all)) {
+  for await (const [key, record] of eachRecord(db, all)) {
     const place = segmentPlace(key);
     if (place === undefined) continue;
     const survey = surveys.get(place.ensemble) ?? empty();
@@ -84,7 +80,7 @@ export async function* readTree(
   survey: TreeSurvey,
   chainReport: ChainReport,
 ): AsyncGenerator<TreeItem> {
-  for await (const [key, record] of records(db, rangeOf(treePrefix(segmentKind, ensemble)))) {
+  for await (const [key, record] of eachRecord(db, rangeOf(treePrefix(segmentKind, ensemble)))) {
     for (const entry of decodeSegment(key, record)?.entries ?? []) {
       const objectKey = objectKeyOf(ensemble, entry.key);
       const found = verifyObject(entry, objectKey, db.get(objectKey));
@@ -111,7 +107,7 @@ export async function* readTree(
 
 /** Yields valid objects whose segment is lost, has no entry for them, or has an older entry. */
 async function* unlistedObjects(db: Database, ensemble: EnsembleName): AsyncGenerator<StoredObject> {
-  for await (const [objectKey, record] of records(db, rangeOf(objectPrefix(ensemble)))) {
+  for await (const [objectKey, record] of eachRecord(db, rangeOf(objectPrefix(ensemble)))) {
     const key = objectKey.toString("utf8", objectPrefix(ensemble).length);
     const decoded = decodeVerified(key, objectKey, record);
     if (!decoded.ok) continue;
