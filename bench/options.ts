@@ -17,7 +17,7 @@ throughput: begins with one caller on the cold cluster
   --seconds S           each measurement, default 1
   --rounds N            every system in turn, N times; medians are printed, default 2
   --concurrency L       callers, default 1,64,256
-  --operations L        default put,get,update,commit; a commit checks and puts two keys
+  --operations L        default put,get,update,commit; the last two with up to 64 callers
 sizes:
   --bytes L             of a value, default 1024,4096,16384,65536,262144
 warm-up: the first five seconds after a start and after an election
@@ -34,7 +34,7 @@ scale: of Quorate
   --nodes L             default 1,3,5
   --ensembles L         default 1,16,256
   --rest S              how long nodes are left alone before memory and processor time at rest are read, and how long the
-                        latter is counted; default 5
+                        latter is counted; default 3
   --out FILE            all figures as JSON, default bench.json
   --page FILE           write the figures into this page, like docs/PERFORMANCE.md
   --pictures DIR        where to write the figures as SVG
@@ -74,7 +74,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
       ...{ concurrency: text("1,64,256"), operations: text("put,get,update,commit"), trials: text("3") },
       ...{ block: text("5"), starts: text("3"), "data-keys": text("100000"), keys: text("1000000") },
       ...{ "memory-systems": text("quorate"), nodes: text("1,3,5"), ensembles: text("1,16,256") },
-      ...{ bytes: text("1024,4096,16384,65536,262144"), rest: text("5"), out: text("bench.json") },
+      ...{ bytes: text("1024,4096,16384,65536,262144"), rest: text("3"), out: text("bench.json") },
       page: { type: "string" },
       pictures: { type: "string" },
       help: { type: "boolean", default: false },

@@ -14,14 +14,17 @@ export function plan(options: BenchOptions, chosen: readonly System[], dir: stri
   const electing = chosen.filter(({ elects }) => elects);
   const remembering = electing.filter(({ name }) => options.memorySystems.includes(name));
   const sizes = electing.map(({ name }): Task => ({ system: name, dir, part: "sizes", bytes: options.bytes, ms }));
+  // JetStream's elections and starts wait for its timers, not for the disk, so one variant suffices.
+  const hasBoth = electing.some(({ name }) => name === "jetstream-sync");
+  const restarted = electing.filter(({ name }) => !hasBoth || name !== "jetstream");
   return [
     ...inTurns(options.rounds, () => throughput),
     ...inTurns(parts.includes("sizes") ? options.rounds : 0, () => sizes),
     ...electing.flatMap(({ name }): Task[] =>
       parts.includes("warm-up") ? [{ system: name, dir, part: "warm-up", ms }] : [],
     ),
-    ...outages(options, electing, dir),
-    ...electing.flatMap(({ name }): Task[] =>
+    ...outages(options, restarted, dir),
+    ...restarted.flatMap(({ name }): Task[] =>
       parts.includes("start")
         ? [{ system: name, dir, part: "start", trials: options.starts, keys: options.dataKeys }]
         : [],

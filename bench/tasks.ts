@@ -109,9 +109,9 @@ export type WorkerReport =
 
 export type Sample = WorkerReport & { readonly system: string };
 
-/** Commits are measured with up to 64 callers. No goal needs more. */
+/** Updates and commits are measured with up to 64 callers, which keeps a run short. */
 export function isMeasured(operation: Operation, callers: number): boolean {
-  return operation !== "commit" || callers <= 64;
+  return operation === "put" || operation === "get" || callers <= 64;
 }
 
 const counted: readonly WorkerReport["kind"][] = ["result", "outage", "start", "rest", "point", "warm-up"];

@@ -22,7 +22,8 @@ export async function measureStarts(
       const { put } = running.store;
       if (trial < task.trials || cluster === undefined || put === undefined) continue;
       report({ kind: "says", what: `puts ${task.keys} keys` });
-      await forEachOf(0, task.keys, loadingCallers, (n) => untilItWorks(() => put(`k${n}`)));
+      const fill = () => forEachOf(0, task.keys, loadingCallers, (n) => untilItWorks(() => put(`k${n}`)));
+      await (cluster.fillFast?.(fill) ?? fill());
       for (let again = 0; again < task.trials; again += 1) {
         await cluster.settled();
         await Promise.all(cluster.members.map((member) => member.end("SIGTERM")));

@@ -24,37 +24,46 @@ import {
 
 const bucket = "bench";
 
-async function startMembers(
-  dir: string,
-  syncs: boolean,
-): Promise<{ readonly members: Member[]; readonly servers: string[] }> {
+interface Servers {
+  readonly members: readonly Member[];
+  readonly servers: readonly string[];
+  /** Members read this at each start. */
+  readonly mode: { syncs: boolean };
+}
+
+async function startMembers(dir: string, syncs: boolean): Promise<Servers> {
   const bin = (await findProgram("nats-server", "NATS_SERVER_BIN")) ?? "nats-server";
   const ports = await freePorts(6);
   const names = [0, 1, 2];
   const routes = names.map((n) => `"nats-route://127.0.0.1:${ports[n + 3]}"`).join(", ");
-  const sync = syncs ? ", sync_interval: always" : "";
+  const fileOf = (n: number, isSynced: boolean): string => join(dir, `j${n}${isSynced ? "-sync" : ""}.conf`);
   for (const n of names) {
     await mkdir(join(dir, `j${n}`));
-    const config = [
-      `server_name: j${n}`,
-      `listen: "127.0.0.1:${ports[n]}"`,
-      `jetstream { store_dir: ${JSON.stringify(join(dir, `j${n}`))}, max_file_store: 4GB, max_memory_store: 1GB${sync} }`,
-      `cluster { name: bench, listen: "127.0.0.1:${ports[n + 3]}", routes: [${routes}] }`,
-    ];
-    await writeFile(join(dir, `j${n}.conf`), `${config.join("\n")}\n`);
+    for (const sync of ["", ", sync_interval: always"]) {
+      const config = [
+        `server_name: j${n}`,
+        `listen: "127.0.0.1:${ports[n]}"`,
+        `jetstream { store_dir: ${JSON.stringify(join(dir, `j${n}`))}, max_file_store: 4GB, max_memory_store: 1GB${sync} }`,
+        `cluster { name: bench, listen: "127.0.0.1:${ports[n + 3]}", routes: [${routes}] }`,
+      ];
+      await writeFile(fileOf(n, sync !== ""), `${config.join("\n")}\n`);
+    }
   }
-  const args = (n: number) => ["-c", join(dir, `j${n}.conf`), "-l", "/dev/null"];
+  const mode = { syncs };
+  const args = (n: number) => ["-c", fileOf(n, mode.syncs), "-l", "/dev/null"];
   const members = names.map((n) => new Member(`j${n}`, () => startProcess(bin, args(n))));
-  return { members, servers: names.map((n) => `127.0.0.1:${ports[n]}`) };
+  return { members, servers: names.map((n) => `127.0.0.1:${ports[n]}`), mode };
 }
 
 class Watch implements Cluster {
   readonly members: readonly Member[];
   readonly #servers: readonly string[];
+  readonly #mode: Servers["mode"];
   #connection: NatsConnection | undefined;
   #kv: KV | undefined;
 
-  constructor(members: readonly Member[], servers: readonly string[]) {
+  constructor({ members, servers, mode }: Servers) {
+    this.#mode = mode;
     this.members = members;
     this.#servers = servers;
   }
@@ -99,6 +108,16 @@ class Watch implements Cluster {
     return this.firstPut(began);
   }
 
+  /** With an fsync for each put, 100,000 keys would take minutes. */
+  async fillFast(fill: () => Promise<void>): Promise<void> {
+    if (!this.#mode.syncs) return fill();
+    await Promise.all(this.members.map((member) => member.end("SIGTERM")));
+    this.#mode.syncs = false;
+    await this.startAgain();
+    this.#mode.syncs = true;
+    return fill();
+  }
+
   /** Connects, makes the bucket, and puts, as soon as each is possible. */
   async firstPut(began: number): Promise<number> {
     let opening: Promise<unknown> | undefined;
@@ -124,8 +143,8 @@ class Watch implements Cluster {
 
 async function start(dir: string, syncs: boolean): Promise<Running> {
   const began = performance.now();
-  const { members, servers } = await startMembers(dir, syncs);
-  const cluster = new Watch(members, servers);
+  const cluster = new Watch(await startMembers(dir, syncs));
+  const { members } = cluster;
   const stop = async () => {
     await cluster.close();
     await Promise.all(members.map((member) => member.end("SIGTERM")));

@@ -40,6 +40,8 @@ export interface Cluster {
   settled(): Promise<void>;
   /** Starts all members, which have been ended, and resolves with the time until the first put is answered. */
   startAgain(): Promise<number>;
+  /** Runs `fill` in a faster configuration. The members have their usual one again from their next start. */
+  fillFast?(fill: () => Promise<void>): Promise<void>;
 }
 
 export interface Running {
