@@ -15,11 +15,11 @@ function optionsOf(...args: string[]) {
   return options;
 }
 
-it("measures everything by default", () => {
+it("measures the comparison by default", () => {
   const { parts, systems: names, trials, keys } = optionsOf();
-  expect(parts).toEqual(["throughput", "sizes", "warm-up", "failover", "stop", "start", "memory", "scale"]);
+  expect(parts).toEqual(["throughput", "sizes", "failover", "start", "memory"]);
   expect(names).toEqual(systems.map(({ name }) => name));
-  expect([trials, keys.at(-1)]).toEqual([10, 1_000_000]);
+  expect([trials, keys.at(-1)]).toEqual([3, 1_000_000]);
   expect(readOptions(["--help"])).toBeNull();
 });
 
@@ -39,16 +39,23 @@ it.each([
 it("takes turns, in the other order each time", () => {
   const options = optionsOf("--parts", "failover,stop", "--trials", "7", "--block", "5");
   const tasks = plan(options, systems, "dir");
-  expect(tasks.map(({ system }) => system)).toEqual(["quorate", "etcd", "jetstream", "jetstream", "etcd", "quorate"]);
+  expect(tasks.map(({ system }) => system)).toEqual([
+    "quorate",
+    "jetstream-sync",
+    "etcd",
+    "etcd",
+    "jetstream-sync",
+    "quorate",
+  ]);
   expect(tasks).toMatchObject([{ kinds: ["kill", "stop"], trials: 5 }, {}, {}, { trials: 2 }, {}, {}]);
   expect(tasks.reduce((sum, task) => sum + stepsOf(task), 0)).toBe(7 * 2 * 3);
 });
 
 it("asks of a system what it can do", () => {
-  const tasks = plan(optionsOf("--rounds", "1"), systems, "dir");
+  const tasks = plan(optionsOf("--rounds", "1", "--parts", "throughput,start,memory,scale"), systems, "dir");
   const of = (part: string) => tasks.flatMap((task) => (task.part === part ? [task.system] : []));
-  expect(of("throughput")).toEqual(["quorate", "etcd", "jetstream", "limit", "round-trip"]);
-  expect(of("start")).toEqual(["quorate", "etcd", "jetstream"]);
+  expect(of("throughput")).toEqual(["quorate", "jetstream-sync", "etcd", "jetstream", "limit", "round-trip"]);
+  expect(of("start")).toEqual(["quorate", "jetstream-sync", "etcd"]);
   expect([...of("memory"), ...of("scale")]).toEqual(["quorate", "quorate"]);
   expect(tasks).toContainEqual(expect.objectContaining({ system: "limit", operations: ["put"] }));
 });
