@@ -407,9 +407,11 @@ export class Router {
     const reason = this.#ports.storeFailure();
     if (reason !== null) return this.#replyWithoutStore(address, { type: "storeFailed", reason });
     this.#sendLocation(address, message);
-    const peer = message.ensemble === null ? undefined : this.#ports.peers.get(message.ensemble);
-    if (peer === undefined || peer.status().serving) return;
-    peer.asked();
+    if (message.ensemble === null) return;
+    const peer = this.#ports.peers.get(message.ensemble);
+    // A node that is still starting does not know its peers yet, and one of them may lead before the client asks again.
+    if (peer === undefined ? this.#ports.manager() !== undefined : peer.status().serving) return;
+    peer?.asked();
     if (this.#leaderWaiters.size >= maxLeaderWaiters) return;
     const untilMs = this.#ports.clock.now() + leaderWaitMs;
     this.#leaderWaiters.set(`${address} ${message.ensemble}`, { address, request: message, untilMs });

@@ -1,7 +1,7 @@
 /** Leases when settings change, and when clocks stand still. Source: PROTOCOL R11; HAZARDS P22, P23; docs/SETTINGS.md. */
 import { describe, expect, test } from "vitest";
 import type { Settings } from "#machines/protocol/settings";
-import { Script } from "../planted/script.ts";
+import { isOf, Script } from "../planted/script.ts";
 import { beginStory, type Story } from "./story.ts";
 
 describe("a member that granted a lease and restarts with a shorter one in its settings", () => {
@@ -102,6 +102,22 @@ describe("the wait after a restart", () => {
     for (const name of s.cluster.nodeNames) s.cluster.crash(name);
     expect(await timeToLead(s)).toBeGreaterThan(1500);
     expect(await s.client().get("k")).toBe("v");
+  });
+
+  test("ends for a client that has asked only while the nodes were starting", async () => {
+    const s = beginStory("asked early", { settings });
+    const script = new Script(s.cluster);
+    const bob = s.client();
+    await s.client().put("k", "v");
+    await stopAll(s);
+    // The hellos are lost, so the nodes listen to lookups, but start their peers only after the handshake's timeout.
+    const deliverHellos = script.lose({ holding: isOf("hello") });
+    for (const name of s.cluster.nodeNames) s.cluster.start(name);
+    script.after(100, () => {
+      deliverHellos();
+      script.lose({ holding: isOf("locate") });
+    });
+    expect(await bob.get("k")).toBe("v");
   });
 
   test("is not skipped by a copy from a clean stop, while the leader that knows a later start is unreachable", async () => {
