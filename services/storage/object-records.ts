@@ -12,6 +12,8 @@ export type RecordWrites = Map<EnsembleName, Map<string, Buffer | null>>;
 export type ScannedRecord = readonly [key: string, objectKey: string, record: Buffer];
 
 export class ObjectRecords {
+  /** The number of keys that were written since the last checkpoint began. */
+  recentKeys = 0;
   readonly #db: Database;
   #recent: RecordWrites = new Map();
   /** The writes that the running checkpoint is storing. */
@@ -21,11 +23,6 @@ export class ObjectRecords {
     this.#db = db;
   }
 
-  /** The number of the ensemble's keys that were written since the last checkpoint began. */
-  countRecent(ensemble: EnsembleName): number {
-    return this.#recent.get(ensemble)?.size ?? 0;
-  }
-
   get(ensemble: EnsembleName, key: string): Buffer | undefined {
     let record = this.#recent.get(ensemble)?.get(key);
     if (record === undefined) record = this.#frozen?.get(ensemble)?.get(key);
@@ -33,14 +30,15 @@ export class ObjectRecords {
   }
 
   set(ensemble: EnsembleName, key: string, record: Buffer | null): void {
-    const records = this.#recent.get(ensemble);
-    if (records === undefined) this.#recent.set(ensemble, new Map([[key, record]]));
-    else records.set(key, record);
+    let records = this.#recent.get(ensemble);
+    if (records === undefined) this.#recent.set(ensemble, (records = new Map<string, Buffer | null>()));
+    const { size } = records;
+    this.recentKeys += records.set(key, record).size - size;
   }
 
   /** Returns the writes for a checkpoint. They serve reads until `thaw`. */
   freeze(): RecordWrites {
-    [this.#frozen, this.#recent] = [this.#recent, new Map()];
+    [this.#frozen, this.#recent, this.recentKeys] = [this.#recent, new Map(), 0];
     return this.#frozen;
   }
 

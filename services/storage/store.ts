@@ -45,7 +45,7 @@ import { checkEnsemble } from "./verify.ts";
 const scrubDelayMs = 1000;
 /** `verifyUpper` loads at most this many pages, so that its time does not grow with the data. The others are verified at their first use. */
 const pagesAtOnce = 512;
-/** Each scan looks at all of an ensemble's keys that are not in the database yet. If there are more than this, it starts a checkpoint. */
+/** Each scan looks at all keys that are not in the database yet. If there are more than this, it starts a checkpoint. */
 const maxScannedRecent = 1024;
 
 interface Opened extends Started {
@@ -129,7 +129,7 @@ export class Store implements Storage {
 
   async scan(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void> {
     const { contents, writer } = this.#requireOpen();
-    if (contents.records.countRecent(ensemble) > maxScannedRecent) void writer.checkpoint();
+    if (contents.records.recentKeys > maxScannedRecent) void writer.checkpoint();
     for await (const list of contents.records.scan(ensemble, keys))
       if (!list.every((scanned) => visit(scannedKey(...scanned)))) return;
   }

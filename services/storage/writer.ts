@@ -16,6 +16,8 @@ import { isZero } from "./tree/hashes.ts";
 
 /** A byte that stays in memory until the checkpoint weighs this much more than a byte of a large value, which is only in the log. */
 const memoryWeight = 8;
+/** A checkpoint also begins after this many different keys. With four times as many, a store of 500,000 keys took 100 MB more memory. */
+const maxRecentKeys = 4096;
 /** A checkpoint yields to the event loop after this many records. */
 const recordsPerPause = 1024;
 const pagesPerBatch = 8192;
@@ -86,8 +88,9 @@ export class Writer {
   /** Starts a checkpoint if one is due. If checkpoints fall behind, returns it, and the commit waits for it, which bounds the memory. */
   checkpointIfDue(): Promise<void> | undefined {
     const { contents, tuning } = this.#ports;
-    if (Math.max(this.#weight, contents.freedBytes) <= tuning.checkpointBytes) return undefined;
-    const isBehind = this.#weight > 2 * tuning.checkpointBytes;
+    const pending = Math.max(this.#weight, (contents.records.recentKeys / maxRecentKeys) * tuning.checkpointBytes);
+    if (Math.max(pending, contents.freedBytes) <= tuning.checkpointBytes) return undefined;
+    const isBehind = pending > 3 * tuning.checkpointBytes;
     const checkpoint = this.checkpoint();
     return isBehind ? checkpoint : undefined;
   }
