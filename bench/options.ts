@@ -14,13 +14,13 @@ export const help = `usage: npm run bench -- [options]     at most 10 minutes; L
   --systems L           default ${everySystem}
                         limit: a replicated, fsynced put without logic; round-trip: one NATS request
 throughput: begins with one caller on the cold cluster
-  --seconds S           each measurement, default 1
+  --seconds S           each measurement, default 0.75
   --rounds N            every system in turn, N times; medians are printed, default 2
   --concurrency L       callers, default 1,64,256
   --operations L        default put,get,update,commit; the last two with up to 64 callers
 sizes:
   --bytes L             of a value, default 1024,4096,16384,65536,262144
-warm-up: the first five seconds after a start and after an election
+warm-up: the first five measurements after a start and after an election
 failover and stop: the leader gets SIGKILL or SIGTERM
   --trials N            of each system, default 3
   --block N             so many before it is the next system's turn, default 5
@@ -70,7 +70,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      ...{ parts: text(defaultParts.join(",")), systems: text(everySystem), seconds: text("1"), rounds: text("2") },
+      ...{ parts: text(defaultParts.join(",")), systems: text(everySystem), seconds: text("0.75"), rounds: text("2") },
       ...{ concurrency: text("1,64,256"), operations: text("put,get,update,commit"), trials: text("3") },
       ...{ block: text("5"), starts: text("3"), "data-keys": text("100000"), keys: text("1000000") },
       ...{ "memory-systems": text("quorate"), nodes: text("1,3,5"), ensembles: text("1,16,256") },

@@ -121,7 +121,8 @@ export const etcd: System = {
     const stop = async () => {
       client.close();
       cluster.close();
-      await Promise.all(members.map((member) => member.end("SIGTERM")));
+      // After SIGTERM, the leader would try for seven seconds to hand over to members that are gone.
+      await Promise.all(members.map((member) => member.end("SIGKILL")));
     };
     try {
       const firstPutMs = await firstPutAfter(began, () => cluster.put("ready"));
