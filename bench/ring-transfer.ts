@@ -19,13 +19,15 @@ const { values } = parseArgs({
     keys: { type: "string", default: "20000,200000" },
     rate: { type: "string", default: "200" },
     seconds: { type: "string", default: "10" },
+    "no-traffic": { type: "boolean", default: false },
     help: { type: "boolean", default: false },
   },
 });
 const help = `usage: npm run bench:ring-transfer -- [options]
   --keys L      list of sizes, default 20000,200000
   --rate N      requests a second, half of them writes, default 200
-  --seconds S   the measurements of latency and traffic without a move, default 10`;
+  --seconds S   the measurements of latency and traffic without a move, default 10
+  --no-traffic  skips the measurement of traffic, which takes a minute`;
 const [rate, quietMs] = [Number(values.rate), Number(values.seconds) * 1000];
 const value = new Uint8Array(128).fill(7);
 
@@ -54,6 +56,12 @@ class Nodes {
     );
   }
 
+  /** The CPU time of all nodes so far, on Linux. */
+  cpuSeconds(): number {
+    const fields = [...this.#running.values()].map(({ pid }) => readFileSync(`/proc/${pid}/stat`, "utf8").split(" "));
+    return fields.reduce((sum, one) => sum + Number(one[13]) + Number(one[14]), 0) / 100;
+  }
+
   async stop(): Promise<void> {
     const running = [...this.#running.values()].filter(({ exitCode }) => exitCode === null);
     await Promise.all(running.map((node) => (node.kill("SIGKILL"), once(node, "exit"))));
@@ -62,12 +70,13 @@ class Nodes {
 
 /** Waits until `count` nodes are at rest. @returns the milliseconds since the first of them was not, and the peak of memory. */
 async function atRest(client: QuorateClient, nodes: Nodes, count: number, onMove = (): void => undefined) {
-  let [sinceMs, peakMiB] = [0, 0];
+  let [sinceMs, peakMiB, cpuBefore] = [0, 0, 0];
   for (;;) {
     const { ring = {}, nodes: members } = await client.status({ timeoutMs: 30_000 });
     const all = members.flatMap((node) => ring[node] ?? []);
     if (sinceMs === 0 && all.some(({ state }) => state === "moving")) {
       sinceMs = performance.now();
+      cpuBefore = nodes.cpuSeconds();
       onMove();
     }
     peakMiB = Math.max(peakMiB, nodes.memoryMiB());
@@ -76,7 +85,7 @@ async function atRest(client: QuorateClient, nodes: Nodes, count: number, onMove
       all.length === count &&
       all.every((one) => one.state === "settled" && one.toHandOff === 0)
     )
-      return { ms: performance.now() - sinceMs, peakMiB };
+      return { ms: performance.now() - sinceMs, peakMiB, cpu: (nodes.cpuSeconds() - cpuBefore).toFixed(1) };
     await sleep(250);
   }
 }
@@ -119,7 +128,8 @@ async function measure(url: string, nodes: Nodes, keys: number): Promise<void> {
   try {
     await atRest(client, nodes, 3);
     await sleep(2000);
-    say(`traffic of the cluster before the ring is used: ${await bytesPerSecond(url)} bytes a second`);
+    if (!values["no-traffic"])
+      say(`traffic of the cluster before the ring is used: ${await bytesPerSecond(url)} bytes a second`);
     const ring = client.ring<Uint8Array>("bench", { w: 3 });
     let next = 0;
     const fill = async (): Promise<void> => {
@@ -127,24 +137,24 @@ async function measure(url: string, nodes: Nodes, keys: number): Promise<void> {
     };
     await Promise.all(Array.from({ length: 256 }, fill));
     // The failure detector pings for 30 seconds after the last request.
-    await sleep(31_000);
-    say(`traffic at rest: ${await bytesPerSecond(url)} bytes a second`);
+    await sleep(values["no-traffic"] ? 6000 : 31_000);
+    if (!values["no-traffic"]) say(`traffic at rest: ${await bytesPerSecond(url)} bytes a second`);
     const beforeMiB = nodes.memoryMiB();
     nodes.start("n4");
     const idle = await atRest(client, nodes, 4);
     say(
-      `3 nodes become 4, idle: ${(idle.ms / 1000).toFixed(1)} s; largest node ${beforeMiB} MiB before, ${idle.peakMiB} MiB at most`,
+      `3 nodes become 4, idle: ${(idle.ms / 1000).toFixed(1)} s, ${idle.cpu} s of CPU; largest node ${beforeMiB} MiB before, ${idle.peakMiB} MiB at most`,
     );
     for (const what of ["warm-up", "requests without a move"]) {
-      const stop = startLoad(client, keys);
+      const [stop, cpuBefore] = [startLoad(client, keys), nodes.cpuSeconds()];
       await sleep(quietMs);
-      say(`${what}: ${await stop()}`);
+      say(`${what}: ${await stop()}; ${(nodes.cpuSeconds() - cpuBefore).toFixed(1)} s of CPU`);
     }
     let stop = async (): Promise<string> => "the move was too short to be seen";
     nodes.start("n5");
     const busy = await atRest(client, nodes, 5, () => void (stop = startLoad(client, keys)));
     say(
-      `4 nodes become 5, under requests: ${(busy.ms / 1000).toFixed(1)} s, ${busy.peakMiB} MiB at most; ${await stop()}`,
+      `4 nodes become 5, under requests: ${(busy.ms / 1000).toFixed(1)} s, ${busy.cpu} s of CPU, ${busy.peakMiB} MiB at most; ${await stop()}`,
     );
   } finally {
     await client.close();

@@ -46,7 +46,9 @@ export class RingView {
 
   /** The node owns those keys of the range that have at least this many replicas. While data moves, it owns the keys of both rings. */
   minN(range: number, node: NodeName): number {
-    return Math.min(...this.#ordersOf(range).map((order) => order.indexOf(node) + 1 || Infinity));
+    let min = Infinity;
+    for (const order of this.#ordersOf(range)) min = Math.min(min, order.indexOf(node) + 1 || Infinity);
+    return min;
   }
 
   /** The owners of the range's keys with `n` replicas. */

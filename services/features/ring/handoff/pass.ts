@@ -3,6 +3,7 @@
  * the other node wants. It holds one batch in memory. When it ends, the other node has on disk what this node had for it at the start.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
+import { maxPartitions } from "#machines/protocol/ring";
 import type { KeyVersion, RingEntry, Span } from "#machines/protocol/ring-transfer";
 import { maxPageBytes } from "#machines/protocol/vnode-store";
 import { type Cursor, pageRecords } from "../replica/replica.ts";
@@ -25,6 +26,8 @@ export function changedRanges(tree: SumTree, view: RingView, node: NodeName, sin
   return [...changed].map((range) => ({ from: range * width, to: (range + 1) * width, minN: minNs.get(range) ?? 1 }));
 }
 
+const smallRange = pageRecords / 2;
+
 export class Pass {
   /** The tree's count of changes when the pass began. */
   readonly upTo: number;
@@ -32,7 +35,7 @@ export class Pass {
   readonly #to: NodeName;
   readonly #view: RingView;
   #ranges: Span[];
-  /** The runs of differing segments in the current range, and the position in the first. */
+  /** The runs of differing segments, and the position in the first. */
   #runs: Span[] = [];
   #cursor: Cursor | null = null;
 
@@ -46,15 +49,20 @@ export class Pass {
 
   /** Compares the ranges. @returns the number of entries in those that differ. */
   async compare(): Promise<number> {
-    const { replica } = this.#ports;
+    const { replica, self } = this.#ports;
     // Scans see only durable entries.
     await replica.durable();
-    this.#ranges = await this.#differing(this.#ranges);
+    // Several nodes may have the same range for the receiver. If each starts with other ranges, they find most of the rest there already.
+    const rankIn = ({ from }: Span): number => Math.min(this.#view.minN(this.#view.rangeOf(from), self), maxPartitions);
+    this.#ranges = (await this.#differing(this.#ranges)).sort((one, other) => rankIn(one) - rankIn(other));
     return this.#entriesIn(this.#ranges);
   }
 
   /** Handles the next batch. @returns null if there is none. */
   async step(): Promise<{ readonly checked: number; readonly sent: number } | null> {
+    // To offer the keys of a small range costs less than to compare its segments.
+    while (this.#runs.length < pageRecords && this.#ranges[0] && this.#entriesIn([this.#ranges[0]]) <= smallRange)
+      this.#runs.push(...this.#ranges.splice(0, 1));
     if (this.#runs.length > 0) return this.#sendBatch();
     const range = this.#ranges.shift();
     if (range === undefined) return null;

@@ -1,7 +1,7 @@
 /** Deletes the entries that this node does not own, once every owner has acknowledged them. */
 import type { NodeName } from "#machines/protocol/identifiers";
-import type { Cursor } from "../replica/replica.ts";
-import { type Block, blockSegments } from "../replica/sum-tree.ts";
+import { type Cursor, pageRecords } from "../replica/replica.ts";
+import type { Block } from "../replica/sum-tree.ts";
 import type { HandoffPorts } from "./ports.ts";
 
 /** The tree's count of changes up to which a node has acknowledged its entries, in the current ring. */
@@ -21,18 +21,27 @@ export function isReleasable(ports: HandoffPorts, upTo: AcknowledgedUpTo, block:
 
 export async function release(ports: HandoffPorts, upTo: AcknowledgedUpTo): Promise<void> {
   const { replica, clock, sleeps } = ports;
-  for (const block of replica.tree.blocks()) {
-    let cursor: Cursor | null = { segment: block.from, key: "" };
-    while (cursor !== null && isReleasable(ports, upTo, block)) {
-      const beganMs = clock.now();
-      const { entries, next } = await replica.page(cursor, block.from + blockSegments);
-      // A write or a new ring may have arrived during the scan.
-      if (!isReleasable(ports, upTo, block)) break;
-      for (const { key } of entries) replica.removeIf(key, ({ n }) => n === block.n);
+  const view = ports.view();
+  const releasable = replica.tree.blocks().filter((block) => isReleasable(ports, upTo, block));
+  let [removed, beganMs] = [0, clock.now()];
+  for (const range of new Set(releasable.map(({ from }) => view.rangeOf(from)))) {
+    let cursor: Cursor | null = { segment: range * view.segmentsPerRange, key: "" };
+    while (cursor !== null) {
+      const { entries, next } = await replica.page(cursor, (range + 1) * view.segmentsPerRange);
       cursor = next;
+      // A write or a new ring may have arrived meanwhile, so each entry is checked again.
+      for (const { key } of entries)
+        replica.removeIf(key, ({ n }, segment) =>
+          replica.tree
+            .blocksIn({ from: segment, to: segment + 1, minN: 1 })
+            .some((block) => block.n === n && isReleasable(ports, upTo, block)),
+        );
+      removed += entries.length;
+      if (removed < pageRecords) continue;
       await replica.durable();
-      const pauseMs = ports.pauseMs(clock.now() - beganMs);
-      if (pauseMs > 0) await sleeps.sleep(pauseMs);
+      await sleeps.sleep(ports.pauseMs(clock.now() - beganMs));
+      [removed, beganMs] = [0, clock.now()];
     }
   }
+  await replica.durable();
 }

@@ -154,10 +154,10 @@ export class Replica {
     if (adds(offered, stored)) this.#replace(slot, key, stored, merged(offered, stored));
   }
 
-  removeIf(key: string, isObsolete: (stored: VnodeEntry) => boolean): void {
+  removeIf(key: string, isObsolete: (stored: VnodeEntry, segment: number) => boolean): void {
     const slot = slotOf(segmentOf(key));
     const stored = this.#entryAt(slot, key);
-    if (stored !== undefined && isObsolete(stored)) this.#replace(slot, key, stored, null);
+    if (stored !== undefined && isObsolete(stored, segmentAt(slot))) this.#replace(slot, key, stored, null);
   }
 
   /** Returns the next durable entries below the segment `to`. `next` is null after the last of them. */
