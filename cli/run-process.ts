@@ -28,7 +28,7 @@ const listings = /^kv (?:list|ls|watch)$/;
 /** What these commands print is their work, so it counts as failed if nobody reads it. */
 const producers = /^(?:nats-config|draw|completion) /;
 /** If only the report of these commands is lost, their change stands. */
-const writers = /^(?:(?:kv|ring|cluster) (?!(?:get|list|ls|watch|export|status|health)$)|restore |shell )/;
+const writers = /^(?:(?:kv|ring|cluster) (?!(?:get|read|list|ls|watch|export|status|health)$)|restore |shell )/;
 
 /** @param run gives the exit code */
 export async function runProcess(

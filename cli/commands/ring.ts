@@ -19,22 +19,42 @@ interface RingCommandOptions extends TargetOptions, ValueOptions {
 }
 
 interface RingCommand {
-  readonly name: "get" | "put" | "delete";
+  readonly name: "read" | "get" | "put" | "delete";
   readonly does: string;
   readonly replies: "r" | "w";
   readonly takesValue: boolean;
   readonly example: string;
-  readonly run: (ring: RingClient, key: RingTerm, value: unknown, options: RingCallOptions) => Promise<VnodeAnswer[]>;
+  readonly run: (ring: RingClient, key: RingTerm, value: unknown, options: RingCallOptions) => Promise<Printed>;
 }
+
+interface Printed {
+  readonly data: unknown;
+  readonly words: string;
+}
+
+const printAnswers = (answers: readonly VnodeAnswer[]): Printed => ({ data: answers, words: showAnswers(answers) });
 
 const commands: readonly RingCommand[] = [
   {
+    name: "read",
+    does: "read the newest value of a key; prints null with --json when it does not exist (exit code 0)",
+    replies: "r",
+    takesValue: false,
+    example: "quorate ring read users alice",
+    run: async (ring, key, _value, options) => {
+      const value = await ring.read(key, options);
+      return value === undefined
+        ? { data: null, words: "no such key\n" }
+        : { data: { key, value }, words: `${showValue(value)}\n` };
+    },
+  },
+  {
     name: "get",
-    does: "read a key: every reply, for you to reconcile",
+    does: "read a key: every reply, newest first",
     replies: "r",
     takesValue: false,
     example: "quorate ring get users alice --r 3",
-    run: (ring, key, _value, options) => ring.get(key, options),
+    run: (ring, key, _value, options) => ring.get(key, options).then(printAnswers),
   },
   {
     name: "put",
@@ -42,7 +62,7 @@ const commands: readonly RingCommand[] = [
     replies: "w",
     takesValue: true,
     example: `quorate ring put users alice '{"mail":"a@example.org"}' --w 3`,
-    run: (ring, key, value, options) => ring.put(key, value, options),
+    run: (ring, key, value, options) => ring.put(key, value, options).then(printAnswers),
   },
   {
     name: "delete",
@@ -50,7 +70,7 @@ const commands: readonly RingCommand[] = [
     replies: "w",
     takesValue: false,
     example: "quorate ring delete users alice",
-    run: (ring, key, _value, options) => ring.delete(key, options),
+    run: (ring, key, _value, options) => ring.delete(key, options).then(printAnswers),
   },
 ];
 
@@ -86,10 +106,10 @@ function addOne(parent: Command, one: RingCommand, terminal: Terminal, connect: 
     const value = one.takesValue ? readValue(rest[0] as string | undefined, options, terminal) : undefined;
     const term = (text: string): RingTerm => (atoms === true ? atom(text) : text);
     const given = Object.entries({ n, r, w, pr, pw }).filter(([, number]) => number !== undefined);
-    const answers = await withClient(connect, options, terminal.env, (client) =>
+    const { data, words } = await withClient(connect, options, terminal.env, (client) =>
       one.run(client.ring(term(bucket)), term(key), value, { ...within(timeout), ...Object.fromEntries(given) }),
     );
-    terminal.out(json === true ? `${valueJson(answers)}\n` : showAnswers(answers));
+    terminal.out(json === true ? `${valueJson(data)}\n` : words);
   });
 }
 

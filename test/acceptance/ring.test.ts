@@ -112,6 +112,8 @@ describe.skipIf(findNatsServer() === undefined)("the ring on three processes", (
     const { code, stdout } = await cluster.run("ring", "get", "ns", "k1", "--atoms", "--r", "3", "--json");
     expect(code).toBe(0);
     expect((JSON.parse(stdout) as { value: string }[]).map(({ value }) => value)).toEqual(["kept", "kept", "kept"]);
+    expect((await cluster.run("ring", "read", "ns", "k1", "--atoms")).stdout).toContain("kept");
+    expect((await cluster.run("ring", "read", "ns", "none", "--json")).stdout).toBe("null\n");
     expect(cluster.crashed).toEqual([]);
   });
 });

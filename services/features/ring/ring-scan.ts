@@ -1,5 +1,6 @@
 /** Serves the pages from which a backup assembles the ring's data. */
 import type { RingPage, RingScan } from "#machines/protocol/ring-transfer";
+import { maxPageBytes } from "#machines/protocol/vnode-store";
 import { segmentOf } from "./replica/layout.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { RingView } from "./ring-view.ts";
@@ -23,8 +24,11 @@ export async function pageOf(
   try {
     const segment = after === "" ? range * segmentsPerRange : segmentOf(after);
     const { entries, next } = await replica.page({ segment, key: after }, (range + 1) * segmentsPerRange);
+    // A large value ends a page, and may fill a message by itself.
+    const isSplit = entries.length > 1 && (entries.at(-1)?.value?.length ?? 0) > maxPageBytes;
+    const end = next === null && !isSplit ? "last" : "more";
     // A node that is being refilled may still hold the only copy of a recent write, so it sends what it has.
-    return page(next === null ? "last" : "more", replica.isIncomplete ? "it is being refilled" : "", entries);
+    return page(end, replica.isIncomplete ? "it is being refilled" : "", isSplit ? entries.slice(0, -1) : entries);
   } catch (error) {
     return page("UNAVAILABLE", String(error));
   }

@@ -35,7 +35,7 @@ export interface HandoffsOptions {
 
 /** While clients use the ring, each running handoff of a node pauses this many times as long as its last step took, but at most `maxPauseMs`. */
 const pauseFactor = 3;
-const maxPauseMs = 250;
+const maxPauseMs = 100;
 const refused: RingVerdict = { kind: "refused" };
 
 export class Handoffs {

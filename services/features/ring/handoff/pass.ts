@@ -108,14 +108,29 @@ export class Pass {
     if (versions.length === 0) return { checked: 0, sent: 0 };
     const wanted = await calls.ask(this.#to, this.#view, () => ({ kind: "offer", versions }));
     const keys = wanted.flatMap((index) => versions[index]?.key ?? []);
-    if (keys.length > 0) await calls.ask(this.#to, this.#view, () => ({ kind: "store", entries: this.#entries(keys) }));
+    for (let rest = keys; rest.length > 0;) rest = rest.slice(await this.#store(rest));
     return { checked: versions.length, sent: keys.length };
   }
 
-  #entries(keys: readonly string[]): RingEntry[] {
-    return keys.flatMap((key) => {
-      const entry = this.#ports.replica.entry(key);
-      return entry?.n === undefined ? [] : { key, stamp: entry.stamp, n: entry.n, value: entry.value };
+  /** Sends the current entries of as many keys as fit into one message. A large value travels alone. @returns the number of those keys. */
+  async #store(keys: readonly string[]): Promise<number> {
+    const { calls, replica } = this.#ports;
+    let count = keys.length;
+    await calls.ask(this.#to, this.#view, () => {
+      const entries: RingEntry[] = [];
+      let bytes = 0;
+      for (const [at, key] of keys.slice(0, count).entries()) {
+        const entry = replica.entry(key);
+        bytes += key.length + (entry?.value?.length ?? 0);
+        if (at > 0 && bytes > maxPageBytes) {
+          // The count only shrinks, so the answer to any repetition covers it.
+          count = at;
+          break;
+        }
+        if (entry?.n !== undefined) entries.push({ key, stamp: entry.stamp, n: entry.n, value: entry.value });
+      }
+      return { kind: "store", entries };
     });
+    return count;
   }
 }
