@@ -40,10 +40,14 @@ interface FeatureSet {
   readonly recovery: Recovery;
 }
 
+/** The key indexes are not built for this long after a start, unless a client waits for one. They would take the CPU from the elections. */
+const startQuietMs = 3000;
+
 /** @returns the factory for the features of each peer. All peers of a node share one page cache, and one pacer for background work. */
 export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (peer: PeerEnvironment) => PeerFeatures {
   const pages = new PageCache();
   const background = backgroundWork(clock);
+  const quietUntilMs = clock.now() + startQuietMs;
   return (peer) => {
     const recent = new RecentWrites(() => hasWatchedKey(peer.objects));
     const index = new KeyIndex({
@@ -60,7 +64,10 @@ export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (pee
           if (after !== null) recent.add(after);
           index.change(key, before, after);
         },
-        reset: (isEmpty) => index.rebuild(isEmpty),
+        reset(isEmpty) {
+          if (!isEmpty) background.holdUntil(quietUntilMs);
+          index.rebuild(isEmpty);
+        },
       },
       lead(context, previousEpoch): LeaderFeatures {
         const features = createFeatureSet(peer, { index, recent, pages }, context, previousEpoch);

@@ -1,17 +1,17 @@
-import { expect, it } from "vitest";
+/** The pacer of background work. Source: docs/decisions/0024-lists.md. */
+import { expect, test } from "vitest";
 import { Pacer } from "#services/runtime/pacer";
 import { VirtualClock } from "#test/support/virtual-clock";
 
-it("a pacer runs a burst in steps, then keeps its pace, in order", async () => {
+test("a held pacer runs nothing until its time has passed, and then keeps its rate", async () => {
   const clock = new VirtualClock();
   const ran: number[] = [];
-  const pacer = new Pacer<number>(clock, { perMs: 1, maxBurst: 100, maxTokens: 500 }, (task) => void ran.push(task));
-  const tasks = Array.from({ length: 1000 }, (_, n) => n);
-  for (const task of [...tasks, 200]) pacer.add(task);
-  expect(ran).toHaveLength(100);
-  await clock.advance(100);
-  expect(ran).toEqual(tasks.slice(0, 600));
-  pacer.clear();
+  const pacer = new Pacer<number>(clock, { perMs: 0.1, maxBurst: 1, maxTokens: 1 }, (task) => ran.push(task));
+  pacer.holdUntil(clock.now() + 3000);
   await clock.advance(1000);
-  expect(ran).toHaveLength(600);
+  for (const task of [1, 2, 3]) pacer.add(task);
+  await clock.advance(2000);
+  expect(ran).toEqual([]);
+  await clock.advance(25);
+  expect(ran).toEqual([1, 2]);
 });
