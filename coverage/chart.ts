@@ -9,6 +9,7 @@ import {
   type AnyStateNode,
   type AnyTransitionDefinition,
 } from "xstate";
+import { Checkpoint } from "./in-place.ts";
 import { attempt, join } from "./infer/recording-proxy.ts";
 import { isActorRef } from "./values.ts";
 
@@ -89,6 +90,9 @@ export interface Chart {
   readonly initial: readonly string[];
 }
 
+/** A step with this stub finishes the machine without its `output` function. */
+export const outputThrows = "its output throws";
+
 export type EditNodes = (nodes: readonly AnyStateNode[], machine: AnyStateMachine) => void;
 
 /** Creates the instrumented copy of a machine. Mutation testing passes `edit` to change the copy before it is instrumented. */
@@ -131,12 +135,16 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
     outcomes: [],
     stubNames: transitions
       .flatMap(({ id, guarded }) => (guarded ? [id, ...guardNamesIn(guards.get(id), copy)] : []))
+      .concat(outputThrows)
       .sort((a, b) => b.length - a.length),
     thrown: new Set(),
     initial: initialPaths(copy.root as AnyStateNode),
   };
   for (const { id, guarded, definition } of transitions) if (guarded) instrumentGuard(chart, id, definition);
   for (const invoked of nodes.flatMap((node) => node.invoke)) tolerateInput(chart, invoked);
+  const { output } = copy.root;
+  if (typeof output === "function")
+    copy.root.output = (args: never) => (chart.decisions[outputThrows] === true ? undefined : output(args));
   return chart;
 }
 
@@ -242,17 +250,8 @@ function readTransition(id: string, definition: AnyTransitionDefinition, machine
 }
 
 function initialPaths(node: AnyStateNode): string[] {
-  if (node.type === "compound") {
-    const first = node.initial.target?.[0] as AnyStateNode | undefined;
-    return first === undefined ? [] : [pathOf(first), ...initialPaths(first)];
-  }
-  if (node.type === "parallel") {
-    return Object.values(node.states).flatMap((child) => [
-      pathOf(child as AnyStateNode),
-      ...initialPaths(child as AnyStateNode),
-    ]);
-  }
-  return [];
+  const children = node.type === "compound" ? (node.initial.target ?? []).slice(0, 1) : Object.values(node.states);
+  return (children as AnyStateNode[]).flatMap((child) => [pathOf(child), ...initialPaths(child)]);
 }
 
 /** Returns the paths of all active states of a state value, including the ancestors of the leaf states. */
@@ -357,7 +356,10 @@ function instrumentGuard(chart: Chart, id: string, definition: AnyTransitionDefi
       return value;
     } finally {
       if (value === undefined) chart.thrown.add(id);
+      // An observer evaluates the guard again, which would repeat what the guard changes in place.
+      const checkpoint = chart.observeGuard && new Checkpoint(args.context, args.event);
       chart.observeGuard?.(id, run, value);
+      checkpoint?.restore();
     }
   };
   // If a guard has a `check` method, XState calls that method and passes the whole snapshot.

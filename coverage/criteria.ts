@@ -17,7 +17,7 @@ export const criteria = [
  * - `cases`: every payload case, timer and actor outcome was applied in every configuration that handles it, and led to every
  *   configuration that it can lead to.
  * - `forbidden`: every event was sent in every configuration that has no transition for it, and changed nothing.
- * - `effects`: every transition was taken with each distinct combination of effects and changed context fields.
+ * - `effects`: every transition was taken with each distinct set of effects, and with each change that it can make to a context field.
  * - `pairs`: every transition was taken after every transition that can precede it.
  * - `conditions`: every arm of `&&`, `||`, `and` and `or` decided its guard, once as true and once as false.
  */

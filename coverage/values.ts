@@ -20,20 +20,6 @@ export function isActorRef(value: unknown): value is { readonly id: string } {
   );
 }
 
-/** Deep-copies up to `limit` plain objects and arrays. All other values are shared with the original. */
-export function copyPlain<T>(value: T, limit = Infinity, known = new Map<unknown, unknown>()): T {
-  if (typeof value !== "object" || value === null) return value;
-  const before = known.get(value);
-  if (before !== undefined) return before as T;
-  if (known.size >= limit) return value;
-  const isList = Array.isArray(value);
-  if (!isList && Object.getPrototypeOf(value) !== Object.prototype) return value;
-  const made: Record<string, unknown> = (isList ? [] : {}) as Record<string, unknown>;
-  known.set(value, made);
-  for (const [name, item] of Object.entries(value)) made[name] = copyPlain(item, limit, known);
-  return made as T;
-}
-
 export interface KeyOptions {
   /**
    * How to treat functions, symbols, actor references and cycles: `refuse` throws, and `name` represents them by name and passes their

@@ -16,7 +16,8 @@ import {
 import { freeze } from "./freeze.ts";
 import { activePaths, parseStubs, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";
 import type { AnyModel, Outcome, Reaction } from "./model.ts";
-import { copyPlain, isActorRef, isEqual } from "./values.ts";
+import { Checkpoint, copyPlain } from "./in-place.ts";
+import { isActorRef } from "./values.ts";
 
 export interface AnyEvent {
   readonly type: string;
@@ -57,6 +58,8 @@ export interface Step {
   readonly visited: ReadonlySet<string>;
   /** The message if a guard or action threw or the machine failed, else null. A failed step leaves the world unchanged. */
   readonly error: string | null;
+  /** The containers that the step changed in place. They have their old contents again, and `world` has changed copies. */
+  readonly mutated?: readonly object[];
 }
 
 /** A step with more microsteps is treated as an infinite loop. */
@@ -85,13 +88,10 @@ interface SpawnParams {
   readonly input?: unknown;
 }
 
-interface WorldDraft {
-  snapshot: AnyMachineSnapshot;
-  nowMs: number;
+type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
+
+interface WorldDraft extends Mutable<World> {
   timers: PendingTimer[];
-  settled: ReadonlySet<unknown>;
-  order: number;
-  events: number;
   readonly taken: string[];
   readonly outcomes: GuardOutcome[];
   readonly effects: Effect[];
@@ -106,7 +106,6 @@ export class Stepper {
   readonly #self: AnyActorRef;
   readonly #parent: AnyActorRef;
   readonly #scope: object;
-  readonly #mutation: MutationFlags;
   #actions: ExecutableAction[] = [];
   #draft: WorldDraft | null = null;
   /** The number of steps taken so far. */
@@ -115,7 +114,6 @@ export class Stepper {
   constructor(chart: Chart, model: AnyModel) {
     this.chart = chart;
     this.#model = model;
-    this.#mutation = mutationFlagsOf(model.machine);
     (chart.machine as { options: object }).options = { ...chart.machine.options, maxIterations: maxMicrosteps };
     // The machine gets a parent, so that `sendParent` works. The parent's inspector receives every microstep.
     const parent = createActor(
@@ -130,7 +128,9 @@ export class Stepper {
     system._set = (id: string, actor: unknown) => void named.set(id, actor);
     system.get = (id: string) => named.get(id);
     const input = model.input ?? Object.values(model.inputs ?? {})[0];
+    const checkpoint = new Checkpoint(chart.machine.config.context, input);
     this.#self = freeze(0, 0, () => createActor(chart.machine, { parent, id: chart.machine.id, input } as never));
+    checkpoint.restore();
     const ignore = (): void => undefined;
     this.#scope = {
       self: this.#self,
@@ -159,11 +159,11 @@ export class Stepper {
     for (const path of this.chart.initial) draft.visited.add(path);
     const initial = (): AnyMachineSnapshot => this.chart.machine.getInitialSnapshot(this.#scope as never, input);
     const { guards } = parseStubs(name, this.#model.outsideGuards);
-    return this.decided(guards, () => this.#run(draft, null, () => this.#macrostep(draft, initial)));
+    return this.decided(guards, () => this.#run(draft, null, input, () => this.#macrostep(draft, initial)));
   }
 
   send(world: World, event: AnyEvent): Step {
-    return this.#on(world, (draft) => this.#receive(draft, event));
+    return this.#on(world, event, (draft) => this.#receive(draft, event));
   }
 
   /** Runs `step` with the results of some guards stubbed. */
@@ -177,15 +177,14 @@ export class Stepper {
     }
   }
 
-  /** Advances the clock to the next timer, and fires the timers that are due then. */
+  /** Advances the clock to the next timer. */
   advance(world: World): Step {
-    const due = nextDueMs(world);
-    return this.wait(world, due === null ? 0 : due - world.nowMs);
+    return this.wait(world);
   }
 
-  /** Advances the clock by `ms`, and fires each timer at its due time. */
-  wait(world: World, ms: number): Step {
-    return this.#on(world, (draft) => {
+  /** Advances the clock by `ms`, or else to the next timer, and fires each timer at its due time. */
+  wait(world: World, ms = (nextDueMs(world) ?? world.nowMs) - world.nowMs): Step {
+    return this.#on(world, null, (draft) => {
       const until = world.nowMs + ms;
       for (let fired = 0; ; fired += 1) {
         const timer = earliest(draft.timers.filter(({ dueMs }) => dueMs <= until));
@@ -207,19 +206,20 @@ export class Stepper {
 
   /** Like `settle`, but takes the ready-made event. If `isEnd` is true, the actor counts as completed afterwards. */
   settled(world: World, child: string, event: AnyEvent, isEnd: boolean): Step {
-    return this.#on(world, (draft) => {
+    return this.#on(world, event, (draft) => {
       const ref = (world.snapshot.children as Readonly<Record<string, unknown>>)[child];
       if (isEnd) draft.settled = new Set([...world.settled, ref]);
       this.#receive(draft, event);
     });
   }
 
-  #on(world: World, run: (draft: WorldDraft) => void): Step {
+  #on(world: World, payload: unknown, run: (draft: WorldDraft) => void): Step {
     const draft: WorldDraft = { ...world, timers: [...world.timers], ...emptyRecord() };
-    return this.#run(draft, world, () => run(draft));
+    return this.#run(draft, world, payload, () => run(draft));
   }
 
-  #run(draft: WorldDraft, before: World | null, run: () => void): Step {
+  #run(draft: WorldDraft, before: World | null, payload: unknown, run: () => void): Step {
+    const checkpoint = new Checkpoint((before?.snapshot ?? this.chart.machine.config).context, payload);
     this.count += 1;
     this.#draft = draft;
     let error: string | null = null;
@@ -233,12 +233,17 @@ export class Stepper {
       this.#draft = null;
       this.chart.outcomes.length = 0;
     }
+    const mutated = checkpoint.restore(() => {
+      const { context, output } = (draft.snapshot ?? {}) as Partial<AnyMachineSnapshot>;
+      const [values, effects] = copyPlain([{ context, output }, draft.effects] as const);
+      Object.assign(draft, { effects, snapshot: { ...draft.snapshot, ...values } });
+    });
     const { snapshot, nowMs, timers, settled, order, events, taken, outcomes, effects, visited } = draft;
     const world: World =
       error !== null && before !== null
         ? before
         : { snapshot, nowMs, timers: snapshot?.status === "active" ? timers : [], settled, order, events };
-    return { world, taken, outcomes, effects, visited, error };
+    return { world, taken, outcomes, effects, visited, error, mutated };
   }
 
   #receive(draft: WorldDraft, event: AnyEvent): void {
@@ -255,20 +260,9 @@ export class Stepper {
     if (draft.snapshot.status !== "active") return;
     const taken = draft.taken.length;
     const { snapshot } = draft;
-    const isChecked = (this.#mutation.tried.get(event.type) ?? 0) < mutationChecks;
-    // Other steps start from the same snapshot, so a machine that may mutate its context gets a copy.
-    if (isChecked || this.#mutation.isInPlace)
-      draft.snapshot = withCopiedContext(snapshot, this.#mutation.isInPlace ? Infinity : maxCheckedObjects);
-    const copy = draft.snapshot;
-    this.#macrostep(draft, () => {
-      const { snapshot } = draft;
-      this.#self.getSnapshot = () => snapshot;
-      return this.chart.machine.transition(draft.snapshot, event, this.#scope as never);
-    });
+    this.#self.getSnapshot = () => snapshot;
+    this.#macrostep(draft, () => this.chart.machine.transition(snapshot, event, this.#scope as never));
     if (draft.taken.length > taken) draft.events += 1;
-    if (!isChecked) return;
-    this.#mutation.tried.set(event.type, (this.#mutation.tried.get(event.type) ?? 0) + 1);
-    if (!isEqual(copy.context, snapshot.context)) this.#mutation.isInPlace = true;
   }
 
   #macrostep(draft: WorldDraft, step: () => AnyMachineSnapshot): void {
@@ -370,28 +364,6 @@ export class Stepper {
       order: draft.order,
     });
   }
-}
-
-/** Whether a machine was seen to mutate its context in place, and how often each event type was checked for that. */
-interface MutationFlags {
-  isInPlace: boolean;
-  readonly tried: Map<string, number>;
-}
-
-const mutationFlags = new WeakMap<object, MutationFlags>();
-const mutationChecks = 3;
-/** The check for in-place mutation copies at most this many objects. */
-const maxCheckedObjects = 2000;
-
-function mutationFlagsOf(machine: object): MutationFlags {
-  const known = mutationFlags.get(machine) ?? { isInPlace: false, tried: new Map<string, number>() };
-  mutationFlags.set(machine, known);
-  return known;
-}
-
-function withCopiedContext(snapshot: AnyMachineSnapshot, limit: number): AnyMachineSnapshot {
-  const made = Object.create(Object.getPrototypeOf(snapshot) as object) as AnyMachineSnapshot;
-  return Object.assign(made, snapshot, { context: copyPlain(snapshot.context as unknown, limit) });
 }
 
 function earliest(timers: readonly PendingTimer[]): PendingTimer | undefined {

@@ -24,7 +24,7 @@ import {
   type Plan,
   type Report,
 } from "#coverage/coverage";
-import { percent, printable } from "#coverage/emit/report";
+import { percent, printable, type WrittenResult } from "#coverage/emit/report";
 import { defaultLimits } from "#coverage/plan/explore";
 import { QuorateError } from "#machines/protocol/errors";
 import { chartDefinition } from "#visualizer/chart/definition";
@@ -34,6 +34,7 @@ import { coversChart, isOfEarlierRelease } from "./earlier-file.ts";
 import { adoptEnvironmentOf, type LoadOptions } from "./load.ts";
 import { locateTransitions } from "./locate.ts";
 import { searchModel, throttled } from "./search.ts";
+import { skippedIn, withoutSkipped, withSkipped } from "./skipped.ts";
 import { findTargets, isFolder, type Target } from "./targets.ts";
 import { runWritten } from "./written.ts";
 
@@ -147,13 +148,14 @@ async function cover(job: Job): Promise<Result> {
   const { criterion, maxSteps = defaultMaxSteps, seed } = options;
   // Without a model, the tests still follow the routes of the search. A model has no such routes.
   if (maxSteps === 0 && target.from.isModel) throw new UsageError("--max-steps must be at least 1 for a model");
-  const old = readExisting(job);
+  const existing = readExisting(job);
+  const old = existing === null ? null : withSkipped(existing, []);
   const { model, routes } = modelOf(job);
   const progress = progressOf(model, terminal);
   // A second load reveals the values that a module takes from a source that `seeded` does not replace, such as node:crypto.
   const mayVary = !target.from.isModel && /\b(Date|performance)\b|random|uuid|nanoid/i.test(target.text);
   const reloaded = mayVary ? (await target.reload())?.model.machine : undefined;
-  const { plan, notices } = reproduciblePlan(job, old, (earlier) => {
+  const steady = reproduciblePlan(job, old, (earlier) => {
     const first = planTests(model, {
       ...(criterion === undefined ? {} : { cover: criterion }),
       ...(seed === undefined ? {} : { seed }),
@@ -164,9 +166,15 @@ async function cover(job: Job): Promise<Result> {
     });
     return steadyPlan(first, reloaded);
   });
-  const run = await runPlan(plan);
+  const run = await runPlan(steady.plan);
+  const { written, faults, skipped = [] } = await writeTests(job, steady.plan, existing);
+  const { plan, notices } = withoutSkipped(steady.plan, skipped);
   const places = locateTransitions(plan.graph.chart, target.files, process.cwd());
-  const found = report(plan, { run, places, ...(options.mutate === true ? { mutation: mutate(model, plan) } : {}) });
+  const found = report(plan, {
+    run,
+    places,
+    ...(options.mutate === true ? { mutation: mutate(model, steady.plan) } : {}),
+  });
   const stubs = target.from.isModel ? [] : (model.outsideGuards ?? []);
   const isComplete = found.criteria.every(({ criterion: name, ratio }) => ratio === 1 || name === "conditions");
   const searchCuts = isComplete
@@ -178,12 +186,16 @@ async function cover(job: Job): Promise<Result> {
     notices: [
       ...(target.notice === undefined ? [] : [target.notice]),
       ...found.notices,
+      ...steady.notices,
       ...notices,
       ...stubs.map((name) => `no payload controls the guard ${name}: the tests stub its result`),
     ],
   };
-  const { written, faults } = await writeTests(job, plan, old);
-  return { report: { ...all, written }, plan, faults: [...verdicts(all, options, run.passed), ...faults] };
+  return {
+    report: { ...all, written },
+    plan,
+    faults: [...verdicts(all, options, run.passed || skipped.length > 0), ...faults],
+  };
 }
 
 /** An arm can be impossible without a fault in the chart, so `conditions` fails the command only if `--criterion` names it. */
@@ -301,12 +313,12 @@ function reproduciblePlan<T extends { readonly plan: Plan }>(
   return options.check === true || hasSameTests(text, textOf(job, planFrom(text).plan, path)) ? kept : fresh;
 }
 
-/** Writes or checks the test file, and runs it unless it is stale. */
+/** Writes or checks the test file, and runs it unless it is stale. `skipped` has the positions of its skipped tests. */
 async function writeTests(
   job: Job,
   plan: Plan,
   old: string | null,
-): Promise<{ written: Report["written"]; faults: string[] }> {
+): Promise<{ written: Report["written"]; faults: string[]; skipped?: readonly number[] }> {
   const { target, path, command, options, terminal } = job;
   if (path === null) return { written: null, faults: [] };
   const text = textOf(job, plan, path);
@@ -315,7 +327,7 @@ async function writeTests(
     earlier !== undefined && flagsOf(earlier) !== flagsOf(command) && `was written with other flags: \`${earlier}\``;
   if (options.check === true) {
     if (old === null) return { written: null, faults: [`${path} is missing`] };
-    const isSame = hasSameTests(old, text);
+    const isSame = hasSameTests(withSkipped(old, []), text);
     const given = target.from.isModel ? { ...plan.model, cover: target.model.cover ?? usualCriteria } : target.model;
     if (
       !isSame &&
@@ -333,14 +345,29 @@ async function writeTests(
     mkdirSync(dirname(path), { recursive: true });
     if (old !== text) writeFileSync(path, text);
     if (otherFlags) terminal.err(`${printable(`note: until now, ${path} ${otherFlags}`)}\n`);
-    terminal.err(`${printable(old === text ? `${path} is up to date` : `wrote ${path}`)}\n`);
   }
   // The tests load the same file, so the ports on which it listens must be free again.
   job.closeServers();
-  const written = await runWritten(path, options.runner, dirname(target.path));
-  if (written.config !== "")
-    terminal.err(`wrote ${written.config}: with it, tests can import what the machine imports\n`);
-  return { written, faults: written.passed ? [] : [`${path} does not pass: ${written.message}`] };
+  const written = await runAndSkip(job, path);
+  const final = readFileSync(path, "utf8");
+  if (options.check !== true) terminal.err(`${printable(old === final ? `${path} is up to date` : `wrote ${path}`)}\n`);
+  const faults = written.passed ? [] : [`${path} does not pass: ${written.message}`];
+  // The tests of an earlier release's file are not those of the plan.
+  return { written, faults, skipped: hasSameTests(withSkipped(final, []), text) ? skippedIn(final) : [] };
+}
+
+/** Runs a test file. Without `--check`, it skips the failing tests and runs the file again, as long as some test passes. */
+async function runAndSkip({ target, options, terminal }: Job, path: string): Promise<WrittenResult> {
+  for (;;) {
+    const { failed = [], ...written } = await runWritten(path, options.runner, dirname(target.path));
+    if (written.config !== "")
+      terminal.err(`wrote ${written.config}: with it, tests can import what the machine imports\n`);
+    if (written.passed || written.tests === 0 || options.check === true) return written;
+    const text = readFileSync(path, "utf8");
+    const reduced = withSkipped(text, [...skippedIn(text), ...failed]);
+    if (reduced === text) return written;
+    writeFileSync(path, reduced);
+  }
 }
 
 // ------------------------------------------------------------------------------------------------------------ reports

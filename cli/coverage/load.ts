@@ -8,8 +8,9 @@ import type { AnyStateMachine } from "xstate";
 import { nodesBelow } from "#coverage/chart";
 import { placeOfPath, type Runner, type Source } from "#coverage/emit/emit";
 import { seeded } from "#coverage/freeze";
-import { callWithGuesses, machinesMade, madeIn } from "#coverage/infer/machine-factories";
+import { guessArguments, machinesMade, madeIn } from "#coverage/infer/machine-factories";
 import { defineModel, isMachine, isModel, type Model } from "#coverage/model";
+import { literal } from "#coverage/values";
 import { messageOf } from "#coverage/world";
 import { QuorateError } from "#machines/protocol/errors";
 import { type Alias, type ConfigLoader, findAlias, missingImport } from "./alias.ts";
@@ -260,7 +261,7 @@ async function pickMade(
     const make = (...args: unknown[]): unknown =>
       isClass ? Reflect.construct(value, args) : (value as (...all: unknown[]) => unknown)(...args);
     const first = await callFor(make, value.length, `${isClass ? "new " : ""}${called}`, options);
-    if (first?.machine !== undefined) return useFactory(first.machine, name, first.code);
+    if (first?.machine !== undefined) return useFactory(first.machine, name, first);
     // An object may make its machine only when it is asked to.
     const { result: object, code = "" } = first ?? {};
     const methods =
@@ -274,7 +275,7 @@ async function pickMade(
         `(${code}).${method}`,
         options,
       );
-      if (second?.machine !== undefined) return useFactory(second.machine, name, second.code);
+      if (second?.machine !== undefined) return useFactory(second.machine, name, second);
     }
   }
   const names = Object.keys(found).join(", ");
@@ -286,26 +287,40 @@ async function pickMade(
   );
 }
 
+interface Called {
+  readonly machine: AnyStateMachine | undefined;
+  readonly result: unknown;
+  /** The source text of the call, and of an expression that yields its machine. */
+  readonly text: string;
+  readonly code: string;
+  /** Whether the call read the clock or drew a random number. */
+  readonly needsSeed: boolean;
+}
+
 /** Calls something that may make a machine; undefined where it throws: it is no such thing, or needs more than can be guessed. */
 async function callFor(
   make: (...args: unknown[]) => unknown,
   count: number,
   name: string,
   { path, willRun }: FactoryOptions,
-): Promise<
-  { readonly machine: AnyStateMachine | undefined; readonly result: unknown; readonly code: string } | undefined
-> {
+): Promise<Called | undefined> {
   try {
-    const { machines, result: called } = await machinesMade(() => callWithGuesses(make, count, willRun), path);
-    const { result, code: args } = called as ReturnType<typeof callWithGuesses>;
-    const code = `${name}(${args})`;
-    if (isMachine(result)) return { machine: result, result, code };
-    const machine = machines.at(-1);
-    return {
-      machine,
-      result,
-      code: machine === undefined ? code : `await machineIn(() => ${code}, ${JSON.stringify(machine.id)})`,
-    };
+    const args = guessArguments(make, count, willRun);
+    let needsSeed = false;
+    const call = (): Promise<unknown[]> =>
+      seeded(
+        async () => [make(...args)],
+        () => (needsSeed = true),
+      );
+    const { machines, result: called } = await machinesMade(call, path);
+    const [result] = called as unknown[];
+    const text = `${name}(${args.map((arg) => literal(arg)).join(", ")})`;
+    const machine = isMachine(result) ? result : machines.at(-1);
+    const code =
+      machine === undefined || machine === result
+        ? text
+        : `await machineIn(() => ${text}, ${JSON.stringify(machine.id)})`;
+    return { machine, result, text, code, needsSeed };
   } catch {
     return undefined;
   }
@@ -315,8 +330,9 @@ function useMade(machine: AnyStateMachine, name: string, made: string): FoundMod
   return { model: defineModel(machine), from: { name, isModel: false, as: nameFor(machine), made } };
 }
 
-function useFactory(machine: AnyStateMachine, name: string, made: string): FoundModel {
-  const call = made.replace(/^await machineIn\(\(\) => (.*), ".*"\)$/s, "$1").replaceAll(/\s+/g, " ");
+function useFactory(machine: AnyStateMachine, name: string, { text, code, needsSeed }: Called): FoundModel {
+  const call = text.replaceAll(/\s+/g, " ");
+  const made = needsSeed ? `await seeded(async () => ${code})` : code;
   const notice = `the machine comes from a factory, with guessed arguments: ${call}. To choose them, export the machine that it returns`;
   return { ...useMade(machine, name, made), ...(/\([^()]/.test(call) && { notice }) };
 }

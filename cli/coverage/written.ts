@@ -16,8 +16,11 @@ const pathsConfig = `import { defineConfig } from "vitest/config";
 export default defineConfig({ resolve: { tsconfigPaths: true } });
 `;
 
+/** `failed` has the positions of the failed tests in the file, from 0. */
+type Outcome = WrittenResult & { readonly failed?: readonly number[] };
+
 /** @param beside the folder of the machine, which the test imports */
-export async function runWritten(path: string, runner: "vitest" | "node:test", beside: string): Promise<WrittenResult> {
+export async function runWritten(path: string, runner: "vitest" | "node:test", beside: string): Promise<Outcome> {
   const file = resolve(path);
   const root = projectOf(dirname(file)) ?? commonFolder(dirname(file), beside);
   // The machine's module may keep a timer.
@@ -47,8 +50,8 @@ export async function runWritten(path: string, runner: "vitest" | "node:test", b
   if (text === null) return first;
   writeFileSync(config, text);
   const second = resultOf(path, await run());
-  if (!second.passed) rmSync(config);
-  return second.passed ? { ...second, config } : first;
+  if (second.tests === 0) rmSync(config);
+  return second.tests > 0 ? { ...second, config } : first;
 }
 
 function hasPaths(root: string): boolean {
@@ -103,10 +106,11 @@ function execute(args: readonly string[], cwd: string): Promise<Ended> {
   });
 }
 
-function resultOf(path: string, { code, output }: Ended): WrittenResult {
+function resultOf(path: string, { code, output }: Ended): Outcome {
   const lines = output.split("\n");
   const counted = /^# pass (\d+)$/m.exec(output)?.[1];
-  const passed = counted === undefined ? lines.filter((line) => /^ok \d+ - /.test(line)).length : Number(counted);
+  const passed =
+    counted === undefined ? lines.filter((line) => /^ok \d+ - (?!.* # SKIP$)/.test(line)).length : Number(counted);
   if (code === 0 && passed > 0) return { path, passed: true, tests: passed, message: "", config: "" };
   if (lines.includes("1..0")) {
     const message = "the test runner does not find it: give --out a folder that its configuration includes";
@@ -116,7 +120,10 @@ function resultOf(path: string, { code, output }: Ended): WrittenResult {
     const message = "this Node.js cannot load TypeScript: use --runner vitest, or Node.js 22.18";
     return { path, passed: false, tests: 0, message, config: "" };
   }
-  return { path, passed: false, tests: passed, message: explainFailure(output, code), config: "" };
+  // Node.js indents the tests of a suite, and the flat report of vitest does not.
+  const failure = counted === undefined ? /^not ok (\d+) - .* > /gm : /^ {4}not ok (\d+) - /gm;
+  const failed = [...output.matchAll(failure)].map(([, number]) => Number(number) - 1);
+  return { path, passed: false, tests: passed, message: explainFailure(output, code), config: "", failed };
 }
 
 /** Turns the TAP output of a failed run into a sentence: which test failed first and why, or why the file did not load. */

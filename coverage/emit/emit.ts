@@ -106,7 +106,7 @@ function importsOf(from: Source, local: string, runtime: readonly string[], othe
   const used = [
     ...runtime,
     ...(made?.includes("machineIn") === true ? ["machineIn"] : []),
-    ...(needsSeed ? ["seeded"] : []),
+    ...(needsSeed || made?.includes("seeded(") === true ? ["seeded"] : []),
   ];
   const dynamic = needsSeed ? `seeded(() => import(${path}))` : `import(${path})`;
   const load = needsSeed
@@ -166,11 +166,10 @@ function usedParts(plan: Plan): AnyModel {
   } as unknown as AnyModel;
 }
 
-/** A generated test with all steps from the initial state, for display. */
-export interface WrittenTest {
+/** A generated test with all steps from the initial state. */
+export interface WrittenTest extends Pick<PlanTest, "start" | "first"> {
   readonly title: string;
-  readonly first: Expectation;
-  readonly steps: readonly { readonly called: string; readonly step: PlanStep }[];
+  readonly steps: readonly { readonly called: string; readonly step: PlanStep; readonly isAsserted: boolean }[];
 }
 
 /** Lists the tests that `emit` writes for a plan. */
@@ -259,17 +258,20 @@ class TestWriter {
   /** Lists each test with its title and all its steps, including the replayed prefix. */
   tests(): WrittenTest[] {
     const { model, tests } = this.#plan;
-    const firstOf = (start: string): Expectation[] =>
-      tests.filter((one) => one.start === start).map(({ first }) => first);
-    const whole = (title: string, start: string, steps: readonly PlanStep[]): WrittenTest[] =>
-      firstOf(start)
-        .slice(0, 1)
-        .map((first) => ({ title, first, steps: steps.map((step) => ({ called: this.#formatStep(step), step })) }));
+    const whole = (title: string, start: string, before: readonly PlanStep[], own = before): WrittenTest[] => {
+      const first = tests.find((one) => one.start === start)?.first;
+      const steps = [...before, ...own].map((step, at) => ({
+        called: this.#formatStep(step),
+        step,
+        isAsserted: at >= before.length,
+      }));
+      return first === undefined ? [] : [{ title, start, first, steps }];
+    };
     const parts = this.#parts();
     const titles = titlesOf(parts);
     return [
       ...startsOf(model).flatMap(([start]) => whole(startTitle(start), start, [])),
-      ...parts.flatMap(({ start, before, steps }, at) => whole(titles[at] ?? "", start, [...before, ...steps])),
+      ...parts.flatMap(({ start, before, steps }, at) => whole(titles[at] ?? "", start, before, steps)),
     ];
   }
 

@@ -310,36 +310,12 @@ export function toHtml(found: Report, picture = ""): string {
       "What threw",
       found.failures.map(({ configuration, input, message }) => [`${input} in ${configuration}`, message]),
     ),
-    found.mutation === null ? "" : mutationHtml(found.mutation, named),
+    found.mutation === null
+      ? ""
+      : `<h2>Mutants</h2><pre>${escape(named(mutationLines(found.mutation).join("\n")))}</pre>`,
     "</html>",
     "",
   ]
     .filter((line, at, all) => line !== "" || at === all.length - 1)
     .join("\n");
-}
-
-function mutationHtml(found: MutationReport, named: (text: string) => string): string {
-  const operators = found.operators.map(
-    ({ operator, mutants, killed, equivalent }) =>
-      `<tr><td>${operator}</td><td class="n">${killed} of ${mutants}</td><td>${equivalent === 0 ? "" : `equivalent: ${equivalent}`}</td></tr>`,
-  );
-  const suites = found.suites.map(
-    ({ name, tests, steps, transitions, score, note }) =>
-      `<tr><td>${escape(name)}</td><td class="n">${tests}</td><td class="n">${steps}</td><td class="n">${transitions} of ${found.transitions}</td>` +
-      `<td class="n">${percent(score)}</td><td>${escape(note)}</td></tr>`,
-  );
-  const survivors = found.survivors.map(
-    ({ operator, text, isLike }) =>
-      `<tr><td>${operator}</td><td><code>${escape(named(text))}</code></td><td>${isLike ? "no explored step differs" : ""}</td></tr>`,
-  );
-  const equivalent = found.equivalent.map(
-    ({ operator, text, why }) =>
-      `<tr><td>${operator}</td><td><code>${escape(named(text))}</code></td><td>${escape(why)}</td></tr>`,
-  );
-  return (
-    `<h2>Mutants</h2><p>${scoreText(found)}.</p><table>${operators.join("")}</table>` +
-    `<table><tr><th>suite</th><th class="n">tests</th><th class="n">steps</th><th class="n">transitions</th><th class="n">killed</th><th></th></tr>${suites.join("")}</table>` +
-    (survivors.length === 0 ? "" : `<h3>Surviving</h3><table>${survivors.join("")}</table>`) +
-    (equivalent.length === 0 ? "" : `<h3>Equivalent</h3><table>${equivalent.join("")}</table>`)
-  );
 }

@@ -4,6 +4,7 @@
  */
 import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { nodesBelow, operandsOf, type Chart } from "../chart.ts";
+import { clockReads } from "../freeze.ts";
 import { declaredFor } from "../plan/declared.ts";
 import {
   actionsAround,
@@ -81,6 +82,8 @@ export class UsageAnalysis {
   /** The payload field that each event uses as a key, as in `[event.field]: event.value`, with the path of the object. */
   readonly keyFields = new Map<string, Omit<Flow, "type">>();
   readonly writes: FieldWrite[] = [];
+  /** The context fields that an assignment computes from the clock. */
+  readonly timeFields = new Set<string>();
   readonly #flows: Flow[] = [];
   readonly literals: readonly unknown[];
   /** One more than the largest literal up to 1000 in the source. The search treats all larger integers as equal. */
@@ -143,8 +146,10 @@ export class UsageAnalysis {
     const traceAssignment = (assignment: unknown, conditions: readonly string[] = []): void => {
       const parts = typeof assignment === "function" ? [["", assignment] as const] : Object.entries(assignment ?? {});
       for (const [name, run] of parts) {
+        const before = clockReads();
         const { result, reads } = trace(run);
         const fields = name === "" ? result : { [name]: result };
+        if (clockReads() > before) for (const field of Object.keys(fields ?? {})) this.timeFields.add(field);
         this.noteFlows(key, fields);
         for (const field of Object.keys(fields ?? {})) this.writes.push({ field, reads: [...reads, ...conditions] });
       }

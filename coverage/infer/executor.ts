@@ -32,14 +32,14 @@ export function routeTo(reached: Reached): Reached[] {
 }
 
 /** A wait of one year, which outlasts the expiry times that guards check. */
-const yearMs = 31_536_000_000;
+export const yearMs = 31_536_000_000;
 
 export class Executor {
   readonly chart: Chart;
   readonly tracer: Tracer;
   readonly usage: UsageAnalysis;
   readonly cases: Cases;
-  /** The durations to wait where no timer is pending. The list is empty until a guard reads the clock. */
+  /** The durations to wait where no timer is pending. The list is empty until a guard depends on the clock. */
   waits: readonly number[] = [];
   /** The number of actions attempted, including the impossible ones. */
   steps = 0;
@@ -177,7 +177,7 @@ export class Executor {
       if (world === null) return move === startMove ? stepper.start(wrap(this.cases.payload(one, {}))) : null;
       if (move.kind === "advance") {
         if ((nextDueMs(world) === null) === (move.ms === undefined)) return null;
-        return move.ms === undefined ? stepper.advance(world) : stepper.wait(world, move.ms);
+        return stepper.wait(world, move.ms);
       }
       if (move.kind === "send") {
         const payload = this.cases.payload(one, world.snapshot.context);

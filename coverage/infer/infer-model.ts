@@ -4,16 +4,16 @@
  * and feeds their operands back into the payloads that led to the step. Its budget is counted in steps, so the result is deterministic.
  */
 import type { AnyStateMachine } from "xstate";
-import { formatStubs, guardNamesIn, type Decisions } from "../chart.ts";
+import { formatStubs, guardNamesIn, outputThrows, type Decisions } from "../chart.ts";
 import { defineModel, type Model, type ModelOptions } from "../model.ts";
 import { sendable } from "../plan/inputs.ts";
-import { configurationOf, item, itemsOf } from "../plan/items.ts";
+import { configurationOf, effectsOf, item, itemsOf } from "../plan/items.ts";
 import type { KeptTest } from "../plan/plan.ts";
 import { Proofs } from "../plan/proofs.ts";
 import { RepeatableRandom } from "../random.ts";
 import { keyOf } from "../values.ts";
 import { startMove, type SearchMove } from "./analyze-usage.ts";
-import { Executor, routeTo, type Reached } from "./executor.ts";
+import { Executor, routeTo, yearMs, type Reached } from "./executor.ts";
 import { outsideGuards, placeholderGuards } from "./functions.ts";
 import type { Action, Case } from "./inferred-cases.ts";
 import { attempt } from "./recording-proxy.ts";
@@ -88,6 +88,10 @@ class Search {
   /** Actions that were seen to change each context field, by the field's name and then by the value that they assigned. */
   readonly #writers = new Map<string, Map<string, Action>>();
   readonly #counts = new Map<string, number>();
+  /** The latest step that threw, by configuration and move. */
+  readonly #failed = new Map<string, Reached>();
+  /** Whether the search is in its last phase, which looks for the changes that each transition can make to the context. */
+  #isVarying = false;
   #stubs: readonly string[];
   #lastGain = 0;
   #paths = { count: -1, list: [] as readonly string[] };
@@ -113,6 +117,13 @@ class Search {
     this.#take(null, { move: startMove, one: this.#executor.cases.usual(startMove.key) });
     do this.#search();
     while (this.#stubExternalGuards());
+    if (typeof this.#machine.root.output === "function")
+      for (const { parent, action } of [...this.#failed.values()])
+        this.#take(parent, { ...action, stubs: { ...action.stubs, [outputThrows]: true } }, false);
+    // A test notices a lost assignment only if the field had another value before, so every field counts from here on.
+    this.#isVarying = true;
+    this.#gains.push(...this.#routes.filter(({ error }) => error === null));
+    this.#search();
     return this.#result();
   }
 
@@ -128,9 +139,10 @@ class Search {
       const next =
         gain ?? (task ? undefined : (this.#novel.shift() ?? (turn % 4 === 1 ? this.#others.shift() : undefined)));
       if (task !== undefined) this.#solve(task);
-      else if (open.length === 0 && gain === undefined) return;
+      else if (open.length === 0 && gain === undefined && !this.#isVarying) return;
       else if (next !== undefined) this.#expand(next);
-      else this.#mutateAtRandom(open);
+      else if (!this.#isVarying) this.#mutateAtRandom(open);
+      else if (this.#tasks.length + this.#others.length === 0) return;
     }
   }
 
@@ -171,7 +183,7 @@ class Search {
     if (from.depth >= maxRoute) return;
     for (const move of this.#executor.movesAt(from.world)) {
       usage.learn(from.world, move);
-      for (const one of cases.of(move.key)) this.#take(from, { move, one });
+      for (const one of cases.of(move.key, this.#isVarying)) this.#take(from, { move, one });
     }
   }
 
@@ -181,12 +193,14 @@ class Search {
     const result = this.#executor.run(from, action);
     if (result === null) return null;
     const { reached, step, comparisons, guards } = result;
-    const gained = itemsOf(chart, null, null, step).filter((id) => !this.#covered.has(id));
+    const effects = this.#isVarying && from !== null ? effectsOf(chart, from.world, step) : [];
+    const gained = [...itemsOf(chart, null, null, step), ...effects].filter((id) => !this.#covered.has(id));
     for (const id of gained) this.#covered.add(id);
     if (gained.length > 0) this.#keep(reached);
     for (const id of guards) this.#frontier.set(id, [reached, ...(this.#frontier.get(id) ?? []).slice(0, 7)]);
     this.#addTask(reached, comparisons);
     if (step.error === null) this.#enqueue(reached, gained.length > 0);
+    else if (from !== null) this.#failed.set(`${configurationOf(from.world)} ${action.move.key}`, reached);
     const fixed: Decisions = action.stubs ?? {};
     const used =
       this.#stubs.length === 0 ? [] : guards.flatMap((id) => [id, ...guardNamesIn(chart.guardOf(id), chart.machine)]);
@@ -208,8 +222,10 @@ class Search {
     const { usage } = this.#executor;
     if (usage.deciding.size !== this.#paths.count)
       this.#paths = { count: usage.deciding.size, list: relevantPaths(usage.writes, usage.deciding) };
+    if (this.#paths.list.some((path) => usage.timeFields.has(path.split(".")[0]!))) this.#executor.waits = [yearMs];
     const configuration = configurationOf(world);
-    const values = Object.entries(project(world.snapshot.context, this.#paths.list, usage.largest));
+    const paths = [...this.#paths.list, ...(this.#isVarying ? Object.keys(world.snapshot.context ?? {}) : [])];
+    const values = Object.entries(project(world.snapshot.context, paths, usage.largest));
     const lengths = this.#paths.list.map((path) => valueAt(world.snapshot.context, `${path.split(".*")[0]}.length`));
     const facts = [
       `${this.#executor.pendingOf(world)} ${lengths.join()}`,
@@ -221,7 +237,7 @@ class Search {
     const isCloser = parent?.isCloser === true && parent.world.snapshot.context !== world.snapshot.context;
     if (!isGain && !isNew && !(isCloser && this.#count(`closer ${facts.join()} ${reached.depth}`) === 0)) return;
     const isNovel = facts.filter((fact) => this.#count(`fact ${configuration} ${fact}`) === 0).length > 0;
-    const limit = perConfiguration * this.#effort;
+    const limit = perConfiguration * this.#effort * (this.#isVarying ? 2 : 1);
     if (isGain || isCloser) this.#gains.push(reached);
     else if (isNovel && this.#count(`novel ${configuration}`) < limit) this.#novel.push(reached);
     else if (this.#count(`other ${configuration}`) < limit) this.#others.push(reached);
@@ -252,14 +268,14 @@ class Search {
       // A limit is solved once more after it has had both results, to find the values next to it.
       const isWanted = one.owner === "" ? isOneSided : this.#isOpen(one.owner) || typeof one.operands[1] === "number";
       // Operands of a new type get a new budget: a field that was still empty could not be solved.
-      const budget = `task ${key} ${one.operands.map((operand) => (operand === null ? "" : typeof operand)).join()}`;
+      const budget = `task ${this.#isVarying} ${key} ${one.operands.map((operand) => (operand === null ? "" : typeof operand)).join()}`;
       if (!isWanted || (!isFresh && (this.#counts.get(budget) ?? 0) >= maxTasks * this.#effort)) return false;
       // An operand can be unreadable after its step, as a draft of immer is.
       const operands = attempt(() => keyOf(one.operands.map((operand) => project(operand, [""]))));
       const isRepeated =
-        this.#count(`operands ${key} ${operands} ${action.move.key} ${Math.min(reached.depth, 12)}`) > 0;
+        this.#count(`operands ${budget} ${operands} ${action.move.key} ${Math.min(reached.depth, 12)}`) > 0;
       if (!isRepeated) this.#count(budget);
-      return isFresh || (!isRepeated && one.owner !== "");
+      return isFresh || (!isRepeated && (one.owner !== "" || this.#isVarying));
     });
     // A payload that takes a new branch in an assignment is worth trying in other states too.
     if (isFresh && error === null && all.some(({ owner }) => owner === ""))

@@ -39,13 +39,15 @@ export class Cases {
   }
 
   /** Returns the default case of a key, a case for each context key that it can assign, and the latest cases that added coverage. */
-  of(key: string): readonly Case[] {
+  of(key: string, withOther = false): readonly Case[] {
     const { template } = this.usual(key);
     const kept = [...(this.#kept.get(key)?.values() ?? [])].slice(-maxCases);
     const { leaf = "", place = "" } = this.#usage.keyFields.get(key) ?? {};
     const names = leaf === "" ? [] : Object.keys(valueAt(this.#usage.initialContext, place) ?? {});
     const keyed = names.map((value) => ({ samples: new Map([[leaf, { value }]]) }));
-    return [this.usual(key), ...[...keyed, ...kept].map(({ samples }) => ({ template, samples }))];
+    // Another value in every field reveals an assignment that the default case only repeats.
+    const other = withOther ? [{ samples: template.otherSamples() }] : [];
+    return [this.usual(key), ...[...keyed, ...kept, ...other].map(({ samples }) => ({ template, samples }))];
   }
 
   keep(key: string, one: Case): void {

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { createActor, StateMachine, type AnyStateMachine } from "xstate";
 import { probe, recordingProxy, type Uses } from "./recording-proxy.ts";
 import { Executor } from "./executor.ts";
-import { Template } from "./samples.ts";
+import { findModel } from "./infer-model.ts";
+import { Template, valueAt, type Samples } from "./samples.ts";
 import { isMachine } from "../model.ts";
-import { literal } from "../values.ts";
 
 /** Returns the `StateMachine` classes to patch. The user's project may have its own copy of xstate. */
 function machineClasses(from: string): Set<{ readonly prototype: object }> {
@@ -66,24 +66,44 @@ export async function machineIn(run: () => unknown, id: string): Promise<AnyStat
   return found;
 }
 
+/** How many other values are tried for a factory's arguments, and how many steps each variant of the machine is searched. */
+const trials = { count: 30, steps: 400 };
+
 /**
- * Calls a factory with arguments that are inferred from the fields it reads. Returns its result, and the arguments as source text.
- * @param willRun whether the machine's guards and assignments may run, which reveals the fields that they read
+ * Infers the arguments of a factory from the fields that it reads.
+ * @param willRun whether the machine may run. That reveals the fields that its guards read, and the values that reach most transitions.
  */
-export function callWithGuesses(
-  run: (...args: unknown[]) => unknown,
-  count: number,
-  willRun = false,
-): { readonly result: unknown; readonly code: string } {
-  const uses = Array.from({ length: Math.max(count, 1) }, (): Uses => new Map());
+export function guessArguments(run: (...args: unknown[]) => unknown, count: number, willRun = false): unknown[] {
+  const uses: Uses = new Map();
+  const names = Array.from({ length: Math.max(count, 1) }, (_, at) => `arg${at}`);
   // If the factory throws, the reads before the exception are already recorded.
   probe(() => {
-    const made = run(...uses.map((use) => recordingProxy(use)));
+    const made = run(...names.map((name) => recordingProxy(uses, name)));
     // The machine's context function may use the factory's arguments too. Creating an actor runs it, and starts nothing.
     if (isMachine(made))
       void (willRun ? new Executor(made, "") : createActor(made, { input: recordingProxy(new Map()) }));
   });
-  const args = uses.map((use) => (use.size === 0 ? undefined : new Template(use).build(new Map(), {})));
-  while (args.length > 0 && args.at(-1) === undefined) args.pop();
-  return { result: run(...args), code: args.map((arg) => literal(arg)).join(", ") };
+  const template = new Template(uses);
+  const argsOf = (samples: Samples): unknown[] => {
+    const args = names.map((name) => valueAt(template.build(samples, {}), name));
+    return args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
+  };
+  const missedBy = (samples: Samples): number => {
+    const made = probe(() => run(...argsOf(samples)));
+    let missed = Infinity;
+    if (isMachine(made))
+      findModel(made, { steps: trials.steps, onProgress: ({ taken, total }) => (missed = total - taken) });
+    return missed;
+  };
+  const plain = template.places.filter(({ kind, path }) => !/object|function/.test(kind) && !path.includes("()"));
+  const changes = plain.flatMap((place) =>
+    template.samplesFor(place, []).map((sample, rank) => ({ place, sample, rank })),
+  );
+  let best = { samples: new Map() as Samples, missed: willRun && changes.length > 0 ? missedBy(new Map()) : 0 };
+  for (const { place, sample } of changes.sort((a, b) => a.rank - b.rank).slice(0, trials.count)) {
+    const samples = new Map([...best.samples, [place.path, sample]]);
+    const missed = best.missed > 0 && best.missed < Infinity ? missedBy(samples) : Infinity;
+    if (missed < best.missed) best = { samples, missed };
+  }
+  return argsOf(best.samples);
 }

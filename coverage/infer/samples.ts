@@ -218,6 +218,16 @@ export class Template {
     return kind === "object" ? fields() : candidates({ path, kind }, [])[0];
   }
 
+  /** Returns a value other than the default for each string, number and boolean. No two numbers are equal. */
+  otherSamples(): Samples {
+    const others = this.places.map((place, at) => {
+      const [usual] = candidates(place, []);
+      const value = { string: `${String(usual)}2`, number: 2 + at, boolean: false }[typeof usual as string];
+      return [place.path, { value }] as const;
+    });
+    return new Map(others.filter(([, { value }]) => value !== undefined));
+  }
+
   /** Lists the samples to try for a field, other than its default. */
   samplesFor(place: PayloadSlot, literals: readonly unknown[]): Sample[] {
     if (place.kind === "list") return lengths.map((value) => ({ value }));

@@ -1,6 +1,7 @@
 /** Derives new values for a payload field from the operands of a comparison, so that the comparison gives another result. */
-import { dateAt } from "../freeze.ts";
-import { copyPlain, isEqual, isLong, isWritable, tagOf } from "../values.ts";
+import { dateAt, epochMs } from "../freeze.ts";
+import { copyPlain } from "../in-place.ts";
+import { isEqual, isLong, isWritable, tagOf } from "../values.ts";
 import { attempt, isPlain } from "./recording-proxy.ts";
 import { structured, type PayloadSlot } from "./samples.ts";
 import type { Comparison } from "./tracer.ts";
@@ -81,7 +82,9 @@ function transformed(value: unknown, own: unknown, targets: readonly unknown[]):
       .filter(Number.isFinite);
   if (typeof value !== "string") return [];
   if (own === value.length) return lengths.map((length) => value.padEnd(length, value.at(-1) ?? "a").slice(0, length));
-  if (Object.is(Number(value), own)) return numbers.map(String);
+  // A computation gives NaN if the text is not a number, or not a date.
+  if (Number.isNaN(own)) return [...numbers.map(String), ...numbers, dateAt(epochMs + 86_400_000).toISOString()];
+  if (Number(value) === own) return numbers.map(String);
   if (typeof own !== "string" || own === "") return [];
   const lower = value.toLowerCase();
   const places = new Set([lower.indexOf(own.toLowerCase()), lower.lastIndexOf(own.toLowerCase())]);

@@ -86,7 +86,7 @@ export class Tracer {
     return this.#copies.get(original) ?? null;
   }
 
-  /** An arm decides a guard if inverting the arm's result changes the guard's result. */
+  /** An arm or a comparison at its limit decides a guard if inverting its result changes the guard's result. */
   #observe(id: string, run: GuardRun, value: boolean | undefined): void {
     if (Object.hasOwn(this.#chart.decisions, id)) return this.#onGuard?.(id, run, "stubbed");
     const call = (guard: AnyFunction, ...args: unknown[]): unknown => {
@@ -102,8 +102,8 @@ export class Tracer {
     this.#limits = new Map();
     // The copy can disagree with the real guard, for example if it has captured an old value of a variable.
     if (evaluate(null) === value && value !== undefined) {
-      const decisive = [...this.#arms].slice(0, maxArms).filter(([arm]) => evaluate(arm) !== value);
-      for (const [condition, result] of [...decisive, ...this.#limits])
+      const all = [...[...this.#arms].slice(0, maxArms), ...this.#limits];
+      for (const [condition, result] of all.filter(([arm]) => evaluate(arm) !== value))
         this.#chart.outcomes.push({ transition: id, condition, value: result, isDecisive: true });
     }
     this.#flipped = "";
@@ -131,6 +131,7 @@ export class Tracer {
       // A test on each side of a limit detects a limit that is off by one.
       const isLimit = distance === 0 || (Math.abs(distance) === 1 && result !== run(0, 0));
       const side = distance > 0 && /^[=!]/.test(operator) ? "above" : "at";
+      if (isLimit && this.#flipped === `${site} ${side} its limit`) return !result;
       if (isLimit && this.#flipped === null) this.#limits.set(`${site} ${side} its limit`, result);
       return this.#record(site, operator, [left, right], result);
     },

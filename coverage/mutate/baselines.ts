@@ -5,11 +5,10 @@
 import { getNextTransitions, type AnyMachineSnapshot, type AnyStateMachine } from "xstate";
 import { getAdjacencyMap, getShortestPaths, getSimplePaths } from "xstate/graph";
 import { attempt } from "../infer/recording-proxy.ts";
-import type { Input } from "../plan/inputs.ts";
-import { expectationOf, planStep, type Plan, type PlanStep, type PlanTest } from "../plan/plan.ts";
+import { Walk, type Plan, type PlanTest } from "../plan/plan.ts";
 import { RepeatableRandom } from "../random.ts";
-import { keyOf, shortHash } from "../values.ts";
-import { messageOf, nextDueMs, type AnyEvent, type Step, type World } from "../world.ts";
+import { keyOf } from "../values.ts";
+import { messageOf, nextDueMs, type AnyEvent } from "../world.ts";
 import { abstractOf, type Graph, type GraphStart } from "../plan/explore.ts";
 
 export interface Suite {
@@ -37,69 +36,23 @@ function randomSuite(plan: Plan, seed: number): Suite {
   const random = new RepeatableRandom(seed);
   const tests: PlanTest[] = [];
   for (let left = plan.steps; left > 0; left -= walkLength) {
-    const recorder = new Recorder(graph, random.pick(graph.starts));
+    const walk = new Walk(graph, random.pick(graph.starts));
     for (let at = 0; at < Math.min(walkLength, left); at += 1) {
-      const inputs = random.shuffled(graph.inputs.at(recorder.world));
-      if (!inputs.some((input) => recorder.take(input))) break;
+      const inputs = random.shuffled(graph.inputs.at(walk.world));
+      if (!inputs.some((input) => walk.take(input))) break;
     }
-    tests.push(recorder.test());
+    tests.push(walk.test());
   }
   return { name: `random walks, seed ${seed}`, tests, note: "as many steps as the plan" };
 }
 
-/** Applies inputs to the chart and records them as one test. */
-class Recorder {
-  readonly #graph: Graph;
-  readonly #start: GraphStart;
-  readonly #steps: PlanStep[] = [];
-  readonly #covers: Set<string>;
-  world: World;
-
-  constructor(graph: Graph, start: GraphStart) {
-    this.#graph = graph;
-    this.#start = start;
-    this.world = start.step.world;
-    this.#covers = new Set(start.items);
-  }
-
-  take(input: Input): boolean {
-    const taken = this.#graph.take(this.world, input);
-    if (taken === undefined) return false;
-    this.#add(input, taken.step, taken.event as AnyEvent | null);
-    return true;
-  }
-
-  /** Applies an event of an xstate/graph path. The event of the next timer advances the clock; any other event is sent. */
-  play(event: AnyEvent): boolean {
-    const next = nextDueMs(this.world);
-    const timer = this.world.timers.find(({ dueMs }) => dueMs === next);
-    if (timer !== undefined && timer.event.type === event.type) return this.take({ kind: "advance", label: "advance" });
-    const step = this.#graph.stepper.send(this.world, event);
-    if (step.error !== null) return false;
-    this.#add({ kind: "send", label: event.type, type: event.type, payloadCase: "" }, step, event);
-    return true;
-  }
-
-  #add(input: Input, step: Step, event: AnyEvent | null): void {
-    const items = this.#graph.itemsOf(this.world, input, step);
-    for (const id of items) this.#covers.add(id);
-    this.#steps.push(planStep(this.#graph.model, this.world, input, step, event, items));
-    this.world = step.world;
-  }
-
-  test(): PlanTest {
-    const { name: start, input, step } = this.#start;
-    const labels = this.#steps.map(({ label }) => label);
-    return {
-      id: shortHash(labels.join("|")),
-      name: labels.join(" "),
-      start,
-      input,
-      first: expectationOf(this.#graph.model, null, step),
-      steps: this.#steps,
-      covers: [...this.#covers],
-    };
-  }
+/** Applies an event of an xstate/graph path. The event of the next timer advances the clock; any other event is sent. */
+function play(graph: Graph, walk: Walk, event: AnyEvent): boolean {
+  const next = nextDueMs(walk.world);
+  const timer = walk.world.timers.find(({ dueMs }) => dueMs === next);
+  if (timer?.event.type === event.type) return walk.take({ kind: "advance", label: "advance" });
+  const step = graph.stepper.send(walk.world, event);
+  return walk.take({ kind: "send", label: event.type, type: event.type, payloadCase: "" }, { step, event });
 }
 
 // ------------------------------------------------------------------------------------------------------- xstate/graph
@@ -116,9 +69,9 @@ export function graphSuite(plan: Plan, kind: "shortest" | "simple"): Suite {
       const { paths, note } = kind === "shortest" ? shortest(plan.graph, start) : simple(plan.graph, start);
       if (note !== "") notes.add(note);
       for (const events of paths) {
-        const recorder = new Recorder(plan.graph, start);
-        for (const event of events) if (!recorder.play(event)) break;
-        tests.push(recorder.test());
+        const walk = new Walk(plan.graph, start);
+        for (const event of events) if (!play(plan.graph, walk, event)) break;
+        tests.push(walk.test());
       }
     } catch (thrown) {
       notes.add(`it threw: ${messageOf(thrown)}`);

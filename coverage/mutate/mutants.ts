@@ -1,5 +1,5 @@
 /** Generates mutants: copies of a chart with one fault each. A suite that misses a mutant would miss the same real fault. */
-import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
+import { not, type AnyStateMachine, type AnyStateNode, type AnyTransitionDefinition } from "xstate";
 import { definitionsOf, nameTransition, nodesBelow, pathOf, type EditNodes } from "../chart.ts";
 import { proveTransient, proveDeletionEquivalent } from "./equivalent.ts";
 import { matches } from "../plan/declared.ts";
@@ -66,7 +66,7 @@ function transitionMutants(definition: AnyTransitionDefinition): Mutant[] {
         text: `${id} leads to "${pathOf(other)}" instead of "${pathOf(target as AnyStateNode)}"`,
         touches: taken,
         equivalent: "",
-        edit: onTransition(id, (found, nodes) => void set(found, { target: [nodeAt(nodes, pathOf(other))] })),
+        edit: onTransition(id, (found, nodes) => void Object.assign(found, { target: [nodeAt(nodes, pathOf(other))] })),
       });
     }
   }
@@ -77,7 +77,10 @@ function transitionMutants(definition: AnyTransitionDefinition): Mutant[] {
       text: `${id} does without ${actionName(action)}`,
       touches: taken,
       equivalent: "",
-      edit: onTransition(id, (found) => void set(found, { actions: found.actions.filter((_, other) => other !== at) })),
+      edit: onTransition(
+        id,
+        (found) => void Object.assign(found, { actions: found.actions.filter((_, other) => other !== at) }),
+      ),
     });
   }
   return mutants;
@@ -90,23 +93,13 @@ function guardMutants(id: string): Mutant[] {
     text: `the guard of ${id} ${text}`,
     touches,
     equivalent: "",
-    edit: onTransition(id, (found) => void set(found, { guard: guard(found.guard) })),
+    edit: onTransition(id, (found) => void Object.assign(found, { guard: guard(found.guard) })),
   });
   return [
     replace("guard always true", "always holds", () => () => true),
     replace("guard always false", "never holds", () => () => false),
-    replace("guard negated", "is negated", (original) => negated(original)),
+    replace("guard negated", "is negated", (original) => not(original as never)),
   ];
-}
-
-/** Imitates XState's `not` guard, which `evaluate` recognizes by its name and its `check` and `guards` properties. */
-function negated(guard: unknown): unknown {
-  function not(): boolean {
-    return false;
-  }
-  not.check = () => false;
-  not.guards = [guard];
-  return not;
 }
 
 function siblingsOf(target: AnyStateNode): AnyStateNode[] {
@@ -228,10 +221,6 @@ function remove(definition: AnyTransitionDefinition): void {
   const left = (node.transitions.get(eventType) ?? []).filter((other) => other !== definition);
   if (left.length === 0) node.transitions.delete(eventType);
   else node.transitions.set(eventType, left);
-}
-
-function set(definition: AnyTransitionDefinition, change: object): void {
-  Object.assign(definition, change);
 }
 
 function nodeAt(nodes: readonly AnyStateNode[], path: string): AnyStateNode {

@@ -9,7 +9,7 @@ import { mutantsOf, operators, type Mutant, type Operator } from "./mutants.ts";
 import { expectationOf, type Plan, type PlanTest } from "../plan/plan.ts";
 import { firstDifference } from "../run/run.ts";
 import { isEqual } from "../values.ts";
-import { Stepper, type AnyEvent, type World } from "../world.ts";
+import { Stepper, type World } from "../world.ts";
 
 export interface Survivor {
   readonly operator: Operator;
@@ -156,13 +156,9 @@ export function isLikeOriginal(plan: Plan, mutant: Mutant): boolean {
 function behavesDifferently(plan: Plan, stepper: Stepper, rightWorld: World, world: World, input: Input): boolean {
   const right = plan.graph.take(rightWorld, input);
   if (right === undefined) return false;
-  const step =
-    input.kind === "send"
-      ? stepper.send(world, right.event as AnyEvent)
-      : input.kind === "settle"
-        ? stepper.settle(world, input.child, input.outcome)
-        : stepper.wait(world, right.step.world.nowMs - world.nowMs);
-  if (step.error !== null) return true;
+  const same = input.kind === "advance" ? { ...input, ms: right.step.world.nowMs - world.nowMs } : input;
+  const step = plan.graph.inputs.take(stepper, world, same)?.step;
+  if (step?.error !== null) return true;
   const wanted = expectationOf(plan.model, rightWorld, right.step);
   if (!isEqual(expectationOf(plan.model, rightWorld, step), wanted)) return true;
   const timers = (of: World): unknown => of.timers.map(({ id, dueMs }) => [id, dueMs]);

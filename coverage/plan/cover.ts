@@ -92,6 +92,14 @@ export function coverageOf(
   };
 }
 
+/** Marks the covered items that are not in `left` as uncovered, for the given reason. */
+export function restricted(coverage: Coverage, left: ReadonlySet<string>, reason: string): Coverage {
+  const items = coverage.items.map((one) =>
+    !one.covered || left.has(one.id) ? one : { ...one, covered: false, reason },
+  );
+  return { ...coverage, items, criteria: coverage.criteria.map(({ criterion }) => sum(criterion, items)) };
+}
+
 function sum(criterion: Criterion, items: readonly CoverageItem[]): CriterionCoverage {
   const own = items.filter((one) => one.criterion === criterion);
   const unreachable = own.filter((one) => one.unreachable).length;

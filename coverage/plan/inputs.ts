@@ -29,7 +29,6 @@ export class Inputs {
   readonly sends: readonly Extract<Input, { kind: "send" }>[];
   /** The label of an advance to the next timer. It must differ from the labels of the events. */
   readonly #advanceLabel: string;
-  readonly #handled: ReadonlyMap<string, { readonly done: boolean; readonly error: boolean }>;
 
   constructor(chart: Chart, model: AnyModel, canDo?: (input: Input) => boolean) {
     this.#model = model;
@@ -52,7 +51,6 @@ export class Inputs {
       })),
     );
     this.#advanceLabel = types.has("advance") ? "advance time" : "advance";
-    this.#handled = handledOutcomes(chart);
   }
 
   /** Lists the inputs that are possible in a world. The planner breaks ties in this order. */
@@ -109,7 +107,7 @@ export class Inputs {
     const inputs = this.#plainAt(world).filter((input) => this.#canDo?.(input) ?? true);
     const exact = inputs.find((input) => input.label === label);
     if (exact !== undefined) return exact;
-    const { base, guards } = parseStubs(label, this.#chart.stubNames);
+    const { base, guards } = this.stubsOf(label);
     const isCalled = (input: Input): boolean =>
       input.kind === "settle" && `${this.#nameOf(input.child)}${input.label.slice(input.child.length)}` === base;
     // A generated test always states a duration, so `wait N` also has to match an advance to the next timer.
@@ -119,6 +117,11 @@ export class Inputs {
     return found === undefined || guards === undefined
       ? found
       : { ...found, label: found.label + formatStubs(guards), guards };
+  }
+
+  /** Splits a label. A guard of the model counts even if the chart has lost it, so that the event is sent and the test notices. */
+  stubsOf(label: string): ReturnType<typeof parseStubs> {
+    return parseStubs(label, [...this.#chart.stubNames, ...(this.#model.outsideGuards ?? [])]);
   }
 
   #nameOf(id: string): string {
@@ -140,7 +143,7 @@ export class Inputs {
 
   /** Rebuilds the event of a planned step if its payload is a function, because context values such as ids can differ between runs. */
   eventAgain(world: World, label: string, event: AnyEvent): AnyEvent {
-    const input = this.sends.find((one) => one.label === parseStubs(label, this.#chart.stubNames).base);
+    const input = this.sends.find((one) => one.label === this.stubsOf(label).base);
     const payload = ((this.#model.events ?? {}) as Payloads)[event.type]?.[input?.payloadCase ?? plainCase];
     return input === undefined || typeof payload !== "function" ? event : (this.eventOf(world, input) ?? event);
   }
@@ -153,12 +156,7 @@ export class Inputs {
   ): { readonly step: Step; readonly event: AnyEvent | null } | undefined {
     const { guards } = input;
     if (input.kind === "advance")
-      return {
-        step: stepper.decided(guards, () =>
-          input.ms === undefined ? stepper.advance(world) : stepper.wait(world, input.ms),
-        ),
-        event: null,
-      };
+      return { step: stepper.decided(guards, () => stepper.wait(world, input.ms)), event: null };
     if (input.kind === "settle")
       return { step: stepper.decided(guards, () => stepper.settle(world, input.child, input.outcome)), event: null };
     const event = this.eventOf(world, input);
@@ -166,10 +164,11 @@ export class Inputs {
   }
 
   #plainOutcomes(id: string): Record<string, Outcome> {
-    const { done = false, error = false } = this.#handled.get(id) ?? {};
+    const has = (end: string): boolean =>
+      this.#chart.transitions.some(({ event }) => event === `xstate.${end}.actor.${id}`);
     return {
-      ...(done ? { done: { done: undefined } } : {}),
-      ...(error ? { error: { error: new Error("failed") } } : {}),
+      ...(has("done") ? { done: { done: undefined } } : {}),
+      ...(has("error") ? { error: { error: new Error("failed") } } : {}),
     };
   }
 }
@@ -197,16 +196,4 @@ export function sendable(descriptor: string): string | null {
   if (descriptor === "" || descriptor.startsWith("xstate.")) return null;
   if (descriptor === "*") return "anything";
   return descriptor.endsWith(".*") ? `${descriptor.slice(0, -1)}anything` : descriptor;
-}
-
-function handledOutcomes(chart: Chart): Map<string, { done: boolean; error: boolean }> {
-  const ends = new Map<string, { done: boolean; error: boolean }>();
-  for (const { event } of chart.transitions) {
-    const match = /^xstate\.(done|error)\.actor\.(.*)$/.exec(event);
-    if (match === null) continue;
-    const [, end, id = ""] = match;
-    const known = ends.get(id) ?? { done: false, error: false };
-    ends.set(id, end === "done" ? { ...known, done: true } : { ...known, error: true });
-  }
-  return ends;
 }

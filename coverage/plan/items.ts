@@ -1,6 +1,8 @@
 /** Coverage items, and the items that one step covers. Item ids must stay stable, because reports and users' models contain them. */
-import type { Criterion } from "../criteria.ts";
+import { criteria, type Criterion } from "../criteria.ts";
 import { leafPaths, type Chart, type TransitionInfo } from "../chart.ts";
+import { sourcesOf } from "../infer/functions.ts";
+import { isPlain, join } from "../infer/recording-proxy.ts";
 import { declaredFor, matches } from "./declared.ts";
 import type { Input } from "./inputs.ts";
 import { isEqual } from "../values.ts";
@@ -19,19 +21,8 @@ export const item = {
   pair: (first: string, second: string) => `pair ${first} > ${second}`,
 };
 
-const criterionOfPrefix: Readonly<Record<string, Criterion>> = {
-  state: "states",
-  transition: "transitions",
-  guard: "guards",
-  condition: "conditions",
-  case: "cases",
-  forbidden: "forbidden",
-  effects: "effects",
-  pair: "pairs",
-};
-
 export function criterionOf(id: string): Criterion {
-  return criterionOfPrefix[id.slice(0, id.indexOf(" "))] ?? "states";
+  return criteria.find((name) => id.startsWith(`${name} `) || id.startsWith(`${name.slice(0, -1)} `)) ?? "states";
 }
 
 /** Returns the paths of the active leaf states, joined by ` + `. */
@@ -63,7 +54,7 @@ export function itemsOf(
   if (input.kind === "send") covered.add(item.payloadCase(input.label));
   for (const cell of cellsOf(chart, leaves, input.label, declared, leafPaths(step.world.snapshot.value)))
     covered.add(cell);
-  if (withEffects && step.taken.length > 0) covered.add(item.effects(step.taken, summarizeStep(chart, before, step)));
+  if (withEffects) for (const id of effectsOf(chart, before, step)) covered.add(id);
   return [...covered];
 }
 
@@ -102,11 +93,10 @@ function commonPath(paths: readonly string[]): string {
     .join(".");
 }
 
-/** Summarizes a step as the types of its effects and the names of the context fields that it changed, and the states that a history restored. */
-function summarizeStep(chart: Chart, before: World, step: Step): string {
-  const old = before.snapshot.context as Readonly<Record<string, unknown>>;
-  const now = step.world.snapshot.context as Readonly<Record<string, unknown>>;
-  const changed = old === now ? [] : Object.keys(now).filter((name) => !isEqual(old[name], now[name]));
+/** Returns the `effects` items of a step: one for its effects and restored states, and one for each change of the context. */
+export function effectsOf(chart: Chart, before: World, step: Step): string[] {
+  if (step.taken.length === 0 || step.error !== null) return [];
+  const changes = changesOf(chart, before.snapshot.context, step.world.snapshot.context);
   // Repeated effect types count once: stopping three actors is the same item as stopping two.
   const kinds = new Set(step.effects.map(({ type }) => type));
   const histories = step.taken
@@ -115,7 +105,25 @@ function summarizeStep(chart: Chart, before: World, step: Step): string {
   const restored = leafPaths(step.world.snapshot.value).filter((leaf) =>
     histories.some(({ path }) => isBelow(leaf, path.slice(0, -1).join("."))),
   );
-  return [`[${[...kinds].join(", ")}] {${changed.sort().join(", ")}}`, ...restored].join(" ");
+  const summary = [`[${[...kinds].join(", ")}]`, ...(changes.length === 0 ? ["{}"] : []), ...restored].join(" ");
+  return [summary, ...changes].map((text) => item.effects(step.taken, text));
+}
+
+const sources = new WeakMap<Chart, string>();
+
+/** Classifies the change of each field, also one level deeper. Strings count separately only if the machine's functions contain them. */
+function changesOf(chart: Chart, before: unknown, after: unknown, above = ""): string[] {
+  if (before === after || !isPlain(before) || !isPlain(after)) return [];
+  const source = sources.get(chart) ?? sourcesOf(chart.machine).replaceAll("'", '"');
+  sources.set(chart, source);
+  return Object.keys(above === "" ? after : before).flatMap((name) => {
+    const [old, now, path] = [before[name], after[name], join(above, name)];
+    if (isEqual(old, now) || (above !== "" && !source.includes(name))) return [];
+    const isShorter = Array.isArray(old) && Array.isArray(now) && now.length < old.length;
+    const value = typeof now === "string" && source.includes(`"${now}"`) ? ` to "${now}"` : "";
+    const change = !now || isShorter ? `clear ${path}` : `set ${path}${value}`;
+    return [change, ...(above === "" ? changesOf(chart, old, now, name) : [])];
+  });
 }
 
 /** Lists the items that are known without exploration: states, transitions, guard results and payload cases. */

@@ -5,7 +5,7 @@
  * each step on the concrete snapshot. If the result differs from the abstract graph, it plans again from the actual state.
  */
 import { leafPaths, type Decisions } from "../chart.ts";
-import { coverageOf, type Coverage } from "./cover.ts";
+import { coverageOf, restricted, type Coverage } from "./cover.ts";
 import { Graph, type GraphEdge, type GraphNode, type GraphStart } from "./explore.ts";
 import type { Input } from "./inputs.ts";
 import { usualCriteria, type Criterion } from "../criteria.ts";
@@ -35,6 +35,8 @@ interface StepBase {
   readonly expect: Expectation;
   /** The ids of the transitions taken. They appear in reports and are not asserted. */
   readonly taken: readonly string[];
+  /** The ids of the coverage items that the step covers. */
+  readonly covers?: readonly string[];
 }
 
 export type PlanStep =
@@ -120,16 +122,71 @@ export function repeatTests(model: AnyModel, keep: readonly KeptTest[]): readonl
   return new Planner(new Graph(model), { keep }).repeat();
 }
 
-/** The state of a test that is being planned. */
-interface TestInProgress {
+/** Returns a plan with tests that have lost steps, and the coverage that is left. `reason` explains the items that were lost. */
+export function withFewerSteps(plan: Plan, shorter: readonly PlanTest[], reason: string): Plan {
+  const tests = shorter.map((test) => {
+    const { items = [] } = plan.graph.starts.find(({ name }) => name === test.start) ?? {};
+    return { ...test, covers: [...new Set([...items, ...test.steps.flatMap(({ covers = [] }) => covers)])] };
+  });
+  const coverage = restricted(plan.coverage, new Set(tests.flatMap(({ covers }) => covers)), reason);
+  return { ...plan, tests, steps: tests.reduce((sum, { steps }) => sum + steps.length, 0), coverage };
+}
+
+/** Applies inputs to a chart, and records them as one test. */
+export class Walk {
+  readonly #graph: Graph;
   readonly start: GraphStart;
-  world: World;
-  readonly steps: PlanStep[];
+  readonly steps: PlanStep[] = [];
   readonly covers: Set<string>;
+  world: World;
   /** The transitions of the most recent step that took any. They are the first halves of the next `pairs` items. */
   last: readonly string[];
+
+  constructor(graph: Graph, start: GraphStart) {
+    this.#graph = graph;
+    this.start = start;
+    this.covers = new Set(start.items);
+    this.world = start.step.world;
+    this.last = start.step.taken;
+  }
+
   /** The number of steps, excluding ignored events. */
-  moves: number;
+  get moves(): number {
+    return this.steps.filter((step) => step.kind !== "send" || !step.ignored).length;
+  }
+
+  /** Appends a step, and returns whether it could. It cannot if the input does not apply or the step throws. */
+  take(input: Input, taken = this.#graph.take(this.world, input)): boolean {
+    if (taken === undefined || taken.step.error !== null) return false;
+    const { step, event } = taken;
+    const { label, guards } = input;
+    const pairs = this.#graph.cover.includes("pairs") ? pairsOf(this.last, step.taken) : [];
+    const covers = [...this.#graph.itemsOf(this.world, input, step), ...pairs];
+    const expect = expectationOf(this.#graph.model, this.world, step);
+    const base = { label, ...(guards === undefined ? {} : { guards }), expect, taken: step.taken, covers };
+    const ignored = covers.some((id) => criterionOf(id) === "forbidden");
+    const ms = step.world.nowMs - this.world.nowMs;
+    if (input.kind === "send") this.steps.push({ ...base, kind: "send", event: event as AnyEvent, ignored });
+    else if (input.kind === "advance") this.steps.push({ ...base, kind: "advance", ms });
+    else this.steps.push({ ...base, kind: "settle", child: input.child, outcome: input.outcome });
+    for (const id of covers) this.covers.add(id);
+    if (step.taken.length > 0) this.last = step.taken;
+    this.world = step.world;
+    return true;
+  }
+
+  takeNamed(label: string): boolean {
+    const input = this.#graph.inputs.named(this.world, label);
+    return input !== undefined && this.take(input);
+  }
+
+  test(): PlanTest {
+    const { start, steps, covers } = this;
+    const first = expectationOf(this.#graph.model, null, start.step);
+    const id = shortHash(`${start.name}|${steps.map(({ label }) => label).join("|")}`);
+    const name = nameOf(start.name, [first, ...steps.map(({ expect }) => expect)]);
+    return { id, name, start: start.name, input: start.input, first, steps, covers: [...covers] };
+  }
 }
 
 class Planner {
@@ -175,10 +232,8 @@ class Planner {
       walks.push(walk);
       for (const id of walk.covers) found.add(id);
     }
-    const tests = withoutRedundant(
-      walks.map((walk) => this.#finish(walk)),
-      wanted,
-    );
+    const all = walks.map((walk) => walk.test());
+    const tests = withoutRedundant(all, wanted);
     const covered = new Set(tests.flatMap(({ covers }) => covers));
     return {
       model: graph.model,
@@ -192,68 +247,31 @@ class Planner {
   }
 
   repeat(): PlanTest[] {
-    return this.#replay(this.#keep).map((walk) => this.#finish(walk));
+    return this.#replay(this.#keep).map((walk) => walk.test());
   }
 
   // --------------------------------------------------------------------------------------------------------- walking
 
-  #begin(start: GraphStart): TestInProgress {
-    const walk: TestInProgress = {
-      start,
-      world: start.step.world,
-      steps: [],
-      covers: new Set(),
-      last: start.step.taken,
-      moves: 0,
-    };
-    this.#note(walk, start.items);
-    return walk;
+  #note({ covers }: Walk): void {
+    for (const id of covers) this.#todo.delete(id);
   }
 
-  #note(walk: TestInProgress, items: readonly string[]): void {
-    for (const id of items) {
-      walk.covers.add(id);
-      this.#todo.delete(id);
-    }
-  }
-
-  /** Appends a step to a test. Returns false if the input does not apply or the step throws. */
-  #take(walk: TestInProgress, input: Input): boolean {
-    const { world } = walk;
-    const taken = this.#graph.take(world, input);
-    if (taken === undefined) return false;
-    const { step } = taken;
-    const items = this.#graph.itemsOf(world, input, step);
-    this.#note(walk, items);
-    if (step.taken.length > 0) {
-      if (this.#hasPairs) this.#note(walk, pairsOf(walk.last, step.taken));
-      walk.last = step.taken;
-    }
-    const made = planStep(this.#graph.model, world, input, step, taken.event as AnyEvent | null, items);
-    walk.steps.push(made);
-    if (made.kind !== "send" || !made.ignored) walk.moves += 1;
-    walk.world = step.world;
-    return true;
-  }
-
-  #replay(tests: readonly KeptTest[]): TestInProgress[] {
-    const walks: TestInProgress[] = [];
+  #replay(tests: readonly KeptTest[]): Walk[] {
+    const walks: Walk[] = [];
     for (const { start: name, labels } of tests) {
       const start = this.#graph.starts.find((other) => other.name === name);
       if (start === undefined) continue;
-      const walk = this.#begin(start);
-      for (const label of labels) {
-        const input = this.#graph.inputs.named(walk.world, label);
-        // A step that is no longer possible is skipped, and the rest of the test is kept.
-        if (input === undefined || !this.#take(walk, input)) continue;
-      }
+      const walk = new Walk(this.#graph, start);
+      // A step that is no longer possible is skipped, and the rest of the test is kept.
+      for (const label of labels) walk.takeNamed(label);
+      this.#note(walk);
       if (walk.steps.length > 0) walks.push(walk);
     }
     return walks;
   }
 
   /** Removes the steps of a test that are not needed to cover the items `wanted`. */
-  #shortened(walk: TestInProgress, wanted: readonly string[]): TestInProgress {
+  #shortened(walk: Walk, wanted: readonly string[]): Walk {
     let shortest = walk;
     for (let at = walk.steps.length - 1; at >= 0; at -= 1) {
       const labels = shortest.steps.map(({ label }) => label).toSpliced(at, 1);
@@ -263,8 +281,8 @@ class Planner {
     return shortest;
   }
 
-  #walkAll(): TestInProgress[] {
-    const walks: TestInProgress[] = [];
+  #walkAll(): Walk[] {
+    const walks: Walk[] = [];
     const { starts } = this.#graph;
     for (const start of starts) {
       // Items that the initial step covers need a test too, even if that test has no further steps.
@@ -286,8 +304,9 @@ class Planner {
     return walks;
   }
 
-  #walk(start: GraphStart): TestInProgress {
-    const walk = this.#begin(start);
+  #walk(start: GraphStart): Walk {
+    const walk = new Walk(this.#graph, start);
+    this.#note(walk);
     while (walk.moves < this.#maxSteps) {
       const node = this.#graph.nodeOf(walk.world);
       const route = this.#route(node, walk.last);
@@ -298,29 +317,25 @@ class Planner {
     return walk;
   }
 
-  #follow(walk: TestInProgress, route: readonly GraphEdge[]): void {
+  #follow(walk: Walk, route: readonly GraphEdge[]): void {
     const goal = route.at(-1) as GraphEdge;
     for (const edge of route) {
-      const input = this.#graph.inputs.named(walk.world, edge.input.label);
-      const isTaken = input !== undefined && this.#take(walk, input);
+      const isTaken = walk.takeNamed(edge.input.label);
+      this.#note(walk);
       if (isTaken && this.#graph.keyOf(walk.world) === edge.toKey) continue;
       if (edge !== goal || !isTaken) this.#divert(goal);
       if (edge !== goal) return;
     }
-    for (const id of this.#openItems(goal)) if (this.#todo.has(id)) this.#divertItem(id);
+    this.#divert(goal);
   }
 
   #divert(goal: GraphEdge): void {
-    for (const id of this.#openItems(goal)) this.#divertItem(id);
-  }
-
-  #divertItem(id: string): void {
-    this.#wasDiverted = true;
-    const times = (this.#diversions.get(id) ?? 0) + 1;
-    this.#diversions.set(id, times);
-    if (times < maxDiversions) return;
-    this.#todo.delete(id);
-    this.#givenUp.add(id);
+    for (const id of this.#openItems(goal)) {
+      this.#wasDiverted = true;
+      const times = (this.#diversions.get(id) ?? 0) + 1;
+      this.#diversions.set(id, times);
+      if (times >= maxDiversions && this.#todo.delete(id)) this.#givenUp.add(id);
+    }
   }
 
   // ----------------------------------------------------------------------------------------------------------- routes
@@ -405,21 +420,6 @@ class Planner {
     this.#open.set(edge, open);
     return open;
   }
-
-  #finish(walk: TestInProgress): PlanTest {
-    const { start, steps, covers } = walk;
-    const labels = steps.map(({ label }) => label);
-    const first = expectationOf(this.#graph.model, null, start.step);
-    return {
-      id: shortHash(`${start.name}|${labels.join("|")}`),
-      name: nameOf(start.name, [first, ...steps.map(({ expect }) => expect)]),
-      start: start.name,
-      input: start.input,
-      first,
-      steps,
-      covers: [...covers],
-    };
-  }
 }
 
 function pairsOf(first: readonly string[], second: readonly string[]): string[] {
@@ -483,33 +483,17 @@ export function changesBetween(old: Readonly<Record<string, unknown>>, now: type
   return Object.fromEntries(names.filter((name) => !isEqual(old[name], now[name])).map((name) => [name, now[name]]));
 }
 
+/** Makes the removed fields of `changes` comparable, because `matches` takes a field that is undefined for an absent one. */
+export function withRemovals(changes: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(changes).map(([name, value = Symbol.for("removed")]) => [name, value]));
+}
+
 export function expectationOf(model: AnyModel, before: World | null, step: Step): Expectation {
   const { world, effects } = step;
   const changes = changesBetween(before === null ? {} : observed(model, before), observed(model, world));
   const { value, status, output } = world.snapshot;
   const hasOutput = output !== undefined && before?.snapshot.status !== "done";
   return { states: leafPaths(value), status, effects, changes, ...(hasOutput ? { output } : {}) };
-}
-
-export function planStep(
-  model: AnyModel,
-  before: World,
-  input: Input,
-  step: Step,
-  event: AnyEvent | null,
-  items: readonly string[],
-): PlanStep {
-  const { label, guards } = input;
-  const base = {
-    label,
-    ...(guards === undefined ? {} : { guards }),
-    expect: expectationOf(model, before, step),
-    taken: step.taken,
-  };
-  if (input.kind === "advance") return { ...base, kind: "advance", ms: step.world.nowMs - before.nowMs };
-  if (input.kind === "settle") return { ...base, kind: "settle", child: input.child, outcome: input.outcome };
-  const ignored = items.some((id) => criterionOf(id) === "forbidden");
-  return { ...base, kind: "send", event: event ?? { type: input.type }, ignored };
 }
 
 const maxNameLength = 90;

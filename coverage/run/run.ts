@@ -7,7 +7,8 @@ import { readChart, withAncestors, type Chart } from "../chart.ts";
 import type { AnyModel, Outcome } from "../model.ts";
 import { Inputs } from "../plan/inputs.ts";
 import { poll } from "./waiting.ts";
-import { expectationOf, observed, type Expectation, type Plan, type PlanStep, type PlanTest } from "../plan/plan.ts";
+import { expectationOf, observed, withFewerSteps, withRemovals } from "../plan/plan.ts";
+import type { Expectation, Plan, PlanStep, PlanTest } from "../plan/plan.ts";
 import { valueAt } from "../infer/samples.ts";
 import { shortened, type StepFailure } from "./shorten.ts";
 import { isLong, loosened, matches } from "../values.ts";
@@ -323,16 +324,13 @@ export function steadyPlan(
     return { ...test, first: first ?? test.first, steps };
   });
   return {
-    plan: { ...plan, tests, steps: tests.reduce((sum, { steps }) => sum + steps.length, 0) },
+    plan: withFewerSteps(plan, tests, "the tests end before a step that does not repeat"),
     notices: [...notices],
   };
 }
 
-function repeat(stepper: Stepper, world: World, planned: PlanStep): Step {
-  return stepper.decided(planned.guards, () => repeatStep(stepper, world, planned));
-}
-
-function repeatStep(stepper: Stepper, world: World, planned: PlanStep): Step {
+function repeat(stepper: Stepper, world: World, { guards, ...planned }: PlanStep): Step {
+  if (guards !== undefined) return stepper.decided(guards, () => repeat(stepper, world, planned));
   if (planned.kind === "send") return stepper.send(world, planned.event);
   if (planned.kind === "settle") return stepper.settle(world, planned.child, planned.outcome);
   if (planned.ms <= 1) return stepper.wait(world, planned.ms);
@@ -348,7 +346,7 @@ function isAsExpected(model: AnyModel, before: World | null, step: Step, expect:
     actual.status === expect.status &&
     matches(actual.states, expect.states) &&
     matches(actual.effects, expect.effects) &&
-    matches(actual.changes, expect.changes) &&
+    matches(withRemovals(actual.changes), withRemovals(expect.changes)) &&
     matches(actual.output, expect.output)
   );
 }

@@ -1,7 +1,7 @@
 /** Shrinks a failing test to fewer steps, so that the failure is easier to read and to reproduce by hand. */
 import { configurationOf } from "../plan/items.ts";
 import { timeLimit } from "./waiting.ts";
-import { repeatTests, type Plan, type PlanTest } from "../plan/plan.ts";
+import { repeatTests, Walk, type Plan, type PlanTest } from "../plan/plan.ts";
 
 export interface StepFailure {
   /** The index of the failing step, or -1 if the initial state is wrong. */
@@ -56,14 +56,9 @@ export async function shortened(
 function shortPaths({ graph }: Plan, { start: name, steps }: PlanTest, at: number): (readonly string[])[] {
   const start = graph.starts.find((other) => other.name === name);
   if (start === undefined) return [];
-  let { world } = start.step;
-  for (const { label } of steps.slice(0, at)) {
-    const input = graph.inputs.named(world, label);
-    const taken = input === undefined ? undefined : graph.take(world, input);
-    if (taken === undefined) return [];
-    ({ world } = taken.step);
-  }
-  const goal = { key: graph.keyOf(world), configuration: configurationOf(world) };
+  const walk = new Walk(graph, start);
+  if (!steps.slice(0, at).every(({ label }) => walk.takeNamed(label))) return [];
+  const goal = { key: graph.keyOf(walk.world), configuration: configurationOf(walk.world) };
   const found: (readonly string[])[] = [];
   const paths = new Map<string, readonly string[]>([[start.node.key, []]]);
   // A Map iterator also visits the entries that are added during the loop, which makes this a breadth-first search.

@@ -1,11 +1,12 @@
 /** The runtime of generated tests. It runs a chart on virtual time, and completes invoked actors with the model's outcomes. */
 import { AssertionError } from "node:assert";
 import { inspect } from "node:util";
-import { leafPaths, parseStubs, readChart } from "../chart.ts";
+import { leafPaths, readChart } from "../chart.ts";
+import { Checkpoint } from "../in-place.ts";
 import { startsOf } from "../plan/explore.ts";
 import { Inputs, type Input } from "../plan/inputs.ts";
 import type { AnyModel } from "../model.ts";
-import { changesBetween, observed } from "../plan/plan.ts";
+import { changesBetween, observed, withRemovals } from "../plan/plan.ts";
 import { anything, matches } from "../values.ts";
 import { addedFields, isNoise, without } from "./known-behaviour.ts";
 import { messageOf, Stepper, type Effect, type Step, type World } from "../world.ts";
@@ -62,6 +63,8 @@ export class TestChart {
   /** The world at the previous assertion. */
   #lastChecked: World;
   #effects: readonly Effect[];
+  /** The fields whose maps or sets changed in place. Files of earlier releases do not list such changes. */
+  readonly #optional = new Set<string>();
   #isStarting = true;
   /** Undefined if every action and every context field is checked. */
   readonly #checks: Checks | undefined;
@@ -122,14 +125,14 @@ export class TestChart {
 
   /** Advances the clock, and asserts that nothing changes before the last millisecond. `guard` stubs guards, as in `if isOnline`. */
   advance(ms: number, guard = ""): void {
-    const { stepper } = this.#engine;
+    const { stepper, inputs } = this.#engine;
     if (ms > 1) {
       const before = this.#world;
       this.#note(stepper.wait(before, ms - 1), `${ms - 1} ms`);
       this.#assertUnchanged(before, `nothing happens for ${ms - 1} ms`);
     }
     const last = (): Step => stepper.wait(this.#world, Math.min(ms, 1));
-    this.#note(stepper.decided(parseStubs(` ${guard}`, stepper.chart.stubNames).guards, last), `${ms} ms`);
+    this.#note(stepper.decided(inputs.stubsOf(` ${guard}`).guards, last), `${ms} ms`);
   }
 
   /** Asserts the active states, given as paths or path suffixes. Context fields that `now` does not list must be unchanged. */
@@ -144,7 +147,11 @@ export class TestChart {
     const described = this.#effects.map((effect) => describeEffect(effect, this.#engine.stepper.chart.actors));
     this.#assert(described, does, "the actions");
     const [old, current] = [this.#lastChecked, this.#world].map((world) => this.#known(observed(this.#model, world)));
-    this.#assert(changesBetween(old ?? {}, current ?? {}), now, "the changes of the context");
+    const changes = changesBetween(old ?? {}, current ?? {});
+    for (const name of this.#optional) if (!(name in now)) delete changes[name];
+    this.#optional.clear();
+    for (const name of Object.keys(now)) if (now[name] === undefined) changes[name] = current?.[name];
+    this.#assert(withRemovals(changes), withRemovals(now), "the changes of the context");
     if (context !== undefined) this.#assert(current, context, "the context");
     if ("output" in seen) this.#assert(snapshot.output, seen.output, "the output");
     this.#effects = [];
@@ -159,6 +166,10 @@ export class TestChart {
 
   #note(step: Step, label: string): void {
     if (step.error !== null) throw new Error(`${label} threw: ${messageOf(step.error)}`);
+    for (const one of step.mutated ?? [])
+      if (this.#checks === undefined && (one instanceof Map || one instanceof Set))
+        for (const [name, value] of Object.entries(observed(this.#model, this.#world)))
+          if (new Checkpoint(value).contents.has(one)) this.#optional.add(name);
     this.#world = step.world;
     // The effects of the initial step are asserted only by a test that calls `is` before its first step.
     this.#effects = [...(this.#isStarting ? [] : this.#effects), ...this.#checked(step.effects)];

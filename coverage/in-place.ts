@@ -1,0 +1,69 @@
+/**
+ * Undoes changes that a machine makes in place, as in `context.errors = errors` or `context.seen.add(id)`. Many steps start from one
+ * snapshot and share its payloads, so such a change would otherwise leak into other tests.
+ */
+import { types } from "node:util";
+
+const prototypes = new Set<unknown>([Object, Array, Map, Set].map(({ prototype }) => prototype as unknown));
+/** Limits the cost for each step. Containers that exceed it are not watched. */
+const maxItems = 10_000;
+
+/** Reading a proxy would count as a use of its fields, so proxies are opaque, like instances of classes. */
+const isContainer = (value: unknown): value is object =>
+  typeof value === "object" && value !== null && !types.isProxy(value) && prototypes.has(Object.getPrototypeOf(value));
+
+/** Lists the elements of a container, or its keys followed by its values. */
+function itemsOf(container: object): unknown[] {
+  if (container instanceof Map) return [...container.keys(), ...container.values()];
+  if (Array.isArray(container) || container instanceof Set) return [...container];
+  return (Object.keys(container) as unknown[]).concat(Object.values(container));
+}
+
+function refill(container: object, items: readonly unknown[]): void {
+  const keys = items.slice(0, items.length / 2);
+  if (container instanceof Map || container instanceof Set) container.clear();
+  else if (Array.isArray(container)) container.length = 0;
+  else for (const key of Object.keys(container)) if (!keys.includes(key)) Reflect.deleteProperty(container, key);
+  if (container instanceof Set) for (const item of items) container.add(item);
+  else if (Array.isArray(container)) for (const item of items) container.push(item);
+  else if (container instanceof Map) keys.forEach((key, at) => container.set(key, items[keys.length + at]));
+  else keys.forEach((key, at) => Reflect.set(container, key as string, items[keys.length + at]));
+}
+
+/** Deep-copies plain objects, arrays, maps and sets. All other values are shared with the original. */
+export function copyPlain<T>(value: T, copies = new Map<unknown, object>()): T {
+  if (!isContainer(value) || copies.has(value)) return (copies.get(value) ?? value) as T;
+  const copy = Reflect.construct((Object.getPrototypeOf(value) as object).constructor, []) as object;
+  copies.set(value, copy);
+  const items = itemsOf(value).map((item) => copyPlain(item, copies));
+  refill(copy, items);
+  return copy as T;
+}
+
+/** Remembers the contents of the containers inside some values. */
+export class Checkpoint {
+  readonly contents = new Map<object, readonly unknown[]>();
+
+  constructor(...roots: unknown[]) {
+    let left = maxItems;
+    const queue = new Set(roots.filter(isContainer));
+    for (const container of queue) {
+      if (Array.isArray(container) && container.length > left) continue;
+      const items = itemsOf(container);
+      if (items.length > left) continue;
+      left -= items.length;
+      this.contents.set(container, items);
+      for (const item of items) if (isContainer(item)) queue.add(item);
+    }
+  }
+
+  /** Restores the containers that have changed, and returns them. If there are any, it calls `before` first. */
+  restore(before?: () => void): object[] {
+    const changed = [...this.contents].filter(([container, items]) => {
+      const now = itemsOf(container);
+      return now.length !== items.length || now.some((item, at) => !Object.is(item, items[at]));
+    });
+    if (changed.length > 0) before?.();
+    return changed.map(([container, items]) => (refill(container, items), container));
+  }
+}
