@@ -33,7 +33,7 @@ export class Proofs {
   /** Returns the reason why a transition can never be taken, or undefined if there is no proof. */
   neverTaken(transition: TransitionInfo): string | undefined {
     if (!this.#entered.has(transition.definition.source)) return `its state "${transition.source}" is unreachable`;
-    return this.#blocked(transition);
+    return this.#blocked(transition, this.#entered);
   }
 
   /** Marks a state, its ancestors, and every state that XState may enter with it by default. */
@@ -50,7 +50,7 @@ export class Proofs {
     }
   }
 
-  #blocked({ id, source, event, index, definition }: TransitionInfo): string | undefined {
+  #blocked({ id, source, event, index, definition }: TransitionInfo, entered?: Set<AnyStateNode>): string | undefined {
     const node = definition.source as AnyStateNode;
     const earlier = this.#chart.transitions.find(
       (other) => other.source === source && other.event === event && other.index < index && !other.guarded,
@@ -61,6 +61,7 @@ export class Proofs {
       return "its guard is the constant false";
     if (event === "") return undefined;
     if (node.type === "final" && node.parent?.parent === undefined) return "the machine stops when it enters its state";
+    if (event === `xstate.done.state.${node.id}` && source === "") return "the machine stops when it is done";
     if (event === `xstate.done.state.${node.id}` && !nodesBelow(node).some(({ type }) => type === "final"))
       return "its state contains no final state";
     const onDone = (node.type === "final" && node.parent?.transitions.get(`xstate.done.state.${node.parent.id}`)) || [];
@@ -70,7 +71,7 @@ export class Proofs {
     const always = definitionsOf(node).filter(({ eventType }) => eventType === "");
     if (alwaysLeaves(always, node) && node.type === "atomic")
       return "an eventless transition always leaves its state before an event can arrive";
-    if (!event.includes("*") && handledInside(node, event))
+    if (!event.includes("*") && handledInside(node, event, entered))
       return "every state inside handles the event first, without a guard";
     return undefined;
   }
@@ -87,9 +88,10 @@ function alwaysLeaves(transitions: readonly AnyTransitionDefinition[], node: Any
 }
 
 /** Whether a descendant takes an event in every configuration, so that XState never consults the state's own transitions. */
-function handledInside(node: AnyStateNode, event: string): boolean {
-  const children = Object.values(node.states).filter(({ type }) => type !== "history");
+function handledInside(node: AnyStateNode, event: string, entered?: Set<AnyStateNode>): boolean {
+  const children = Object.values(node.states).filter((one) => one.type !== "history" && (entered?.has(one) ?? true));
   const handles = (child: AnyStateNode): boolean =>
-    (child.transitions.get(event) ?? []).some(({ guard }) => guard === undefined) || handledInside(child, event);
+    (child.transitions.get(event) ?? []).some(({ guard }) => guard === undefined) ||
+    handledInside(child, event, entered);
   return children.length > 0 && (node.type === "parallel" ? children.some(handles) : children.every(handles));
 }

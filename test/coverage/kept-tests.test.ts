@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { createMachine } from "xstate";
+import { createActor, createMachine } from "xstate";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runWritten } from "#cli/coverage/written";
 import { defineModel, planTests } from "#coverage/coverage";
@@ -210,8 +210,24 @@ describe("a chart is blamed only with proof", () => {
       { a: { initial: "x", states: { x: { on: { GO: "x" } } }, on: { GO: "a" } } },
       /every state inside/,
     ],
+    [
+      "an event that every reachable child takes",
+      { a: { initial: "x", states: { x: { on: { GO: "x" } }, unused: {} }, on: { GO: "a" } } },
+      /every state inside/,
+    ],
     ["a cycle without a way in", { a: {}, b: { on: { GO: "c" } }, c: { on: { GO: "b" } } }, /"b" is unreachable/],
   ])("names %s", (_, states, message) => expect(lintOf(states).join("\n")).toMatch(message));
+
+  it("names the onDone of the machine itself, which XState never takes", () => {
+    let isTaken = false;
+    const onDone = { actions: () => (isTaken = true) };
+    const machine = createMachine({ initial: "a", states: { a: { on: { GO: "b" } }, b: { type: "final" } }, onDone });
+    createActor(machine).start().send({ type: "GO" });
+    expect([isTaken, ...planTests(defineModel(machine)).coverage.lint]).toEqual([
+      false,
+      expect.stringMatching(/stops when it is done/),
+    ]);
+  });
 
   it.each<[string, object]>([
     [
