@@ -1,5 +1,6 @@
 /** The entry `quorate/coverage/browser`: stubs of browser globals, for machines that use them. Existing globals are not replaced. */
 
+import { stored } from "./freeze.ts";
 import { proxyTarget } from "./infer/recording-proxy.ts";
 
 /** An inert stub. Every property access, call and construction returns the stub itself. */
@@ -17,13 +18,16 @@ function withRest(known: object): object {
   });
 }
 
-function storage(): object {
-  const items = new Map<string, string>();
+function storage(prefix: string): object {
+  const setItem = (key: string, value?: string): void =>
+    void (stored.items = { ...stored.items, [prefix + key]: value });
+  const others = (): object =>
+    Object.fromEntries(Object.entries(stored.items).filter(([key]) => !key.startsWith(prefix)));
   return {
-    getItem: (key: string) => items.get(key) ?? null,
-    setItem: (key: string, value: string) => void items.set(key, value),
-    removeItem: (key: string) => void items.delete(key),
-    clear: () => items.clear(),
+    getItem: (key: string) => stored.items[prefix + key] ?? null,
+    setItem,
+    removeItem: (key: string) => setItem(key),
+    clear: () => void (stored.items = { ...others() }),
   };
 }
 
@@ -42,8 +46,8 @@ const browser: Readonly<Record<string, unknown>> = {
   navigator: withRest({ onLine: true, language: "en", userAgent: "", ...listeners }),
   location: new URL("http://localhost/"),
   history: { pushState: ignore, replaceState: ignore, back: ignore, length: 1 },
-  localStorage: storage(),
-  sessionStorage: storage(),
+  localStorage: storage("local "),
+  sessionStorage: storage("session "),
   matchMedia: (media: string) => ({ matches: false, media, ...listeners, addListener: ignore, removeListener: ignore }),
   innerWidth: 1024,
   innerHeight: 768,

@@ -22,15 +22,18 @@ let reads = 0;
 /** Returns how often code has read a frozen clock. */
 export const clockReads = (): number => reads;
 
+/** The items of the stubs of `localStorage` and `sessionStorage`. A write replaces the object, and `freeze` undoes it. */
+export const stored: { items: Readonly<Record<string, string | undefined>> } = { items: {} };
+
 /** Runs `step` with the clock fixed at `nowMs` after `epochMs`. Steps with the same `seed` draw the same random numbers. */
 export function freeze<T>(nowMs: number, seed: number, step: () => T): T {
   install();
-  const before = frozen;
+  const [before, items] = [frozen, stored.items];
   frozen = { nowMs: epochMs + nowMs, taken: 0, seed };
   try {
     return step();
   } finally {
-    frozen = before;
+    [frozen, stored.items] = [before, items];
   }
 }
 

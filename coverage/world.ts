@@ -13,7 +13,7 @@ import {
   type AnyTransitionDefinition,
   type InspectionEvent,
 } from "xstate";
-import { freeze } from "./freeze.ts";
+import { freeze, stored } from "./freeze.ts";
 import { activePaths, parseStubs, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";
 import type { AnyModel, Outcome, Reaction } from "./model.ts";
 import { Checkpoint, copyPlain } from "./in-place.ts";
@@ -46,6 +46,8 @@ export interface World {
   readonly order: number;
   /** The number of events that have taken a transition. It seeds the random numbers of the next step. */
   readonly events: number;
+  /** The items in the stubs of the browser's storage. */
+  readonly storage?: typeof stored.items;
 }
 
 export interface Step {
@@ -147,15 +149,8 @@ export class Stepper {
 
   /** Starts the machine. The `name` of an entry of `inputs` can stub guards, as in `default if isOnline`. */
   start(input: unknown, name = ""): Step {
-    const draft: WorldDraft = {
-      snapshot: undefined as never,
-      nowMs: 0,
-      timers: [],
-      settled: new Set(),
-      order: 0,
-      events: 0,
-      ...emptyRecord(),
-    };
+    const empty = { snapshot: undefined as never, nowMs: 0, timers: [], settled: new Set(), order: 0, events: 0 };
+    const draft: WorldDraft = { ...empty, ...emptyRecord() };
     for (const path of this.chart.initial) draft.visited.add(path);
     const initial = (): AnyMachineSnapshot => this.chart.machine.getInitialSnapshot(this.#scope as never, input);
     const { guards } = parseStubs(name, this.#model.outsideGuards);
@@ -238,11 +233,9 @@ export class Stepper {
       const [values, effects] = copyPlain([{ context, output }, draft.effects] as const);
       Object.assign(draft, { effects, snapshot: { ...draft.snapshot, ...values } });
     });
-    const { snapshot, nowMs, timers, settled, order, events, taken, outcomes, effects, visited } = draft;
-    const world: World =
-      error !== null && before !== null
-        ? before
-        : { snapshot, nowMs, timers: snapshot?.status === "active" ? timers : [], settled, order, events };
+    const { taken, outcomes, effects, visited, own: _, ...after } = draft;
+    if (after.snapshot?.status !== "active") after.timers = [];
+    const world = error !== null && before !== null ? before : after;
     return { world, taken, outcomes, effects, visited, error, mutated };
   }
 
@@ -270,7 +263,10 @@ export class Stepper {
     const { outcomes } = this.chart;
     outcomes.length = 0;
     try {
-      draft.snapshot = freeze(draft.nowMs, draft.events, step);
+      freeze(draft.nowMs, draft.events, () => {
+        stored.items = draft.storage ?? stored.items;
+        Object.assign(draft, { snapshot: step(), storage: stored.items });
+      });
     } finally {
       draft.outcomes.push(...outcomes);
     }

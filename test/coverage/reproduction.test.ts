@@ -170,3 +170,15 @@ it("tests a limit where it decides its guard", async () => {
   const plan = planTests(model, { routes });
   expect((await runPlan(plan, chartSut({ ...model, machine: machine(1) }))).passed).toBe(false);
 });
+
+it("gives each test its own localStorage, which keeps its items from step to step", () => {
+  const { status, stdout, text } = generate(
+    "visits",
+    `const read = () => Number(localStorage.getItem("visits"));
+    export const visits = createMachine({ id: "visits", initial: "a", context: () => ({ visits: read() }), states: {
+      a: { on: { SAVE: { actions: assign(() => (localStorage.setItem("visits", "1"), { isSaved: true })), target: "b" } } },
+      b: { on: { LOAD: { actions: assign({ visits: read }), target: "c" } } }, c: {} } });`,
+  );
+  expect(text).toMatch(/context: \{ visits: 0 \}[^]*now: \{ visits: 1 \}/);
+  expect([status, stdout.includes("skipped")]).toEqual([0, false]);
+});
