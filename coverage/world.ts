@@ -233,6 +233,7 @@ export class Stepper {
       const [values, effects] = copyPlain([{ context, output }, draft.effects] as const);
       Object.assign(draft, { effects, snapshot: { ...draft.snapshot, ...values } });
     });
+    // oxlint-disable-next-line no-unused-vars -- the queue is no part of the world
     const { taken, outcomes, effects, visited, own: _, ...after } = draft;
     if (after.snapshot?.status !== "active") after.timers = [];
     const world = error !== null && before !== null ? before : after;
