@@ -269,13 +269,13 @@ export class Nemesis {
           cluster.stop(name);
         });
       case "loseObjects":
-        this.#hold(`down ${name}`, () => cluster.crash(name));
+        this.#holdDown(name);
         return disk.loseObjects(amount);
       case "loseNewest":
-        this.#hold(`down ${name}`, () => cluster.crash(name));
+        this.#holdDown(name);
         return disk.loseNewest(amount);
       case "emptyDisk":
-        this.#hold(`down ${name}`, () => cluster.crash(name));
+        this.#holdDown(name);
         return cluster.replaceDisk(name);
       case "oldCopy":
         return void this.#copies.set(name, disk.copy());
@@ -317,6 +317,12 @@ export class Nemesis {
       default:
         return undefined;
     }
+  }
+
+  /** A disk may be changed only while no process uses it. A node that another fault holds down may still be stopping gracefully. */
+  #holdDown(name: NodeName): void {
+    this.#hold(`down ${name}`, () => undefined);
+    this.#cluster.crash(name);
   }
 
   /** The leader is cut off, and the others have forgotten all that they do not keep on disk. */
