@@ -9,6 +9,10 @@ const callMs = 1000;
 /** The clocks of two clients differ by less than this, so a failed write can have a higher stamp than a write that begins within this time. */
 const skewMs = 4100;
 
+/** Calls are frequent for `livelyMs` after a burst, and rare during the long waits between events. That halves the cost of a seed. */
+const livelyMs = 700;
+const quietMeanMs = 300;
+
 export class KeyHistory {
   readonly keys: readonly string[];
   readonly counts = { acknowledged: 0, unknown: 0, reads: 0, failedReads: 0 };
@@ -18,6 +22,7 @@ export class KeyHistory {
   readonly #writes = new Map<string, RingWrite[]>();
   /** A third of the keys is never touched again, so that only handoff can move or heal them. */
   readonly #used: readonly string[];
+  #livelyUntilMs = 0;
   #open = 0;
   #isRunning = false;
 
@@ -44,6 +49,7 @@ export class KeyHistory {
 
   /** Writes or reads all keys that are in use at once, for the short moments in which a fault can show. */
   burst(kind: "write" | "read"): void {
+    this.#livelyUntilMs = this.#cluster.nowMs + livelyMs;
     for (const key of this.#used)
       if (kind === "read") this.#read(key);
       else this.#write(key, this.#random.chance(0.3));
@@ -55,7 +61,8 @@ export class KeyHistory {
       const key = this.#random.pick(this.#used);
       if (this.#random.chance(0.6)) this.#read(key);
       else this.#write(key, this.#random.chance(0.3));
-      this.#cluster.time.after(this.#random.exponential(meanMs) * 1000, next);
+      const isLively = this.#cluster.nowMs < this.#livelyUntilMs;
+      this.#cluster.time.after(this.#random.exponential(isLively ? meanMs : quietMeanMs) * 1000, next);
     };
     this.#isRunning = true;
     next();

@@ -72,11 +72,11 @@ class RingMoves {
       ...{ seed, nodes: 6, ensembles: {}, members: firstMembers, upgradedAtMs: this.#isUpgraded ? 1 : 0 },
       settings: {
         ...{ ringPartitions: random.pick([8, 16, 64]), ringSyncMs: random.pick([300, 1000]) },
-        ...{ ringTombstoneMs: tombstoneMs, rootPeers: 3, restartMaxMs: 2000 },
+        ...{ ringTombstoneMs: tombstoneMs, ringPingMs: 2000, rootPeers: 3, restartMaxMs: 2000 },
       },
       vnodes: (disk, defer) => new MemoryVnodeStore({ disk, defer }),
     });
-    this.#history = new KeyHistory(this.#cluster, random.pick([12, 24, 48]), streamOf(seed, "ring/workload"));
+    this.#history = new KeyHistory(this.#cluster, random.pick([12, 24]), streamOf(seed, "ring/workload"));
     this.#operator = this.#cluster.client("operator");
   }
 
@@ -131,6 +131,7 @@ class RingMoves {
     if (event === "remove" || event === "removeDead") return this.#remove(node, event === "removeDead");
     if (event === "cut") {
       const heal = this.#cut(node);
+      this.#history.burst("write");
       await this.#pass(absenceMs);
       return heal();
     }
@@ -179,6 +180,7 @@ class RingMoves {
     // Nodes join through the first members, so two of those stay: one of them may lose its disk.
     const mustStay = firstMembers.includes(node) && !firstMembers.every((name) => this.#members.includes(name));
     const leaving = mustStay ? (this.#members.find((name) => !firstMembers.includes(name)) ?? node) : node;
+    this.#history.burst("write");
     if (isDead) cluster.crash(leaving);
     this.#maybeCrashInTransfer();
     await this.#ask(

@@ -7,6 +7,7 @@ let failed = 0;
 for (let seed = first; seed <= last; seed += 1) {
   const { violations, counts } = await simulateRingMoves({ seed });
   for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
+  if (seed % 100 === 0) console.error(`seed ${seed} is done`);
   if (violations.length === 0) continue;
   failed += 1;
   const [{ judge, what, atMs }] = violations;

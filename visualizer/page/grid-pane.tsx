@@ -56,7 +56,7 @@ export function GridPane() {
             {rows.map((row) => (
               <tr key={row}>
                 <th scope="row" class="cut" title={row}>
-                  {row.replace(/^peer /, "")}
+                  {row.replace(/^(peer|handoff) /, "")}
                 </th>
                 {names.map((name) => (
                   <td key={name}>
@@ -153,7 +153,7 @@ const bucketMs = 1000;
 type Stability = "leading" | "steady" | "moving";
 
 /** Where an actor of any machine may stay for good. */
-const restful = new Set(["following", "running", "held", "enabled", "disabled", "answering", "unused"]);
+const restful = new Set(["following", "running", "held", "enabled", "disabled", "answering", "unused", "idle"]);
 
 function isAtRest({ at }: ActorNow): boolean {
   return settled(placeOf(at)) !== "moving";
