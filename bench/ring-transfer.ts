@@ -1,5 +1,5 @@
 /**
- * `npm run bench:ring-transfer`: a fourth node joins three that hold the ring's keys, first on an idle cluster and then under requests. Reports the
+ * `npm run bench:ring-transfer`: two nodes join three that hold the ring's keys, the first on an idle cluster and the second under requests, and one is removed. Reports the
  * time of the move, the nodes' memory, the latency of requests before and during it, and the traffic at rest.
  */
 import { type ChildProcess, spawn } from "node:child_process";
@@ -56,12 +56,6 @@ class Nodes {
     );
   }
 
-  /** The CPU time of all nodes so far, on Linux. */
-  cpuSeconds(): number {
-    const fields = [...this.#running.values()].map(({ pid }) => readFileSync(`/proc/${pid}/stat`, "utf8").split(" "));
-    return fields.reduce((sum, one) => sum + Number(one[13]) + Number(one[14]), 0) / 100;
-  }
-
   async stop(): Promise<void> {
     const running = [...this.#running.values()].filter(({ exitCode }) => exitCode === null);
     await Promise.all(running.map((node) => (node.kill("SIGKILL"), once(node, "exit"))));
@@ -70,13 +64,12 @@ class Nodes {
 
 /** Waits until `count` nodes are at rest. @returns the milliseconds since the first of them was not, and the peak of memory. */
 async function atRest(client: QuorateClient, nodes: Nodes, count: number, onMove = (): void => undefined) {
-  let [sinceMs, peakMiB, cpuBefore] = [0, 0, 0];
+  let [sinceMs, peakMiB] = [0, 0];
   for (;;) {
     const { ring = {}, nodes: members } = await client.status({ timeoutMs: 30_000 });
     const all = members.flatMap((node) => ring[node] ?? []);
     if (sinceMs === 0 && all.some(({ state }) => state === "moving")) {
       sinceMs = performance.now();
-      cpuBefore = nodes.cpuSeconds();
       onMove();
     }
     peakMiB = Math.max(peakMiB, nodes.memoryMiB());
@@ -85,7 +78,7 @@ async function atRest(client: QuorateClient, nodes: Nodes, count: number, onMove
       all.length === count &&
       all.every((one) => one.state === "settled" && one.toHandOff === 0)
     )
-      return { ms: performance.now() - sinceMs, peakMiB, cpu: (nodes.cpuSeconds() - cpuBefore).toFixed(1) };
+      return { ms: performance.now() - sinceMs, peakMiB };
     await sleep(250);
   }
 }
@@ -143,19 +136,25 @@ async function measure(url: string, nodes: Nodes, keys: number): Promise<void> {
     nodes.start("n4");
     const idle = await atRest(client, nodes, 4);
     say(
-      `3 nodes become 4, idle: ${(idle.ms / 1000).toFixed(1)} s, ${idle.cpu} s of CPU; largest node ${beforeMiB} MiB before, ${idle.peakMiB} MiB at most`,
+      `3 nodes become 4, idle: ${(idle.ms / 1000).toFixed(1)} s; largest node ${beforeMiB} MiB before, ${idle.peakMiB} MiB at most`,
     );
     for (const what of ["warm-up", "requests without a move"]) {
-      const [stop, cpuBefore] = [startLoad(client, keys), nodes.cpuSeconds()];
+      const stop = startLoad(client, keys);
       await sleep(quietMs);
-      say(`${what}: ${await stop()}; ${(nodes.cpuSeconds() - cpuBefore).toFixed(1)} s of CPU`);
+      say(`${what}: ${await stop()}`);
     }
-    let stop = async (): Promise<string> => "the move was too short to be seen";
-    nodes.start("n5");
-    const busy = await atRest(client, nodes, 5, () => void (stop = startLoad(client, keys)));
-    say(
-      `4 nodes become 5, under requests: ${(busy.ms / 1000).toFixed(1)} s, ${busy.cpu} s of CPU, ${busy.peakMiB} MiB at most; ${await stop()}`,
-    );
+    const changes = [
+      ["4 nodes become 5", 5, async () => nodes.start("n5")],
+      ["5 nodes become 4", 4, () => client.admin.remove("n4", { timeoutMs: 3_600_000 })],
+    ] as const;
+    for (const [what, count, change] of changes) {
+      let stop = async (): Promise<string> => "the move was too short to be seen";
+      const [busy] = await Promise.all([
+        atRest(client, nodes, count, () => void (stop = startLoad(client, keys))),
+        change(),
+      ]);
+      say(`${what}, under requests: ${(busy.ms / 1000).toFixed(1)} s, ${busy.peakMiB} MiB at most; ${await stop()}`);
+    }
   } finally {
     await client.close();
   }

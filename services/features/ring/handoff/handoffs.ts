@@ -6,7 +6,7 @@ import type { RingStatus } from "#machines/protocol/ring-status";
 import type { NodeProgress, RingAnswer, RingAsk, RingVerdict } from "#machines/protocol/ring-transfer";
 import type { Settings } from "#machines/protocol/settings";
 import type { Tracer } from "../../../runtime/tracer.ts";
-import type { Replica } from "../replica/replica.ts";
+import { pageRecords, type Replica } from "../replica/replica.ts";
 import type { RingView } from "../ring-view.ts";
 import { Handoff, type HandoffHost, nothingAcknowledged } from "./handoff.ts";
 import { NodeCalls } from "./node-calls.ts";
@@ -34,8 +34,9 @@ export interface HandoffsOptions {
 }
 
 /** While clients use the ring, each running handoff of a node pauses this many times as long as its last step took, but at most `maxPauseMs`. */
-const pauseFactor = 3;
+const pauseFactor = 4;
 const maxPauseMs = 100;
+const busyBatchSize = 32;
 const refused: RingVerdict = { kind: "refused" };
 
 export class Handoffs {
@@ -58,6 +59,7 @@ export class Handoffs {
     this.#host = {
       ...{ self, clock, tracer, replica, settings, view, countSent, calls: this.calls, sleeps: new Sleeps(clock) },
       pauseMs: (workMs) => (options.isBusy() ? Math.min(maxPauseMs, workMs * pauseFactor * this.#running()) : 0),
+      batchSize: () => (options.isBusy() ? busyBatchSize : pageRecords),
       release: () => (this.#releasing = this.#releasing.then(() => release(this.#host, this.#acknowledgedUpTo))),
     };
   }

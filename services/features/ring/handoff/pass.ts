@@ -94,8 +94,13 @@ export class Pass {
   async #sendBatch(): Promise<{ readonly checked: number; readonly sent: number }> {
     const { calls, replica } = this.#ports;
     const versions: KeyVersion[] = [];
+    const size = this.#ports.batchSize();
     for (let run = this.#runs[0], bytes = 0; run !== undefined; run = this.#runs[0]) {
-      const { entries, next } = await replica.page(this.#cursor ?? { segment: run.from, key: "" }, run.to);
+      const { entries, next } = await replica.page(
+        this.#cursor ?? { segment: run.from, key: "" },
+        run.to,
+        size - versions.length,
+      );
       for (const { key, stamp, n, value } of entries) {
         if (n < run.minN) continue;
         versions.push({ key, stamp, n });
@@ -103,7 +108,7 @@ export class Pass {
       }
       this.#cursor = next;
       if (next === null) this.#runs.shift();
-      if (next !== null || versions.length >= pageRecords || bytes > maxPageBytes) break;
+      if (next !== null || versions.length >= size || bytes > maxPageBytes) break;
     }
     if (versions.length === 0) return { checked: 0, sent: 0 };
     const wanted = await calls.ask(this.#to, this.#view, () => ({ kind: "offer", versions }));

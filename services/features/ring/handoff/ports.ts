@@ -16,6 +16,8 @@ export interface HandoffPorts {
   view(): RingView;
   /** How long background work pauses after a step that took `workMs`, so that clients are not slowed down. */
   pauseMs(workMs: number): number;
+  /** The number of entries in a step. Requests wait while a step is processed, so it is small while there are any. */
+  batchSize(): number;
 }
 
 /** Timers for asynchronous loops. After `close`, no sleep ends, which stops the loops. */

@@ -33,7 +33,7 @@ async function reap(ports: HandoffPorts, view: RingView): Promise<void> {
   for (const from of new Set(own.map((block) => block.from))) {
     for (let cursor: Cursor | null = { segment: from, key: "" }; cursor !== null;) {
       const beganMs = clock.now();
-      const { entries, next } = await replica.page(cursor, from + blockSegments);
+      const { entries, next } = await replica.page(cursor, from + blockSegments, ports.batchSize());
       for (const { key, stamp, n, value } of entries)
         if (value === null && stamp.ms < beforeMs) expired.push({ key, stamp, n });
       cursor = next;

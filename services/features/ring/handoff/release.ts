@@ -1,6 +1,6 @@
 /** Deletes the entries that this node does not own, once every owner has acknowledged them. */
 import type { NodeName } from "#machines/protocol/identifiers";
-import { type Cursor, pageRecords } from "../replica/replica.ts";
+import type { Cursor } from "../replica/replica.ts";
 import type { Block } from "../replica/sum-tree.ts";
 import type { HandoffPorts } from "./ports.ts";
 
@@ -27,7 +27,7 @@ export async function release(ports: HandoffPorts, upTo: AcknowledgedUpTo): Prom
   for (const range of new Set(releasable.map(({ from }) => view.rangeOf(from)))) {
     let cursor: Cursor | null = { segment: range * view.segmentsPerRange, key: "" };
     while (cursor !== null) {
-      const { entries, next } = await replica.page(cursor, (range + 1) * view.segmentsPerRange);
+      const { entries, next } = await replica.page(cursor, (range + 1) * view.segmentsPerRange, ports.batchSize());
       cursor = next;
       // A write or a new ring may have arrived meanwhile, so each entry is checked again.
       for (const { key } of entries)
@@ -37,7 +37,7 @@ export async function release(ports: HandoffPorts, upTo: AcknowledgedUpTo): Prom
             .some((block) => block.n === n && isReleasable(ports, upTo, block)),
         );
       removed += entries.length;
-      if (removed < pageRecords) continue;
+      if (removed < ports.batchSize()) continue;
       await replica.durable();
       await sleeps.sleep(ports.pauseMs(clock.now() - beganMs));
       [removed, beganMs] = [0, clock.now()];

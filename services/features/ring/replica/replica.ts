@@ -164,8 +164,9 @@ export class Replica {
   async page(
     { segment, key }: Cursor,
     to: number,
+    limit = pageRecords,
   ): Promise<{ readonly entries: readonly RingEntry[]; readonly next: Cursor | null }> {
-    const { records, isLast } = await this.#scan({ partition: slotOf(segment), key }, slotOf(to), pageRecords);
+    const { records, isLast } = await this.#scan({ partition: slotOf(segment), key }, slotOf(to), limit);
     const entries = records.map(({ key: found, entry }) => {
       if (entry === null) throw this.#damaged();
       return { key: found, stamp: entry.stamp, n: entry.n ?? defaultReplicas, value: entry.value };
