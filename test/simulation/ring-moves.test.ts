@@ -38,7 +38,7 @@ interface PlantedBug {
 
 const bugs: readonly PlantedBug[] = [
   {
-    ...{ bug: "requests ignore the former owners during a move", judge: "ring-lost", events: ["join"], seed: 1 },
+    ...{ bug: "requests ignore the former owners during a move", judge: "ring-lost", events: ["join"], seed: 23 },
     plant: () =>
       wrap(
         RequestSupervisor.prototype,
@@ -50,7 +50,7 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a handoff ends before it has sent anything", judge: "ring-lost", events: ["remove"], seed: 3 },
+    ...{ bug: "a handoff ends before it has sent anything", judge: "ring-lost", events: ["remove"], seed: 4 },
     plant: () => void vi.spyOn(Pass.prototype, "step").mockResolvedValue(null),
   },
   {
@@ -78,7 +78,7 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a restarted node is given nothing", judge: "ring-convergence", events: ["lostRing"], seed: 2 },
+    ...{ bug: "a restarted node is given nothing", judge: "ring-convergence", events: ["lostRing"], seed: 4 },
     plant: () =>
       void vi.spyOn(Handoff.prototype, "restart").mockImplementation(function (this: Handoff) {
         this.sync();

@@ -10,7 +10,15 @@ const three = ["n1", "n2", "n3"];
 
 async function form(settings: Partial<Settings> = {}, upgradedAtMs = 0) {
   const stores = new Map<VnodeDisk, VnodeStore>();
+  /** The sizes of the values in each message of a handoff. */
+  const sent: number[][] = [];
   const cluster = new Cluster({
+    recode: (batch) => {
+      for (const one of batch.messages)
+        if (one.type === "ringAsk" && one.body.kind === "store")
+          sent.push(one.body.entries.map(({ value }) => value?.length ?? 0));
+      return batch;
+    },
     ...{ seed: 1, nodes: 4, ensembles: {}, members: three, settings, upgradedAtMs },
     vnodes: (disk, defer) => stores.set(disk, new MemoryVnodeStore({ disk, defer })).get(disk) as VnodeStore,
   });
@@ -39,7 +47,7 @@ async function form(settings: Partial<Settings> = {}, upgradedAtMs = 0) {
       ] as const)
         cluster.network[how](from, to);
   };
-  return { cluster, api, ring: api.ring<string>("b"), pass, run, copies, storeOf, cutOff };
+  return { cluster, api, ring: api.ring<string>("b"), pass, run, copies, storeOf, cutOff, sent };
 }
 
 describe("a replica that has missed a write", () => {
@@ -97,6 +105,20 @@ describe("a damaged record", () => {
     expect(disk.get(name ?? "")).not.toBe(damaged);
     expect(copies("n1")).toEqual(copies("n2"));
     expect(cluster.node("n1")?.status().ring).toMatchObject({ state: "settled", keys: 1 });
+  });
+});
+
+describe("a large value", () => {
+  it("is handed off alone, because it may fill a message", async () => {
+    const { cluster, ring, run, pass, sent } = await form();
+    cluster.crash("n3");
+    for (let key = 0; key < 20; key += 1) await run(() => ring.put(`k${key}`, "v".repeat(key % 5 === 0 ? 300_000 : 1)));
+    cluster.start("n3");
+    await pass(3000);
+    expect(cluster.node("n3")?.status().ring?.keys).toBe(20);
+    expect(new Set(sent.filter((sizes) => Math.max(...sizes) > 300_000).map(({ length }) => length))).toEqual(
+      new Set([1]),
+    );
   });
 });
 
