@@ -20,6 +20,13 @@ async function form(nodes: readonly string[]): Promise<ProcessCluster> {
   return clusters.at(-1) as ProcessCluster;
 }
 
+/** Calls `act` for all keys, a few at a time, so that a slow machine does not time out on a burst. */
+async function forKeys<T>(act: (key: string) => Promise<T>): Promise<T[]> {
+  const results: T[] = [];
+  for (let at = 0; at < keys.length; at += 25) results.push(...(await Promise.all(keys.slice(at, at + 25).map(act))));
+  return results;
+}
+
 /** Writes ascending numbers, and deletes some keys. Each key has one writer, so its last acknowledged write is known. */
 class Workload {
   readonly wrong: string[] = [];
@@ -37,11 +44,11 @@ class Workload {
   }
 
   async writeAll(): Promise<void> {
-    await Promise.all(keys.map((key) => eventually(`${key} is written`, () => this.#write(key))));
+    await forKeys((key) => eventually(`${key} is written`, () => this.#write(key)));
   }
 
   async readAll(): Promise<void> {
-    await Promise.all(keys.map((key) => eventually(`${key} is read`, () => this.#read(key))));
+    await forKeys((key) => eventually(`${key} is read`, () => this.#read(key)));
     if (this.wrong.length > 0) throw new Error(`reads returned ${this.wrong.join("; ")}`);
   }
 
@@ -105,7 +112,7 @@ async function expectOnOwners(cluster: ProcessCluster, nodes: readonly string[])
     eventually(`the owners of ${key} reply`, async () =>
       (await ring.ping(key).catch(() => undefined))?.map(({ node }) => node).sort(),
     );
-  const owners = await Promise.all(keys.map(ownersOf));
+  const owners = await forKeys(ownersOf);
   const holders = new Map(keys.map((key) => [key, [] as string[]]));
   const stamps = new Set<string>();
   await Promise.all(nodes.map((node) => cluster.kill(node)));
@@ -183,7 +190,7 @@ describe.skipIf(findNatsServer() === undefined)("the ring under writes", () => {
     const restore = await target.run("restore", file, "--json");
     expect(JSON.parse(restore.stdout)).toMatchObject({ ringEntries: live.length, ringEntriesOutdated: 1 });
     const expected = keys.map((key) => (key === live[0] ? "newer" : workload.valueOf(key)));
-    expect(await Promise.all(keys.map((key) => restored.ring("b").read(key)))).toEqual(expected);
+    expect(await forKeys((key) => restored.ring("b").read(key))).toEqual(expected);
     expect(await restored.ring(atom("é"), { n: 1 }).read("\ufeffü")).toEqual(new Map([[1, new Uint8Array(400_000)]]));
 
     // Three of four nodes have a majority of each key's replicas.
@@ -193,8 +200,6 @@ describe.skipIf(findNatsServer() === undefined)("the ring under writes", () => {
       expect(await source.dump(join(source.directory, node), dump)).toMatchObject({ code: 0 });
       expect(await target.run("restore", dump, "--ring-only")).toMatchObject({ code: 0 });
     }
-    expect(await Promise.all(keys.map((key) => restored.ring("b").read(key)))).toEqual(
-      keys.map((key) => workload.valueOf(key)),
-    );
+    expect(await forKeys((key) => restored.ring("b").read(key))).toEqual(keys.map((key) => workload.valueOf(key)));
   }, 600_000);
 });
