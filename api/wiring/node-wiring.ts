@@ -1,4 +1,5 @@
 /** Assembles a node from the production storage, clock and log, on the bus that the caller provides. */
+import { existsSync } from "node:fs";
 import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";
 import { makeSettings, restartWaitMs } from "#machines/protocol/settings";
@@ -7,6 +8,7 @@ import { createNode } from "#services/node/node";
 import type { NodeOptions, QuorateNode } from "#machines/protocol/public-types";
 import { openIfVolatile } from "#services/storage/backend";
 import { DirectoryLock } from "#services/storage/lock/directory-lock";
+import { metadataFileNames } from "#services/storage/metadata-file";
 import { openStorage, openVnodes } from "#services/storage/open";
 import { logOf, type MakeBus } from "./assemble-client.ts";
 import { watchEventLoop } from "./event-loop.ts";
@@ -28,6 +30,8 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
     const { backend: given = "level" } = options;
     const db = typeof given === "function" ? await openIfVolatile(given, dataDir) : undefined;
     const backend = db === undefined ? given : "memory";
+    if (backend === "memory" && metadataFileNames.some((file) => existsSync(`${dataDir}/${file}`)))
+      log.write("warn", `${dataDir} holds the data of a node, but the backend is not permanent and ignores it`);
     // The node locks its directory before it serves any request. It keeps the lock while it reopens its store after a disk error.
     if (backend !== "memory") releaseDirectory = await lock.hold();
     const storage = openStorage({

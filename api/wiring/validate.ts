@@ -43,8 +43,9 @@ export function checkNodeOptions(options: NodeOptions): void {
   if (options.join !== undefined && options.members !== undefined) refuse("members and join exclude each other");
   for (const [ensemble, config] of Object.entries(options.ensembles ?? {})) checkEnsemble(ensemble, config);
   checkModifiers(options.modifiers);
-  if (typeof options.backend === "object") refuse("backend takes a function that returns the database, not an object");
-  if (typeof options.backend !== "function") checkChoice("backend", options.backend, backends);
+  const { backend = "level" } = options;
+  if (typeof backend !== "function" && !backends.includes(backend))
+    refuse(`backend takes ${backends.join(", ")}, or a function that returns a database, not ${formatOption(backend)}`);
   checkChoice("logLevel", options.logLevel, logLevels);
   if (options.thread !== undefined && typeof options.thread !== "boolean") refuse("thread takes true or false");
   checkLogger(options.log);

@@ -46,7 +46,7 @@ async function verify(dir: string, options: VerifyFlags, terminal: Terminal): Pr
     `${dir} is damaged (${count} ${count === 1 ? "finding" : "findings"}): ${
       isRefused
         ? "put back the newest facts.a and facts.b, or remove the node from the cluster and let it join again with an empty directory"
-        : "start the node; what it lost it fetches from the other replicas before it is trusted again"
+        : "start the node, which fetches what it has lost from the other replicas. Without another replica, restore those keys from a backup"
     }`,
   );
 }

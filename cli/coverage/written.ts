@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join, relative, resolve, sep } from "node:path";
 import type { WrittenResult } from "#coverage/emit/report";
 import { aliasConfig, missingImport } from "./alias.ts";
 
@@ -35,8 +35,13 @@ export async function runWritten(path: string, runner: "vitest" | "node:test", b
       message: "vitest is not installed in your project, so it was not run",
       config: "",
     };
+  // vitest runs every file whose path contains the given one, such as the same test in another package.
+  const glob = relative(root, file)
+    .replaceAll(sep, "/")
+    .replaceAll(/[()[\]{}*?!+@|^$]/g, "\\$&");
+  const others = [`*/**/${glob}`, `**/?*${glob}`, `**/*${glob}?*`].map((pattern) => `--exclude=${pattern}`);
   const run = (): Promise<Ended> =>
-    execute([vitest, "run", file, "--root", root, "--reporter=tap-flat", "--coverage.enabled=false"], root);
+    execute([vitest, "run", file, ...others, "--root", root, "--reporter=tap-flat", "--coverage.enabled=false"], root);
   const first = resultOf(path, await run());
   const config = join(root, "vitest.config.mjs");
   const missing = first.passed ? null : missingImport(first.message);

@@ -212,6 +212,7 @@ describe("quorate verify", () => {
     mkdirSync(join(root, "empty"));
     expect(await run(join(root, "empty"), "--json")).toMatchObject({ code: 2, out: "" });
     expect((await run(join(root, "nowhere"))).err).toMatch(/is not the data directory of a node/);
+    expect((await run(join(dir, "facts.a"))).err).toMatch(/is not the data directory of a node/);
     expect((await run()).code).toBe(2);
   });
 

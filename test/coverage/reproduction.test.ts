@@ -1,6 +1,6 @@
 /** A written file passes in a new process, its report counts only what it asserts, and it notices assignments that often change nothing. */
 import { spawnSync } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assign, createMachine } from "xstate";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -42,6 +42,19 @@ it("asserts what a guard or an action changes in place, however late it first do
   expect(text).toContain('chart.is("b", { now: { checks: 1 } });');
   expect(text).toContain('now: { seen: new Set(["x"]) }');
   expect([status, text.includes("it.skip")]).toEqual([0, false]);
+});
+
+it("runs only its own file, although vitest matches a path as a substring", () => {
+  const failing = 'import { it } from "vitest";\nit("other", () => { throw new Error("other"); });\n';
+  for (const folder of ["old/[t]", "my[t]"]) {
+    mkdirSync(join(dir, folder), { recursive: true });
+    writeFileSync(join(dir, folder, "door.coverage.test.mjs"), failing);
+  }
+  const source = 'export const door = createMachine({ initial: "a", states: { a: { on: { GO: "b" } }, b: {} } });';
+  writeFileSync(join(dir, "door.mjs"), `import { createMachine } from "xstate";\n${source}`);
+  const args = [main, "coverage", "door.mjs", "--out", "[t]", "--runner", "vitest"];
+  const { status, stdout } = spawnSync(process.execPath, args, { cwd: dir, encoding: "utf8" });
+  expect([status, stdout.includes("other"), stdout.includes("skip")]).toEqual([0, false, false]);
 });
 
 it("lets a file of an earlier release omit a collection that changed in place, and nothing else", () => {

@@ -73,6 +73,14 @@ it("refuses the directory of another backend, and loses nothing", async () => {
   ]);
 });
 
+it("warns that a backend in memory ignores the data of its directory", async () => {
+  await readThenWrite("ignored", undefined);
+  const said: string[] = [];
+  const log = (_level: string, message: string) => void said.push(message);
+  await (await start("ignored", () => new MemoryLevel(), { log })).stop();
+  expect(said).toContainEqual(expect.stringContaining("is not permanent and ignores it"));
+});
+
 const saying = (supports: object) => (location: string) => {
   const db = lmdb(location);
   Object.assign(db.supports, supports);
@@ -87,7 +95,8 @@ it.each<[string, unknown, Partial<NodeOptions>?]>([
   ["must return an abstract-level database", () => undefined],
   ["not a promise", async () => new MemoryLevel()],
   ["no licence", () => expect.unreachable("no licence")],
-  ["backend takes", new MemoryLevel()],
+  ["or a function that returns a database", new MemoryLevel()],
+  ["or a function that returns a database", "rocks"],
   ["leave out thread or backend", lmdb, { thread: true }],
 ])("refuses a backend with the message %j, and leaves nothing", async (text, backend, more) => {
   const refusal = { code: "CONFIG", message: expect.stringContaining(text) };

@@ -2,6 +2,7 @@
 import type { RingEntry } from "#machines/protocol/ring-transfer";
 import { lossMark } from "#machines/protocol/vnode-store";
 import { openReadCopy, openTempDirectory } from "../../storage/check/read-copy.ts";
+import { isStore } from "../../storage/check/store-check.ts";
 import { eachRecord } from "../../storage/database.ts";
 import { checkTables } from "../../storage/leveldb/salvage.ts";
 import { nodeFiles } from "../../storage/node-files.ts";
@@ -20,7 +21,7 @@ export async function hasRingEntries(dir: string): Promise<boolean> {
 /** A key may occur more than once. @throws QuorateError LOCKED if a node uses the directory. */
 export async function* readRingEntries(dir: string): AsyncGenerator<RingDumpItem> {
   const path = `${dir}/ring`;
-  if ((await nodeFiles.list(path)).length === 0) return;
+  if (!(await isStore(dir)) || (await nodeFiles.list(path)).length === 0) return;
   const temp = await openTempDirectory(dir);
   try {
     let isDamaged = false;

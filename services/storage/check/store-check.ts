@@ -35,7 +35,10 @@ interface Check extends Required<CheckOptions> {
 
 /** Whether `dir` contains any of the files of a node's data directory. */
 export async function isStore(dir: string, files: Files = nodeFiles): Promise<boolean> {
-  const names = await files.list(dir);
+  const names = await files.list(dir).catch((error: NodeJS.ErrnoException): string[] => {
+    if (error.code === "ENOTDIR") return [];
+    throw error;
+  });
   return [...metadataFileNames, "high-water", "objects"].some((name) => names.includes(name));
 }
 
