@@ -8,8 +8,16 @@ import type { Cluster } from "../cluster.ts";
 import { absent } from "./judge.ts";
 import type { KeyHistory } from "./key-history.ts";
 
-/** Describes the first key whose copies have not converged. If all have, judges their values, and returns null. */
-export function judgeDisks(cluster: Cluster, members: readonly NodeName[], history: KeyHistory): string | null {
+/**
+ * Describes the first key whose copies have not converged. If all have, judges their values, and returns null.
+ * @param isUpgraded records of the old layout do not store their `n`, so a key of five replicas may keep only its first three or four.
+ */
+export function judgeDisks(
+  cluster: Cluster,
+  members: readonly NodeName[],
+  history: KeyHistory,
+  isUpgraded: boolean,
+): string | null {
   const ring = storedKnowledge(cluster.host(members[0] ?? "").disk.manager).state?.members.ring ?? null;
   if (ring === null) return "there is no ring";
   const copies = new Map<string, { readonly node: NodeName; readonly value: string }[]>();
@@ -24,7 +32,8 @@ export function judgeDisks(cluster: Cluster, members: readonly NodeName[], histo
   for (const key of history.keys) {
     const found = copies.get(keyText({ bucket: "bucket", key })) ?? [];
     const first = firstPartition(hashOf({ bucket: "bucket", key }), ring.partitions);
-    const owners = [...new Set(primaryPartitions(ring, first, history.replicasOf(key)).map((at) => ring.owners[at]))];
+    const n = Math.min(history.replicasOf(key), isUpgraded ? Math.max(3, found.length) : Infinity);
+    const owners = [...new Set(primaryPartitions(ring, first, n).map((at) => ring.owners[at]))];
     const value = found[0]?.value ?? absent;
     const isPlaced = found.length === owners.length && found.every((one) => owners.includes(one.node));
     if (found.length > 0 && !(isPlaced && found.every((one) => one.value === value)))

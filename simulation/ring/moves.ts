@@ -112,7 +112,7 @@ class RingMoves {
     let difference: string | null = null;
     await this.#until(
       () => `the replicas converge (${difference})`,
-      () => (difference = judgeDisks(cluster, this.#members, history)) === null,
+      () => (difference = judgeDisks(cluster, this.#members, history, this.#isUpgraded)) === null,
     );
   }
 
@@ -145,6 +145,8 @@ class RingMoves {
     await this.#pass(2 * lateMs);
     if (event === "outage") this.#history.burst("write");
     if (!losesData) await this.#pass(absenceMs);
+    // An earlier crash in a transfer may have scheduled a start of the node.
+    if (losesData) cluster.crash(node);
     if (event === "lostDisk") cluster.replaceDisk(node);
     if (losesData) cluster.host(node).vnodeDisk.clear();
     heal?.();
