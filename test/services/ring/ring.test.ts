@@ -29,7 +29,7 @@ afterEach(() => {
 });
 
 const by = (answers: readonly VnodeAnswer[], field: keyof VnodeAnswer): unknown[] =>
-  answers.map((answer) => answer[field]).sort((one, other) => (String(one) < String(other) ? -1 : 1));
+  answers.map((answer) => answer[field]).sort((one, other) => (JSON.stringify(one) < JSON.stringify(other) ? -1 : 1));
 
 async function failure(promise: Promise<unknown>): Promise<RingError> {
   const error = await cluster.result(promise).then(
