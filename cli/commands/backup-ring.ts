@@ -146,6 +146,10 @@ export async function restoreRingLine(client: QuorateClient, line: RingLine, tim
       isFinal ? end : "UNAVAILABLE",
       `writing ${JSON.stringify(line.ring)} to the ring failed: ${why}`,
     );
-  }, timeoutMs);
+  }, timeoutMs).catch((error: unknown) => {
+    if (!(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
+    const advice = "Some replicas may have it. The restore of the ring is not finished, and can be repeated";
+    throw new QuorateError("UNKNOWN_OUTCOME", `${error.message}. ${advice}`, { cause: error });
+  });
   return isWritten;
 }

@@ -68,6 +68,8 @@ async function restoreFrom(
   const { sha256 } = checked;
   const found = options.ringOnly === true ? [] : checked.ensembles;
   if (options.ringOnly === true && checked.omits.includes("ring")) throw new UsageError(`${file} has no ring`);
+  if (options.ringOnly === true && Object.keys(names).length > 0)
+    throw new UsageError("--as renames an ensemble, but --ring-only restores none");
   const unknown = Object.keys(names).find((name) => !found.some(({ ensemble }) => ensemble === name));
   if (unknown !== undefined) throw new UsageError(`${file} has no ensemble ${unknown}`);
   const saved = options.access === true ? checked.access : undefined;
@@ -116,9 +118,17 @@ async function restoreFrom(
       ensembles: targets,
       ...written,
       ...rules,
-      notRestored: notRestored(checked, access),
+      notRestored: [...skippedBy(options, checked), ...notRestored(checked, access)],
     });
   });
+}
+
+/** The parts of the file that the command line has left out. */
+function skippedBy({ ring = true, ringOnly }: RestoreOptions, { ensembles, omits }: CheckedBackup): string[] {
+  return [
+    ...(ringOnly === true ? ensembles.map(({ ensemble }) => `the ensemble ${ensemble}, because of --ring-only`) : []),
+    ...(ring || omits.includes("ring") ? [] : ["the ring, because of --no-ring"]),
+  ];
 }
 
 function notRestored({ omits, access: saved }: CheckedBackup, access: AccessPlan | undefined): string[] {

@@ -199,6 +199,7 @@ describe.skipIf(findNatsServer() === undefined)("the ring under writes", () => {
       await source.kill(node);
       expect(await source.dump(join(source.directory, node), dump)).toMatchObject({ code: 0 });
       expect(await target.run("restore", dump, "--ring-only")).toMatchObject({ code: 0 });
+      expect((await target.run("restore", dump, "--no-ring")).stdout).toContain("the ring, because of --no-ring");
     }
     expect(await forKeys((key) => restored.ring("b").read(key))).toEqual(keys.map((key) => workload.valueOf(key)));
   }, 600_000);

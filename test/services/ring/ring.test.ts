@@ -141,6 +141,20 @@ describe("a caller", () => {
     expect(await failure(ring.put("k", 1, { timeoutMs: 100 }))).toMatchObject({ code: "UNKNOWN_OUTCOME" });
   });
 
+  it("probes a silent node once for many requests, and then sends them to another one", async () => {
+    const cluster = await start();
+    const ring = cluster.client().ring("b");
+    await cluster.result(ring.put("first", 0));
+    let [locates, silent] = [0, ""];
+    cluster.loses = (channel, { sender, messages }) => {
+      if (sender === "app" && channel.kind === "client") silent ||= channel.node;
+      if (sender === "app") locates += messages.filter(({ type }) => type === "locate").length;
+      return sender === silent;
+    };
+    await cluster.result(Promise.all(Array.from({ length: 50 }, (_, n) => ring.put(`k${n}`, n))));
+    expect([silent !== "", locates < 5]).toEqual([true, true]);
+  });
+
   it("is told at once when there are refusals enough", async () => {
     const failing = (): MemoryVnodeStore => {
       const store = new MemoryVnodeStore();

@@ -174,7 +174,8 @@ export class RingRequests {
       // A node that has answered other requests may have failed since.
       if (heardAtMs > sinceMs) return this.#armSilenceTimer(id, call, sent, false, heardAtMs);
       if (!wasProbed) {
-        this.#locate();
+        // Requests that time out together share one probe. A probe for each would swamp a node that is only busy.
+        if (clock.now() - this.#locatedAtMs >= probeTimeoutMs / 4) this.#locate();
         this.#armSilenceTimer(id, call, sent, true, sinceMs);
         return;
       }

@@ -34,6 +34,8 @@ export class SumTree {
   changes = 0;
   /** The blocks that have entries, by first segment. */
   readonly #blocks = new Map<number, Block[]>();
+  /** All blocks as one list, until a block is added or removed. Each status request reads it. */
+  #listed: readonly Block[] | undefined;
 
   get isEmpty(): boolean {
     return this.#blocks.size === 0;
@@ -54,13 +56,14 @@ export class SumTree {
     if (sign > 0) block.changedAt = this.changes += 1;
     if (leaf.entries === 0) block.segments.delete(segment);
     if (block.entries > 0) return;
+    this.#listed = undefined;
     const others = this.#blocks.get(block.from)?.filter((one) => one !== block) ?? [];
     if (others.length === 0) this.#blocks.delete(block.from);
     else this.#blocks.set(block.from, others);
   }
 
-  blocks(): Block[] {
-    return [...this.#blocks.values()].flat();
+  blocks(): readonly Block[] {
+    return (this.#listed ??= [...this.#blocks.values()].flat());
   }
 
   /** The blocks that overlap the span. */
@@ -98,6 +101,7 @@ export class SumTree {
     if (block === undefined) {
       block = { from, n, sum: new Sum(), entries: 0, tombstones: 0, changedAt: 0, segments: new Map() };
       this.#blocks.set(from, [...blocks, block]);
+      this.#listed = undefined;
     }
     return block;
   }
