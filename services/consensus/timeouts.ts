@@ -53,6 +53,8 @@ export type Timeouts = Pick<PeerTimeouts, "current" | "candidacyDelayMs" | "obse
 export class PeerTimeouts {
   readonly #ports: PeerTimeoutPorts;
   #backoffMs = 0;
+  /** The longest round trip in the election of the promised epoch. It reveals a member whose disk is slower than this node's. */
+  #slowestReplyMs = 0;
   #promisedEpoch: number | null = null;
   /** The time at which this peer promised its epoch; null once the epoch's first commit message has been accepted. */
   #electingSinceMs: number | null = null;
@@ -65,7 +67,10 @@ export class PeerTimeouts {
 
   /** The configured settings, with the timeouts that apply now. */
   current(): Settings {
-    return extendTimeouts(this.#ports.settings(), this.#extensionMs());
+    const settings = extendTimeouts(this.#ports.settings(), this.#extensionMs());
+    // A member answers a question of an exchange after two waits for its disk, and a question of an election after one.
+    const slowMemberMs = Math.min(maxExtensionMs, 2 * (this.#slowestReplyMs - coveredDiskMs));
+    return slowMemberMs <= 0 ? settings : { ...settings, exchangeTimeoutMs: settings.exchangeTimeoutMs + slowMemberMs };
   }
 
   /**
@@ -87,6 +92,7 @@ export class PeerTimeouts {
     if (promised.epoch !== this.#promisedEpoch) {
       if (this.#electingSinceMs !== null) this.#backOff();
       this.#promisedEpoch = promised.epoch;
+      this.#slowestReplyMs = 0;
       this.#electingSinceMs = promised.epoch === 0 ? null : this.#ports.clock.now();
     }
     const isCommitted = fact.epoch === promised.epoch && (fact.leader !== self || leadership.committedSeq > 0);
@@ -97,6 +103,7 @@ export class PeerTimeouts {
 
   /** Records the round trip of a reply in an election. A reply that comes after the timeout raises the backoff to that round trip. */
   replied(roundTripMs: number): void {
+    this.#slowestReplyMs = Math.max(this.#slowestReplyMs, Math.ceil(roundTripMs));
     if (roundTripMs > this.current().quorumTimeoutMs)
       this.#backoffMs = Math.min(maxExtensionMs, Math.max(this.#backoffMs, Math.ceil(roundTripMs)));
   }

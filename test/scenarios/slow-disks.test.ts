@@ -39,6 +39,12 @@ test.each([[[100, 100, 100]], [[300, 300, 300]], [[1000, 1000, 1000]], [[0, 500,
   },
 );
 
+test("a leader finishes its sync although a much slower disk than its own answers the exchange", async () => {
+  const fsyncMs = [100, 1000] as const;
+  const { violations } = await simulate({ seed: 3825, nodes: 3, minutes: 0.1, fsyncMs, stopAtFirst: true });
+  expect(violations).toEqual([]);
+});
+
 test("a leader is elected over a network whose round trip exceeds quorumTimeoutMs", async () => {
   const s = beginStory("slow network");
   await s.leader();
