@@ -9,7 +9,7 @@ const defaultParts: readonly Part[] = ["throughput", "sizes", "failover", "start
 
 const everySystem = systems.map(({ name }) => name).join(",");
 
-export const help = `usage: npm run bench -- [options]     at most 10 minutes; L is a list, like a,b
+export const help = `usage: npm run bench -- [options]     about 13 minutes; L is a list, like a,b
   --parts L             default ${defaultParts.join(",")}; also warm-up,stop,scale
   --systems L           default ${everySystem}
                         limit: a replicated, fsynced put without logic; round-trip: one NATS request

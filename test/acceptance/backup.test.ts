@@ -37,6 +37,10 @@ async function typesUntilSynced(watch: Watch<number>): Promise<string[]> {
   return types;
 }
 
+/** A command prints its progress only if it takes long enough. */
+const withoutProgress = (stderr: string): string =>
+  stderr.replaceAll(/^(reading|writing|restoring)\b.*\d entries.*\n/gm, "");
+
 test.skipIf(findNatsServer() === undefined)(
   `${count} keys, saved while clients write, and restored into a new cluster`,
   async () => {
@@ -57,7 +61,7 @@ test.skipIf(findNatsServer() === undefined)(
     const saved = await first.run("backup", "orders", "--out", file);
     isOver = true;
     await writing;
-    expect([saved.code, saved.stderr]).toEqual([0, ""]);
+    expect([saved.code, withoutProgress(saved.stderr)]).toEqual([0, ""]);
 
     const listing = store.list({}, { limit: 1 });
     await listing.toArray();
@@ -66,7 +70,7 @@ test.skipIf(findNatsServer() === undefined)(
 
     const second = await form("m1");
     const restored = await second.run("restore", file, "--members", "m1");
-    expect([restored.code, restored.stderr]).toEqual([0, ""]);
+    expect([restored.code, withoutProgress(restored.stderr)]).toEqual([0, ""]);
     const again = (await second.client(30_000)).ensemble<number>("orders");
     const entries = await again.list().toArray();
     // With cursors from before the restore, a list goes on, and a watch begins anew.

@@ -81,7 +81,7 @@ it("counts Quorate's own machines in every thread, and tells of those that never
   expect(counted()).toHaveLength(2);
   const { out } = await merge("--merge", at("seen"));
   expect(out).toMatch(/^peer: states \d\d of \d\d/m);
-  expect(out).toMatch(/^request: states 0 of 6 /m);
+  expect(out).toMatch(/^request: states 0 of 7 /m);
   const page = await merge("--merge", at("seen"), "--report", "html");
   expect(page.out).toMatch(/^<!doctype html>[^]*<h2>peer<\/h2>/);
 });
