@@ -188,9 +188,13 @@ const cases: readonly Case[] = [
   },
   {
     name: "a segment, with a checksum that fits",
-    stop: "SIGKILL",
+    stop: "SIGTERM",
     was: "leader",
-    damage: (dir) => flipPage(dir, { ...page, kind: "segment", sealed: true }),
+    // The start is that after a kill. A real kill would leave the key in the log, whose replay would replace the damaged entry.
+    damage: async (dir) => {
+      rmSync(join(dir, "closed"));
+      await flipPage(dir, { ...page, kind: "segment", sealed: true });
+    },
     noticed: /segments of the tree are missing from the object store, or are older/,
   },
   {
