@@ -22,7 +22,11 @@ function rateAt(points: readonly PointRow[], operation: Operation, size: number,
 export function warmUpTable(rows: readonly WarmUpRow[]): string[] {
   if (rows.length === 0) return [];
   return [
-    ...["", "**Puts a second in each of the first five periods of --seconds**, 256 callers; after an election two nodes are left", ""],
+    ...[
+      "",
+      "**Puts a second in each of the first five periods of --seconds**, 256 callers; after an election two nodes are left",
+      "",
+    ],
     "| | after | 1 | 2 | 3 | 4 | 5 | steady |",
     "|---|---|---:|---:|---:|---:|---:|---:|",
     ...rows.map(({ system, after, first, steady }) => tableLine([system, after, ...first, steady])),
