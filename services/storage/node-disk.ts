@@ -1,4 +1,4 @@
-/** A store's disk in a directory, with LevelDB or with the user's backend. store.ts lists the directory's content. */
+/** A store's disk in a directory, with LevelDB or with the user's backend. docs/OPERATIONS.md lists the directory's content. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { SpillHandle, Storage } from "#machines/protocol/ports";
 import { backendFolder, openBackend, type OwnBackend } from "./backend.ts";

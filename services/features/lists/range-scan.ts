@@ -17,7 +17,7 @@ export interface SliceRequest extends KeyScan {
   settledEpoch(): number;
 }
 
-/** A scan does not read values that are in the value log. It counts each of them as this many bytes, which is a lower bound for their size. */
+/** A scan does not read large values, which stay in the log. It counts each as this many bytes, which decides only where a slice ends. */
 const unreadBytes = 8192;
 /** A slice ends after this many keys even if all of them are tombstones. */
 const maxScanned = 4 * maxListed;
