@@ -37,11 +37,11 @@ export const chromiumTool: Tool = {
   // The program reads the resources of chromium-common from its own directory, so that package is needed even if it is installed.
   packages: ["chromium-headless-shell", "chromium-common", "fonts-dejavu-core"],
   packaged: "usr/lib/chromium/chromium-headless-shell",
-  environment: { FONTCONFIG_FILE: "$root/fonts.conf" },
+  environment: { FONTCONFIG_FILE: "$root/fonts.conf", XDG_CACHE_HOME: "$root/cache" },
   files: {
     "fonts.conf": `<fontconfig>
   <dir prefix="relative">usr/share/fonts</dir>
-  <cachedir prefix="relative">font-cache</cachedir>
+  <cachedir prefix="xdg">fontconfig</cachedir>
   <include prefix="relative" ignore_missing="yes">etc/fonts/conf.avail</include>
 </fontconfig>
 `,
