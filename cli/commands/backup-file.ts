@@ -86,6 +86,7 @@ export function entryLine(key: string, bytes: Uint8Array, ttlMs: number | undefi
 
 /** What is written at a time, characters. */
 const blockLength = 2 ** 20;
+const minBlockLength = 4096;
 
 /** A regular file gets the name `path` only when all of it is on disk. @returns how many lines there were. */
 export function writeBackup(
@@ -146,9 +147,12 @@ export async function openBackup(path: string, progress?: Progress): Promise<Che
       if ("ensemble" in line) ensembles.push(line);
     async function* lines(): AsyncGenerator<BackupLine> {
       let again = "";
-      progress?.begin("restoring", (await file.stat()).size);
+      const { size } = await file.stat();
+      progress?.begin("restoring", size);
+      // The progress advances with each block, so a small file is read in small blocks.
+      const length = Math.min(blockLength, Math.max(minBlockLength, Math.ceil(size / 100)));
       try {
-        yield* checkedLines(name, counted(chunksOf(file), progress), (hash) => (again = hash));
+        yield* checkedLines(name, counted(chunksOf(file, length), progress), (hash) => (again = hash));
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
       }
@@ -190,9 +194,9 @@ async function* counted(chunks: AsyncIterable<Buffer>, progress: Progress | unde
   }
 }
 
-async function* chunksOf(file: FileHandle): AsyncGenerator<Buffer> {
+async function* chunksOf(file: FileHandle, length = blockLength): AsyncGenerator<Buffer> {
   for (let position = 0; ;) {
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(blockLength), 0, blockLength, position);
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, position);
     if (bytesRead === 0) return;
     position += bytesRead;
     yield buffer.subarray(0, bytesRead);
