@@ -1,6 +1,6 @@
 /**
  * `npm run bench:ring-transfer`: two nodes join three that hold the ring's keys, the first on an idle cluster and the second under requests, and one is removed. Reports the
- * time of the move, the nodes' memory, the latency of requests before and during it, and the traffic at rest.
+ * time of the move, the nodes' memory, the latency of requests before, during and after it, and the traffic at rest.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -18,7 +18,8 @@ const { values } = parseArgs({
   options: {
     keys: { type: "string", default: "20000,200000" },
     rate: { type: "string", default: "200" },
-    seconds: { type: "string", default: "10" },
+    seconds: { type: "string", default: "20" },
+    set: { type: "string", multiple: true, default: [] },
     "no-traffic": { type: "boolean", default: false },
     help: { type: "boolean", default: false },
   },
@@ -26,9 +27,11 @@ const { values } = parseArgs({
 const help = `usage: npm run bench:ring-transfer -- [options]
   --keys L      list of sizes, default 20000,200000
   --rate N      requests a second, half of them writes, default 200
-  --seconds S   the measurements of latency and traffic without a move, default 10
+  --seconds S   the measurements of latency and traffic without a move, default 20
+  --set K=V     a setting of the nodes, for example ringHandoffRate=1000
   --no-traffic  skips the measurement of traffic, which takes a minute`;
 const [rate, quietMs] = [Number(values.rate), Number(values.seconds) * 1000];
+const [pollMs, warmUpMs] = [500, 10_000];
 const value = new Uint8Array(128).fill(7);
 
 class Nodes {
@@ -44,6 +47,7 @@ class Nodes {
   start(name: string): void {
     const where = ["--name", name, "--nats", this.#url, "--cluster", "bench", "--data", join(this.#dir, name)];
     const args = [resolve(import.meta.dirname, "../cli/main.js"), "node", ...where, "--members", "n1,n2,n3"];
+    args.push(...values.set.flatMap((setting) => ["--set", setting]));
     this.#running.set(name, spawn(process.execPath, args, { stdio: "ignore" }));
   }
 
@@ -62,47 +66,112 @@ class Nodes {
   }
 }
 
-/** Waits until `count` nodes are at rest. @returns the milliseconds since the first of them was not, and the peak of memory. */
-async function atRest(client: QuorateClient, nodes: Nodes, count: number, onMove = (): void => undefined) {
-  let [sinceMs, peakMiB] = [0, 0];
+interface Window {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly peakMiB: number;
+  /** The share of the host's CPU time that was busy, and the share that its hypervisor withheld. */
+  readonly cpu: string;
+}
+
+/** The host's CPU time since its boot, on Linux. */
+function cpuTicks(): { readonly all: number; readonly idle: number; readonly stolen: number } {
+  const ticks = (readFileSync("/proc/stat", "utf8").split("\n")[0] ?? "").split(/ +/).slice(1, 9).map(Number);
+  const [idle = 0, waiting = 0] = ticks.slice(3);
+  return { all: ticks.reduce((sum, one) => sum + one), idle: idle + waiting, stolen: ticks[7] ?? 0 };
+}
+
+function cpuSince(before: ReturnType<typeof cpuTicks>): string {
+  const now = cpuTicks();
+  const [all, idle, stolen] = [now.all - before.all, now.idle - before.idle, now.stolen - before.stolen];
+  return `${Math.round((100 * (all - idle - stolen)) / all)} % busy, ${Math.round((100 * stolen) / all)} % stolen`;
+}
+
+/**
+ * Polls the status as an operator would, until `count` nodes are at rest and `minMs` have passed. The measurements without a move poll too.
+ * @returns the time from the last poll that has shown no move.
+ */
+async function atRest(client: QuorateClient, nodes: Nodes, count: number, minMs = 0): Promise<Window> {
+  const [beganMs, ticks] = [performance.now(), cpuTicks()];
+  let [fromMs, calmMs, peakMiB] = [Infinity, beganMs, 0];
   for (;;) {
+    const askedMs = performance.now();
     const { ring = {}, nodes: members } = await client.status({ timeoutMs: 30_000 });
     const all = members.flatMap((node) => ring[node] ?? []);
-    if (sinceMs === 0 && all.some(({ state }) => state === "moving")) {
-      sinceMs = performance.now();
-      onMove();
-    }
+    if (all.some(({ state }) => state === "moving")) fromMs = Math.min(fromMs, calmMs);
+    calmMs = askedMs;
     peakMiB = Math.max(peakMiB, nodes.memoryMiB());
-    if (
-      members.length === count &&
-      all.length === count &&
-      all.every((one) => one.state === "settled" && one.toHandOff === 0)
-    )
-      return { ms: performance.now() - sinceMs, peakMiB };
-    await sleep(250);
+    const isAtRest = all.length === count && all.every((one) => one.state === "settled" && one.toHandOff === 0);
+    if (members.length === count && isAtRest && askedMs - beganMs >= minMs)
+      return { fromMs: fromMs === Infinity ? beganMs : fromMs, toMs: performance.now(), peakMiB, cpu: cpuSince(ticks) };
+    await sleep(pollMs);
   }
 }
 
-/** Sends requests at a fixed rate, whether or not earlier ones have ended. The result stops them, and gives their p99. */
-function startLoad(client: QuorateClient, keys: number): () => Promise<string> {
-  const ring = client.ring<Uint8Array>("bench");
-  const calls: Promise<number>[] = [];
-  const timer = setInterval(() => {
-    const [key, sinceMs] = [`k${(calls.length * 7919) % keys}`, performance.now()];
-    const call = calls.length % 2 === 0 ? ring.put(key, value) : ring.read(key);
-    calls.push(
-      call.then(
-        (result) => (result === undefined ? Infinity : performance.now() - sinceMs),
+const secondsOf = ({ fromMs, toMs }: Window): string => `${((toMs - fromMs) / 1000).toFixed(1)} s`;
+
+/** Sends requests at a fixed rate, whether or not earlier ones have ended. */
+class Load {
+  readonly #calls: { readonly atMs: number; readonly tookMs: Promise<number> }[] = [];
+  readonly #timer: NodeJS.Timeout;
+
+  constructor(client: QuorateClient, keys: number) {
+    const ring = client.ring<Uint8Array>("bench");
+    this.#timer = setInterval(() => {
+      const [count, atMs] = [this.#calls.length, performance.now()];
+      const key = `k${(count * 7919) % keys}`;
+      const tookMs = (count % 2 === 0 ? ring.put(key, value) : ring.read(key)).then(
+        (result) => (result === undefined ? Infinity : performance.now() - atMs),
         () => Infinity,
-      ),
-    );
-  }, 1000 / rate);
-  return async () => {
-    clearInterval(timer);
-    const times = (await Promise.all(calls)).sort((a, b) => a - b);
-    const at = (share: number): string => (times[Math.floor(times.length * share)] ?? Number.NaN).toFixed(1);
-    return `p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, ${times.filter((ms) => ms === Infinity).length} of ${times.length} failed`;
-  };
+      );
+      this.#calls.push({ atMs, tookMs });
+    }, 1000 / rate);
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  /** Summarizes the requests that began in the windows. */
+  async latency(...windows: readonly Window[]): Promise<{ readonly p99: number; readonly text: string }> {
+    const calls = this.#calls.filter(({ atMs }) => windows.some(({ fromMs, toMs }) => atMs >= fromMs && atMs < toMs));
+    const times = (await Promise.all(calls.map(({ tookMs }) => tookMs))).sort((a, b) => a - b);
+    const at = (share: number): number => times[Math.ceil(times.length * share) - 1] ?? Number.NaN;
+    const failed = `${times.filter((ms) => ms === Infinity).length} of ${times.length} failed`;
+    const [p50, p99, max] = [0.5, 0.99, 1].map((share) => at(share).toFixed(1));
+    return { p99: at(0.99), text: `p50 ${p50} ms, p99 ${p99} ms, slowest ${max} ms, ${failed}` };
+  }
+}
+
+/** Runs a join and a removal under requests. Each is compared with the requests just before and just after it, because the host's speed varies. */
+async function underLoad(url: string, operator: QuorateClient, nodes: Nodes, keys: number): Promise<string[]> {
+  const client = await connect({ cluster: "bench", servers: url, timeoutMs: 30_000 });
+  const load = new Load(client, keys);
+  const changes = [
+    ["4 nodes become 5", 5, async () => nodes.start("n5")],
+    ["5 nodes become 4", 4, () => operator.admin.remove("n4", { timeoutMs: 3_600_000 })],
+  ] as const;
+  const lines: string[] = [];
+  try {
+    await atRest(operator, nodes, 4, warmUpMs);
+    let before = await atRest(operator, nodes, 4, quietMs);
+    for (const [what, count, change] of changes) {
+      const [move] = await Promise.all([atRest(operator, nodes, count), change()]);
+      const after = await atRest(operator, nodes, count, quietMs);
+      const [during, without] = [await load.latency(move), await load.latency(before, after)];
+      const ratio = (during.p99 / without.p99).toFixed(2);
+      lines.push(
+        `${what}, under requests: ${secondsOf(move)}, ${move.peakMiB} MiB at most, ${ratio} times the p99`,
+        `  during the move: ${during.text}; CPU ${move.cpu}`,
+        `  before and after: ${without.text}; CPU ${before.cpu}, then ${after.cpu}`,
+      );
+      before = after;
+    }
+    return lines;
+  } finally {
+    load.stop();
+    await client.close();
+  }
 }
 
 async function bytesPerSecond(url: string): Promise<number> {
@@ -136,25 +205,9 @@ async function measure(url: string, nodes: Nodes, keys: number): Promise<void> {
     nodes.start("n4");
     const idle = await atRest(client, nodes, 4);
     say(
-      `3 nodes become 4, idle: ${(idle.ms / 1000).toFixed(1)} s; largest node ${beforeMiB} MiB before, ${idle.peakMiB} MiB at most`,
+      `3 nodes become 4, idle: ${secondsOf(idle)}; largest node ${beforeMiB} MiB before, ${idle.peakMiB} MiB at most`,
     );
-    for (const what of ["warm-up", "requests without a move"]) {
-      const stop = startLoad(client, keys);
-      await sleep(quietMs);
-      say(`${what}: ${await stop()}`);
-    }
-    const changes = [
-      ["4 nodes become 5", 5, async () => nodes.start("n5")],
-      ["5 nodes become 4", 4, () => client.admin.remove("n4", { timeoutMs: 3_600_000 })],
-    ] as const;
-    for (const [what, count, change] of changes) {
-      let stop = async (): Promise<string> => "the move was too short to be seen";
-      const [busy] = await Promise.all([
-        atRest(client, nodes, count, () => void (stop = startLoad(client, keys))),
-        change(),
-      ]);
-      say(`${what}, under requests: ${(busy.ms / 1000).toFixed(1)} s, ${busy.peakMiB} MiB at most; ${await stop()}`);
-    }
+    for (const line of await underLoad(url, client, nodes, keys)) say(line);
   } finally {
     await client.close();
   }
