@@ -22,6 +22,8 @@ interface ClusterFlags extends TargetOptions {
   readonly read?: readonly string[];
   readonly write?: readonly string[];
   readonly clear?: true;
+  /** `timeout`, unless that is the default. */
+  readonly givenTimeout?: number | undefined;
 }
 
 interface ClusterCommand {
@@ -90,13 +92,13 @@ const commands: readonly ClusterCommand[] = [
   },
   {
     name: "remove",
-    does: "take a node out of the cluster: its peers and the ring's data are moved to others first",
+    does: "take a node out of the cluster: its peers and the ring's data are moved to others first. Without --timeout, it waits as long as the ring's data moves",
     takes: [["node", "the node to take out; it need not run"]],
     isLong: true,
     question: (node) => `Remove the node ${node} permanently?`,
     example: "quorate cluster remove n4",
-    run: async (client, [node = ""], { timeout }) => {
-      await client.admin.remove(node, within(timeout));
+    run: async (client, [node = ""], { givenTimeout }) => {
+      await client.admin.remove(node, within(givenTimeout));
       return done(`${node} was removed; to come back it needs an empty data directory`);
     },
   },
@@ -279,7 +281,11 @@ function addOne(cluster: Command, one: ClusterCommand, terminal: Terminal, conne
   withTargetOptions(command, one.isLong === true ? longTimeoutMs : undefined);
   command.addHelpText("after", `\nExample:\n  ${one.example}\n`);
   command.action(async () => {
-    const options = command.opts<ClusterFlags>();
+    const flags = command.opts<ClusterFlags>();
+    const options = {
+      ...flags,
+      givenTimeout: command.getOptionValueSource("timeout") === "default" ? undefined : flags.timeout,
+    };
     if (one.question !== undefined) await confirm(terminal, options, one.question(showText(command.args[0] ?? "")));
     const printed = await withClient(connect, options, terminal.env, (client) =>
       one.run(client, command.args, options, terminal),

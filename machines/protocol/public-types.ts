@@ -910,7 +910,8 @@ export interface AdminClient {
   /** Makes `node` join the cluster that `other` is in. `QuorateNode.join` lists the errors. */
   join(node: NodeName, other: NodeName, options?: CallOptions): Promise<void>;
   /**
-   * Moves the replicas of `node` elsewhere, and then removes it from the cluster. The default timeout is 60,000 ms.
+   * Moves the replicas of `node` elsewhere, and then removes it from the cluster. The default timeout is 60,000 ms, and begins again
+   * as long as the ring's data moves.
    * @throws QuorateError NOT_IN_CLUSTER, CHANGE_IN_PROGRESS.
    */
   remove(node: NodeName, options?: CallOptions): Promise<void>;

@@ -1,4 +1,5 @@
 /** What a node reports about its part of the ring. */
+import { QuorateError } from "./errors.ts";
 import type { NodeName } from "./identifiers.ts";
 
 /** A handoff that has not ended. */
@@ -27,4 +28,18 @@ export interface RingStatus {
   /** The keys and tombstones that this node stores but does not own. It deletes them when all their owners have them. */
   readonly toHandOff: number;
   readonly transfers: readonly RingTransfer[];
+}
+
+const stillMoving = "the ring's data is still moving off node";
+
+/** The error of a removal that waits only for the ring. */
+export function ringStillMoving(node: NodeName): QuorateError {
+  const advice =
+    "It needs all other nodes, so start or remove those that are down. quorate cluster status shows the transfers";
+  return new QuorateError("CHANGE_IN_PROGRESS", `${stillMoving} ${node}: ask again. ${advice}`);
+}
+
+/** Recognizes that error by its text, because only its code and its text cross the network. */
+export function isRingStillMoving(error: unknown): boolean {
+  return error instanceof QuorateError && error.code === "CHANGE_IN_PROGRESS" && error.message.includes(stillMoving);
 }

@@ -56,7 +56,7 @@ export interface NodeProgress {
 
 export type RingVerdict =
   | NodeProgress
-  /** The positions of the spans that differ, or of the writes that are wanted. Empty for `store` and `forget`. */
+  /** The positions of the spans that differ, of the writes that are wanted, or of the entries that were new. Empty for `forget`. */
   | { readonly kind: "done"; readonly indexes: readonly number[] }
   /** The receiver knows another ring, or is not ready. */
   | { readonly kind: "refused" };

@@ -10,6 +10,7 @@ import { type AdminDone, type AdminParts, adminRequest } from "#machines/protoco
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "#machines/protocol/public-types";
 import type { Sighting } from "#machines/protocol/root-operations";
+import { isRingStillMoving } from "#machines/protocol/ring-status";
 import { checkName, checkOptions } from "../rpc/arguments.ts";
 import { checkChanges, checkNewEnsemble, checkRights, moveTimeoutMs } from "../cluster/cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
@@ -58,7 +59,15 @@ export class Admin {
     remove: async (node, options) => {
       checkName("the node", node);
       const timeoutMs = checkOptions(options, moveTimeoutMs);
-      await this.#requestViaMember({ command: "remove", node }, { ...options, timeoutMs }, node);
+      for (;;) {
+        try {
+          return void (await this.#requestViaMember({ command: "remove", node }, { ...options, timeoutMs }, node));
+        } catch (error) {
+          // The time for a move grows with the ring's data, so the default timeout ends only a removal that is stuck.
+          if (options?.timeoutMs !== undefined || !isRingStillMoving(error)) throw error;
+          if (!canMoveEnd(await this.#ports.discovery.survey("remove", null, options), node)) throw error;
+        }
+      }
     },
     createEnsemble: async (ensemble, config, options) => {
       checkName("the ensemble", ensemble);
@@ -194,6 +203,15 @@ export class Admin {
       );
     });
   }
+}
+
+/** Whether all nodes but the leaving one reply, and none of the handoffs to a node that replies fails. */
+function canMoveEnd(replies: SurveyReplies, leaving: NodeName): boolean {
+  const transfers = [...replies.values()].flatMap(({ ring }) => ring?.transfers ?? []);
+  return (
+    membershipIn(replies)?.nodes.every((node) => node === leaving || replies.has(node)) === true &&
+    !transfers.some(({ to, state }) => state === "backOff" && replies.has(to))
+  );
 }
 
 /** @param replies those of a survey of one ensemble. */

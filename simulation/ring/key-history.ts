@@ -12,6 +12,7 @@ const skewMs = 4100;
 /** Calls are frequent for `livelyMs` after a burst, and rare during the long waits between events. That halves the cost of a seed. */
 const livelyMs = 700;
 const quietMeanMs = 300;
+const maxUsed = 16;
 
 export class KeyHistory {
   readonly keys: readonly string[];
@@ -20,7 +21,7 @@ export class KeyHistory {
   readonly #random: SeededRandom;
   readonly #clients: readonly SimulatedClient[];
   readonly #writes = new Map<string, RingWrite[]>();
-  /** A third of the keys is never touched again, so that only handoff can move or heal them. */
+  /** At least a third of the keys is never touched again, so that only handoff can move or heal them. */
   readonly #used: readonly string[];
   #livelyUntilMs = 0;
   #open = 0;
@@ -30,7 +31,7 @@ export class KeyHistory {
     this.#cluster = cluster;
     this.#random = random;
     this.keys = Array.from({ length: keys }, (_, index) => `k${index}`);
-    this.#used = this.keys.slice(0, Math.ceil((2 * keys) / 3));
+    this.#used = this.keys.slice(0, Math.min(maxUsed, Math.ceil((2 * keys) / 3)));
     this.#clients = ["c1", "c2", "c3"].map((name) => cluster.client(name, callMs));
   }
 

@@ -45,6 +45,8 @@ const longAbsenceMs = 4 * tombstoneMs;
 /** The limit for late frames. A node with a lost disk stays down for longer, as it does in reality. */
 const lateMs = 300;
 const patienceMs = 120_000;
+/** With this many keys in 8 partitions, handoffs descend the hash tree, and need several batches. */
+const manyKeys = 700;
 const firstMembers = ["n1", "n2", "n3"];
 
 export async function simulateRingMoves(options: RingMovesOptions): Promise<RingMovesResult> {
@@ -68,15 +70,22 @@ class RingMoves {
     const random = streamOf(seed, "ring/moves");
     this.#random = random;
     this.#isUpgraded = random.chance(0.15);
+    const isLarge = random.chance(0.15);
+    if (isLarge) this.#count("largeRing");
     this.#cluster = new Cluster({
       ...{ seed, nodes: 6, ensembles: {}, members: firstMembers, upgradedAtMs: this.#isUpgraded ? 1 : 0 },
       settings: {
-        ...{ ringPartitions: random.pick([8, 16, 64]), ringSyncMs: random.pick([300, 1000]) },
+        ...{ ringPartitions: isLarge ? 8 : random.pick([8, 16, 64]), ringSyncMs: random.pick([300, 1000]) },
+        ringHandoffRate: random.pick([250, 5000, 5000]),
         ...{ ringTombstoneMs: tombstoneMs, ringPingMs: 2000, rootPeers: 3, restartMaxMs: 2000 },
       },
       vnodes: (disk, defer) => new MemoryVnodeStore({ disk, defer }),
     });
-    this.#history = new KeyHistory(this.#cluster, random.pick([12, 24]), streamOf(seed, "ring/workload"));
+    this.#history = new KeyHistory(
+      this.#cluster,
+      isLarge ? manyKeys : random.pick([12, 24]),
+      streamOf(seed, "ring/workload"),
+    );
     this.#operator = this.#cluster.client("operator");
   }
 
@@ -209,11 +218,11 @@ class RingMoves {
     };
   }
 
-  /** Watches for a transfer in the next second, and crashes its sender or its receiver. */
+  /** Watches for a transfer in the next two seconds, and crashes its sender or its receiver. */
   #maybeCrashInTransfer(): void {
     const [cluster, random] = [this.#cluster, this.#random];
     if (!random.chance(0.6)) return;
-    const untilMs = cluster.nowMs + 1000;
+    const untilMs = cluster.nowMs + 2000;
     const look = (): void => {
       const from = random.pick(this.#members);
       const transfer = this.#ringOf(from)?.transfers.find(({ state }) => state !== "backOff" && state !== "comparing");

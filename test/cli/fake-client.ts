@@ -63,7 +63,8 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
       admin: {
         enable: async (node) => note(cluster, "enable", node),
         join: async (node, other) => note(cluster, "join", `${node} ${other}`),
-        remove: async (node) => note(cluster, "remove", node),
+        remove: async (node, call) =>
+          note(cluster, "remove", call?.timeoutMs === undefined ? node : `${node} within ${call.timeoutMs}`),
         createEnsemble: async (name, config) => note(cluster, "createEnsemble", `${name} ${JSON.stringify(config)}`),
         ensureEnsemble: async (name) => note(cluster, "ensureEnsemble", name),
         deleteEnsemble: async (name) => note(cluster, "deleteEnsemble", name),

@@ -204,6 +204,7 @@ describe("cluster", () => {
     [["enable", "n1"], "enable n1"],
     [["join", "n4", "n1"], "join n4 n1"],
     [["remove", "n4"], "remove n4"],
+    [["remove", "n4", "--timeout", "1m"], "remove n4 within 60000"],
     [
       ["create-ensemble", "a", "--members", "n1,n2"],
       'createEnsemble a {"members":["n1","n2"],"backend":"kv","options":{}}',

@@ -5,6 +5,7 @@ import { Handoffs } from "#services/features/ring/handoff/handoffs";
 import { NodeCalls } from "#services/features/ring/handoff/node-calls";
 import { Pass } from "#services/features/ring/handoff/pass";
 import { Replica } from "#services/features/ring/replica/replica";
+import { SumTree } from "#services/features/ring/replica/sum-tree";
 import { RequestSupervisor } from "#services/features/ring/requests";
 import { type RingEvent, ringEvents, simulateRingMoves } from "#simulation/ring/moves";
 import { sized } from "#test/support/short-run";
@@ -50,19 +51,31 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a handoff ends before it has sent anything", judge: "ring-lost", events: ["remove"], seed: 4 },
+    ...{ bug: "a handoff ends before it has sent anything", judge: "ring-lost", events: ["remove"], seed: 6 },
     plant: () => void vi.spyOn(Pass.prototype, "step").mockResolvedValue(null),
   },
   {
-    ...{ bug: "a node with a lost disk counts as a replica", judge: "ring-lost", events: ["lostRing"], seed: 7 },
+    ...{ bug: "a handoff skips a part of a large range", judge: "ring-convergence", events: ["join"], seed: 3 },
+    plant: () =>
+      wrap(
+        SumTree.prototype,
+        "entriesIn",
+        (entriesIn) =>
+          function (this: SumTree, span) {
+            return span.from === 128 && span.to === 256 ? 0 : entriesIn.call(this, span);
+          },
+      ),
+  },
+  {
+    ...{ bug: "a node with a lost disk counts as a replica", judge: "ring-lost", events: ["lostRing"], seed: 15 },
     plant: () => void vi.spyOn(Handoffs.prototype, "isIncomplete", "get").mockReturnValue(false),
   },
   {
-    ...{ bug: "a node acknowledges before its fsync", judge: "ring-lost", events: ["blackout"], seed: 7 },
+    ...{ bug: "a node acknowledges before its fsync", judge: "ring-lost", events: ["blackout"], seed: 27 },
     plant: () => void vi.spyOn(Replica.prototype, "whenDurable").mockImplementation((callback) => callback(true)),
   },
   {
-    ...{ bug: "tombstones are reaped while a node is away", judge: "ring-returned", events: ["outage"], seed: 13 },
+    ...{ bug: "tombstones are reaped while a node is away", judge: "ring-returned", events: ["outage"], seed: 17 },
     plant: () =>
       wrap(
         NodeCalls.prototype,
@@ -78,7 +91,7 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a restarted node is given nothing", judge: "ring-convergence", events: ["lostRing"], seed: 4 },
+    ...{ bug: "a restarted node is given nothing", judge: "ring-convergence", events: ["lostRing"], seed: 5 },
     plant: () =>
       void vi.spyOn(Handoff.prototype, "restart").mockImplementation(function (this: Handoff) {
         this.sync();

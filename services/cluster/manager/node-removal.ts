@@ -13,6 +13,7 @@ import {
 import { QuorateError, type ErrorCode } from "#machines/protocol/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
+import { ringStillMoving } from "#machines/protocol/ring-status";
 import { formatList, type RootCommand } from "#machines/protocol/root-operations";
 import type { CallOptions } from "#machines/protocol/public-types";
 import { planMoves, type PeerChange } from "./membership.ts";
@@ -98,12 +99,7 @@ async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOpti
 }
 
 function stillHoldsError(state: ClusterState, node: NodeName): QuorateError {
-  if (heldBy(state, node).length === 0 && state.members.ring?.former !== undefined)
-    return new QuorateError(
-      "CHANGE_IN_PROGRESS",
-      `the ring's data is still moving off node ${node}: ask again. It needs all other nodes, so start or remove those that are down. ` +
-        "quorate cluster status shows the transfers",
-    );
+  if (heldBy(state, node).length === 0 && state.members.ring?.former !== undefined) return ringStillMoving(node);
   const message = `node ${node} still holds peers of ${formatList(heldBy(state, node))}: ask again, or move them with updateMembers`;
   return new QuorateError("CHANGE_IN_PROGRESS", message);
 }

@@ -51,6 +51,12 @@ export class RingView {
     return min;
   }
 
+  /** Whether the range's keys with `n` replicas are moving to the node. */
+  isArriving(range: number, node: NodeName, n: number): boolean {
+    const [owners, former] = this.#ordersOf(range).map((order) => order.slice(0, n));
+    return former !== undefined && owners?.includes(node) === true && !former.includes(node);
+  }
+
   /** The owners of the range's keys with `n` replicas. */
   replicas(range: number, n: number): readonly NodeName[] {
     return this.#ordersOf(range)[0]?.slice(0, n) ?? [];

@@ -57,6 +57,11 @@ export class Sum {
     this.#move(bytes, at, -1);
   }
 
+  addSum(other: Sum): void {
+    for (let lane = 0; lane < lanes; lane++)
+      this.#words[lane] = (this.#words[lane] as number) + (other.#words[lane] as number);
+  }
+
   #move(bytes: Uint8Array, at: number, sign: 1 | -1): void {
     for (let lane = 0; lane < lanes; lane++) {
       const start = at + 4 * lane;

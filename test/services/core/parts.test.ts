@@ -216,6 +216,7 @@ describe("settings", () => {
       { ringReplicas: 0 },
       { ringPingMs: 5 },
       { ringSyncMs: 5 },
+      { ringHandoffRate: 49 },
     ];
     expect(broken).toHaveLength(settingRelations.length);
     for (const [index, partial] of broken.entries()) {

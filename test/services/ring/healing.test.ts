@@ -1,54 +1,6 @@
 /** docs/RING.md: one answer, read repair, deletions, damage, and the time before `finalize`. */
 import { describe, expect, it } from "vitest";
-import type { Settings } from "#machines/protocol/settings";
-import type { VnodeStore } from "#machines/protocol/vnode-store";
-import { MemoryVnodeStore, type VnodeDisk } from "#services/storage/vnode-memory";
-import { calmNetwork } from "#simulation/network";
-import { Cluster } from "#simulation/cluster";
-
-const three = ["n1", "n2", "n3"];
-
-async function form(settings: Partial<Settings> = {}, upgradedAtMs = 0) {
-  const stores = new Map<VnodeDisk, VnodeStore>();
-  /** The sizes of the values in each message of a handoff. */
-  const sent: number[][] = [];
-  const cluster = new Cluster({
-    recode: (batch) => {
-      for (const one of batch.messages)
-        if (one.type === "ringAsk" && one.body.kind === "store")
-          sent.push(one.body.entries.map(({ value }) => value?.length ?? 0));
-      return batch;
-    },
-    ...{ seed: 1, nodes: 4, ensembles: {}, members: three, settings, upgradedAtMs },
-    vnodes: (disk, defer) => stores.set(disk, new MemoryVnodeStore({ disk, defer })).get(disk) as VnodeStore,
-  });
-  cluster.network.conditions = calmNetwork;
-  const { api, clock } = cluster.client("c");
-  const pass = (ms: number): Promise<void> => cluster.runUntil(cluster.nowMs + ms);
-  const run = async <T>(call: () => Promise<T>): Promise<T> => {
-    let [result, isDone] = [undefined as Promise<T> | undefined, false];
-    clock.enter(() => void (result = call().finally(() => (isDone = true))).catch(() => undefined));
-    await cluster.runUntil(cluster.nowMs + 120_000, () => isDone);
-    return result as Promise<T>;
-  };
-  for (const name of three) cluster.start(name);
-  await pass(3000);
-  /** The partitions of the records of key `k` on a node's disk, with their stamps. */
-  const copies = (name: string) =>
-    [...cluster.host(name).vnodeDisk]
-      .filter(([at]) => at.endsWith("k"))
-      .map(([at, { stamp }]) => ({ slot: Number.parseInt(at, 10), stamp }));
-  const storeOf = (name: string) => stores.get(cluster.host(name).vnodeDisk) as VnodeStore;
-  const cutOff = (name: string, how: "cut" | "healLink"): void => {
-    for (const other of [...three, "c"])
-      for (const [from, to] of [
-        [name, other],
-        [other, name],
-      ] as const)
-        cluster.network[how](from, to);
-  };
-  return { cluster, api, ring: api.ring<string>("b"), pass, run, copies, storeOf, cutOff, sent };
-}
+import { form, three } from "./simulated-ring.ts";
 
 describe("a replica that has missed a write", () => {
   it("comes last in the answers, and is repaired by the read", async () => {
@@ -110,12 +62,15 @@ describe("a damaged record", () => {
 
 describe("a large value", () => {
   it("is handed off alone, because it may fill a message", async () => {
-    const { cluster, ring, run, pass, sent } = await form();
+    const { cluster, ring, run, pass, asked } = await form();
     cluster.crash("n3");
     for (let key = 0; key < 20; key += 1) await run(() => ring.put(`k${key}`, "v".repeat(key % 5 === 0 ? 300_000 : 1)));
     cluster.start("n3");
     await pass(3000);
     expect(cluster.node("n3")?.status().ring?.keys).toBe(20);
+    const sent = asked.flatMap(({ body }) =>
+      body.kind === "store" ? [body.entries.map(({ value }) => value?.length ?? 0)] : [],
+    );
     expect(new Set(sent.filter((sizes) => Math.max(...sizes) > 300_000).map(({ length }) => length))).toEqual(
       new Set([1]),
     );

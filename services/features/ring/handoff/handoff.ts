@@ -5,7 +5,7 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { RingTransfer } from "#machines/protocol/ring-status";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import type { Tracer } from "../../../runtime/tracer.ts";
-import { changedRanges, Pass } from "./pass.ts";
+import { changedRanges, nothingAcknowledged, Pass } from "./pass.ts";
 import type { HandoffPorts } from "./ports.ts";
 
 export interface HandoffHost extends HandoffPorts {
@@ -14,9 +14,6 @@ export interface HandoffHost extends HandoffPorts {
   release(): Promise<void>;
   countSent(entries: number): void;
 }
-
-/** The value of `acknowledgedUpTo` before the first handoff has ended. */
-export const nothingAcknowledged = -1;
 
 export class Handoff {
   /** The other node has on disk all that it owns of the entries which this node had when its tree's count of changes was this. */
@@ -45,7 +42,7 @@ export class Handoff {
   sync(): void {
     const { replica, view } = this.#host;
     if (this.transfer !== null) return;
-    if (changedRanges(replica.tree, view(), this.#to, this.acknowledgedUpTo).length > 0) this.#start("due");
+    if (changedRanges(this.#host, view(), this.#to, this.acknowledgedUpTo).length > 0) this.#start("due");
     else this.acknowledgedUpTo = replica.tree.changes;
   }
 
@@ -101,12 +98,11 @@ export class Handoff {
   }
 
   async #sendBatch(pass: Pass): Promise<HandoffEvent> {
-    const { clock, pauseMs, countSent } = this.#host;
-    const beganMs = clock.now();
-    const batch = await pass.step();
-    if (batch === null) return { type: "exhausted" };
-    countSent(batch.sent);
-    return { type: "acknowledged", ...batch, pauseMs: pauseMs(clock.now() - beganMs) };
+    const step = await pass.step();
+    if (step === null) return { type: "exhausted" };
+    const { checked, sent, cost } = step;
+    this.#host.countSent(sent);
+    return { type: "acknowledged", checked, sent, pauseMs: this.#host.throttle.book(cost) };
   }
 
   #run(work: (pass: Pass) => Promise<HandoffEvent>): void {

@@ -6,15 +6,17 @@ import type { RingStatus } from "#machines/protocol/ring-status";
 import type { NodeProgress, RingAnswer, RingAsk, RingVerdict } from "#machines/protocol/ring-transfer";
 import type { Settings } from "#machines/protocol/settings";
 import type { Tracer } from "../../../runtime/tracer.ts";
-import { pageRecords, type Replica } from "../replica/replica.ts";
+import type { Replica } from "../replica/replica.ts";
 import type { RingView } from "../ring-view.ts";
-import { Handoff, type HandoffHost, nothingAcknowledged } from "./handoff.ts";
+import { Handoff, type HandoffHost } from "./handoff.ts";
 import { NodeCalls } from "./node-calls.ts";
+import { nothingAcknowledged } from "./pass.ts";
 import { awaitMove, type MoveEnd, refill } from "./polls.ts";
 import { Sleeps } from "./ports.ts";
 import { reapForever } from "./reaper.ts";
 import { applyQuestion } from "./receive.ts";
 import { isForeign, isReleasable, release } from "./release.ts";
+import { costs, Throttle } from "./throttle.ts";
 
 export interface HandoffsOptions {
   readonly self: NodeName;
@@ -33,10 +35,6 @@ export interface HandoffsOptions {
   send(node: NodeName, message: RingAsk | RingAnswer): void;
 }
 
-/** While clients use the ring, each running handoff of a node pauses this many times as long as its last step took, but at most `maxPauseMs`. */
-const pauseFactor = 4;
-const maxPauseMs = 100;
-const busyBatchSize = 32;
 const refused: RingVerdict = { kind: "refused" };
 
 export class Handoffs {
@@ -46,20 +44,19 @@ export class Handoffs {
   readonly #handoffs = new Map<NodeName, Handoff>();
   /** The token with which each node has last asked for a complete handoff. */
   readonly #tokens = new Map<NodeName, number>();
-  /** The checksum of the ring in which the handoffs run. */
-  #checksum: number | undefined;
+  /** The ring in which the handoffs run. */
+  #view: RingView | undefined;
   #releasing: Promise<void> = Promise.resolve();
   #isAwaitingMove = false;
   #refillWaitsFor: readonly NodeName[] = [];
 
   constructor(options: HandoffsOptions) {
-    const { self, clock, random, tracer, replica, settings, view, countSent } = options;
+    const { self, clock, random, tracer, replica, settings, view, countSent, isBusy } = options;
     this.#options = options;
     this.calls = new NodeCalls(clock, random.below(2 ** 48), options.send);
     this.#host = {
       ...{ self, clock, tracer, replica, settings, view, countSent, calls: this.calls, sleeps: new Sleeps(clock) },
-      pauseMs: (workMs) => (options.isBusy() ? Math.min(maxPauseMs, workMs * pauseFactor * this.#running()) : 0),
-      batchSize: () => (options.isBusy() ? busyBatchSize : pageRecords),
+      throttle: new Throttle({ clock, isBusy, perSecond: () => settings().ringHandoffRate }),
       release: () => (this.#releasing = this.#releasing.then(() => release(this.#host, this.#acknowledgedUpTo))),
     };
   }
@@ -82,9 +79,13 @@ export class Handoffs {
     this.enableIfSupported();
     const { self, replica } = this.#options;
     if (!replica.isLoaded) return;
-    const { nodes, checksum, former } = this.#options.view();
-    const isNewRing = checksum !== this.#checksum;
-    this.#checksum = checksum;
+    const [before, view] = [this.#view, this.#options.view()];
+    const { nodes, checksum, former } = view;
+    const isNewRing = checksum !== before?.checksum;
+    // During a move, a new owner's handoffs skip the ranges that it receives.
+    const hasMoveEnded = before?.former !== undefined && former === undefined;
+    this.#view = view;
+    if (isNewRing && former !== undefined) this.#host.throttle.book(costs.newRing);
     for (const [node, handoff] of this.#handoffs) {
       if (nodes.includes(node)) continue;
       handoff.stop();
@@ -93,9 +94,7 @@ export class Handoffs {
     }
     for (const node of nodes)
       if (node !== self && !this.#handoffs.has(node)) this.#handoffs.set(node, new Handoff(this.#host, node));
-    // All acknowledgements are void before the first handoff of the new ring can delete anything.
-    if (isNewRing) for (const handoff of this.#handoffs.values()) handoff.acknowledgedUpTo = nothingAcknowledged;
-    if (isNewRing) for (const handoff of this.#handoffs.values()) handoff.restart();
+    if (isNewRing || hasMoveEnded) this.#restartAll();
     this.#sync();
     if (former !== undefined && !this.#isAwaitingMove) this.#spawn(this.#awaitMove());
   }
@@ -165,6 +164,12 @@ export class Handoffs {
     this.#isAwaitingMove = false;
   }
 
+  #restartAll(): void {
+    // All acknowledgements are void before the first handoff can delete anything.
+    for (const handoff of this.#handoffs.values()) handoff.acknowledgedUpTo = nothingAcknowledged;
+    for (const handoff of this.#handoffs.values()) handoff.restart();
+  }
+
   #sync(): void {
     const { replica, view } = this.#options;
     for (const handoff of this.#handoffs.values()) handoff.sync();
@@ -172,12 +177,6 @@ export class Handoffs {
     const block = replica.tree.blocks().find((one) => isReleasable(this.#host, this.#acknowledgedUpTo, one));
     const [owner = ""] = block === undefined ? [] : view().replicas(view().rangeOf(block.from), 1);
     this.#handoffs.get(owner)?.release();
-  }
-
-  #running(): number {
-    const isRunning = ({ transfer }: Handoff): boolean =>
-      transfer?.state === "sending" || transfer?.state === "pausing";
-    return Math.max(1, [...this.#handoffs.values()].filter(isRunning).length);
   }
 
   #state(): string {

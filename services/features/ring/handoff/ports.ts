@@ -5,6 +5,7 @@ import type { Settings } from "#machines/protocol/settings";
 import type { Replica } from "../replica/replica.ts";
 import type { RingView } from "../ring-view.ts";
 import type { NodeCalls } from "./node-calls.ts";
+import type { Throttle } from "./throttle.ts";
 
 export interface HandoffPorts {
   readonly self: NodeName;
@@ -12,12 +13,9 @@ export interface HandoffPorts {
   readonly replica: Replica;
   readonly calls: NodeCalls;
   readonly sleeps: Sleeps;
+  readonly throttle: Throttle;
   settings(): Settings;
   view(): RingView;
-  /** How long background work pauses after a step that took `workMs`, so that clients are not slowed down. */
-  pauseMs(workMs: number): number;
-  /** The number of entries in a step. Requests wait while a step is processed, so it is small while there are any. */
-  batchSize(): number;
 }
 
 /** Timers for asynchronous loops. After `close`, no sleep ends, which stops the loops. */

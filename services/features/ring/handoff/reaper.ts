@@ -3,10 +3,11 @@
  * their keys. So a node may be away for any time: the tombstones wait for it. A key's first owner reaps it on all nodes.
  */
 import type { KeyVersion, RingQuestion } from "#machines/protocol/ring-transfer";
-import { type Cursor, pageRecords } from "../replica/replica.ts";
+import type { Cursor } from "../replica/replica.ts";
 import { blockSegments } from "../replica/sum-tree.ts";
 import type { RingView } from "../ring-view.ts";
 import type { HandoffPorts } from "./ports.ts";
+import { costs } from "./throttle.ts";
 
 const maxIntervalMs = 3_600_000;
 const minIntervalMs = 1000;
@@ -24,7 +25,7 @@ export async function reapForever(ports: HandoffPorts): Promise<void> {
 }
 
 async function reap(ports: HandoffPorts, view: RingView): Promise<void> {
-  const { self, replica, clock, settings, sleeps } = ports;
+  const { self, replica, clock, settings, sleeps, throttle } = ports;
   const beforeMs = clock.wall() - settings().ringTombstoneMs;
   const own = replica.tree
     .blocks()
@@ -32,12 +33,11 @@ async function reap(ports: HandoffPorts, view: RingView): Promise<void> {
   const expired: KeyVersion[] = [];
   for (const from of new Set(own.map((block) => block.from))) {
     for (let cursor: Cursor | null = { segment: from, key: "" }; cursor !== null;) {
-      const beganMs = clock.now();
-      const { entries, next } = await replica.page(cursor, from + blockSegments, ports.batchSize());
+      const { entries, next } = await replica.page(cursor, from + blockSegments, throttle.batchSize);
       for (const { key, stamp, n, value } of entries)
         if (value === null && stamp.ms < beforeMs) expired.push({ key, stamp, n });
       cursor = next;
-      await sleeps.sleep(ports.pauseMs(clock.now() - beganMs));
+      await sleeps.sleep(throttle.book(entries.length * costs.cleanUp));
       if (expired.length >= maxReapedAtOnce) await remove(ports, view, expired.splice(0));
     }
   }
@@ -45,14 +45,17 @@ async function reap(ports: HandoffPorts, view: RingView): Promise<void> {
 }
 
 async function remove(ports: HandoffPorts, view: RingView, expired: readonly KeyVersion[]): Promise<void> {
-  const { self, calls, settings, sleeps } = ports;
+  const { self, calls, settings, sleeps, throttle } = ports;
   const tellAll = async (question: (versions: readonly KeyVersion[]) => RingQuestion): Promise<void> => {
     const others = view.nodes.filter((node) => node !== self);
-    for (let at = 0; at < expired.length; at += pageRecords) {
-      const asked = question(expired.slice(at, at + pageRecords));
+    for (let at = 0; at < expired.length;) {
+      const versions = expired.slice(at, at + throttle.batchSize);
+      const asked = question(versions);
+      at += versions.length;
       await Promise.all(others.map((node) => calls.ask(node, view, () => asked)));
       // This node comes last, so that its next search finds the tombstones that a failure has left behind.
       await calls.ask(self, view, () => asked);
+      await sleeps.sleep(throttle.book(versions.length * costs.cleanUp));
     }
   };
   await tellAll((versions) => ({ kind: "store", entries: versions.map((version) => ({ ...version, value: null })) }));

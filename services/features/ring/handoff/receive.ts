@@ -13,14 +13,15 @@ export function applyQuestion(
   const isOwned = ({ key, n }: KeyVersion): boolean => n >= view().minN(view().rangeOf(segmentOf(key)), self);
   switch (question.kind) {
     case "compare":
-      return indexesOf(question.spans, (span) => !sameHash(span.sum, replica.tree.summarize(span).sum));
+      return indexesOf(question.spans, (span) => !sameHash(span.sum, replica.tree.sumOf(span)));
     case "offer":
       return indexesOf(question.versions, (version) => adds(version, replica.entry(version.key)));
     case "store":
       // The reaper sends tombstones to all nodes. One that does not own the key needs it only in place of an older copy.
-      for (const entry of question.entries)
-        if (isOwned(entry) || replica.entry(entry.key) !== undefined) replica.merge(entry.key, entry);
-      return [];
+      return indexesOf(
+        question.entries,
+        (entry) => (isOwned(entry) || replica.entry(entry.key) !== undefined) && replica.merge(entry.key, entry),
+      );
     case "forget":
       for (const { key, stamp } of question.versions)
         replica.removeIf(key, (stored) => compareStamps(stored.stamp, stamp) <= 0);

@@ -3,6 +3,7 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { Cursor } from "../replica/replica.ts";
 import type { Block } from "../replica/sum-tree.ts";
 import type { HandoffPorts } from "./ports.ts";
+import { costs } from "./throttle.ts";
 
 /** The tree's count of changes up to which a node has acknowledged its entries, in the current ring. */
 export type AcknowledgedUpTo = (node: NodeName) => number;
@@ -20,14 +21,14 @@ export function isReleasable(ports: HandoffPorts, upTo: AcknowledgedUpTo, block:
 }
 
 export async function release(ports: HandoffPorts, upTo: AcknowledgedUpTo): Promise<void> {
-  const { replica, clock, sleeps } = ports;
+  const { replica, sleeps, throttle } = ports;
   const view = ports.view();
   const releasable = replica.tree.blocks().filter((block) => isReleasable(ports, upTo, block));
-  let [removed, beganMs] = [0, clock.now()];
+  let removed = 0;
   for (const range of new Set(releasable.map(({ from }) => view.rangeOf(from)))) {
     let cursor: Cursor | null = { segment: range * view.segmentsPerRange, key: "" };
     while (cursor !== null) {
-      const { entries, next } = await replica.page(cursor, (range + 1) * view.segmentsPerRange, ports.batchSize());
+      const { entries, next } = await replica.page(cursor, (range + 1) * view.segmentsPerRange, throttle.batchSize);
       cursor = next;
       // A write or a new ring may have arrived meanwhile, so each entry is checked again.
       for (const { key } of entries)
@@ -37,10 +38,10 @@ export async function release(ports: HandoffPorts, upTo: AcknowledgedUpTo): Prom
             .some((block) => block.n === n && isReleasable(ports, upTo, block)),
         );
       removed += entries.length;
-      if (removed < ports.batchSize()) continue;
+      if (removed < throttle.batchSize) continue;
       await replica.durable();
-      await sleeps.sleep(ports.pauseMs(clock.now() - beganMs));
-      [removed, beganMs] = [0, clock.now()];
+      await sleeps.sleep(throttle.book(removed * costs.cleanUp));
+      removed = 0;
     }
   }
   await replica.durable();

@@ -148,10 +148,13 @@ export class Replica {
     return this.#entryAt(slotOf(segmentOf(key)), key);
   }
 
-  merge(key: string, offered: VnodeEntry): void {
+  /** @returns whether `offered` has added anything. */
+  merge(key: string, offered: VnodeEntry): boolean {
     const slot = slotOf(segmentOf(key));
     const stored = this.#entryAt(slot, key);
-    if (adds(offered, stored)) this.#replace(slot, key, stored, merged(offered, stored));
+    if (!adds(offered, stored)) return false;
+    this.#replace(slot, key, stored, merged(offered, stored));
+    return true;
   }
 
   removeIf(key: string, isObsolete: (stored: VnodeEntry, segment: number) => boolean): void {

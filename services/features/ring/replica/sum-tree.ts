@@ -74,24 +74,29 @@ export class SumTree {
     return found;
   }
 
-  summarize(span: Span): { readonly sum: Uint8Array; readonly entries: number } {
-    const total: Summary = { sum: new Sum(), entries: 0 };
-    const add = (part: Summary | undefined): void => {
-      if (part === undefined) return;
-      total.sum.add(part.sum.toBytes(), 0);
-      total.entries += part.entries;
-    };
-    for (const block of this.blocksIn(span)) {
-      const [from, to] = [Math.max(span.from, block.from), Math.min(span.to, block.from + blockSegments)];
-      if (to - from === blockSegments) add(block);
-      else for (let segment = from; segment < to; segment += 1) add(block.segments.get(segment));
-    }
-    return { sum: total.sum.toBytes(), entries: total.entries };
+  sumOf(span: Span): Uint8Array {
+    const total = new Sum();
+    for (const { sum } of this.#summariesIn(span)) total.addSum(sum);
+    return total.toBytes();
   }
 
-  /** The segments of a range that have entries, in order. */
-  segmentsIn(span: Span): number[] {
-    return [...new Set(this.blocksIn(span).flatMap(({ segments }) => [...segments.keys()]))].sort((a, b) => a - b);
+  entriesIn(span: Span): number {
+    return this.#summariesIn(span).reduce((total, { entries }) => total + entries, 0);
+  }
+
+  /** The blocks that the span covers, and the segments of those that it only overlaps. */
+  #summariesIn(span: Span): Summary[] {
+    const found: Summary[] = [];
+    for (const block of this.blocksIn(span)) {
+      const [from, to] = [Math.max(span.from, block.from), Math.min(span.to, block.from + blockSegments)];
+      if (to - from === blockSegments) found.push(block);
+      else
+        for (let segment = from; segment < to; segment += 1) {
+          const leaf = block.segments.get(segment);
+          if (leaf !== undefined) found.push(leaf);
+        }
+    }
+    return found;
   }
 
   #blockOf(segment: number, n: number): Block {
