@@ -27,7 +27,8 @@ export async function form(settings: Partial<Settings> = {}, upgradedAtMs = 0) {
   const run = async <T>(call: () => Promise<T>): Promise<T> => {
     let [result, isDone] = [undefined as Promise<T> | undefined, false];
     clock.enter(() => void (result = call().finally(() => (isDone = true))).catch(() => undefined));
-    await cluster.runUntil(cluster.nowMs + 600_000, () => isDone);
+    await cluster.runUntil(cluster.nowMs + 300_000, () => isDone);
+    if (!isDone) throw new Error("the call has not ended");
     return result as Promise<T>;
   };
   for (const name of three) cluster.start(name);
