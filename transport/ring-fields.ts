@@ -104,6 +104,7 @@ export const ringShapes = {
     replies: f.list(reply, maxPartitions),
     missing: f.list(partition, maxPartitions),
     message: f.explanation,
+    leaving: f.optional(f.bool),
   } satisfies f.MessageFields<RingResponse>,
 };
 

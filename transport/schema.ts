@@ -266,6 +266,7 @@ const shapes = {
     requestTimeoutMs: f.since(f.uint, 0),
     leaderChanges: f.since(f.list(leaderChange, maxListed), []),
     ring: f.optional(ringStatus),
+    leaving: f.optional(f.bool),
   } satisfies f.MessageFields<Located>,
   admin: {
     id: f.uint,

@@ -333,6 +333,8 @@ export interface Located {
   readonly leaderChanges: readonly LeaderChange[];
   /** The node's part of the ring. Absent unless the request was for all ensembles. */
   readonly ring?: RingStatus | undefined;
+  /** See `RingResponse`. */
+  readonly leaving?: boolean | undefined;
 }
 
 /**

@@ -132,6 +132,8 @@ export interface RingResponse {
   /** The partitions that got the command but did not reply. */
   readonly missing: readonly number[];
   readonly message: string;
+  /** The coordinator is being removed, and will stop without answering its open requests. The client should use other nodes. */
+  readonly leaving?: boolean | undefined;
 }
 
 /** Orders replies by their stamps, newest first. Replies without a stamp follow, and errors come last. */

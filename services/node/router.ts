@@ -434,6 +434,7 @@ export class Router {
       requestTimeoutMs: Math.min(Math.ceil(this.#ports.settings().requestTimeoutMs), maxTimeoutMs),
       leaderChanges: message.ensemble === null ? peers.leaderChanges : [],
       ring: message.ensemble === null ? this.#ports.ring()?.status() : undefined,
+      ...(this.#ports.ring()?.isLeaving === true && { leaving: true }),
     });
   }
 

@@ -51,7 +51,7 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a handoff ends before it has sent anything", judge: "ring-lost", events: ["remove"], seed: 6 },
+    ...{ bug: "a handoff ends before it has sent anything", judge: "ring-convergence", events: ["remove"], seed: 4 },
     plant: () => void vi.spyOn(Pass.prototype, "step").mockResolvedValue(null),
   },
   {

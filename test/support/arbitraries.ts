@@ -350,6 +350,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     ),
     versions: option(versions),
     requestTimeoutMs: count,
+    leaving: fc.boolean(),
     ring: record({
       ...{ state: name, keys: count, tombstones: count, toHandOff: count },
       transfers: fc.array(record({ to: name, state: name, total: count, checked: count }), { maxLength: 2 }),
@@ -497,6 +498,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     ),
     missing: fc.array(partition, { maxLength: 5 }),
     message: fc.string({ maxLength: 200 }),
+    leaving: fc.boolean(),
   }),
 };
 

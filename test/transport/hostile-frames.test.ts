@@ -118,7 +118,8 @@ describe.each(messageTypes)("%s", (type) => {
     expect(decodeFrame(wrapped([...tuple, null]), limit)).toMatchObject({ ok: true, skipped: 1 });
     // An older version does not send the last fields of these.
     const added: Partial<Record<MessageType, number>> = {
-      located: 4,
+      located: 5,
+      ringResponse: 1,
       hello: 1,
       change: 1,
       vnodeCommand: 2,

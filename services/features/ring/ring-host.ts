@@ -125,6 +125,11 @@ export class RingHost {
     return this.#requests?.size ?? 0;
   }
 
+  /** Whether the cluster is removing this node. */
+  get isLeaving(): boolean {
+    return this.#options.view().leaving.includes(this.#options.name);
+  }
+
   /** Resolves when the vnodes have started, or have failed once. The node then runs without them, and the supervisor retries. */
   async start(): Promise<void> {
     const started = new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -305,6 +310,7 @@ export class RingHost {
       const response: RingResponse = {
         ...{ type: "ringResponse", id, end, part, parts: parts.length, partitions },
         ...{ replies: some, missing, message },
+        ...(this.isLeaving && { leaving: true }),
       };
       this.#outbox.reply(client, response);
     });

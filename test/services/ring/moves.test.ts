@@ -10,10 +10,10 @@ async function filled(keys: number, settings: Partial<Settings> = {}, value = "v
   await pass(6000);
   asked.length = 0;
   const ringOf = (name: string) => cluster.node(name)?.status().ring;
-  /** Starts reads that reach every node several times a second. */
+  /** Starts reads that reach every node several times a second. Their keys are absent, so read repair moves nothing. */
   const keepBusy = async (): Promise<void> => {
     const read = (key: number): void => {
-      clock.enter(() => void ring.read(`k${key % keys}`).catch(() => undefined));
+      clock.enter(() => void ring.read(`absent${key}`).catch(() => undefined));
       cluster.time.after(100_000, () => read(key + 1));
     };
     read(0);
@@ -101,7 +101,7 @@ describe("a move without requests", () => {
 
 describe("a removal", () => {
   async function slow() {
-    const formed = await filled(300, { ringHandoffRate: 50 }, "v".repeat(500_000));
+    const formed = await filled(240, { ringHandoffRate: 50 }, "v".repeat(500_000));
     await formed.join();
     await formed.keepBusy();
     return formed;
@@ -115,8 +115,32 @@ describe("a removal", () => {
     });
     await run(() => api.admin.remove("n4"));
     expect(cluster.nowMs - beganMs).toBeGreaterThan(65_000);
-    expect(three.map((name) => ringOf(name)?.keys)).toEqual([300, 300, 300]);
+    expect(three.map((name) => ringOf(name)?.keys)).toEqual([240, 240, 240]);
   });
+
+  it.each([false, true])(
+    "sends no request to the node, which will stop without answering (status polls: %s)",
+    async (polls) => {
+      const { cluster, api, ring, run, join, clock, pass } = await filled(20);
+      await join();
+      await run(() => api.status());
+      const sentAtMs: number[] = [];
+      const seen = () => void sentAtMs.push(cluster.nowMs);
+      cluster.network.rules.add({ pick: { kinds: ["ringRequest"], to: ["n4"] }, act: "notice", seen });
+      const request = (count: number): void => {
+        clock.enter(() => void ring.put("k", "v").catch(() => undefined));
+        if (polls && count % 4 === 0) clock.enter(() => void api.status());
+        cluster.time.after(10_000, () => request(count + 1));
+      };
+      request(0);
+      await pass(200);
+      const beganMs = cluster.nowMs;
+      await run(() => api.admin.remove("n4"));
+      expect(cluster.nowMs - beganMs).toBeGreaterThan(1000);
+      expect(sentAtMs).not.toEqual([]);
+      expect(sentAtMs.filter((atMs) => atMs > beganMs + 500)).toEqual([]);
+    },
+  );
 
   it("gives up after the default timeout if another node is down", async () => {
     const { cluster, api, run, join } = await filled(20);

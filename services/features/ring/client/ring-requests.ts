@@ -118,7 +118,7 @@ export class RingRequests {
     const call = this.#pending.get(response.id);
     // Drop a response that is late, is a duplicate, or comes from a node that did not get the request.
     if (call === undefined || !call.sentTo.has(batch.sender)) return;
-    this.#noteContact(batch.sender);
+    this.#noteContact(batch.sender, response.leaving);
     if (response.parts <= 1) return this.#complete(response.id, response, response.replies);
     // If two nodes have run the request, their parts must not be mixed.
     if (call.parts === undefined || call.parts.from !== batch.sender)
@@ -135,9 +135,9 @@ export class RingRequests {
   }
 
   /** Records a node that has replied to any `locate` request. A node with no cluster and no peers is skipped, because it has no ring. */
-  located({ node, membership, peers }: Located): void {
+  located({ node, membership, peers, leaving }: Located): void {
     if (membership === null && peers.length === 0) return;
-    this.#noteContact(node);
+    this.#noteContact(node, leaving);
     if (this.#ready.length > 0) this.#schedule();
   }
 
@@ -151,8 +151,9 @@ export class RingRequests {
     }
   }
 
-  #noteContact(node: NodeName): void {
-    this.#nodes.set(node, this.#ports.clock.now());
+  #noteContact(node: NodeName, isLeaving = false): void {
+    if (isLeaving) this.#nodes.delete(node);
+    else this.#nodes.set(node, this.#ports.clock.now());
   }
 
   /** Starts the silence timer. If the node has sent nothing since the request, it is probed once. If it stays silent, another node gets the request. */

@@ -46,15 +46,10 @@ export class Handoff {
     else this.acknowledgedUpTo = replica.tree.changes;
   }
 
-  /** Starts a handoff even without changes, for its last step. */
-  release(): void {
-    this.#start("due");
-  }
-
   /** Forgets all acknowledgements, and starts again. */
   restart(): void {
     this.acknowledgedUpTo = nothingAcknowledged;
-    if (this.#actor === undefined) this.sync();
+    if (this.#actor === undefined && this.#host.replica.tree.isEmpty) this.sync();
     else this.#start("outdated");
   }
 

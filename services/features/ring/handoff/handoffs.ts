@@ -15,7 +15,7 @@ import { awaitMove, type MoveEnd, refill } from "./polls.ts";
 import { Sleeps } from "./ports.ts";
 import { reapForever } from "./reaper.ts";
 import { applyQuestion } from "./receive.ts";
-import { isForeign, isReleasable, release } from "./release.ts";
+import { isForeign, release } from "./release.ts";
 import { costs, Throttle } from "./throttle.ts";
 
 export interface HandoffsOptions {
@@ -85,7 +85,6 @@ export class Handoffs {
     // During a move, a new owner's handoffs skip the ranges that it receives.
     const hasMoveEnded = before?.former !== undefined && former === undefined;
     this.#view = view;
-    if (isNewRing && former !== undefined) this.#host.throttle.book(costs.newRing);
     for (const [node, handoff] of this.#handoffs) {
       if (nodes.includes(node)) continue;
       handoff.stop();
@@ -95,7 +94,7 @@ export class Handoffs {
     for (const node of nodes)
       if (node !== self && !this.#handoffs.has(node)) this.#handoffs.set(node, new Handoff(this.#host, node));
     if (isNewRing || hasMoveEnded) this.#restartAll();
-    this.#sync();
+    else this.#sync();
     if (former !== undefined && !this.#isAwaitingMove) this.#spawn(this.#awaitMove());
   }
 
@@ -165,18 +164,15 @@ export class Handoffs {
   }
 
   #restartAll(): void {
+    // All nodes learn a ring at the same time, so a random pause keeps their first steps apart.
+    this.#host.throttle.book(costs.newRing + this.#options.random.below(costs.newRing));
     // All acknowledgements are void before the first handoff can delete anything.
     for (const handoff of this.#handoffs.values()) handoff.acknowledgedUpTo = nothingAcknowledged;
     for (const handoff of this.#handoffs.values()) handoff.restart();
   }
 
   #sync(): void {
-    const { replica, view } = this.#options;
     for (const handoff of this.#handoffs.values()) handoff.sync();
-    // The end of a move makes entries releasable without any new acknowledgement.
-    const block = replica.tree.blocks().find((one) => isReleasable(this.#host, this.#acknowledgedUpTo, one));
-    const [owner = ""] = block === undefined ? [] : view().replicas(view().rangeOf(block.from), 1);
-    this.#handoffs.get(owner)?.release();
   }
 
   #state(): string {

@@ -160,38 +160,42 @@ export class Pass {
     const wanted = this.#lacksMost
       ? all
       : (await calls.ask(this.#to, this.#view, () => ({ kind: "offer", versions }))).flatMap((at) => all[at] ?? []);
-    let sent = 0;
+    let [sent, sentBytes] = [0, 0];
     for (let rest = wanted; rest.length > 0;) {
-      const { count, added } = await this.#store(rest);
-      rest = rest.slice(count);
-      sent += added;
+      const stored = await this.#store(rest);
+      rest = rest.slice(stored.count);
+      sent += stored.added;
+      sentBytes += stored.bytes;
     }
     this.#lacksMost = 2 * sent > all.length;
-    return { checked: all.length, sent, cost: all.length + bytes * costs.byte };
+    return { checked: all.length, sent, cost: all.length + (sentBytes + bytes * costs.unsent) * costs.byte };
   }
 
   /**
    * Sends the current entries of as many keys as fit into one message. A large value travels alone.
-   * @returns the number of those keys, and of the entries that the other node lacked.
+   * @returns the number of those keys, their size, and the number of entries that the other node lacked.
    */
-  async #store(keys: readonly string[]): Promise<{ readonly count: number; readonly added: number }> {
+  async #store(
+    keys: readonly string[],
+  ): Promise<{ readonly count: number; readonly bytes: number; readonly added: number }> {
     const { calls, replica } = this.#ports;
-    let count = keys.length;
+    let [count, bytes] = [keys.length, 0];
     const added = await calls.ask(this.#to, this.#view, () => {
       const entries: RingEntry[] = [];
-      let bytes = 0;
+      bytes = 0;
       for (const [at, key] of keys.slice(0, count).entries()) {
         const entry = replica.entry(key);
-        bytes += key.length + (entry?.value?.length ?? 0);
-        if (at > 0 && bytes > maxPageBytes) {
+        const size = key.length + (entry?.value?.length ?? 0);
+        if (at > 0 && bytes + size > maxPageBytes) {
           // The count only shrinks, so the answer to any repetition covers it.
           count = at;
           break;
         }
+        bytes += size;
         if (entry?.n !== undefined) entries.push({ key, stamp: entry.stamp, n: entry.n, value: entry.value });
       }
       return { kind: "store", entries };
     });
-    return { count, added: added.length };
+    return { count, bytes, added: added.length };
   }
 }

@@ -37,7 +37,7 @@ async function reap(ports: HandoffPorts, view: RingView): Promise<void> {
       for (const { key, stamp, n, value } of entries)
         if (value === null && stamp.ms < beforeMs) expired.push({ key, stamp, n });
       cursor = next;
-      await sleeps.sleep(throttle.book(entries.length * costs.cleanUp));
+      await sleeps.sleep(throttle.book(entries.length * costs.unsent));
       if (expired.length >= maxReapedAtOnce) await remove(ports, view, expired.splice(0));
     }
   }
@@ -55,7 +55,7 @@ async function remove(ports: HandoffPorts, view: RingView, expired: readonly Key
       await Promise.all(others.map((node) => calls.ask(node, view, () => asked)));
       // This node comes last, so that its next search finds the tombstones that a failure has left behind.
       await calls.ask(self, view, () => asked);
-      await sleeps.sleep(throttle.book(versions.length * costs.cleanUp));
+      await sleeps.sleep(throttle.book(versions.length * costs.unsent));
     }
   };
   await tellAll((versions) => ({ kind: "store", entries: versions.map((version) => ({ ...version, value: null })) }));

@@ -13,7 +13,7 @@ export function isForeign({ self, view }: Pick<HandoffPorts, "self" | "view">, {
 }
 
 /** While data moves to new owners nothing is deleted, because the former owners must stay complete. */
-export function isReleasable(ports: HandoffPorts, upTo: AcknowledgedUpTo, block: Block): boolean {
+function isReleasable(ports: HandoffPorts, upTo: AcknowledgedUpTo, block: Block): boolean {
   const view = ports.view();
   if (view.former !== undefined || block.entries === 0 || !isForeign(ports, block)) return false;
   const owners = view.replicas(view.rangeOf(block.from), block.n);
@@ -40,7 +40,7 @@ export async function release(ports: HandoffPorts, upTo: AcknowledgedUpTo): Prom
       removed += entries.length;
       if (removed < throttle.batchSize) continue;
       await replica.durable();
-      await sleeps.sleep(throttle.book(removed * costs.cleanUp));
+      await sleeps.sleep(throttle.book(removed * costs.unsent));
       removed = 0;
     }
   }

@@ -15,11 +15,11 @@ export interface ThrottleOptions {
 
 /** The costs of work, with the transfer of one small entry as the unit. */
 export const costs = {
-  /** The handoffs wait while the nodes restart their requests in a new ring, and a new node's code is not yet compiled. */
-  newRing: 300,
+  /** The least wait of the handoffs in a new ring. The nodes restart their requests then, and V8 still compiles a new node's code. */
+  newRing: 250,
   comparison: 8,
-  /** The cost of an entry that is only scanned or deleted. */
-  cleanUp: 1 / 8,
+  /** The share of the cost that remains if data is only scanned or deleted. */
+  unsent: 1 / 8,
   byte: 1 / 8192,
 } as const;
 
