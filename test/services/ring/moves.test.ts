@@ -67,6 +67,19 @@ describe("a move under requests", () => {
     expect(count("offer", (name) => name === "n4")).toBeLessThan(0.1 * moved);
   });
 
+  it("does not make the former owners offer their entries again, when the new ones have got later writes", async () => {
+    const { keepBusy, join, count, ringOf, ring, run, pass, asked } = await filled(2400, { ringHandoffRate: 50 });
+    await keepBusy();
+    await join();
+    asked.length = 0;
+    const foreign = three.reduce((sum, name) => sum + (ringOf(name)?.toHandOff ?? 0), 0);
+    await run(() => Promise.all(Array.from({ length: 400 }, (_, key) => ring.put(`k${key}`, "w", { w: 3 }))));
+    await pass(60_000);
+    expect(foreign).toBeGreaterThan(1000);
+    expect(three.map((name) => ringOf(name)?.toHandOff)).toEqual([0, 0, 0]);
+    expect(count("offer")).toBeLessThan(0.1 * foreign);
+  });
+
   it("spreads a write that only the new owner has got", async () => {
     const { cluster, api, keepBusy, join, pass, run, ring, copies } = await filled(1200, {
       ringHandoffRate: 50,

@@ -49,6 +49,11 @@ export class Handoff {
   /** Forgets all acknowledgements, and starts again. */
   restart(): void {
     this.acknowledgedUpTo = nothingAcknowledged;
+    this.repeat();
+  }
+
+  /** Starts again even if nothing has changed, so that the last step runs. */
+  repeat(): void {
     if (this.#actor === undefined && this.#host.replica.tree.isEmpty) this.sync();
     else this.#start("outdated");
   }

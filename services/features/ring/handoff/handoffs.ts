@@ -82,8 +82,6 @@ export class Handoffs {
     const [before, view] = [this.#view, this.#options.view()];
     const { nodes, checksum, former } = view;
     const isNewRing = checksum !== before?.checksum;
-    // During a move, a new owner's handoffs skip the ranges that it receives.
-    const hasMoveEnded = before?.former !== undefined && former === undefined;
     this.#view = view;
     for (const [node, handoff] of this.#handoffs) {
       if (nodes.includes(node)) continue;
@@ -93,7 +91,8 @@ export class Handoffs {
     }
     for (const node of nodes)
       if (node !== self && !this.#handoffs.has(node)) this.#handoffs.set(node, new Handoff(this.#host, node));
-    if (isNewRing || hasMoveEnded) this.#restartAll();
+    if (isNewRing) this.#restartAll();
+    else if (before.former !== undefined && former === undefined) this.#endMove(before);
     else this.#sync();
     if (former !== undefined && !this.#isAwaitingMove) this.#spawn(this.#awaitMove());
   }
@@ -169,6 +168,14 @@ export class Handoffs {
     // All acknowledgements are void before the first handoff can delete anything.
     for (const handoff of this.#handoffs.values()) handoff.acknowledgedUpTo = nothingAcknowledged;
     for (const handoff of this.#handoffs.values()) handoff.restart();
+  }
+
+  /** Runs all handoffs once more: for the entries that have arrived here, which they have skipped, and to release those that have left. */
+  #endMove(move: RingView): void {
+    const { self, replica, random } = this.#options;
+    replica.tree.touch(({ from, n }) => move.isArriving(move.rangeOf(from), self, n));
+    this.#host.throttle.book(random.below(costs.newRing));
+    for (const handoff of this.#handoffs.values()) handoff.repeat();
   }
 
   #sync(): void {

@@ -29,7 +29,7 @@ export function changedRanges(
     if (n < view.minN(range, node)) continue;
     // The other node may own keys with fewer replicas, which this node lacks. They must not enter its sum.
     minNs.set(range, Math.min(n, minNs.get(range) ?? n));
-    // A new owner would only offer back what it is being sent. The end of the move starts a complete handoff, which covers these ranges.
+    // A new owner would only offer back what it is being sent. The end of the move makes these blocks count as changed again.
     if (changedAt > since && (since === nothingAcknowledged || !view.isArriving(range, self, n))) changed.add(range);
   }
   const width = view.segmentsPerRange;
@@ -101,7 +101,10 @@ export class Pass {
     const span = this.#spans.shift();
     if (span === undefined) return null;
     const parts = partsOf(span).filter((part) => this.#entriesIn([part]) > 0);
-    const differing = await this.#differing(parts);
+    // The sum of an acknowledged part can differ only because the other node has newer entries.
+    const isChanged = (part: Span): boolean =>
+      this.#ports.replica.tree.blocksIn(part).some(({ changedAt }) => changedAt > this.#since);
+    const differing = await this.#differing(parts.filter(isChanged));
     this.#spans.unshift(...differing);
     return {
       checked: this.#entriesIn(parts.filter((one) => !differing.includes(one))),

@@ -22,7 +22,7 @@ export interface Block extends Summary {
   readonly from: number;
   readonly n: number;
   tombstones: number;
-  /** The tree's count of `changes` when an entry was last added. */
+  /** The tree's count of `changes` when an entry was last added, or the block was touched. */
   changedAt: number;
   readonly segments: Map<number, Summary>;
 }
@@ -30,7 +30,7 @@ export interface Block extends Summary {
 const entryHash = new Uint8Array(hashBytes);
 
 export class SumTree {
-  /** Counts the entries that were ever added. */
+  /** Counts the entries that were ever added, and the blocks that were touched. */
   changes = 0;
   /** The blocks that have entries, by first segment. */
   readonly #blocks = new Map<number, Block[]>();
@@ -60,6 +60,11 @@ export class SumTree {
     const others = this.#blocks.get(block.from)?.filter((one) => one !== block) ?? [];
     if (others.length === 0) this.#blocks.delete(block.from);
     else this.#blocks.set(block.from, others);
+  }
+
+  /** Makes blocks count as changed. */
+  touch(matches: (block: Block) => boolean): void {
+    for (const block of this.blocks()) if (matches(block)) block.changedAt = this.changes += 1;
   }
 
   blocks(): readonly Block[] {
