@@ -22,7 +22,7 @@ interface ClusterFlags extends TargetOptions {
   readonly read?: readonly string[];
   readonly write?: readonly string[];
   readonly clear?: true;
-  /** `timeout`, unless that is the default. */
+  /** The value of `--timeout`, unless it is the default. */
   readonly givenTimeout?: number | undefined;
 }
 

@@ -22,6 +22,8 @@ import { commonFeatures, membershipIn, type Discovery, type SurveyReplies } from
 
 /** The client waits this much longer than the timeout, so that it receives the more specific error of a node that has timed out itself. */
 const graceMs = 500;
+/** A move counts as stuck only after this many surveys, because a busy node can miss one. */
+const stuckSurveys = 5;
 
 export interface AdminPorts {
   readonly bus: Bus;
@@ -64,8 +66,8 @@ export class Admin {
           return void (await this.#requestViaMember({ command: "remove", node }, { ...options, timeoutMs }, node));
         } catch (error) {
           // The time for a move grows with the ring's data, so the default timeout ends only a removal that is stuck.
-          if (options?.timeoutMs !== undefined || !isRingStillMoving(error)) throw error;
-          if (!canMoveEnd(await this.#ports.discovery.survey("remove", null, options), node)) throw error;
+          const mayGoOn = options?.timeoutMs === undefined && isRingStillMoving(error);
+          if (!mayGoOn || (await this.#isMoveStuck(node, options))) throw error;
         }
       }
     },
@@ -156,6 +158,12 @@ export class Admin {
 
   #timeout(options: CallOptions | undefined): number {
     return checkOptions(options, this.#ports.timeoutMs);
+  }
+
+  async #isMoveStuck(leaving: NodeName, options: CallOptions | undefined): Promise<boolean> {
+    for (let surveys = 0; surveys < stuckSurveys; surveys += 1)
+      if (canMoveEnd(await this.#ports.discovery.survey("remove", null, options), leaving)) return false;
+    return true;
   }
 
   /** Sends a command to any member of the cluster, which applies it to the root ensemble. `except` excludes the node that is being removed. */

@@ -75,7 +75,8 @@ export async function removeNode(
       if (memberNamed(ports.state(), node) === undefined) return undefined;
       const isOutdated = error instanceof QuorateError && outdatedPlan.includes(error.code);
       if (!isOutdated && !(error instanceof QuorateError && interrupted.includes(error.code))) throw error;
-      if (leftMs() <= replanMs) throw isOutdated ? stillHoldsError(ports.state(), node) : error;
+      if (leftMs() <= replanMs)
+        throw isOutdated || awaitsOnlyRing(ports.state(), node) ? stillHoldsError(ports.state(), node) : error;
     }
     await ports.waitFor(() => false, replanMs, signal);
   }
@@ -98,8 +99,13 @@ async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOpti
   await ports.change({ type: "remove", node, known: ports.state() }, rest());
 }
 
+function awaitsOnlyRing(state: ClusterState, node: NodeName): boolean {
+  const isLeaving = memberNamed(state, node)?.leaving === true;
+  return isLeaving && heldBy(state, node).length === 0 && state.members.ring?.former !== undefined;
+}
+
 function stillHoldsError(state: ClusterState, node: NodeName): QuorateError {
-  if (heldBy(state, node).length === 0 && state.members.ring?.former !== undefined) return ringStillMoving(node);
+  if (awaitsOnlyRing(state, node)) return ringStillMoving(node);
   const message = `node ${node} still holds peers of ${formatList(heldBy(state, node))}: ask again, or move them with updateMembers`;
   return new QuorateError("CHANGE_IN_PROGRESS", message);
 }

@@ -155,6 +155,26 @@ describe("a removal", () => {
     },
   );
 
+  it("names the ring as the reason if its timeout cuts a repeated step short", async () => {
+    const { cluster, api, run, join } = await filled(20);
+    await join();
+    cluster.crash("n3");
+    await expect(run(() => api.admin.remove("n4", { timeoutMs: 5000 }))).rejects.toThrow("still moving");
+    // The removal repeats its step in the root ensemble after about 2,450 ms, and that step gets no answer in time.
+    const pick = { from: ["n1"], to: ["n2", "n4"] };
+    cluster.time.after(2_400_000, () => cluster.time.after(200_000, cluster.network.rules.add({ pick, act: "lose" })));
+    await expect(run(() => api.admin.remove("n4", { timeoutMs: 2550 }))).rejects.toThrow("still moving");
+  });
+
+  it("goes on if a node misses one survey", async () => {
+    const { cluster, api, run } = await slow();
+    const pick = { kinds: ["located"], from: ["n3"] } as const;
+    cluster.time.after(59_000_000, () =>
+      cluster.time.after(1_300_000, cluster.network.rules.add({ pick, act: "lose" })),
+    );
+    await expect(run(() => api.admin.remove("n4"))).resolves.toBeUndefined();
+  });
+
   it("gives up after the default timeout if another node is down", async () => {
     const { cluster, api, run, join } = await filled(20);
     await join();

@@ -15,7 +15,10 @@ export interface ThrottleOptions {
 
 /** The costs of work, with the transfer of one small entry as the unit. */
 export const costs = {
-  /** The least wait of the handoffs in a new ring, and the longest at the end of its move. The nodes restart their requests then, and V8 still compiles a new node's code. */
+  /**
+   * Handoffs wait at least this long in a new ring, while the nodes restart their requests and V8 compiles a new node's code. At the end of the move
+   * they wait at most this long.
+   */
   newRing: 250,
   comparison: 8,
   /** The share of the cost that remains if data is only scanned or deleted. */
