@@ -9,6 +9,8 @@ import { jsonObject, nameList } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 import { showText } from "../value-text.ts";
 import { addClusterHealth } from "./cluster-health.ts";
+import { removeWithProgress } from "./cluster-remove.ts";
+import { Progress } from "./progress-bar.ts";
 
 interface ClusterFlags extends TargetOptions {
   readonly members?: readonly string[];
@@ -92,13 +94,13 @@ const commands: readonly ClusterCommand[] = [
   },
   {
     name: "remove",
-    does: "take a node out of the cluster: its peers and the ring's data are moved to others first. Without --timeout, it waits as long as the ring's data moves",
+    does: "take a node out of the cluster: its peers and the ring's data are moved to others first. The default timeout begins again as long as the ring's data moves",
     takes: [["node", "the node to take out; it need not run"]],
     isLong: true,
     question: (node) => `Remove the node ${node} permanently?`,
     example: "quorate cluster remove n4",
-    run: async (client, [node = ""], { givenTimeout }) => {
-      await client.admin.remove(node, within(givenTimeout));
+    run: async (client, [node = ""], options, terminal) => {
+      await removeWithProgress(client, node, within(options.givenTimeout), new Progress(terminal, options));
       return done(`${node} was removed; to come back it needs an empty data directory`);
     },
   },
@@ -319,6 +321,7 @@ function showStatus(status: ClusterStatus): string {
   const head = table([
     ["cluster", status.enabled ? status.cluster : `${status.cluster} (not enabled)`],
     ["nodes", status.nodes.length === 0 ? "none answered" : status.nodes.join(", ")],
+    ...(status.leaving ?? []).map((node) => ["leaving", `${node}, until quorate cluster remove ${node} succeeds`]),
     ["version", releases(status)],
     ...heldBack(status),
   ]);

@@ -810,6 +810,8 @@ export interface ClusterStatus {
   readonly leaderChanges: readonly LeaderChange[];
   /** The ring's data and transfers on each node that responded. Absent if no node reports them. */
   readonly ring?: Readonly<Record<NodeName, RingStatus>>;
+  /** The responding nodes whose removal has begun. Absent if there is none. */
+  readonly leaving?: readonly NodeName[];
 }
 
 /** The quorum sizes of ring requests. A vnode is the replica of one partition of the ring. */

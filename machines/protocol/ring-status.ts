@@ -32,11 +32,16 @@ export interface RingStatus {
 
 const stillMoving = "the ring's data is still moving off node";
 
-/** The error of a removal that waits only for the ring. */
-export function ringStillMoving(node: NodeName): QuorateError {
+/**
+ * The error of a removal that waits only for the ring.
+ * @param down the other nodes that are known not to answer.
+ */
+export function ringStillMoving(node: NodeName, down: readonly NodeName[] = []): QuorateError {
   const advice =
-    "It needs all other nodes, so start or remove those that are down. quorate cluster status shows the transfers";
-  return new QuorateError("CHANGE_IN_PROGRESS", `${stillMoving} ${node}: ask again. ${advice}`);
+    down.length === 0
+      ? "The move goes on while all other nodes run, and quorate cluster status shows it. Ask again to finish the removal"
+      : `The move waits for ${down.join(", ")}: start or remove the nodes that are down, and ask again`;
+  return new QuorateError("CHANGE_IN_PROGRESS", `${stillMoving} ${node}. ${advice}`);
 }
 
 /** Recognizes that error by its text, because only its code and its text cross the network. */

@@ -10,7 +10,7 @@ import { type AdminDone, type AdminParts, adminRequest } from "#machines/protoco
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "#machines/protocol/public-types";
 import type { Sighting } from "#machines/protocol/root-operations";
-import { isRingStillMoving } from "#machines/protocol/ring-status";
+import { isRingStillMoving, ringStillMoving } from "#machines/protocol/ring-status";
 import { checkName, checkOptions } from "../rpc/arguments.ts";
 import { checkChanges, checkNewEnsemble, checkRights, moveTimeoutMs } from "../cluster/cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
@@ -66,8 +66,8 @@ export class Admin {
           return void (await this.#requestViaMember({ command: "remove", node }, { ...options, timeoutMs }, node));
         } catch (error) {
           // The time for a move grows with the ring's data, so the default timeout ends only a removal that is stuck.
-          const mayGoOn = options?.timeoutMs === undefined && isRingStillMoving(error);
-          if (!mayGoOn || (await this.#isMoveStuck(node, options))) throw error;
+          if (options?.timeoutMs !== undefined || !isRingStillMoving(error)) throw error;
+          await this.#checkMove(node, options);
         }
       }
     },
@@ -160,10 +160,16 @@ export class Admin {
     return checkOptions(options, this.#ports.timeoutMs);
   }
 
-  async #isMoveStuck(leaving: NodeName, options: CallOptions | undefined): Promise<boolean> {
-    for (let surveys = 0; surveys < stuckSurveys; surveys += 1)
-      if (canMoveEnd(await this.#ports.discovery.survey("remove", null, options), leaving)) return false;
-    return true;
+  /** @throws QuorateError CHANGE_IN_PROGRESS if the move of the ring's data off the node is stuck. */
+  async #checkMove(leaving: NodeName, options: CallOptions | undefined): Promise<void> {
+    for (let surveys = 1; ; surveys += 1) {
+      const replies = await this.#ports.discovery.survey("remove", null, options);
+      const down = (membershipIn(replies)?.nodes ?? []).filter((node) => node !== leaving && !replies.has(node));
+      const transfers = [...replies.values()].flatMap(({ ring }) => ring?.transfers ?? []);
+      const isRefused = transfers.some(({ to, state }) => state === "backOff" && replies.has(to));
+      if (down.length === 0 && !isRefused) return;
+      if (surveys === stuckSurveys) throw ringStillMoving(leaving, down);
+    }
   }
 
   /** Sends a command to any member of the cluster, which applies it to the root ensemble. `except` excludes the node that is being removed. */
@@ -211,15 +217,6 @@ export class Admin {
       );
     });
   }
-}
-
-/** Whether all nodes but the leaving one reply, and none of the handoffs to a node that replies fails. */
-function canMoveEnd(replies: SurveyReplies, leaving: NodeName): boolean {
-  const transfers = [...replies.values()].flatMap(({ ring }) => ring?.transfers ?? []);
-  return (
-    membershipIn(replies)?.nodes.every((node) => node === leaving || replies.has(node)) === true &&
-    !transfers.some(({ to, state }) => state === "backOff" && replies.has(to))
-  );
 }
 
 /** @param replies those of a survey of one ensemble. */

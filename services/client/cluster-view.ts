@@ -91,7 +91,9 @@ export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
   const known = new Set(versions.flatMap(([, one]) => one?.features ?? []));
   const heldBack = membership === null ? [] : [...known].filter((one) => !membership.features.includes(one)).sort();
   const rings = [...replies].flatMap(([node, { ring }]) => (ring === undefined ? [] : [[node, ring] as const]));
+  const leaving = [...replies].flatMap(([node, located]) => (located.leaving === true ? node : [])).sort();
   return {
+    ...(leaving.length > 0 && { leaving }),
     ...(rings.length > 0 && { ring: Object.fromEntries(rings.toSorted(([a], [b]) => (a < b ? -1 : 1))) }),
     ...{ cluster, enabled, nodes: [...nodes].sort(), ensembles: Object.fromEntries(ensembles) },
     ...{ versions: Object.fromEntries(versions), heldBack },

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { openBackup, writeBackup } from "#cli/commands/backup-file";
+import { removeWithProgress } from "#cli/commands/cluster-remove";
 import { Progress } from "#cli/commands/progress-bar";
 import { SortedSpool } from "#cli/commands/sorted-spool";
 import { compareKeys } from "#machines/protocol/key-order";
@@ -67,4 +68,24 @@ it("the restore of a small backup advances its progress with the lines", async (
   await backup.close();
   rmSync(directory, { recursive: true });
   expect(Math.abs((percents[1000] ?? 0) - 50)).toBeLessThan(5);
+});
+
+it("a removal shows the share of the ring's entries that are checked, and erases the bar at its end", async () => {
+  const printed: string[] = [];
+  const print = (text: string) => void printed.push(text);
+  let nowMs = 0;
+  const progress = new Progress({ out: print, err: print, env: {}, isInteractive: true }, {}, () => (nowMs += 1000));
+  const checks = [0, 100, 300];
+  let finish = (): void => undefined;
+  const removed = new Promise<void>((resolve) => (finish = resolve));
+  const status = async () => {
+    const checked = checks.shift();
+    if (checked === undefined) finish();
+    return { ring: { n1: { transfers: checked === undefined ? [] : [{ total: 400, checked }] } } };
+  };
+  await removeWithProgress({ status, admin: { remove: () => removed } } as never, "n4", {}, progress, 1);
+  expect(printed.map((text) => /\d+ % .*/.exec(text)?.[0])).toEqual([
+    ...[0, 25, 75].map((percent) => `${percent} % moving the ring's data off n4`),
+    undefined,
+  ]);
 });

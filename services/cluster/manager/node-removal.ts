@@ -106,7 +106,7 @@ function awaitsOnlyRing(state: ClusterState, node: NodeName): boolean {
 
 function stillHoldsError(state: ClusterState, node: NodeName): QuorateError {
   if (awaitsOnlyRing(state, node)) return ringStillMoving(node);
-  const message = `node ${node} still holds peers of ${formatList(heldBy(state, node))}: ask again, or move them with updateMembers`;
+  const message = `node ${node} still holds peers of ${formatList(heldBy(state, node))}: ask again, or move them with updateMembers or quorate cluster members`;
   return new QuorateError("CHANGE_IN_PROGRESS", message);
 }
 

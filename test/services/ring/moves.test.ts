@@ -180,7 +180,8 @@ describe("a removal", () => {
     await join();
     cluster.crash("n3");
     const beganMs = cluster.nowMs;
-    await expect(run(() => api.admin.remove("n4"))).rejects.toThrow("start or remove those that are down");
+    await expect(run(() => api.admin.remove("n4"))).rejects.toThrow("The move waits for n3:");
+    expect(await run(() => api.status())).toMatchObject({ leaving: ["n4"] });
     expect(cluster.nowMs - beganMs).toBeLessThan(65_000);
   });
 });
