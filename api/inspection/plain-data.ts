@@ -19,6 +19,8 @@ const maxText = 500;
 /** The size limit for one event or context. */
 const maxCharacters = 16_000;
 const maxMs = 5;
+/** The time limit applies only after this many characters, so that a pause of the process does not cut a small value. */
+const minCharacters = 400;
 /** All conversions together may use this fraction of the elapsed time, after an initial budget of `burstMs`. */
 const maxShare = 0.05;
 const burstMs = 50;
@@ -65,7 +67,8 @@ class Conversion {
   }
 
   convert(value: unknown, depth: number): Json {
-    if (this.#remaining <= 0 || this.#isLate()) return "…";
+    const isCut = this.#remaining <= 0 || (maxCharacters - this.#remaining > minCharacters && this.#isLate());
+    if (isCut) return "…";
     this.#remaining -= 8;
     try {
       if (typeof value === "string") return this.#text(value);

@@ -72,3 +72,9 @@ it("what takes long is cut short, and then read less often", () => {
   ms += 2000;
   expect(JSON.stringify(reader.read({ rows }))).toBe(texts[0]);
 });
+
+it("a small context is whole although the process was paused while it was read", () => {
+  let nowMs = 0;
+  const context = { seen: 0, user: { name: "ada", roles: ["admin"] } };
+  expect(new PlainReader(() => (nowMs += 20)).read(context)).toEqual(context);
+});
