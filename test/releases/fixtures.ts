@@ -7,6 +7,7 @@ import { runCli } from "#cli/program";
 import { assembleClient, type MakeBus } from "#api/wiring/assemble-client";
 import { assembleNode } from "#api/wiring/node-wiring";
 import { systemClock } from "#api/wiring/system-ports";
+import type { AccessRules } from "#machines/protocol/public-types";
 import { MemoryNetwork } from "#transport/memory-bus";
 
 export const fixtures = join(import.meta.dirname, "../fixtures/releases");
@@ -15,12 +16,14 @@ export const owner = { cluster: "kept", node: "n1" };
 export const contents = (await import(join(fixtures, "contents.mjs"))) as {
   values: Map<string, unknown>;
   nulValues: Map<string, unknown>;
+  committed: Map<string, number>;
+  accessRules: AccessRules;
   large: Buffer;
   ttlMs: number;
   oneReplica: { n: number; r: number; w: number };
 };
 
-export function factsOf(release: string): { versions: Record<string, string>; tokens: string[] } {
+export function factsOf(release: string): { versions: Record<string, string>; tokens: string[]; heldToken: string } {
   return JSON.parse(readFileSync(join(fixtures, release, "facts.json"), "utf8"));
 }
 
@@ -39,19 +42,19 @@ export function installed(): { dir: string; entries: string[]; command: string }
   return installInto(scratch(), root);
 }
 
-export function copyOf(release: string): string {
+export function copyOf(release: string, name = "n1"): string {
   const dir = join(scratch(), "n1");
-  cpSync(join(fixtures, release, "n1"), dir, { recursive: true });
+  cpSync(join(fixtures, release, name), dir, { recursive: true });
   return dir;
 }
 
-/** Starts the node of a fixture in this process. It stops at `stop`, or when the test ends. */
-export async function startOn(dataDir: string) {
+/** Starts the node of a fixture in this process, or with `isNew` a cluster without ensembles. It stops at `stop`, or when the test ends. */
+export async function startOn(dataDir: string, { isNew = false } = {}) {
   const { cluster } = owner;
   const network = new MemoryNetwork({ cluster, defer: (deliver) => systemClock.defer(deliver) });
   const makeBus: MakeBus = async (name, boot, _log, user) => network.bus(name, boot, user);
-  const ensembles = { fixed: { members: ["n1"] } };
-  const node = await assembleNode({ name: "n1", cluster, dataDir, ensembles, logLevel: "silent" }, makeBus);
+  const config = isNew ? { members: ["n1"] } : { ensembles: { fixed: { members: ["n1"] } } };
+  const node = await assembleNode({ name: "n1", cluster, dataDir, ...config, logLevel: "silent" }, makeBus);
   const connect = () => assembleClient({ cluster, timeoutMs: 60_000 }, makeBus);
   const client = await connect();
   const stop = async () => {
@@ -59,7 +62,8 @@ export async function startOn(dataDir: string) {
     await node.stop();
   };
   onTestFinished(stop);
-  await node.ready("main", { timeoutMs: 60_000 });
+  await node.whenJoined({ timeoutMs: 60_000 });
+  await node.ready(isNew ? "root" : "main", { timeoutMs: 60_000 });
   // The command wants a server's name. `connect` takes its place, so nothing is dialled.
   const target = ["--nats", "nats://127.0.0.1:1", "--cluster", cluster];
   return { client, stop, quorate: (...args: string[]) => command([...args, ...target], connect) };

@@ -1,7 +1,8 @@
 /** The built package keeps every public name of every release, and their typed programs compile. */
 import { execFile } from "node:child_process";
-import { cpSync } from "node:fs";
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { expect, it } from "vitest";
 import { fixtures, installed, offline, root } from "./fixtures.ts";
 
@@ -15,6 +16,13 @@ it("has exactly the entries, exports, types, commands and flags of the committed
   );
   expect(gone, "programs may use these names: restore them").toEqual([]);
   expect(unlisted, 'these names are new: run "npm run api:update"').toEqual([]);
+});
+
+it("has every name of f145fb24 in the committed list", () => {
+  const released = gunzipSync(readFileSync(join(fixtures, "files/f145fb24/public-api.txt.gz")));
+  const [names, listed] = [released.toString().trim().split("\n"), new Set(listedNames())];
+  expect(names).toContain("entry quorate/testing");
+  expect(names.filter((name) => !listed.has(name))).toEqual([]);
 });
 
 it("compiles a typed program of each release", async () => {

@@ -5,12 +5,20 @@ import type { QuorateClient } from "#machines/protocol/public-types";
 import { fingerprint } from "#test/support/fingerprint";
 import { contents, copyOf, factsOf, fixtures, offline, scratch, startOn } from "./fixtures.ts";
 
-const { values, nulValues, large, ttlMs, oneReplica } = contents;
+const { values, nulValues, committed, accessRules, large, ttlMs, oneReplica } = contents;
+
+const format5 = {
+  release: "format-5",
+  inRing: new Map([...values, ...nulValues]),
+  more: new Map<string, unknown>([["expires", "later"], ...committed]),
+};
 
 const releases = [
   { release: "format-2", inRing: new Map([...values, ...nulValues]), more: new Map() },
   { release: "format-3", inRing: values, more: new Map([["expires", "later"]]) },
-].map((one) => ({ ...one, inMain: new Map([...one.inRing, ["large", large], ...one.more]) }));
+  format5,
+  { ...format5, name: "killed" },
+].map((one) => ({ name: "n1", ...one, inMain: new Map([...one.inRing, ["large", large], ...one.more]) }));
 
 async function listed(client: QuorateClient, ensemble: string) {
   const entries = await client.ensemble(ensemble).list({ prefix: "" }).toArray();
@@ -23,9 +31,9 @@ async function expectCounterAndExpiry(client: QuorateClient, ensemble: string) {
   expect(await store.counter("visits").add(1)).toBe(43);
 }
 
-describe.each(releases)("the data directory $release", ({ release, inMain, inRing }) => {
+describe.each(releases)("the data directory $name of $release", ({ release, name, inMain, inRing }) => {
   it("has every entry, version and ensemble, takes writes, and verifies afterwards", async () => {
-    const dir = copyOf(release);
+    const dir = copyOf(release, name);
     const { client, stop } = await startOn(dir);
     const [main, ring] = [client.ensemble("main"), client.ring("bucket", oneReplica)];
     const { versions } = factsOf(release);
@@ -47,10 +55,10 @@ describe.each(releases)("the data directory $release", ({ release, inMain, inRin
   });
 
   it("is verified and dumped without a change, and the dump restores", async () => {
-    const [dir, file] = [copyOf(release), join(scratch(), "n1.backup")];
+    const [dir, file] = [copyOf(release, name), join(scratch(), "n1.backup")];
     const before = fingerprint(dir);
     const verified = await offline("verify", dir, "--json");
-    expect(JSON.parse(verified.out)).toMatchObject({ sound: true, closedCleanly: true, node: "n1" });
+    expect(JSON.parse(verified.out)).toMatchObject({ sound: true, closedCleanly: name !== "killed", node: "n1" });
     expect(await offline("dump", dir, "--out", file)).toMatchObject({ code: 0, err: "" });
     expect(fingerprint(dir)).toBe(before);
     const { client, quorate } = await startOn(dir);
@@ -61,25 +69,49 @@ describe.each(releases)("the data directory $release", ({ release, inMain, inRin
   });
 });
 
-it("the locks, the counter and the expiry of format-3 go on", async () => {
-  const { client } = await startOn(copyOf("format-3"));
+it.each([
+  ["format-3", 2],
+  ["format-5", 3],
+])("the locks, the counter and the expiry of %s go on", async (release, permits) => {
+  const { client } = await startOn(copyOf(release));
   const main = client.ensemble("main");
   await main.counter("visits").add(42, { once: "first" });
   await expectCounterAndExpiry(client, "main");
   const held = [
     await main.acquire("lock"),
-    await main.semaphore("semaphore", 2).acquire(),
+    await main.semaphore("semaphore", permits).acquire(),
     await main.election("election").campaign({ value: 2 }),
   ];
-  const { tokens } = factsOf("format-3");
+  const { tokens } = factsOf(release);
   expect(held.map((one, at) => (one?.fencingToken ?? 0n) > BigInt(tokens[at] as string))).toEqual([true, true, true]);
   for (const one of held) await one?.release();
 });
 
-it("the backup file of format-3 restores", async () => {
+it("a node of format-5 that was killed has its access rules, the size of its semaphore, and its fencing tokens", async () => {
+  const { client } = await startOn(copyOf("format-5", "killed"));
+  const main = client.ensemble("main");
+  expect(await client.admin.access()).toEqual(accessRules);
+  await expect(main.semaphore("semaphore", 2).available()).rejects.toThrow("has 3 permits");
+  expect((await main.acquire("held")).fencingToken).toBeGreaterThan(BigInt(factsOf("format-5").heldToken));
+});
+
+it.each(releases.slice(1, 3))("the backup file of $release without the ring restores", async ({ release, inMain }) => {
   const { client, quorate } = await startOn(copyOf("format-2"));
-  const restored = await quorate("restore", join(fixtures, "format-3/main.backup"), "--as", "main=restored");
+  const restored = await quorate("restore", join(fixtures, release, "main.backup"), "--as", "main=restored");
   expect(restored).toMatchObject({ code: 0, err: "" });
-  expect(await listed(client, "restored")).toEqual(releases[1]?.inMain);
+  expect(await listed(client, "restored")).toEqual(inMain);
   await expectCounterAndExpiry(client, "restored");
+});
+
+it("the backup file of format-5 with the ring and the access rules restores into a new cluster", async () => {
+  const { client, quorate } = await startOn(scratch(), { isNew: true });
+  const restored = await quorate("restore", join(fixtures, "format-5/all.backup"), "--access");
+  expect(restored).toMatchObject({ code: 0, err: "" });
+  expect(await listed(client, "main")).toEqual(releases[2]?.inMain);
+  expect(await listed(client, "fixed")).toEqual(new Map([["key", "fixed"]]));
+  await expectCounterAndExpiry(client, "main");
+  const ring = client.ring("bucket", oneReplica);
+  for (const [key, value] of format5.inRing) expect(await ring.read(key)).toEqual(value);
+  expect(await ring.read("deleted")).toBeUndefined();
+  expect(await client.admin.access()).toEqual(accessRules);
 });

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-const lastRelease = "b3d3653";
+const lastRelease = "f145fb24";
 const root = join(import.meta.dirname, "../..");
 const run = (command, args, options) => execFileSync(command, args, { cwd: root, stdio: "inherit", ...options });
 
