@@ -17,6 +17,7 @@ import {
 } from "#machines/protocol/vnode-store";
 import type { Files } from "./files.ts";
 import { type Db, clearDamageMarker, isCorruption, openDb } from "./level-db.ts";
+import { FolderSync } from "./leveldb/folder-sync.ts";
 import { DirectoryLock } from "./lock/directory-lock.ts";
 import type { Release } from "./lock/host-lock.ts";
 import { orUndo, runAll } from "./run-all.ts";
@@ -36,6 +37,7 @@ export class LevelVnodeStore implements VnodeStore {
   readonly #options: LevelVnodeOptions;
   readonly #pending = new PendingWrites();
   readonly #lock: DirectoryLock;
+  readonly #folder: FolderSync;
   #release: Release | undefined;
   #db: Db | undefined;
   #tail: Promise<void> = Promise.resolve();
@@ -44,6 +46,7 @@ export class LevelVnodeStore implements VnodeStore {
   constructor(options: LevelVnodeOptions) {
     this.#options = options;
     this.#lock = options.lock ?? new DirectoryLock(dirname(options.dir));
+    this.#folder = new FolderSync(options.files, options.dir);
   }
 
   async open(): Promise<void> {
@@ -61,11 +64,14 @@ export class LevelVnodeStore implements VnodeStore {
     const isKnown = (await files.list(dir)).length > 0;
     if (!isKnown) await files.makeDirectory(dir);
     const { db, lost } = await openDb(files, dir, isKnown, async () => "");
-    if (lost !== undefined)
-      await orUndo(
-        () => this.#write(db, [{ ...lossMark, entry: markEntry }]).then(() => clearDamageMarker(files, dir)),
-        () => db.close(),
-      );
+    const prepare = async (): Promise<void> => {
+      // Each open renames `CURRENT` without a sync. The parent is synced too, because a start may have crashed right after it created `dir`.
+      await Promise.all([this.#folder.sync(), files.syncDirectory(dirname(dir))]);
+      if (lost === undefined) return;
+      await this.#write(db, [{ ...lossMark, entry: markEntry }]);
+      await clearDamageMarker(files, dir);
+    };
+    await orUndo(prepare, () => db.close());
     if (lost !== undefined)
       onLost(`the vnodes hold only what could be saved: ${lost}; what was there is in ${dir}.damaged`);
     return db;
@@ -130,7 +136,9 @@ export class LevelVnodeStore implements VnodeStore {
         if (entry === null) batch.del(at);
         else batch.put(at, encodeEntry(at, entry));
       }
+      // Each batch is synced. In LevelDB 1.20, a synced write does not cover unsynced batches in an earlier log file.
       await batch.write({ sync: true });
+      await this.#folder.afterBatch();
     } catch (error) {
       // The disk's content is unknown, so all writes fail until the store is reopened.
       this.#failure = { error };

@@ -3,6 +3,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import type { Files } from "#services/storage/files";
 import { nodeFiles } from "#services/storage/node-files";
 import { decodeEntry, encodeEntry, vnodeKey } from "#services/storage/vnode-codec";
 import { LevelVnodeStore } from "#services/storage/vnode-level";
@@ -74,6 +75,47 @@ describe("vnodes on disk", () => {
       expect((await readdir(dir)).sort()).toEqual(["owner", "owner.lock", "ring", "ring.damaged"]);
       await next.close();
     } finally {
+      await rm(dir, { recursive: true });
+    }
+  });
+
+  it("sync their folder before they acknowledge a write in a new log file, and not for other writes", async () => {
+    const dir = await mkdtemp(join(tmpdir(), "quorate-vnodes-"));
+    const ring = join(dir, "ring");
+    const durable = new Set<string>();
+    let [syncs, fails] = [0, false];
+    const files: Files = {
+      ...nodeFiles,
+      syncDirectory: async (path) => {
+        if (fails) throw new Error("EIO");
+        for (const name of await readdir(path)) durable.add(join(path, name));
+        syncs += 1;
+        await nodeFiles.syncDirectory(path);
+      },
+    };
+    const store = new LevelVnodeStore({ dir: ring, files, onLost: () => undefined });
+    const large = { ...write, entry: { ...write.entry, value: Buffer.alloc(300_000) } };
+    try {
+      await store.open();
+      expect([...durable]).toEqual(expect.arrayContaining([ring, join(ring, "CURRENT")]));
+      const logs = new Set<string>();
+      syncs = 0;
+      for (let commit = 0; commit < 40; commit += 1) {
+        await store.commit([large]);
+        for (const name of await readdir(ring)) if (name.endsWith(".log")) logs.add(join(ring, name));
+        expect([...logs].filter((path) => !durable.has(path))).toEqual([]);
+      }
+      expect(logs.size).toBeGreaterThan(2);
+      expect(syncs).toBe(process.platform === "darwin" ? 40 : logs.size - 1);
+
+      fails = true;
+      const filling = async (): Promise<void> => {
+        for (let commit = 0; commit < 20; commit += 1) await store.commit([large]);
+      };
+      await expect(filling()).rejects.toThrow("EIO");
+      await expect(store.commit([write])).rejects.toThrow("EIO");
+    } finally {
+      await store.close();
       await rm(dir, { recursive: true });
     }
   });
