@@ -27,7 +27,7 @@ export function exitCodeOf(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal];
 }
 
-/** The missing right, if that has ended the lock. Nobody else gets the lock during the grace period that follows. */
+/** The error that has ended the lock, such as a missing right, unless its session has only expired. A grace period follows such an error. */
 export function revocationOf({ signal }: Lock): Error | undefined {
   const { cause } = (signal.reason ?? {}) as Partial<Error>;
   return cause instanceof Error ? cause : undefined;

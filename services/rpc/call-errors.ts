@@ -1,13 +1,33 @@
-/** The errors of calls that end without a usable response. Each message says what the caller can do. */
-import { requestError, QuorateError } from "#machines/protocol/errors";
+/** The errors of calls that end without a usable response, and the classification that all retry loops share. Each message says what the caller can do. */
+import { type ErrorCode, requestError, QuorateError } from "#machines/protocol/errors";
 import { type Command, formatCommand } from "./command.ts";
 import type { ClientOperation } from "./sending/operation.ts";
 
-const retryableCodes: ReadonlySet<string> = new Set(["LOCK_LOST", "UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
+/**
+ * What a retry can achieve after an error.
+ * - `transient`: the cluster recovers by itself, so a loop may retry without a limit.
+ * - `doubtful`: it usually takes an operator, but the cause can also vanish, as when a second cluster stops or a replica returns.
+ * - `permanent`: a retry cannot succeed.
+ */
+export type ErrorClass = "transient" | "doubtful" | "permanent";
+
+/** A code that is not listed is permanent, so that no loop retries a new code in silence. */
+const errorClasses: { readonly [Code in ErrorCode]?: ErrorClass } = {
+  LOCK_LOST: "transient",
+  UNAVAILABLE: "transient",
+  UNKNOWN_OUTCOME: "transient",
+  TIMEOUT: "transient",
+  SPLIT_CLUSTER: "doubtful",
+  CORRUPT: "doubtful",
+};
+
+export function classOf(error: unknown): ErrorClass {
+  return (error instanceof QuorateError ? errorClasses[error.code] : undefined) ?? "permanent";
+}
 
 /** Whether the error is transient, so that a read or an attempt to acquire a lock can be repeated. */
 export function isRetryable(error: unknown): boolean {
-  return error instanceof QuorateError && retryableCodes.has(error.code);
+  return classOf(error) === "transient";
 }
 
 export function closed(): QuorateError {

@@ -54,7 +54,8 @@ export class ClusterPin {
     return new QuorateError(
       "SPLIT_CLUSTER",
       `there are two clusters of the name ${cluster}: this client belongs to ${this.#id}, and ${node} answers for ${id}. Nothing was done. ` +
-        "Stop the nodes of the cluster that was made by mistake; if that is this client's, make a new client with connect()",
+        "Stop the nodes of the cluster that was made by mistake. If that is this client's, or if its cluster was lost and rebuilt, " +
+        "restart the program, or make a new client with connect() and start its watches, mirrors and locks again",
     );
   }
 }

@@ -65,6 +65,8 @@ interface EnsembleEntry {
   leader: KnownLeader | undefined;
   /** Whether any node has mentioned this ensemble. If so, the ensemble exists, even if a node that has just started does not know it. */
   isKnownToExist: boolean;
+  /** The nodes whose cluster state has listed the ensemble. If one of them no longer lists it, the ensemble was deleted. */
+  readonly listedBy: Set<NodeName>;
   readonly waiters: Set<LeaderWaiter>;
   search: LeaderSearch | undefined;
 }
@@ -173,10 +175,15 @@ export class Locator {
     }
     for (const ensemble of located.membership?.ensembles ?? []) {
       const entry = this.#entries.get(ensemble);
-      if (entry !== undefined) entry.isKnownToExist = true;
+      if (entry === undefined) continue;
+      entry.isKnownToExist = true;
+      entry.listedBy.add(located.node);
     }
-    for (const { search } of this.#searching) {
+    for (const entry of this.#searching) {
+      const { search } = entry;
       if (search === undefined || !search.locateIds.has(located.id)) continue;
+      if (located.membership?.ensembles.includes(entry.ensemble) === false && entry.listedBy.has(located.node))
+        entry.isKnownToExist = false;
       if (search.repliedIds.size === 0) search.firstReplyAtMs = this.#ports.clock.now();
       search.repliedIds.add(located.id);
       if (!search.peerStates.has(located.node)) search.peerStates.set(located.node, "");
@@ -220,7 +227,14 @@ export class Locator {
   #entry(ensemble: EnsembleName): EnsembleEntry {
     let entry = this.#entries.get(ensemble);
     if (entry === undefined) {
-      entry = { ensemble, leader: undefined, isKnownToExist: false, waiters: new Set(), search: undefined };
+      entry = {
+        ensemble,
+        leader: undefined,
+        isKnownToExist: false,
+        listedBy: new Set(),
+        waiters: new Set(),
+        search: undefined,
+      };
       this.#entries.set(ensemble, entry);
     }
     return entry;

@@ -12,6 +12,7 @@ import {
 } from "#machines/protocol/lock";
 import { drawId } from "../../../runtime/draw-id.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
+import { isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { CallOptions } from "#machines/protocol/public-types";
 import type { OpenSession, SessionPorts } from "./session.ts";
@@ -28,8 +29,6 @@ export interface LockRequest {
 /** The outcome of a lock command, with the epoch of the leader that responded. */
 type ClaimResult = LockOutcome & { readonly epoch: number };
 
-/** The errors after which the same request may succeed. */
-const retryableCodes: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"]);
 const requestTimeoutMs = 5000;
 
 export class ClientClaim {
@@ -101,7 +100,7 @@ export class ClientClaim {
     return this.#ticket > 0;
   }
 
-  /** The FORBIDDEN error if the user lacks the right to the lock, and otherwise null. */
+  /** The error for which the claim was given up, such as FORBIDDEN or SPLIT_CLUSTER, or null. */
   get refusal(): QuorateError | null {
     return this.#refusal;
   }
@@ -147,7 +146,7 @@ export class ClientClaim {
     if (outcome?.state !== "granted") throw new QuorateError("LOCK_LOST", "the term has ended: nothing was announced");
   }
 
-  /** Gives up the claim after the user's right to the lock was revoked. A waiting claim is released too, because a grant may be in flight. */
+  /** Gives up the claim after a revoked right, or a refused renewal of its session. A waiting claim is released too, because a grant may be in flight. */
   #revoke(cause: QuorateError, graceMs: number): void {
     if (this.state !== "claiming" && this.state !== "held") return;
     this.#refusal = cause;
@@ -209,7 +208,7 @@ export class ClientClaim {
   #handleResult(result: Promise<ClaimResult>, use: (outcome: ClaimResult) => void): void {
     result.then(use, (error: unknown) => {
       if (error instanceof QuorateError && error.code === "CANCELLED") return undefined;
-      if (error instanceof QuorateError && retryableCodes.has(error.code)) return this.#send({ type: "failed" });
+      if (isRetryable(error)) return this.#send({ type: "failed" });
       if (this.state === "claiming" && error instanceof QuorateError && error.code === "FORBIDDEN")
         return this.#revoke(error, 0);
       if (this.state === "claiming") this.#error = error instanceof Error ? error : new Error(String(error));

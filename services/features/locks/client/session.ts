@@ -25,7 +25,7 @@ import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { drawId } from "../../../runtime/draw-id.ts";
 import { elapsedMs, type Instant, readInstant } from "../../../runtime/instant.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
-import { closed } from "../../../rpc/call-errors.ts";
+import { closed, isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { CallOptions, Session } from "#machines/protocol/public-types";
 import type { Requests } from "../../../rpc/requests.ts";
@@ -47,7 +47,7 @@ export interface SessionClaim {
   granted(token: Token): void;
   /** The leader may have lost its queue, so a waiting claim must send its request again. */
   leaderChanged(): void;
-  /** The user has lost the right to the lock. `refusal` is the FORBIDDEN error that names the right. */
+  /** The user has lost the right to the lock, or the session cannot be renewed. `refusal` names the cause. */
   revoked(refusal: QuorateError, graceMs: number): void;
   sessionEnded(): void;
 }
@@ -95,7 +95,7 @@ export class OpenSession implements Session {
     return this.#controller.signal;
   }
 
-  /** The FORBIDDEN error with which the leader has refused a renewal, or null. */
+  /** The error that has ended the session because no renewal can succeed, such as FORBIDDEN or SPLIT_CLUSTER, or null. */
   get refusal(): QuorateError | null {
     return this.#refusal;
   }
@@ -158,7 +158,11 @@ export class OpenSession implements Session {
     // The response lists the user's rights. Check only the claims that exist now against that list, because a later claim may rely on a right that
     // was granted after the response was made.
     const claims = [...this.#claims.values()];
-    const { epoch, renewed } = await this.#sendRenewal(this.ttlMs, knownGrants, call);
+    const { epoch, renewed } = await this.#sendRenewal(this.ttlMs, knownGrants, call).catch((error: unknown) => {
+      // A doubtful error ends the session at once too, because a rebuilt cluster does not know its locks, and grants them to others.
+      if (error instanceof QuorateError && !isRetryable(error)) this.#revoke(error);
+      throw error;
+    });
     // If the session has expired while the request was in flight, the response must not revive it.
     this.endIfOver();
     if (this.signal.aborted) return;
@@ -232,7 +236,6 @@ export class OpenSession implements Session {
     const value = writeRenewal({ ttlMs, knownGrants, checksRights: true, host: this.#ports.host ?? "" });
     const command = commandOf(this.ensemble, "renew", lockKey("session", this.id), { value });
     return this.#ports.requests.call(command, options, (response) => {
-      if (response.code === "FORBIDDEN") this.#revoke(new QuorateError("FORBIDDEN", response.message));
       throwFailure(response);
       return { epoch: response.epoch, renewed: fromJsonBytes(response.value) as Renewed };
     });
@@ -313,7 +316,7 @@ export class Sessions {
     if (this.#timer !== null || this.#open.size === 0 || this.#isClosed) return;
     this.#timer = this.#ports.clock.setTimer(() => {
       this.#timer = null;
-      // A failed renewal is retried in the next interval, until the session expires.
+      // After a transient error, the renewal is retried in the next interval, until the session expires. Any other error has ended the session.
       for (const session of this.#open.values()) {
         if (session.isOver) this.#open.delete(session.id);
         else session.renew().catch(() => undefined);

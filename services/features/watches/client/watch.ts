@@ -4,7 +4,6 @@
  * with the leader's instead. The reader is the application code that iterates over the watch. docs/decisions/0023-watches.md gives the reasons.
  */
 import { compareBallots, zeroBallot } from "#machines/protocol/ballot";
-import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type ListPage, maxListed } from "#machines/protocol/list";
 import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
@@ -25,6 +24,8 @@ import { drawId } from "../../../runtime/draw-id.ts";
 import { checkOptions, invalid } from "../../../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../../../rpc/shared-options.ts";
 import { onAbort } from "../../../rpc/abort.ts";
+import { classOf } from "../../../rpc/call-errors.ts";
+import { splitMs } from "../../../rpc/discovery/cluster-pin.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import { type PageOptions, readPage } from "../../lists/client/list.ts";
 import { type Range, rangeOf, startOf } from "../../lists/client/selector.ts";
@@ -56,8 +57,8 @@ const pagesPerRenewal = 10;
 const timeoutMs = 10_000;
 /** How long `close` waits for the leader. It can be short, because the leader also drops a watch that is not renewed. */
 const closeTimeoutMs = 1000;
-/** The errors that end a watch, because a retry cannot succeed. */
-const fatalCodes: ReadonlySet<string> = new Set(["INVALID_ARGUMENT", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "CLOSED"]);
+/** How long after its last renewal a watch retries a doubtful error. Calls are refused for `splitMs` after a second cluster's last reply, so this must be longer. */
+const maxDoubtMs = splitMs + 4000;
 
 /** An entry that the reader knows, but a comparison has not found at the leader. */
 type MissingEntry = Pick<KeyChange, "key" | "version">;
@@ -96,6 +97,8 @@ export class OpenWatch<T> implements Watch<T> {
   #history: string | undefined;
   /** The epoch and history position of the newest change that has arrived. */
   #newestArrived: Pick<Change, "epoch" | "position"> = { epoch: 0, position: 0 };
+  /** The time of the last renewal before a doubtful error, or null if a check has succeeded since. */
+  #doubtSinceMs: number | null = null;
   /** The time of the last successful renewal. */
   #renewedAtMs = 0;
   /** The time of the last renewal at which no change was missing. A mirror's `staleMs` uses it. */
@@ -261,13 +264,22 @@ export class OpenWatch<T> implements Watch<T> {
         if (this.#queue.size === 0 && !this.#isOver) this.#cursor = this.#nextCursor();
         const versions = (after: string) =>
           this.#readPage({}, { after, reverse: false, limit: maxListed, values: false });
-        if (this.#isSynced && !this.#isOver && (await this.#known.list(pagesPerRenewal, versions))) continue;
+        const isListed = this.#isSynced && !this.#isOver && (await this.#known.list(pagesPerRenewal, versions));
+        this.#doubtSinceMs = null;
+        if (isListed) continue;
       } catch (error) {
-        // Other errors are transient, for example while the ensemble has no leader.
-        if (error instanceof QuorateError && fatalCodes.has(error.code)) this.fail(error);
+        if (!this.#mayRetry(error)) this.fail(error as Error);
       }
       await this.#pause(renewMs);
     }
+  }
+
+  /** A watch that has reached a leader outlasts a doubtful error of a few seconds. One that has not reports it at once, like any other call. */
+  #mayRetry(error: unknown): boolean {
+    const errorClass = classOf(error);
+    if (errorClass !== "doubtful") return errorClass === "transient";
+    this.#doubtSinceMs ??= this.#renewedAtMs;
+    return this.#epoch !== -1 && this.#ports.clock.now() - this.#doubtSinceMs < maxDoubtMs;
   }
 
   /** Catches up if the renewal shows that the leader has sent changes that have not arrived. */
