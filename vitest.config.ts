@@ -18,6 +18,7 @@ const heavy = [
   "test/cli/**/*.test.ts",
   "test/docs/**/*.test.ts",
   "test/gates/deploy.test.ts",
+  "test/procedures/**/*.test.ts",
   "test/processes/**/*.test.ts",
   "test/visualizer/**/*.test.ts",
 ];
@@ -32,10 +33,13 @@ const isolated = [
 /** Measurements (see docs/PLANTED.md), not checks: only when they are asked for. */
 const measurements = process.env["PLANTED_RANDOM"] === undefined ? ["test/planted/random-seeds.test.ts"] : [];
 
-/** Only `npm run test:release` runs these files. The short run changes members in docs/operations.test.ts, and shrinks in simulation/run.test.ts. */
+/** Only `npm run test:release` runs these files. The short run changes members in procedures/nodes.test.ts, and shrinks in simulation/run.test.ts. */
 const releaseOnly = isFull
   ? []
   : ["test/acceptance/five-nodes.test.ts", "test/acceptance/membership.test.ts", "test/planted/shrink.test.ts"];
+
+/** These files need builds of the earlier releases, which `npm run test:upgrade` provides. */
+const withReleases = process.env["QUORATE_RELEASES"] === undefined ? ["test/procedures/releases/**"] : [];
 
 /** `npm run coverage:all`: the machines of every test file are counted. Otherwise nothing is loaded. */
 const setupFiles = process.env["QUORATE_COVERAGE"] === undefined ? [] : ["test/support/record.ts"];
@@ -83,7 +87,7 @@ export default defineConfig({
       project({
         name: "processes",
         include: heavy,
-        exclude: ["test/fixtures/**", ...releaseOnly, ...isolated],
+        exclude: ["test/fixtures/**", ...releaseOnly, ...withReleases, ...isolated],
         globalSetup: ["test/support/global-setup.ts"],
         isolate: false,
       }),

@@ -1,6 +1,6 @@
 /**
  * Runs the programs and commands of a documentation page as they are printed, in an empty folder. Commands that do not end by themselves
- * (nodes, servers) run beside the others. `rm -r data/n3` first kills the processes that use that directory: their disk is lost.
+ * (nodes, servers) run beside the others.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -93,12 +93,8 @@ export class PrintedPage {
         continue;
       }
       await this.#haveBegun(begun);
-      if (line.startsWith("export NATS_URL=")) continue;
       if (line.startsWith("cd ")) this.#cwd = join(this.#cwd, line.slice(3));
-      else {
-        if (line.startsWith("rm -r ")) await this.#loseDisks(line.split(" ").slice(2));
-        await this.#finish(line);
-      }
+      else await this.#finish(line);
     }
     await this.#haveBegun(begun);
   }
@@ -115,19 +111,11 @@ export class PrintedPage {
       });
   }
 
-  async #finish(line: string, tries = 10): Promise<void> {
+  async #finish(line: string): Promise<void> {
     const one = this.#spawn(line);
     const code = await one.ended;
-    // A node was too slow, and nothing was done. An operator would ask again, too.
-    if (code !== 0 && tries > 1 && one.output.includes("did not say which version it runs"))
-      return this.#finish(line, tries - 1);
     this.outputs.push({ line, output: one.output });
     if (code !== 0) throw new Error(`${line}\nexit code ${code}\n${one.output}`);
-  }
-
-  async #loseDisks(directories: readonly string[]): Promise<void> {
-    for (const one of this.#processes)
-      if (directories.some((directory) => one.line.includes(`--data ${directory} `))) await this.#end(one, "SIGKILL");
   }
 
   #spawn(line: string): Process {

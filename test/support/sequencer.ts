@@ -3,11 +3,12 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** In descending order of duration within each project. */
 const longest = [
+  "test/procedures/nodes.test.ts",
   "test/cli/up.test.ts",
+  "test/procedures/backups.test.ts",
   "test/visualizer/cluster.test.ts",
   "test/cli/simulate.test.ts",
   "test/acceptance/damage.test.ts",
-  "test/docs/operations.test.ts",
   "test/acceptance/identity.test.ts",
   "test/acceptance/locks.test.ts",
   "test/planted/planted.test.ts",
