@@ -10,6 +10,7 @@ import { findTestCluster } from "./wiring/test-clusters.ts";
 import { checkClientOptions } from "./wiring/validate.ts";
 
 export { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+export type { ClusterHealth, Finding } from "#machines/protocol/health";
 export type { LeaderChange } from "#machines/protocol/leader-change";
 export type { EnsembleSize } from "#machines/protocol/size";
 export type { RingStatus, RingTransfer } from "#machines/protocol/ring-status";

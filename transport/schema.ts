@@ -56,6 +56,7 @@ import {
   type TreeRequest,
   type TraceRequest,
 } from "#machines/protocol/messages";
+import type { Finding, Findings } from "#machines/protocol/health";
 import { clientOps } from "#machines/protocol/operations";
 import type { LockGranted } from "#machines/protocol/lock";
 import { maxMembers } from "#machines/protocol/quorum";
@@ -122,6 +123,11 @@ const leaderChange = f.tuple<LeaderChange>({
   electedAtMs: f.uint,
   seenBy: f.name,
 });
+
+const findings = f.list(
+  f.tuple<Finding>({ kind: f.name, message: f.explanation, ensemble: f.optional(f.name), node: f.optional(f.name) }),
+  maxListed,
+);
 
 const names = f.list(f.name, maxNames);
 const versions = f.tuple<Versions>({
@@ -267,6 +273,7 @@ const shapes = {
     leaderChanges: f.since(f.list(leaderChange, maxListed), []),
     ring: f.optional(ringStatus),
     leaving: f.optional(f.bool),
+    findings: f.optional(f.tuple<Findings>({ problems: findings, warnings: findings })),
   } satisfies f.MessageFields<Located>,
   admin: {
     id: f.uint,

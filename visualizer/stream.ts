@@ -11,6 +11,9 @@ import type { WorkbenchView } from "./workbench.ts";
 export const streamVersion = 2;
 
 /** WebSocket close codes with a meaning of their own. */
+/** The command with which the page asks for the verdict on the cluster. */
+export const healthCommand = "cluster.health";
+
 export const closeCodes = { tooManyPages: 4001, malformed: 4003 } as const;
 
 /** Whether the inspector itself reaches the cluster. */

@@ -5,6 +5,7 @@ import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Bus } from "#machines/protocol/ports";
 import type { ClientOptions, QuorateClient, QuorateNode } from "#machines/protocol/public-types";
 import type { Settings } from "#machines/protocol/settings";
+import { untilReady } from "#services/node/join-cluster";
 import { checkName, formatArgument, invalid } from "#services/rpc/arguments";
 import { MemoryDisk } from "#services/storage/memory-disk";
 import { MemoryNetwork } from "#transport/memory-bus";
@@ -66,6 +67,7 @@ export class InProcessCluster {
     await Promise.all(ensembles.map((ensemble) => creator.createEnsemble(ensemble, { members }, wait)));
     // A node evaluates all its pending waits after each change, so waiting for all ensembles at once would take quadratic time.
     for (const ensemble of ensembles) await Promise.all(nodes.map((node) => node.ready(ensemble, wait)));
+    await Promise.all(nodes.map((node) => untilReady(node, AbortSignal.timeout(formTimeoutMs), this.#clock)));
   }
 
   /**

@@ -5,10 +5,13 @@ import type { Log } from "#machines/protocol/ports";
 import { makeSettings, restartWaitMs } from "#machines/protocol/settings";
 import { enterCluster } from "#services/node/join-cluster";
 import { createNode } from "#services/node/node";
+import type { RunningNode } from "#services/node/types";
 import type { NodeOptions, QuorateNode } from "#machines/protocol/public-types";
 import { openIfVolatile } from "#services/storage/backend";
+import { DirectoryGuard } from "#services/storage/directory-guard";
 import { DirectoryLock } from "#services/storage/lock/directory-lock";
 import { metadataFileNames } from "#services/storage/metadata-file";
+import { nodeFiles } from "#services/storage/node-files";
 import { openStorage, openVnodes } from "#services/storage/open";
 import { logOf, type MakeBus } from "./assemble-client.ts";
 import { watchEventLoop } from "./event-loop.ts";
@@ -34,8 +37,11 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       log.write("warn", `${dataDir} holds the data of a node, but the backend is not permanent and ignores it`);
     // The node locks its directory before it serves any request. It keeps the lock while it reopens its store after a disk error.
     if (backend !== "memory") releaseDirectory = await lock.hold();
+    const guard = new DirectoryGuard(dataDir);
+    const files = guard.protect(nodeFiles);
     const storage = openStorage({
       dir: dataDir,
+      files,
       lock,
       cluster,
       node: name,
@@ -47,6 +53,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
     });
     const vnodes = openVnodes({
       dir: dataDir,
+      files,
       lock,
       backend,
       onLost: (what) => log.write("warn", what),
@@ -70,17 +77,29 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       log,
     });
     await node.start();
+    const unguard = backend === "memory" ? undefined : await watchDirectory(guard, node);
     const unwatch = watchEventLoop(log, settings.followerTimeoutMs / 2);
     const leaving = new AbortController();
     if (options.join !== undefined) void join(node, options.join, leaving.signal, log);
     return toPublicNode(node, bus, () => {
       unwatch();
+      unguard?.();
       leaving.abort();
     });
   } catch (error) {
     await Promise.allSettled([releaseDirectory?.(), bus.close()]);
     throw error;
   }
+}
+
+const directoryCheckMs = 1000;
+
+/** Closes the node's stores when its directory is lost. @returns a function that ends the watch. */
+async function watchDirectory(guard: DirectoryGuard, node: RunningNode): Promise<() => void> {
+  const fail = (error: unknown): void => node.failStore(error);
+  await guard.arm().catch(fail);
+  const timer = setInterval(() => void guard.check().catch(fail), directoryCheckMs).unref();
+  return () => clearInterval(timer);
 }
 
 /** Joins the cluster, without a timeout. A permanent failure is logged. */

@@ -8,7 +8,7 @@ import { type Terminal, table, toJson, UsageError } from "../output.ts";
 import { jsonObject, nameList } from "../parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
 import { showText } from "../value-text.ts";
-import { addClusterHealth } from "./cluster-health.ts";
+import { addClusterHealth, verdictLines } from "./cluster-health.ts";
 import { removeWithProgress } from "./cluster-remove.ts";
 import { Progress } from "./progress-bar.ts";
 
@@ -317,6 +317,26 @@ function heldBack({ heldBack: features, versions }: ClusterStatus): readonly (re
   return [["held back", `${features.join(", ")}: ${why}`]];
 }
 
+/** A status shows this many problems, and as many warnings. */
+const maxFindings = 5;
+
+function healthRows({ health }: ClusterStatus): readonly (readonly string[])[] {
+  if (health === undefined) return [];
+  // The rows "leaving" and "held back" already show these two warnings.
+  const warnings = health.warnings.filter(({ kind }) => kind !== "node-leaving" && kind !== "not-finalized");
+  const rows = (label: string, lines: readonly string[]): string[][] => [
+    ...lines.slice(0, maxFindings).map((line) => [label, line]),
+    ...(lines.length > maxFindings ? [[label, `${lines.length - maxFindings} more: see quorate cluster health`]] : []),
+  ];
+  return [
+    ...rows(health.healthy ? "health" : "problem", verdictLines(health)),
+    ...rows(
+      "warning",
+      warnings.map(({ message }) => showText(message)),
+    ),
+  ];
+}
+
 function showStatus(status: ClusterStatus): string {
   const head = table([
     ["cluster", status.enabled ? status.cluster : `${status.cluster} (not enabled)`],
@@ -324,6 +344,7 @@ function showStatus(status: ClusterStatus): string {
     ...(status.leaving ?? []).map((node) => ["leaving", `${node}, until quorate cluster remove ${node} succeeds`]),
     ["version", releases(status)],
     ...heldBack(status),
+    ...healthRows(status),
   ]);
   const rows = Object.entries(status.ensembles).flatMap(([name, { leader, peers }]) => {
     if (peers.length === 0) return [[name, "no member answers"]];

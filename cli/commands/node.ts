@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Settings } from "#machines/protocol/settings";
-import { type JoinMode, enterCluster, peersReady } from "#services/node/join-cluster";
+import { type JoinMode, enterCluster, untilReady } from "#services/node/join-cluster";
 import type { EnsembleConfig, NodeOptions, QuorateNode } from "#machines/protocol/public-types";
 import { type Health, serveHealth } from "../node/health.ts";
 import { completeOptions } from "../node/config.ts";
@@ -180,7 +180,7 @@ async function startWithNats(
   }
 }
 
-/** Prints the ready line once the node is in its cluster and each of its peers is ready. It waits as long as that takes. */
+/** Prints the ready line once the node has no problem. It waits as long as that takes. */
 async function announce(
   node: QuorateNode,
   ensembles: readonly string[],
@@ -191,13 +191,13 @@ async function announce(
 ): Promise<void> {
   try {
     await enterCluster(node, entranceOf(options), signal, systemClock);
-    const mine = ensembles.filter((one) => options.ensemble?.[one]?.members.includes(options.name) === true);
-    await peersReady(node, mine, signal);
+    const holdsFixed = ensembles.some((one) => options.ensemble?.[one]?.members.includes(options.name) === true);
+    // Scripts wait for the ready line before they call enable or join, so a node without a cluster and without data prints it at once.
+    if (holdsFixed || node.status().membership.state !== "disabled") await untilReady(node, signal, systemClock);
   } catch (error) {
     if (!signal.aborted) throw error;
     return;
   }
-  // Scripts wait for the line below before they call enable or join, so a node without a cluster prints it too.
   if (node.status().membership.state === "disabled" && ensembles.length === 0)
     terminal.err(`${node.name} is in no cluster and holds no data: it waits for "quorate cluster enable" or "join"\n`);
   notify({ type: "ready" });

@@ -12,7 +12,7 @@ import { forApplications, type Inspector, startInspector } from "#visualizer/ser
 import { workbenchCommand } from "#visualizer/workbench";
 import { Workbench } from "../workbench/workbench.ts";
 import type { InspectOptions } from "../commands/inspect.ts";
-import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
+import { healthCommands, kvCommands, stepDownCommand } from "./inspector-commands.ts";
 import { type Terminal, toJson } from "../output.ts";
 import { maxDocumentBytes, openInput, readInput, textOf } from "#api/wiring/input-files";
 import { makeLog } from "#api/wiring/log";
@@ -177,7 +177,12 @@ export async function openInspector(options: OpenOptions): Promise<Inspector> {
     machines: catalogue,
     cluster,
     log,
-    commands: { ...kvCommands(client), ...stepDownCommand(bus, systemClock), ...options.commands },
+    commands: {
+      ...healthCommands(client),
+      ...kvCommands(client),
+      ...stepDownCommand(bus, systemClock),
+      ...options.commands,
+    },
     controls: options.controls,
     showValues: options.showValues,
     ...(options.counts === undefined ? {} : { counts: options.counts }),

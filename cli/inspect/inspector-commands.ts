@@ -1,4 +1,4 @@
-/** What the inspector's page may ask for: keys through a client, a leader's step down, and faults of a local cluster. */
+/** What the inspector's page may ask for: the verdict and keys through a client, a leader's step down, and faults of a local cluster. */
 import { createHash } from "node:crypto";
 import { QuorateError } from "#machines/protocol/errors";
 import { adminRequest } from "#machines/protocol/messages";
@@ -6,6 +6,7 @@ import type { Bus, Clock } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
 import type { EnsembleClient, QuorateClient } from "#machines/protocol/public-types";
 import type { CommandArgs, CommandPort } from "#visualizer/commands";
+import { healthCommand } from "#visualizer/stream";
 import type { NodeFaults } from "../up/fault-bus.ts";
 import { parseValue, valueJson } from "../value-text.ts";
 
@@ -55,6 +56,17 @@ export function kvCommands(client: QuorateClient): CommandsByName {
       return {};
     }),
   };
+}
+
+/** The page shows that no node answers after this time, instead of keeping an old verdict for a client's whole timeout. */
+const healthTimeoutMs = 2000;
+
+/** Pages that ask at the same time share one survey. */
+export function healthCommands(client: QuorateClient): CommandsByName {
+  let running: Promise<unknown> | undefined;
+  const run = (): Promise<Json> =>
+    (running ??= client.health({ timeoutMs: healthTimeoutMs }).finally(() => (running = undefined))) as Promise<Json>;
+  return { [healthCommand]: { changes: false, args: [], run } };
 }
 
 const listed = { entries: 100, characters: 1_000_000 };

@@ -1,7 +1,7 @@
 /** The nodes of `quorate up`: a process each over NATS, or all in this process without it. */
 import { join } from "node:path";
 import type { Settings } from "#machines/protocol/settings";
-import { enterCluster, peersReady } from "#services/node/join-cluster";
+import { enterCluster, untilReady } from "#services/node/join-cluster";
 import type { NodeOptions, QuorateNode } from "#machines/protocol/public-types";
 import type { NodePlan } from "./children.ts";
 import type { LocalControls } from "../inspect/inspector-commands.ts";
@@ -82,7 +82,7 @@ async function startInside(options: StartNodesOptions): Promise<UpNodes> {
   const list = started.map(({ name }) => ({ name, pid: process.pid, dataDir: dataDirectory(options, name) }));
   const ready = async (node: QuorateNode): Promise<void> => {
     await enterCluster(node, { kind: "members" }, options.stop, systemClock);
-    await peersReady(node, [], options.stop);
+    await untilReady(node, options.stop, systemClock);
   };
   return {
     ...follow(list, started.map(ready), options.reporter),

@@ -8,6 +8,7 @@
 import type { Ballot } from "./ballot.ts";
 import type { ClusterDigest, ClusterState } from "./cluster-state.ts";
 import type { ErrorCode } from "./errors.ts";
+import type { Findings } from "./health.ts";
 import type { EnsembleName, NodeName, PeerId } from "./identifiers.ts";
 import type { LockGranted } from "./lock.ts";
 import type { Fact, Joined, Views } from "./fact.ts";
@@ -335,6 +336,8 @@ export interface Located {
   readonly ring?: RingStatus | undefined;
   /** See `RingResponse`. */
   readonly leaving?: boolean | undefined;
+  /** The node's problems and warnings. Absent unless the request was for all ensembles, and if the node is too old to send them. */
+  readonly findings?: Findings | undefined;
 }
 
 /**

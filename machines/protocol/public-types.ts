@@ -4,6 +4,7 @@
  * Every call fails with a `QuorateError`. Each doc comment lists the codes that are specific to the call, and `CallOptions` lists the common ones.
  */
 import type { QuorateError } from "./errors.ts";
+import type { ClusterHealth } from "./health.ts";
 import type { EnsembleName, NodeName } from "./identifiers.ts";
 import type { Views } from "./fact.ts";
 import type { PeerStatus } from "./messages.ts";
@@ -176,8 +177,10 @@ export interface NodeStatus {
   readonly versions: Readonly<Record<NodeName, Versions>>;
   readonly peers: readonly PeerStatus[];
   readonly membership: MembershipStatus;
-  /** The reasons why the node does not serve all its data now, one sentence each. Empty if it does. */
+  /** The reasons why the node is not ready, one sentence each. Empty if it has all its data, and serves it. */
   readonly problems: readonly string[];
+  /** The conditions that need an operator's attention, but leave the node ready. */
+  readonly warnings?: readonly string[];
   /** The node's part of the ring. */
   readonly ring?: RingStatus;
 }
@@ -812,6 +815,8 @@ export interface ClusterStatus {
   readonly ring?: Readonly<Record<NodeName, RingStatus>>;
   /** The responding nodes whose removal has begun. Absent if there is none. */
   readonly leaving?: readonly NodeName[];
+  /** The verdict on the same replies, as `QuorateClient.health` gives it. It is always present. */
+  readonly health?: ClusterHealth;
 }
 
 /** The quorum sizes of ring requests. A vnode is the replica of one partition of the ring. */
@@ -1019,6 +1024,11 @@ export interface QuorateClient {
    * @throws QuorateError UNAVAILABLE if no node responds.
    */
   status(options?: CallOptions): Promise<ClusterStatus>;
+  /**
+   * Returns the verdict on the cluster, as `quorate cluster health --json` prints it. If no node responds within the timeout, that is the problem
+   * `no-answer`.
+   */
+  health(options?: CallOptions): Promise<ClusterHealth>;
   /**
    * Calls `listener` with the ensemble's current leader, and again after each change. It polls, so it can miss a short-lived leader.
    * @returns a function that removes the listener.

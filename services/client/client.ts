@@ -9,7 +9,7 @@ import type { Batch, Bus, BusStatus, Channel, Clock, Log, Random } from "#machin
 import { Admin } from "./admin.ts";
 import { checkName, checkTimeout } from "../rpc/arguments.ts";
 import { ConnectionWatch } from "./connection-watch.ts";
-import { clusterStatus, currentLeader, ensembleNames } from "./cluster-view.ts";
+import { clusterHealth, clusterStatus, currentLeader, ensembleNames } from "./cluster-view.ts";
 import { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { DefaultTimeout } from "../rpc/timeouts/default-timeout.ts";
 import { type EnsemblePorts, makeEnsemble } from "./ensemble.ts";
@@ -125,7 +125,8 @@ export function createClient(options: ClientPorts): QuorateClient {
     },
     ...quorumCalls(requests, discovery),
     admin: admin.calls,
-    status: (call) => clusterStatus(discovery, cluster, call),
+    status: (call) => clusterStatus({ cluster, discovery, failures }, call),
+    health: (call) => clusterHealth({ cluster, discovery, failures }, call),
     watchLeader: (ensemble: EnsembleName, listener) => {
       checkName("the ensemble", ensemble);
       return watch.add(ensemble, listener);

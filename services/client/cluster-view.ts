@@ -2,6 +2,7 @@
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
 import { membersOf } from "#machines/protocol/fact";
+import type { ClusterHealth } from "#machines/protocol/health";
 import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
 import type { PeerStatus } from "#machines/protocol/messages";
 import type { CallOptions, ClusterStatus, EnsembleStatus } from "#machines/protocol/public-types";
@@ -13,6 +14,8 @@ import {
   statusesOf,
   type Discovery,
 } from "../rpc/discovery/discovery.ts";
+import type { StoreFailures } from "../rpc/discovery/store-failures.ts";
+import { unhealthy, verdictOf } from "./verdict.ts";
 
 /** The state that is reported for a member whose node did not reply. */
 const unansweredState = "offline";
@@ -20,12 +23,30 @@ const unansweredState = "offline";
 /** The number of surveys after which an ensemble that no node mentions is reported as nonexistent. */
 const unknownAfterSurveys = 2;
 
-export async function clusterStatus(
-  discovery: Discovery,
-  cluster: string,
-  options: CallOptions | undefined,
-): Promise<ClusterStatus> {
-  return summary(cluster, await discovery.survey("cluster status", null, options));
+/** A survey for the verdict alone waits this long for a missing node, so that a busy node is not reported as down. */
+const healthSurveyMs = 1000;
+
+/** The parts of a client that survey its cluster. */
+export interface ClusterViewPorts {
+  readonly cluster: string;
+  readonly discovery: Discovery;
+  readonly failures: StoreFailures;
+}
+
+export async function clusterStatus(ports: ClusterViewPorts, options: CallOptions | undefined): Promise<ClusterStatus> {
+  const replies = await ports.discovery.survey("cluster status", null, options);
+  const status = summary(ports.cluster, replies);
+  return { ...status, health: verdictOf(status, replies, (node) => ports.failures.of(node)) };
+}
+
+export async function clusterHealth(ports: ClusterViewPorts, options: CallOptions | undefined): Promise<ClusterHealth> {
+  try {
+    const replies = await ports.discovery.survey("cluster health", null, options, healthSurveyMs);
+    return verdictOf(summary(ports.cluster, replies), replies, (node) => ports.failures.of(node));
+  } catch (error) {
+    if (!(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
+    return unhealthy({ kind: "no-answer", message: error.message });
+  }
 }
 
 /** Lists the users' ensembles. The root ensemble is left out, because it holds the cluster's own state. */

@@ -253,6 +253,20 @@ export class PeerHost {
     return this.#kv?.isDraining === true ? "leaderless" : this.#readiness;
   }
 
+  /** The reason why this peer leads but refuses all requests, or null. */
+  refusal(): string | null {
+    let reason: string | null = null;
+    if (this.#gate.serving) this.#guard(() => (reason = this.#kv?.refusal(this.#damage.keys.size > 0) ?? null));
+    return reason;
+  }
+
+  /** The number of keys whose objects are known to be damaged, and have not been replaced since. */
+  get damagedKeys(): number {
+    const { keys } = this.#damage;
+    if (keys.size === 0 || this.#readiness !== "ready") return keys.size;
+    return [...keys].filter((key) => this.#objects.read(key).kind === "damaged").length;
+  }
+
   /** The settings, with the timeouts that apply to this peer now. */
   get timeouts(): Settings {
     return this.#options.timeouts.current();

@@ -1,6 +1,6 @@
-/** Brings a starting node into its cluster, and waits until its peers are ready. */
+/** Brings a starting node into its cluster, and waits until it is ready. */
 import { QuorateError } from "#machines/protocol/errors";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import type { QuorateNode } from "#machines/protocol/public-types";
 
@@ -15,6 +15,7 @@ export type JoinMode =
 
 const attemptMs = 2000;
 const pauseMs = 200;
+const maxPollMs = 100;
 const maxTimeoutMs = 2 ** 31 - 1;
 /** The error codes after which another attempt can succeed: the other node is still starting, or the outcome is unknown. */
 const retryable = new Set([
@@ -52,24 +53,12 @@ export async function enterCluster(
 }
 
 /**
- * Resolves when all local peers are ready (services/consensus/readiness.ts): those of the `fixed` ensembles, and those that the cluster has placed
- * here.
+ * Resolves when the node's list of problems (status.ts) is empty.
+ * @throws QuorateError CANCELLED when the signal fires.
  */
-export async function peersReady(node: QuorateNode, fixed: readonly string[], signal: AbortSignal): Promise<void> {
-  // Each wait is short and then repeated, because the cluster may move the ensemble to other nodes, and its peer here would never be ready.
-  const isReady = async (ensemble: EnsembleName): Promise<boolean> => {
-    try {
-      await node.ready(ensemble, { timeoutMs: attemptMs, signal });
-      return true;
-    } catch (error) {
-      if (signal.aborted || !(error instanceof QuorateError) || !retryable.has(error.code)) throw error;
-      return false;
-    }
-  };
-  const names = (): readonly EnsembleName[] => [...fixed, ...node.status().membership.holds];
-  for (const done = new Set<EnsembleName>(); ;) {
-    const next = names().find((ensemble) => !done.has(ensemble));
-    if (next === undefined) return;
-    if (await isReady(next)) done.add(next);
+export async function untilReady(node: QuorateNode, signal: AbortSignal, clock: Clock): Promise<void> {
+  for (let waitMs = 1; node.status().problems.length > 0; waitMs = Math.min(maxPollMs, waitMs + 1)) {
+    await new Promise<void>((resolve) => clock.setTimer(resolve, waitMs));
+    if (signal.aborted) throw new QuorateError("CANCELLED", "the wait was cancelled");
   }
 }

@@ -9,6 +9,7 @@ import { ensembleNamed, rootEnsemble, wantedPeers } from "#machines/protocol/clu
 import { firstEpochOf } from "#machines/protocol/deleted-ensembles";
 import { type EnsembleId, ensembleIdOf, ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { QuorateError } from "#machines/protocol/errors";
+import type { Finding } from "#machines/protocol/health";
 import { nodeOf, peerLabel, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import { includesPeer } from "#machines/protocol/views";
 import type { OpenReport } from "#machines/protocol/ports";
@@ -34,7 +35,7 @@ import { Outbox } from "../runtime/outbox.ts";
 import { PeerSet } from "./peer-set.ts";
 import { AdminRequests } from "./admin-requests.ts";
 import { PeerCommands } from "./peer-commands.ts";
-import { countCopying, type NodeFacts, notLoaded, problemsOf } from "./status.ts";
+import { countCopying, findingsOf, type NodeFacts, notLoaded } from "./status.ts";
 import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "#machines/protocol/public-types";
 import { Quota } from "../runtime/quota.ts";
 import { RequestMemories, RequestDedup } from "./request-dedup.ts";
@@ -205,6 +206,7 @@ class Node implements RunningNode {
       outbox: () => this.#outbox,
       memories: new RequestMemories(() => new RequestDedup(clock, settings)),
       storeFailure: () => this.#storeFailure,
+      findings: () => findingsOf(this.#facts(this.#manager?.status() ?? notLoaded)),
       uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
       admin: new AdminRequests({
         bus: this.#identity.bus,
@@ -259,8 +261,7 @@ class Node implements RunningNode {
     const peers = [...this.#peers.hosts()].map((peer) => peer.statusWithSize());
     const membership = this.#manager?.status() ?? notLoaded;
     const ring = this.#ring?.host;
-    const end = this.#finalError?.message ?? (this.#stopping === null ? this.#storeFailure : `${this.name} stops`);
-    const problems = end === null ? [...problemsOf(this.#facts(membership)), ...(ring?.problems() ?? [])] : [end];
+    const { problems, warnings } = findingsOf(this.#facts(membership));
     return {
       node,
       cluster,
@@ -270,7 +271,8 @@ class Node implements RunningNode {
       versions,
       peers,
       membership,
-      problems,
+      problems: problems.map(({ message }) => message),
+      warnings: warnings.map(({ message }) => message),
       ...(ring && { ring: ring.status() }),
     };
   }
@@ -290,7 +292,15 @@ class Node implements RunningNode {
       membership,
       fixed: [...this.#wanted.keys()],
       awaitsRules: this.#awaitsRules(),
+      failure: this.#failure(),
+      parts: [this.#ring?.findings() ?? {}],
     };
+  }
+
+  #failure(): Finding | null {
+    const end = this.#finalError?.message ?? (this.#stopping === null ? null : `${this.name} stops`);
+    if (end !== null) return { kind: "node-stopping", message: end };
+    return this.#storeFailure === null ? null : { kind: "store-failed", message: this.#storeFailure };
   }
 
   #awaitsRules(): string | null {
@@ -350,6 +360,10 @@ class Node implements RunningNode {
     this.#settings = makeSettings({ ...this.#settings, ...settings });
     for (const peer of this.#peers.hosts()) peer.settingsChanged(this.#settings);
     this.#manager?.settingsChanged(this.#settings);
+  }
+
+  failStore(error: unknown): void {
+    this.#storeFailed(error);
   }
 
   stop(): Promise<void> {
@@ -633,7 +647,7 @@ class Node implements RunningNode {
     const supportsHandoff = (node: NodeName): boolean =>
       (node === name ? this.#versions : this.#identity.versions().get(node))?.features.includes(ringHandoffFeature) ===
       true;
-    return new RingPart({ ...parts, moveEnd, supportsHandoff }, fixed);
+    return new RingPart({ ...parts, moveEnd, supportsHandoff, isNewDirectory: () => this.#report.fresh }, fixed);
   }
 
   #isFixed(ensemble: EnsembleName): boolean {

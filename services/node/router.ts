@@ -5,6 +5,7 @@
  */
 import { rootEnsemble } from "#machines/protocol/cluster-state";
 import type { PeerRecord } from "#machines/protocol/fact";
+import type { Findings } from "#machines/protocol/health";
 import { nodeOf, nodesUser, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import {
   type Beat,
@@ -76,6 +77,8 @@ export interface RouterPorts {
   outbox(): Outbox | null;
   /** Returns the reason why the store has failed, or null if it has not failed or has opened again. */
   storeFailure(): string | null;
+  /** Returns the node's problems and warnings. */
+  findings(): Findings;
   /** Returns for how long this boot has owned the node's name, or 0 if that is unknown. No earlier boot can have served requests in that time. */
   uptimeMs(): number;
   recordOf(ensemble: EnsembleName, peer: PeerId): PeerRecord | undefined;
@@ -434,6 +437,7 @@ export class Router {
       requestTimeoutMs: Math.min(Math.ceil(this.#ports.settings().requestTimeoutMs), maxTimeoutMs),
       leaderChanges: message.ensemble === null ? peers.leaderChanges : [],
       ring: message.ensemble === null ? this.#ports.ring()?.status() : undefined,
+      findings: message.ensemble === null ? this.#ports.findings() : undefined,
       ...(this.#ports.ring()?.isLeaving === true && { leaving: true }),
     });
   }

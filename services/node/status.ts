@@ -1,9 +1,13 @@
-/** Derives a node's problems and its readiness from the states of its peers and its manager. */
+/**
+ * Makes a node's one list of problems and warnings. The ready line, `/ready`, the metric and `node.status()` show this list, and the cluster's
+ * verdict (services/client/verdict.ts) is made from the lists of all nodes. No signal has a computation of its own.
+ */
+import { type Finding, type Findings, mergeFindings } from "#machines/protocol/health";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { MembershipStatus, NodeStatus } from "#machines/protocol/public-types";
 import type { PeerHost } from "../consensus/peer-host.ts";
 
-type PeerFacts = Pick<PeerHost, "ensemble" | "readiness" | "gate">;
+type PeerFacts = Pick<PeerHost, "ensemble" | "readiness" | "gate" | "refusal" | "damagedKeys">;
 
 export interface NodeFacts extends Pick<NodeStatus, "node" | "connected" | "membership"> {
   readonly peers: readonly PeerFacts[];
@@ -11,6 +15,10 @@ export interface NodeFacts extends Pick<NodeStatus, "node" | "connected" | "memb
   readonly fixed: readonly EnsembleName[];
   /** The reason why the running node serves no client yet, or null if it serves clients. */
   readonly awaitsRules: string | null;
+  /** The problem that has stopped the node or closed its store, or null. It hides all others, because they follow from it. */
+  readonly failure: Finding | null;
+  /** The findings of the node's other parts. */
+  readonly parts: readonly Partial<Findings>[];
 }
 
 /** The membership status that a node reports while its manager is not running. */
@@ -19,20 +27,47 @@ export const notLoaded: MembershipStatus = {
   ...{ nodes: [], ensembles: [], holds: [] },
 };
 
-/** Lists the reasons why a node is not ready. `/ready` reports them, and a rolling restart waits until there are none. */
-export function problemsOf(facts: NodeFacts): string[] {
-  const { node, connected, peers, membership } = facts;
+export function findingsOf(facts: NodeFacts): Findings {
+  const { failure, peers, parts } = facts;
+  if (failure !== null) return { problems: [failure], warnings: [] };
+  return mergeFindings([{ problems: nodeProblems(facts) }, ...peers.map(peerFindings), ...parts]);
+}
+
+function nodeProblems(facts: NodeFacts): Finding[] {
+  const { node, connected, peers, membership, awaitsRules } = facts;
   const { state, waitsFor } = membership;
   const isIn = state === "enabled" || state === "leaving";
   // A node that runs only ensembles with fixed members needs no cluster.
   const isAlone = state === "disabled" && peers.length > 0;
+  const outside = `${node} is in no cluster: ${waitsFor === "" ? `its state is ${state}` : waitsFor}`;
   return [
-    ...(connected ? [] : [`${node} has no connection to NATS`]),
-    ...(isIn || isAlone ? [] : [`${node} is in no cluster: ${waitsFor === "" ? `its state is ${state}` : waitsFor}`]),
-    ...(facts.awaitsRules === null ? [] : [facts.awaitsRules]),
-    ...notRunning(facts).map((ensemble) => `${ensemble} does not run here`),
-    ...peers.flatMap((peer) => problemOf(peer) ?? []),
+    ...(connected ? [] : [{ kind: "node-disconnected", message: `${node} has no connection to NATS` }]),
+    ...(isIn || isAlone ? [] : [{ kind: "node-not-joined", message: outside }]),
+    ...(awaitsRules === null ? [] : [{ kind: "rules-unknown", message: awaitsRules }]),
+    ...notRunning(facts).map((ensemble) => ({
+      kind: "member-not-ready",
+      ensemble,
+      message: `${ensemble} does not run here`,
+    })),
   ];
+}
+
+function peerFindings(peer: PeerFacts): Partial<Findings> {
+  const { ensemble, readiness, damagedKeys } = peer;
+  const refusal = peer.refusal();
+  if (refusal !== null) {
+    const message = `${ensemble} refuses all requests: ${refusal}`;
+    return { problems: [{ kind: "ensemble-refuses", ensemble, message }] };
+  }
+  const problem = problemOf(peer);
+  if (problem !== null) {
+    const kind = readiness === "changing" ? "members-changing" : "member-not-ready";
+    return { problems: [{ kind, ensemble, message: problem }] };
+  }
+  if (damagedKeys === 0) return {};
+  // A ready peer with damaged objects is its ensemble's only member. Waiting would not help, so this is no problem of readiness.
+  const message = `${ensemble} has damaged values and no other copy of them (${damagedKeys}): write or delete the keys that the log names`;
+  return { warnings: [{ kind: "damaged-keys", ensemble, message }] };
 }
 
 /** Counts the ensembles whose data this node should hold, but does not hold completely. */

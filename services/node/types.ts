@@ -55,6 +55,8 @@ export interface RunningNode extends QuorateNode {
   start(): Promise<void>;
   /** Whether the protocol trusts this node's peer (decision 0015). A status shows a peer as trusted only when it also has all its data. */
   isTrusted(ensemble: EnsembleName): boolean;
+  /** Closes the stores as after a failed write. The node acknowledges nothing until they have opened again. */
+  failStore(error: unknown): void;
   /** Changes settings while the node runs. It is not part of the public API. @throws QuorateError CONFIG. */
   configure(settings: Partial<Settings>): void;
   /**

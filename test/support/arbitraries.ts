@@ -351,6 +351,10 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     versions: option(versions),
     requestTimeoutMs: count,
     leaving: fc.boolean(),
+    findings: record({
+      problems: fc.array(record({ kind: name, message: name, ensemble: name, node: name }), { maxLength: 2 }),
+      warnings: fc.array(record({ kind: name, message: name }), { maxLength: 2 }),
+    }),
     ring: record({
       ...{ state: name, keys: count, tombstones: count, toHandOff: count },
       transfers: fc.array(record({ to: name, state: name, total: count, checked: count }), { maxLength: 2 }),

@@ -280,6 +280,9 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await page.locator(`[data-cut="${cut}"]`).check();
     await page.locator('[data-control="network"]').click();
     await eventually("another leads", async () => ![cut, ""].includes(await leaderOf()));
+    await show("cluster");
+    await page.locator('[data-health="weak"]', { hasText: `node ${cut}: ` }).waitFor();
+    await show("controls");
     await page.locator('[data-control="heal"]').click();
     await page.locator(`[data-peer="${cut}"]:is([data-peer-state="following"], [data-peer-state="leading"])`).waitFor();
     // If its successor is slow, the same node can win again.

@@ -209,7 +209,8 @@ describe.skipIf(chromium === undefined)(
         await page.locator(`[data-token="n2"][data-at="${state}"]`).waitFor();
       }
       await page.locator('[data-leader="n2"]').waitFor();
-      await page.getByText("Working without n1").waitFor();
+      // Traces alone give no verdict.
+      await page.locator('[data-health="unknown"]').waitFor();
       await page
         .locator("[data-last-election]", { hasText: /n2 took over demo from n1.*n1, which led, fell silent/ })
         .waitFor();

@@ -1,15 +1,15 @@
 /** The three cards of the cluster view: health, the leader of each ensemble, and the last change with its cause. */
 import { computed, untracked } from "@preact/signals";
-import { grouped } from "../chart/boxes.ts";
-import { groupOf, isElection, viewsOf } from "../active-state.ts";
+import { groupOf, isElection } from "../active-state.ts";
 import { explainElection } from "../election-explanation.ts";
 import { entryOf } from "../world.ts";
+import { HealthCard } from "./health-card.tsx";
 import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
 import { steady } from "./memo.ts";
 import { cursor, marks, moves, nodes, slowMaterial } from "./model.ts";
 import { reads } from "./reads.ts";
 import { go } from "./route.ts";
-import { actors, ensembles, findTransition, group, leaders } from "./selection.ts";
+import { ensembles, findTransition, group, leaders } from "./selection.ts";
 import { cell, clockText } from "./text.ts";
 import { Badge } from "./widgets.tsx";
 
@@ -17,58 +17,20 @@ const maxNamed = 3;
 /** Elections within this interval usually share one cause, such as a killed node. */
 const sameCauseMs = 5000;
 
-const ensembleStatus = steady(() => {
-  const peers = grouped(
-    actors.value.filter(({ machine }) => machine === "peer"),
-    ({ actor }) => groupOf(actor),
-  );
-  return ensembles.value.map((ensemble) => {
+const ensembleStatus = steady(() =>
+  ensembles.value.map((ensemble) => {
     const leader = leaders.value.get(ensemble);
-    const views = viewsOf(peers.get(ensemble)?.map(({ context }) => context) ?? []);
-    return { ensemble, leader: leader?.node ?? "", epoch: cell(leader?.context["epoch"]), views };
-  });
-});
+    return { ensemble, leader: leader?.node ?? "", epoch: cell(leader?.context["epoch"]) };
+  }),
+);
 
 export function Overview() {
   return (
     <div class="glance">
-      <Health />
+      <HealthCard />
       <Leaders />
       <LastChange />
     </div>
-  );
-}
-
-function formatNames(names: readonly string[]): string {
-  return `${names.slice(0, maxNamed).join(", ")}${names.length > maxNamed ? ` and ${names.length - maxNamed} more` : ""}`;
-}
-
-function healthOf(): readonly [health: string, verdict: string, reason: string] {
-  // A member that went down before the page opened has sent no trace, so only the membership views name it.
-  const members = ensembleStatus.value.flatMap(({ views }) => views.flat().map((peer) => peer.split("#", 1)[0] ?? ""));
-  const all = [...new Set([...nodes.value.keys(), ...members])].sort();
-  const silent = all.filter((node) => nodes.value.get(node)?.state !== "live");
-  const idle = ensembleStatus.value.filter(({ leader }) => leader === "").map(({ ensemble }) => ensemble);
-  const count = `${all.length - silent.length} of ${all.length} nodes answer.`;
-  if (silent.length === all.length) return ["bad", "No node answers", "Start nodes with quorate up."];
-  if (ensembleStatus.value.length === 0) return ["weak", "No ensemble yet", `${count} Run quorate cluster enable.`];
-  if (idle.length > 0) return ["bad", `No leader for ${formatNames(idle)}`, `${count} Reads and writes there wait.`];
-  if (silent.length > 0)
-    return ["weak", `Working without ${formatNames(silent)}`, `${count} Every ensemble has a leader.`];
-  return ["good", "Healthy", `${count} Every ensemble has a leader.`];
-}
-
-function Health() {
-  const [health, verdict, reason] = healthOf();
-  return (
-    <section class={`pane card ${health}`} aria-label="Health" data-health={health}>
-      <h2>Health</h2>
-      <p class="verdict" role="status">
-        <span class="lamp" aria-hidden="true" />
-        {verdict}
-      </p>
-      <p>{reason}</p>
-    </section>
   );
 }
 

@@ -84,6 +84,8 @@ export class KvLeader {
   readonly #unsettled = new InFlight<string, number>();
   /** The keys for which `repairKey` has queued a read. */
   readonly #repairing = new Set<string>();
+  /** Whether the features refused the last request, because the work of an earlier epoch was not finished. */
+  #hasRefused = false;
   #seq = 0;
   /** The size of this leader's writes that are waiting for a quorum. These bytes count against the node's replication budget. */
   #replicatingBytes = 0;
@@ -207,11 +209,23 @@ export class KvLeader {
     if (op === "pingQuorum" || op === "checkQuorum") return checkQuorum(operation, this.#checks);
     if (op === "countQuorum") return countQuorum(operation, this.#ports, this.#electorate, this.#rounds);
     const refusal = this.#features.startupRefusal();
+    this.#hasRefused = refusal !== null;
     if (refusal !== null) return operation.respond(refusal);
     if (!isCoreOp(op) && this.#features.operations.serve(operation)) return undefined;
     if (!this.#queues.add(key, operation, this.#ports.settings().maxQueuedPerKey))
       operation.respond(unavailable("too many requests wait for this key; ask again later"));
     return undefined;
+  }
+
+  /**
+   * Returns the reason why this leader refuses all requests, or null. The features finish an earlier epoch's work only when they are asked, so they
+   * are asked only after a refusal, or if damage is known.
+   */
+  refusal(hasDamage: boolean): string | null {
+    if (!this.#hasRefused && !hasDamage) return null;
+    const refusal = this.#features.startupRefusal();
+    this.#hasRefused = refusal !== null;
+    return refusal?.message ?? null;
   }
 
   /** Reads a key in the background. The read repairs a damaged copy, and resolves a write whose outcome is unknown. */

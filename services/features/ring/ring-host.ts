@@ -4,6 +4,7 @@
  * The supervisor starts the requests and then the vnodes with their handoffs, with the strategy rest-for-one. Any node can coordinate any request. Commands and replies
  * between nodes use the peer channel.
  */
+import type { Finding } from "#machines/protocol/health";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type {
   RingEnd,
@@ -49,6 +50,8 @@ export interface RingHostOptions {
   readonly moveEnd: MoveEnd;
   /** Whether the node has announced that it supports handoff. */
   supportsHandoff(node: NodeName): boolean;
+  /** Whether this start has created the node's data directory. */
+  isNewDirectory(): boolean;
   countSent(entries: number): void;
 }
 
@@ -161,10 +164,11 @@ export class RingHost {
     return this.#handoffs?.status() ?? notRunning;
   }
 
-  /** The reasons why the node is not ready to stand in for another one. */
-  problems(): string[] {
-    const nodes = this.#handoffs?.refillWaitsFor ?? [];
-    return nodes.length === 0 ? [] : [`${this.#options.name} still copies the ring's data from ${nodes.join(", ")}`];
+  /** The reason why the node is not ready to stand in for another one, or null. */
+  problem(): Finding | null {
+    if (this.#handoffs !== null && this.#vnodes.replica?.isOpen === true) return this.#handoffs.problem();
+    const message = `the ring's store on ${this.#options.name} is not open; if that lasts, the log has the cause`;
+    return { kind: "ring-not-ready", message };
   }
 
   /** @throws QuorateError CONFIG if the node has data of the ring that would not move, because the cluster has not enabled handoff. */
@@ -240,10 +244,10 @@ export class RingHost {
   }
 
   #startHandoffs(replica: Replica): void {
-    const { name: self, clock, random, tracer, settings, view, moveEnd, countSent, supportsHandoff } = this.#options;
+    const { name: self, clock, random, tracer, settings, view, moveEnd, countSent } = this.#options;
+    const { supportsHandoff, isNewDirectory } = this.#options;
     this.#handoffs = new Handoffs({
-      ...{ self, clock, random, tracer, settings, view, moveEnd, countSent, replica },
-      allSupportHandoff: () => view().nodes.every(supportsHandoff),
+      ...{ self, clock, random, tracer, settings, view, moveEnd, countSent, replica, supportsHandoff, isNewDirectory },
       isBusy: () => clock.now() - this.#usedAtMs < busyMs,
       send: (node, message) => this.#outbox.send(node, message),
     });

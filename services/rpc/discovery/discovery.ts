@@ -80,7 +80,12 @@ export class Discovery {
    * @param what names the call in error messages.
    * @throws QuorateError UNAVAILABLE if no node replies before the call's deadline; SPLIT_CLUSTER, CANCELLED, CLOSED.
    */
-  async survey(what: string, ensemble: EnsembleName | null, options: CallOptions | undefined): Promise<SurveyReplies> {
+  async survey(
+    what: string,
+    ensemble: EnsembleName | null,
+    options: CallOptions | undefined,
+    windowMs = surveyMs,
+  ): Promise<SurveyReplies> {
     const { clock, cluster } = this.#ports;
     const deadlineMs = clock.now() + checkOptions(options, this.#ports.timeoutMs, [], ignoredByKeyReads);
     for (;;) {
@@ -92,7 +97,7 @@ export class Discovery {
         const why = this.#ports.failures.describe() ?? `no node of cluster ${cluster} answered: ${advice}`;
         throw new QuorateError("UNAVAILABLE", `${what}: ${why}`);
       }
-      const replies = await this.surveyOnce(ensemble, Math.min(surveyMs, leftMs), leftMs);
+      const replies = await this.surveyOnce(ensemble, Math.min(windowMs, leftMs), leftMs);
       const refusal = this.#ports.refusal();
       if (refusal !== null) throw refusal;
       if (replies.size > 0) return replies;

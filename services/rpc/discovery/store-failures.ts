@@ -19,6 +19,12 @@ export class StoreFailures {
     this.#reports.set(node, { reason, atMs: this.#clock.now() });
   }
 
+  /** Returns the node's recent report, or null. */
+  of(node: NodeName): string | null {
+    const report = this.#reports.get(node);
+    return report !== undefined && report.atMs >= this.#clock.now() - retentionMs ? report.reason : null;
+  }
+
   /** Joins the recent reports into one text. Returns null if there is none. */
   describe(): string | null {
     const sinceMs = this.#clock.now() - retentionMs;

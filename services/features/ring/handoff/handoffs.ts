@@ -1,5 +1,6 @@
 /** The ring's background work on one node, from one opening of its store to the next: a handoff to each other node, the polls and the reaper. */
 import { QuorateError } from "#machines/protocol/errors";
+import type { Finding } from "#machines/protocol/health";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock, Random } from "#machines/protocol/ports";
 import type { RingStatus } from "#machines/protocol/ring-status";
@@ -11,7 +12,7 @@ import type { RingView } from "../ring-view.ts";
 import { Handoff, type HandoffHost } from "./handoff.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { nothingAcknowledged } from "./pass.ts";
-import { awaitMove, type MoveEnd, refill } from "./polls.ts";
+import { awaitMove, isLossHarmless, type MoveEnd, refill } from "./polls.ts";
 import { Sleeps } from "./ports.ts";
 import { reapForever } from "./reaper.ts";
 import { applyQuestion } from "./receive.ts";
@@ -27,8 +28,10 @@ export interface HandoffsOptions {
   readonly moveEnd: MoveEnd;
   settings(): Settings;
   view(): RingView;
-  /** Whether all nodes of a ring of fixed members have announced that they support handoff. */
-  allSupportHandoff(): boolean;
+  /** Whether the node has announced that it supports handoff. */
+  supportsHandoff(node: NodeName): boolean;
+  /** Whether this start has created the node's data directory. */
+  isNewDirectory(): boolean;
   /** Whether clients have used this node's vnodes in the last moments. */
   isBusy(): boolean;
   countSent(entries: number): void;
@@ -48,6 +51,7 @@ export class Handoffs {
   #view: RingView | undefined;
   #releasing: Promise<void> = Promise.resolve();
   #isAwaitingMove = false;
+  #hasCheckedLoss = false;
   #refillWaitsFor: readonly NodeName[] = [];
 
   constructor(options: HandoffsOptions) {
@@ -70,9 +74,11 @@ export class Handoffs {
 
   /** Starts the background work, once all nodes support it. */
   enableIfSupported(): void {
-    const { replica, view, allSupportHandoff } = this.#options;
+    const { replica, view, supportsHandoff } = this.#options;
     if (replica.isHashed || !replica.isOpen || view().owners.length === 0) return;
-    if (view().version > 0 ? view().isFinalized : allSupportHandoff() || replica.wasHashed) this.#spawn(this.#run());
+    const { version, isFinalized, nodes } = view();
+    if (version > 0 ? isFinalized : nodes.every(supportsHandoff) || replica.wasHashed) this.#spawn(this.#run());
+    else if (version > 0 && !this.#hasCheckedLoss) this.#spawn(this.#checkLoss());
   }
 
   viewChanged(): void {
@@ -123,9 +129,17 @@ export class Handoffs {
     return { ...status, transfers: [...this.#handoffs.values()].flatMap(({ transfer }) => transfer ?? []) };
   }
 
-  /** The nodes whose data this node needs before its replies count again. Empty if the ring has no data, or if this node is new in it. */
-  get refillWaitsFor(): readonly NodeName[] {
-    return this.isIncomplete ? this.#refillWaitsFor : [];
+  /** The reason why this node cannot stand in for another one, or null. A node that is new in the ring has none, because it has acknowledged nothing. */
+  problem(): Finding | null {
+    const { self, replica } = this.#options;
+    if (!replica.isHashed) {
+      const message = `${self} has lost its part of the ring, and cannot copy it yet: upgrade all nodes, and call quorate cluster finalize`;
+      return replica.hasLoss ? { kind: "ring-not-ready", message } : null;
+    }
+    if (!replica.isLoaded) return { kind: "ring-not-ready", message: `${self} still reads its part of the ring` };
+    if (!this.isIncomplete) return null;
+    const from = this.#refillWaitsFor.join(", ") || "the other nodes";
+    return { kind: "ring-not-ready", message: `${self} still copies the ring's data from ${from}` };
   }
 
   /** Whether replies of this node may lack writes that it has acknowledged. A node that is only about to get its first data has acknowledged none. */
@@ -154,6 +168,16 @@ export class Handoffs {
       await this.#host.sleeps.sleep(settings().ringSyncMs);
       this.#sync();
     }
+  }
+
+  /** Before handoff is enabled nothing refills a new directory, so its store keeps the mark of a loss until then, unless the ring has no data. */
+  async #checkLoss(): Promise<void> {
+    const { self, replica, supportsHandoff, isNewDirectory } = this.#options;
+    this.#hasCheckedLoss = true;
+    if (!supportsHandoff(self)) return;
+    if (isNewDirectory()) replica.markLoss(true);
+    if (replica.hasLoss && (await isLossHarmless(this.#host, supportsHandoff)) && !replica.isHashed)
+      replica.markLoss(false);
   }
 
   async #awaitMove(): Promise<void> {

@@ -1,4 +1,4 @@
-/** The two waits for all nodes: of a node that has lost its data, and of the cluster for the end of a move. */
+/** The waits for all nodes: of a node that has lost its data, and of the cluster for the end of a move. */
 import type { Ballot } from "#machines/protocol/ballot";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { ownersOf } from "#machines/protocol/ring";
@@ -38,7 +38,7 @@ function maySkip({ calls }: HandoffPorts, view: RingView, node: NodeName, isRing
 
 /**
  * Asks every other node for a complete handoff, because this one may have missed writes. If the replica is incomplete, waits until all have served it.
- * @param waitsFor is told the nodes that have data and have not served it yet.
+ * @param waitsFor is told the nodes that have not served it yet.
  */
 export async function refill(
   ports: HandoffPorts,
@@ -63,10 +63,25 @@ export async function refill(
     const isRingUnused = isUnused(view, hasData);
     const missing = view.nodes.filter((node) => isOpen(node) && !maySkip(ports, view, node, isRingUnused));
     if (missing.length === 0 && ports.view().checksum === checksum) break;
-    waitsFor([...hasData.values()].includes(true) ? missing : []);
+    waitsFor(missing);
     await sleeps.sleep(waitMs);
   }
   if (replica.isIncomplete) replica.markFilled();
+}
+
+/**
+ * Finds out whether a store that has lost its entries lacks any, in a cluster that cannot refill it yet. It lacks none if the other nodes have none.
+ * @param canAnswer whether a node's release knows the question.
+ */
+export async function isLossHarmless(ports: HandoffPorts, canAnswer: (node: NodeName) => boolean): Promise<boolean> {
+  for (let waitMs = minPollMs; ; waitMs = Math.min(maxPollMs, 2 * waitMs)) {
+    const view = ports.view();
+    const others = view.nodes.filter((node) => node !== ports.self && canAnswer(node));
+    const answers = [...(await poll(ports, view, others))];
+    if (answers.some(([, answer]) => answer?.hasData === true)) return false;
+    if (answers.every(([node, answer]) => answer !== null || maySkip(ports, view, node, true))) return true;
+    await ports.sleeps.sleep(waitMs);
+  }
 }
 
 export interface MoveEnd {

@@ -84,6 +84,15 @@ export class Replica {
     return this.#isHashed && !this.#isFilled;
   }
 
+  /** Whether the store was salvaged, or has replaced a lost one, and has not got its entries back. */
+  get hasLoss(): boolean {
+    return this.#has(lossMark);
+  }
+
+  markLoss(hasLoss: boolean): void {
+    this.#mark(lossMark, hasLoss ? markEntry : null);
+  }
+
   markFilled(): void {
     this.#isFilled = true;
     this.#mark(filledMark, markEntry);

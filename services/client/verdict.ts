@@ -1,0 +1,110 @@
+/**
+ * Makes the one verdict on a cluster, from the list of findings that each node has sent. `client.health`, `client.status`, their commands and the
+ * inspector show it. It adds only what no single node can know: who is missing, and what the nodes are changing together.
+ */
+import { type ClusterHealth, type Finding, type Findings, mergeFindings } from "#machines/protocol/health";
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { Located } from "#machines/protocol/messages";
+import type { ClusterStatus, EnsembleStatus } from "#machines/protocol/public-types";
+import type { SurveyReplies } from "../rpc/discovery/discovery.ts";
+
+/** A member's findings of these kinds follow from a problem of its whole ensemble, if there is one. */
+const consequences = new Set(["member-not-ready", "members-changing"]);
+
+/**
+ * @param status the summary of `replies`.
+ * @param storeFailureOf returns the reason that a node has sent in place of a reply, or null.
+ */
+export function verdictOf(
+  status: ClusterStatus,
+  replies: SurveyReplies,
+  storeFailureOf: (node: NodeName) => string | null,
+): ClusterHealth {
+  const { cluster, enabled, nodes, ensembles } = status;
+  if (!enabled) return unhealthy({ kind: "not-enabled", message: `cluster ${cluster} is not enabled` });
+  const down = nodes.filter((node) => !replies.has(node));
+  const ofEnsembles = Object.entries(ensembles).flatMap(([name, one]) => ensembleProblems(name, one, down));
+  const affected = new Set(ofEnsembles.flatMap(({ node, ensemble }) => (node === undefined ? [ensemble] : [])));
+  const own = mergeFindings(nodes.flatMap((node) => replies.get(node) ?? []).map(nodeFindings));
+  const { problems, warnings } = mergeFindings([
+    { problems: down.map((node) => silenceOf(node, storeFailureOf(node))) },
+    { problems: ofEnsembles },
+    {
+      ...own,
+      problems: own.problems.filter(({ kind, ensemble }) => !(consequences.has(kind) && affected.has(ensemble))),
+    },
+    { problems: ringProblems(status), warnings: clusterWarnings(status) },
+  ]);
+  return { healthy: problems.length === 0, problems, warnings };
+}
+
+export function unhealthy(problem: Finding): ClusterHealth {
+  return { healthy: false, problems: [problem], warnings: [] };
+}
+
+function silenceOf(node: NodeName, storeFailure: string | null): Finding {
+  return { kind: "node-down", node, message: storeFailure ?? `node ${node} does not answer` };
+}
+
+/** The members on a node that is down get no findings of their own, because one node can have thousands. */
+function ensembleProblems(
+  ensemble: string,
+  { leader, views, peers }: EnsembleStatus,
+  down: readonly NodeName[],
+): Finding[] {
+  const about = (kind: string, text: string): Finding => ({ kind, ensemble, message: `ensemble ${ensemble} ${text}` });
+  const offline = peers.filter(({ node, state }) => state === "offline" && !down.includes(node));
+  return [
+    ...(leader === null ? [about("no-leader", "has no leader")] : []),
+    ...(views.length > 1 ? [about("members-changing", "is changing its members")] : []),
+    ...offline.map(({ node }) => ({ ...about("member-down", `has a member on ${node} that does not answer`), node })),
+  ];
+}
+
+function nodeFindings(reply: Located): Findings {
+  const { node, findings = findingsOfEarlierRelease(reply) } = reply;
+  const named = ({ kind, ensemble, message }: Finding): Finding => ({
+    kind,
+    node,
+    ...(ensemble !== undefined && { ensemble }),
+    message: message.startsWith(`${node} `) ? `node ${message}` : `node ${node}: ${message}`,
+  });
+  return { problems: findings.problems.map(named), warnings: findings.warnings.map(named) };
+}
+
+/** Nodes of earlier releases send no list. Their states stand in for it, so that a rolling upgrade can wait for the verdict. */
+function findingsOfEarlierRelease({ node, peers, ring }: Located): Findings {
+  const problems = peers.flatMap(({ ensemble, state, trusted }): Finding[] => {
+    const follows = /^(?:leading|following)/.test(state);
+    const text = follows ? "does not have all data yet" : `does not follow the leader (${state})`;
+    return follows && trusted ? [] : [{ kind: "member-not-ready", ensemble, message: `${ensemble} ${text}` }];
+  });
+  if (ring?.state === "loading" || ring?.state === "refilling")
+    problems.push({ kind: "ring-not-ready", message: `its part of the ring is still ${ring.state}` });
+  const message = `${node} runs an earlier release, which reports only the states of its replicas`;
+  return { problems, warnings: [{ kind: "earlier-release", message }] };
+}
+
+/** Entries that their owners have not confirmed may have fewer copies than their `n`. */
+function ringProblems({ ring = {} }: ClusterStatus): Finding[] {
+  const parts = Object.entries(ring);
+  if (parts.some(([, { state }]) => state === "moving"))
+    return [{ kind: "ring-moving", message: "the ring's data is moving to its new owners" }];
+  return parts.flatMap(([node, { toHandOff }]) =>
+    toHandOff === 0
+      ? []
+      : { kind: "ring-moving", node, message: `node ${node} still hands off entries of the ring (${toHandOff})` },
+  );
+}
+
+function clusterWarnings({ heldBack, leaving = [] }: ClusterStatus): Finding[] {
+  const unfinalized = `the cluster does not use ${heldBack.join(", ")} until all nodes are upgraded, and quorate cluster finalize is called`;
+  return [
+    ...(heldBack.length === 0 ? [] : [{ kind: "not-finalized", message: unfinalized }]),
+    ...leaving.map((node) => ({
+      kind: "node-leaving",
+      node,
+      message: `node ${node} is leaving, until quorate cluster remove ${node} succeeds`,
+    })),
+  ];
+}
