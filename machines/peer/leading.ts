@@ -1,5 +1,5 @@
 /**
- * The leading state. Source: riak_ensemble "Leading state", "Modifying ensembles"; PROTOCOL R6, R12-R14, R16, R20.
+ * The leading state. Source: riak_ensemble "Leading state", "Modifying ensembles"; PROTOCOL R6, R12-R14, R16, R20, R25.
  *
  *   tree     nothing is served before the sync
  *   commit   tells a quorum of the fact, whenever it changes and each tick, unless beats do that; lives without one only for a round
@@ -115,28 +115,35 @@ const views = peerSetup.createStateConfig({
         ],
       },
     },
-    /** The new peers are told, and fetch the data; nothing counts differently yet. */
+    /** PROTOCOL R25: the old view alone decides while the new members copy the data. That may take any time, as long as they reply. */
     proposed: {
+      entry: ["watchMembers"],
       always: {
         guard: "isProposalTaken",
         target: "joint",
         actions: ["takeJointViews", "saveRecord", "raiseFactChanged"],
       },
       after: {
-        changeTimeout: {
-          target: "stable",
-          actions: [answerChange(members.changeAbandoned), "endChange", "saveRecord", "raiseFactChanged"],
-        },
+        changeTimeout: [
+          {
+            guard: "mustAbandon",
+            target: "stable",
+            actions: [answerChange(members.changeAbandoned), "endChange", "saveRecord", "raiseFactChanged"],
+          },
+          { target: "proposed", reenter: true, actions: ["noteSilentPeers"] },
+        ],
       },
       on: { updateMembers: { actions: [refuseChange] } },
     },
     /** Everything needs a quorum of both views. PROTOCOL R12: the new one stands alone when a quorum of it has copied the leader. */
     joint: {
+      entry: ["watchMembers"],
       always: {
         guard: "isNewViewReady",
         target: "settling",
         actions: ["takeNewView", "saveRecord", "raiseFactChanged"],
       },
+      after: { changeTimeout: { target: "joint", reenter: true, actions: ["noteSilentPeers"] } },
       on: { updateMembers: { actions: [refuseChange] } },
     },
     /** PROTOCOL R14: both views count until the commit of [new] has its quorum. */

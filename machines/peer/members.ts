@@ -1,11 +1,11 @@
 /**
  * What a leader knows of its followers, and how it changes the members by it. The steps of the fact are in
- * machines/protocol/views; here is when each may be taken. Source: PROTOCOL R4, R12-R14; docs/decisions/0010-membership.md.
+ * machines/protocol/views; here is when each may be taken. Source: PROTOCOL R4, R12-R14, R25; docs/decisions/0010-membership.md.
  *
  * Everything that is known of a follower comes from its answers to commits of this epoch: which fact it holds, and when it last copied
  * the leader. Answers that come after their round has ended count too: it is the slowest member that matters here.
  */
-import { isMember, membersOf, type View } from "#machines/protocol/fact";
+import { isMember, membersOf, type Fact, type View } from "#machines/protocol/fact";
 import { nodeOf, getOrZero, type PeerId } from "#machines/protocol/identifiers";
 import type { MembersCode } from "#machines/protocol/messages";
 import * as views from "#machines/protocol/views";
@@ -29,6 +29,8 @@ export const initialLeadership = {
   removalNoticesLeft: 0,
   granted: {},
   silentNodes: [],
+  watchedReq: 0,
+  silentPeers: [],
 } as const satisfies Leadership;
 
 /** The context with something new in it of what a leader knows. */
@@ -42,6 +44,22 @@ function hasQuorum(view: View, counts: (peer: PeerId) => boolean): boolean {
 
 function hasTaken(context: PeerContext, peer: PeerId, seq: number): boolean {
   return peer === context.self || getOrZero(context.leadership.ackedSeqByPeer, peer) >= seq;
+}
+
+/** The peers that the change under way adds. */
+function newMembers({ pending }: Fact): readonly PeerId[] {
+  const [next = [], old = []] = pending.views;
+  return next.filter((peer) => !old.includes(peer));
+}
+
+/** The members of the new view that have acknowledged no commit of this change since the last change timeout. */
+function findSilentPeers(context: PeerContext): readonly PeerId[] {
+  const { self, fact, leadership } = context;
+  const [next = []] = fact.pending.views;
+  const hasReplied = (peer: PeerId): boolean =>
+    hasTaken(context, peer, views.seqSince(fact, fact.pending.vsn)) &&
+    getOrZero(leadership.granted, peer) >= leadership.watchedReq;
+  return next.filter((peer) => peer !== self && !hasReplied(peer));
 }
 
 // -------------------------------------------------------------------------------------------------------------- guards
@@ -59,12 +77,29 @@ export function mayChange({ fact }: PeerContext, event: PeerEventOf<"updateMembe
   return views.stageOf(fact) === "stable" && views.changeView(views.newestView(fact), event.changes).ok;
 }
 
-/** The new peers are there: a quorum of them follows and has taken the proposal, which a quorum of the present view holds. */
+/**
+ * Whether the views may become joint: the proposal is committed, a quorum of the new view has accepted it, and each new member has a full copy
+ * (PROTOCOL R25). A silent member is not awaited, because `mustAbandon` has already ended a change that needs it.
+ */
 export function isProposalTaken(context: PeerContext): boolean {
   const { fact, leadership } = context;
   if (views.stageOf(fact) !== "proposed" || leadership.committedSeq !== fact.seq) return false;
   const [next = []] = fact.pending.views;
-  return hasQuorum(next, (peer) => hasTaken(context, peer, views.seqSince(fact, fact.pending.vsn)));
+  const isSilent = (peer: PeerId): boolean => leadership.silentPeers.includes(peer);
+  const hasAccepted = (peer: PeerId): boolean => hasTaken(context, peer, views.seqSince(fact, fact.pending.vsn));
+  const isComplete = (peer: PeerId): boolean => hasAccepted(peer) && getOrZero(leadership.copied, peer) > 0;
+  return (
+    hasQuorum(next, (peer) => hasAccepted(peer) && !isSilent(peer)) &&
+    newMembers(fact).every((peer) => isComplete(peer) || isSilent(peer))
+  );
+}
+
+/** PROTOCOL R25: a proposal is abandoned if no quorum of the new view replies, or if it would replace a member by a silent one. */
+export function mustAbandon(context: PeerContext): boolean {
+  const [next = [], old = []] = context.fact.pending.views;
+  const silent = findSilentPeers(context);
+  if (!hasQuorum(next, (peer) => !silent.includes(peer))) return true;
+  return old.some((peer) => !next.includes(peer)) && newMembers(context.fact).some((peer) => silent.includes(peer));
 }
 
 /** Whether a member has copied this leader since it accepted the views in force; the leader itself has read a quorum. */
@@ -72,11 +107,17 @@ function hasCopied({ self, fact, leadership }: PeerContext, peer: PeerId): boole
   return peer === self ? leadership.synced : getOrZero(leadership.copied, peer) >= views.seqSince(fact, fact.viewVsn);
 }
 
-/** PROTOCOL R12: the joint views are committed, and a quorum of the new view has everything. */
+/**
+ * PROTOCOL R12: the joint views are committed, and a quorum of the new view has everything. Each new member that replies has also fetched the writes
+ * that it missed while the change was proposed (R25).
+ */
 export function isNewViewReady(context: PeerContext): boolean {
   const { fact, leadership } = context;
   if (views.stageOf(fact) !== "joint" || leadership.committedSeq !== fact.seq) return false;
-  return hasQuorum(views.newestView(fact), (peer) => hasCopied(context, peer));
+  return (
+    hasQuorum(views.newestView(fact), (peer) => hasCopied(context, peer)) &&
+    newMembers(fact).every((peer) => hasCopied(context, peer) || leadership.silentPeers.includes(peer))
+  );
 }
 
 /** [new] has its quorum: no later leader can come from the joint views any more. */
@@ -193,8 +234,17 @@ export function propose(context: PeerContext, event: PeerEventOf<"updateMembers"
   const { fact } = context;
   const changed = views.changeView(views.newestView(fact), event.changes);
   if (!changed.ok) return {};
-  const news = { change: event.id, removedPeers: [], removalNoticesLeft: 0 };
+  const news = { change: event.id, removedPeers: [], removalNoticesLeft: 0, silentPeers: [] };
   return { fact: views.proposeViews(fact, changed.view), ...withNews(context, news) };
+}
+
+/** Starts a change timeout, within which each member of the new view has to acknowledge the latest commit or a later one. */
+export function watchMembers(context: PeerContext): PeerUpdate {
+  return withNews(context, { watchedReq: context.leadership.askedReq });
+}
+
+export function noteSilentPeers(context: PeerContext): PeerUpdate {
+  return withNews(context, { silentPeers: findSilentPeers(context) });
 }
 
 export function takeJointViews({ fact }: PeerContext): PeerUpdate {
@@ -264,10 +314,10 @@ export function changeDone({ leadership }: PeerContext): ChangeAnswer {
   return { id: leadership.change, code: "ok", message: "" };
 }
 
-export function changeAbandoned({ leadership, fact }: PeerContext): ChangeAnswer {
-  const missing = membersOf(fact.pending.views).filter((peer) => !isMember(peer, fact.views));
-  const message = `no quorum of the new members (${missing.join(", ")}) came up in time: nothing was changed`;
-  return { id: leadership.change, code: "UNAVAILABLE", message };
+export function changeAbandoned(context: PeerContext): ChangeAnswer {
+  const silent = findSilentPeers(context).map(nodeOf).join(", ");
+  const message = `the change was abandoned, because ${silent} did not respond in time: nothing was changed`;
+  return { id: context.leadership.change, code: "UNAVAILABLE", message };
 }
 
 /** Leadership ends, for whatever reason: the next leader goes on with what a quorum holds. */

@@ -48,6 +48,10 @@ export interface Leadership {
   readonly granted: Readonly<Record<PeerId, number>>;
   /** Nodes that do not answer beats, as the host said last: no beat stands for a commit to their members. */
   readonly silentNodes: readonly NodeName[];
+  /** The latest commit round when the running change timeout began. */
+  readonly watchedReq: number;
+  /** The members of the new view that did not reply within the last change timeout. The change does not wait for their copies. */
+  readonly silentPeers: readonly PeerId[];
 }
 
 /** At most 19 properties: XState copies it at each change, and V8 takes twenty times as long for more. */

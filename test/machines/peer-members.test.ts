@@ -41,18 +41,26 @@ async function serving(): Promise<PeerHarness> {
   return peer;
 }
 
-/** d and e come in the places of b and c; proposed, and taken by those named. */
+/** d and e come in the places of b and c; proposed, and taken by those named, who have a full copy. */
 async function proposed(...takers: readonly string[]): Promise<PeerHarness> {
   const peer = await serving();
   update(peer, [...add("d", "e"), ...remove("b", "c")]);
-  for (const from of takers) grant(peer, from);
+  for (const from of takers) grant(peer, from, true);
   return peer;
 }
 
 async function joint(): Promise<PeerHarness> {
-  const peer = await proposed("b", "d");
+  const peer = await proposed("b", "d", "e");
   if (stage(peer) !== "joint") throw new Error(`it is ${stage(peer)}`);
   return peer;
+}
+
+/** Lets this many change timeouts pass, while `repliers` acknowledge each commit and report a full copy. */
+async function passChangeTimeouts(peer: PeerHarness, count: number, repliers: readonly string[]): Promise<void> {
+  for (let ms = 0; ms <= count * peer.context.settings.changeTimeoutMs; ms += 100) {
+    await peer.pass(100);
+    for (const from of repliers) grant(peer, from, true);
+  }
 }
 
 describe("a leader's change", () => {
@@ -69,17 +77,16 @@ describe("a leader's change", () => {
     expect(stage(peer)).toBe("proposed");
   });
 
-  it("waits for a quorum of the present members, and for one of the new ones to be there", async () => {
-    const peer = await proposed();
-    grant(peer, "d");
-    grant(peer, "e");
+  it("waits for a quorum of the present members, and for a full copy on each new one (R25)", async () => {
+    const peer = await proposed("d", "e");
     expect(stage(peer)).toBe("proposed");
     grant(peer, "b");
     expect(stage(peer)).toBe("joint");
-    const other = await proposed("b", "c");
+    const other = await proposed("b", "c", "d");
+    grant(other, "e");
     expect(stage(other)).toBe("proposed");
     // Its round has ended; what comes late counts.
-    const effects = grant(other, "e");
+    const effects = grant(other, "e", true);
     expect(stage(other)).toBe("joint");
     expect(asksOf(effects)[0]?.to).toEqual(["d", "e", "b", "c"]);
     expect(other.context.fact.views).toEqual([["a", "d", "e"], members]);
@@ -106,6 +113,9 @@ describe("a leader's change", () => {
     grant(peer, "b", true);
     expect(stage(peer)).toBe("joint");
     grant(peer, "e", true);
+    // The leader and e are a quorum, but d replies and has not caught up (R25).
+    expect(stage(peer)).toBe("joint");
+    grant(peer, "d", true);
     expect(stage(peer)).toBe("settling");
     expect(peer.context.fact.views).toEqual([["a", "d", "e"]]);
   });
@@ -113,6 +123,7 @@ describe("a leader's change", () => {
   it("R12: a copy that began before the joint views does not count", async () => {
     const peer = await joint();
     for (const from of ["b", "d"]) grant(peer, from);
+    grant(peer, "e", true);
     grant(peer, "d", true, peer.context.fact.seq - 1);
     expect(stage(peer)).toBe("joint");
     grant(peer, "d", true);
@@ -123,9 +134,9 @@ describe("a leader's change", () => {
     const peer = await new PeerHarness().toLeading();
     grant(peer, "b");
     update(peer, [...add("d", "e"), ...remove("b", "c")]);
-    for (const from of ["b", "d"]) grant(peer, from);
-    for (const from of ["b", "d"]) grant(peer, from);
-    grant(peer, "e", true);
+    for (const from of ["b", "d", "e"]) grant(peer, from, true);
+    for (const from of ["b", "e"]) grant(peer, from, true);
+    await passChangeTimeouts(peer, 2, ["b", "e"]);
     expect(stage(peer)).toBe("joint");
     peer.send({ type: "exchangeComplete", job: peer.context.job });
     expect(stage(peer)).toBe("settling");
@@ -142,8 +153,7 @@ describe("a leader's change", () => {
 
   it("R14: is over when [new] has its own quorum; then pending is cleared, and who asked is told", async () => {
     const peer = await joint();
-    for (const from of ["b", "d"]) grant(peer, from);
-    grant(peer, "d", true);
+    for (const from of ["b", "d", "e"]) grant(peer, from, true);
     expect(stage(peer)).toBe("settling");
     const { seq } = peer.context.fact;
     expect(views.dataViews(peer.context.fact, peer.context.leadership.committedSeq)).toHaveLength(2);
@@ -156,8 +166,7 @@ describe("a leader's change", () => {
 
   it("P13: those who are members no more are told for a while, until they say that they know", async () => {
     const peer = await joint();
-    for (const from of ["b", "d"]) grant(peer, from);
-    grant(peer, "d", true);
+    for (const from of ["b", "d", "e"]) grant(peer, from, true);
     grant(peer, "d");
     expect(peer.context.leadership.removedPeers).toEqual(["b", "c"]);
     const told: string[][] = [];
@@ -175,10 +184,9 @@ describe("a leader's change", () => {
   const outsideLeader = async (): Promise<PeerHarness> => {
     const peer = await serving();
     update(peer, [...add("d", "e", "f"), ...remove("a", "b", "c")]);
-    for (const from of ["b", "d", "e"]) grant(peer, from);
+    for (const from of ["b", "d", "e", "f"]) grant(peer, from, true);
     expect(stage(peer)).toBe("joint");
-    for (const from of ["b", "d", "e"]) grant(peer, from);
-    for (const from of ["e", "f"]) grant(peer, from, true);
+    for (const from of ["b", "d", "e", "f"]) grant(peer, from, true);
     expect(stage(peer)).toBe("settling");
     grant(peer, "e");
     expect(namesOf(grant(peer, "f"))).toEqual(["renewLease", "drain"]);
@@ -236,7 +244,7 @@ describe("a leader's change", () => {
     expect(outcomes(update(peer, remove("z")))).toEqual(["NOT_A_MEMBER"]);
     update(peer, add("d"));
     expect(outcomes(update(peer, add("e"), 8))).toEqual(["CHANGE_IN_PROGRESS"]);
-    for (const from of ["b", "d"]) grant(peer, from);
+    for (const from of ["b", "d"]) grant(peer, from, true);
     expect(stage(peer)).toBe("joint");
     expect(outcomes(update(peer, add("e"), 9))).toEqual(["CHANGE_IN_PROGRESS"]);
   });

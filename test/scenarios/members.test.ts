@@ -156,6 +156,72 @@ describe("S3 replace members", () => {
   });
 });
 
+describe("R25: no copy is dropped before its replacement is complete", () => {
+  const { changeTimeoutMs } = makeSettings({});
+
+  /** Begins a change that adds n4, whose copy is held up until `goOn` is called. */
+  async function beginSlowChange(seed: string, removes: "leader" | "follower" | "nobody") {
+    const s = beginStory(seed, { nodes: 4, members: three });
+    const alice = s.client();
+    await alice.put("before", "one");
+    const leader = await s.leader();
+    const out = three
+      .filter((name) => removes !== "nobody" && (name === leader) === (removes === "leader"))
+      .slice(0, 1);
+    const goOn = new Script(s.cluster).lose({ from: ["n4"], holding: isOf("fetch") });
+    const ends: { readonly code: string; readonly keys: readonly string[] }[] = [];
+    s.cluster.updateMembers(
+      leader,
+      [{ op: "add", peer: "n4" }, ...out.map((peer) => ({ op: "remove" as const, peer }))],
+      ({ code }) => void ends.push({ code, keys: s.cluster.host("n4").disk.sortedKeys(ensembleName) }),
+    );
+    await s.until("n4 follows", () => s.stateOf("n4") === "following");
+    const target = [...three.filter((name) => !out.includes(name)), "n4"].join(" ");
+    return { s, alice, leader, goOn, ends, target };
+  }
+
+  test.each(["leader", "follower", "nobody"] as const)(
+    "the old view alone decides during a copy of any length, and the change ends with the data: %s is removed",
+    async (removes) => {
+      const { s, alice, goOn, ends, target } = await beginSlowChange(`R25 ${removes}`, removes);
+      await s.wait(3 * changeTimeoutMs);
+      await alice.put("during", "two");
+      expect([viewOf(s), ends]).toEqual(["n1 n2 n3", []]);
+      goOn();
+      await s.until("the change has ended", () => ends.length > 0);
+      expect(ends).toEqual([{ code: "ok", keys: ["before", "during"] }]);
+      expect(viewOf(s)).toBe(target);
+    },
+  );
+
+  test("a swap is abandoned if the new member dies during its copy", async () => {
+    const { s, ends } = await beginSlowChange("R25 dies", "leader");
+    await s.wait(changeTimeoutMs + 1000);
+    s.cluster.crash("n4");
+    await s.until("the change has ended", () => ends.length > 0, 2 * changeTimeoutMs + 1000);
+    expect([ends[0]?.code, viewOf(s), s.holders("before")]).toEqual(["UNAVAILABLE", "n1 n2 n3", three]);
+  });
+
+  test("the next leader waits for the copy too", async () => {
+    const { s, leader, goOn, target } = await beginSlowChange("R25 next leader", "follower");
+    s.cluster.crash(leader);
+    await s.leader(leader);
+    s.cluster.start(leader);
+    await s.wait(3 * changeTimeoutMs);
+    expect(viewOf(s)).toBe("n1 n2 n3");
+    goOn();
+    await s.until("the new view stands alone", () => viewOf(s) === target);
+    expect(s.holders("before")).toContain("n4");
+  });
+
+  test("a node that is down can still be added, because that drops no copy", async () => {
+    const s = beginStory("R25 down", { nodes: 4, members: three });
+    s.cluster.crash("n4");
+    expect(await s.change("+n4")).toBe("ok");
+    expect(viewOf(s)).toBe("n1 n2 n3 n4");
+  });
+});
+
 describe("a leader that goes takes nobody's writes with it", () => {
   /** Eight writers that go on for a while; whoever errs is told. */
   async function underWrites(s: Story, during: () => Promise<void>): Promise<void> {

@@ -6,6 +6,7 @@ import type { Settings } from "#machines/protocol/settings";
 import type { ViewChange } from "#machines/protocol/views";
 import type { EnsembleClient, Entry } from "#machines/protocol/public-types";
 import { Cluster, ensembleName, type LogLine, type SimulatedClient } from "#simulation/cluster";
+import { isReply, Script } from "#test/planted/script";
 
 export interface StoryOptions {
   readonly nodes?: number;
@@ -50,13 +51,12 @@ export class Story {
     );
   }
 
-  /** The same while a new member cannot copy its data yet: the leader answers later, but the new members alone decide. */
-  async changeEarly(...changes: readonly string[]): Promise<void> {
-    this.cluster.updateMembers(await this.leader(), changes.map(asChange), () => undefined);
-    await this.until("the new members alone decide", () => {
-      const views = this.cluster.node(this.cluster.leader() ?? "")?.status().peers[0]?.views ?? [];
-      return views.length === 1 && changes.every((one) => views[0]?.includes(one.slice(1)) === one.startsWith("+"));
-    });
+  /** Adds a member without waiting for its copy: the leader hears no acknowledgement from it until the change has ended. */
+  async addUnheard(name: NodeName): Promise<void> {
+    const hear = new Script(this.cluster).lose({ from: [name], holding: isReply("granted") });
+    const code = await this.change(`+${name}`);
+    hear();
+    if (code !== "ok") throw new Error(`${name} was not added: ${code}`);
   }
 
   /** Nodes that run a peer, with its state. */

@@ -62,9 +62,10 @@ describe("a deleted key stays deleted", () => {
       const whole = await s.leader();
       const [hurt = "", out = ""] = ["n1", "n2", "n3"].filter((name) => name !== whole);
       const isCopying = how === "is still copying";
-      const goOn = isCopying ? script.lose({ from: ["n4"], holding: isOf("tree") }) : () => undefined;
-      if (isCopying) await s.changeEarly("+n4", `-${out}`);
-      else expect(await s.change("+n4", `-${out}`)).toBe("ok");
+      // As a leader, n4 could never finish its sync, so it must not win an election either.
+      const goOn = isCopying ? script.lose({ from: ["n4"], holding: isOf("tree", "prepare") }) : () => undefined;
+      if (isCopying) await s.addUnheard("n4");
+      expect(await s.change(...(isCopying ? [] : ["+n4"]), `-${out}`)).toBe("ok");
       s.cluster.crash(hurt);
       copies.get(hurt)?.restore("all");
       s.cluster.crash(whole);
@@ -96,8 +97,8 @@ describe("while a member is replaced", () => {
     };
     const views = (name: string) => s.cluster.node(name)?.status().peers[0]?.views ?? [];
 
-    // Copies take long, so that both views stay in force; then the new member comes to lead.
-    const slowD = script.lose({ from: [d], holding: isOf("tree") });
+    // The copies under the joint views take long, so that both views stay in force; then the new member comes to lead.
+    const slowD = script.lose({ from: [d], holding: (message) => message.type === "tree" && views(d).length === 2 });
     const slowB = script.lose({ from: [b], holding: isOf("tree") });
     s.cluster.updateMembers(
       a,
@@ -178,7 +179,8 @@ describe("while a member is replaced", () => {
     await alice.put("k", "one");
     const [stays = "", out = ""] = ["n1", "n2", "n3"].filter((name) => name !== leader);
     script.lose({ from: ["n5"], holding: isOf("tree") });
-    expect(await s.change("+n4", "+n5", `-${leader}`, `-${out}`)).toBe("ok");
+    await s.addUnheard("n5");
+    expect(await s.change("+n4", `-${leader}`, `-${out}`)).toBe("ok");
     // n4 and one old member have everything, n5 has nothing.
     s.cluster.crash(stays);
     s.cluster.host(stays).disk.loseObjects(1);

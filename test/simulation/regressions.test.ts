@@ -221,7 +221,7 @@ describe("P21: a peer that was outside comes back", () => {
 
     const answerIt = script.lose({ from: [away], holding: isOf("tree") });
     s.cluster.start(away);
-    await s.changeEarly(`+${away}`);
+    await s.addUnheard(away);
     await s.wait(500);
     expect([s.isTrusted(away), s.holders("k")]).toEqual([false, [away]]);
 

@@ -211,7 +211,8 @@ export function planMoves(state: ClusterState, node: NodeName): readonly MemberM
   for (const info of ensemblesIn(state)) {
     const places = placesOf(state, info);
     if (!places.includes(peer)) continue;
-    const held = new Set(places.map(nodeOf));
+    // A node that is only proposed stays a candidate. Otherwise a plan that follows an abandoned move could drop the peer without a replacement.
+    const held = new Set(membersOf(info.views).map(nodeOf));
     const replacement = candidates
       .filter(({ name }) => !held.has(name))
       .toSorted((a, b) => (load.get(a.name) ?? 0) - (load.get(b.name) ?? 0))[0];

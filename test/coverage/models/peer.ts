@@ -29,7 +29,7 @@ import {
 } from "#machines/protocol/views";
 import { chartSettings } from "./chart-settings.ts";
 import { isUntrusted } from "#machines/peer/guards";
-import { carriedMembers, isCarried } from "#machines/peer/members";
+import { carriedMembers, isCarried, mustAbandon } from "#machines/peer/members";
 
 interface At {
   readonly context: PeerContext;
@@ -322,6 +322,18 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
     stranger: answer("stranger", vote),
     lateOfB: lateGrant("b"),
     lateOfThird: lateGrant("third"),
+    copiedNewcomer: ({ context, nowMs }) => {
+      const { fact, promised, leadership } = context;
+      const newcomer = fact.pending.views[0]?.find((peer) => !isMember(peer, fact.views));
+      if (context.leader !== context.self || newcomer === undefined) return undefined;
+      return {
+        from: newcomer,
+        req: leadership.askedReq,
+        at: nowMs,
+        epoch: promised.epoch,
+        body: granted(fact.seq, true),
+      };
+    },
     late: ({ context, nowMs }) => ({ ...(lateGrant("b")({ context, nowMs }) as PeerEventOf<"reply">), epoch: 0 }),
   },
 };
@@ -378,7 +390,13 @@ function leads(context: PeerContext): object {
       : stage === "joint"
         ? (copied[peer] ?? 0) >= seqSince(fact, fact.viewVsn)
         : stage === "proposed" && (ackedSeqByPeer[peer] ?? 0) >= seqSince(fact, fact.pending.vsn);
-  return { isCommitted: committedSeq >= fact.seq, isCarried: isCarried(context), holders: newestView(fact).map(holds) };
+  return {
+    isCommitted: committedSeq >= fact.seq,
+    isCarried: isCarried(context),
+    holders: newestView(fact).map(holds),
+    mustAbandon: stage === "proposed" && mustAbandon(context),
+    copies: stage === "proposed" ? fact.pending.views[0]?.map((peer) => (copied[peer] ?? 0) > 0) : null,
+  };
 }
 
 const replaced = "a round that meets its quorum says so within the step: no other is asked for in between";

@@ -105,12 +105,13 @@ const r14: Plant = {
       },
     })),
   ],
-  // The views stay joint, because the newcomers cannot copy the leader. What it writes reaches them alone; then it goes, and who
+  // The views stay joint, because the newcomers cannot copy the leader again. What it writes reaches them alone; then it goes, and who
   // comes after it reads the old view.
   run: scripted({ seconds: 6, ...five, settings: { quorumTimeoutMs: 2000 } }),
   script: (script) =>
     replaceFollowers(script, 1500, ({ leader, others }, change) => {
-      script.lose({ from: [leader, ...others], to: newcomers, holding: isReply("exchanging") });
+      const isSecondCopy = (message: Message): boolean => isReply("exchanging")(message) && isInForce(script, 2);
+      script.lose({ from: [leader, ...others], to: newcomers, holding: isSecondCopy });
       change();
       script.watch(1500, () => {
         if (!isInForce(script, 2)) return false;
@@ -143,7 +144,7 @@ const r14Old: Plant = {
   script: (script) =>
     replaceFollowers(script, 1500, ({ leader }, change) => {
       const hasCopied = (message: Message): boolean =>
-        message.type === "reply" && message.body.kind === "granted" && message.body.copied > 1;
+        message.type === "reply" && message.body.kind === "granted" && message.body.copied > 2;
       const release = script.hold({ from: newcomers, to: [leader], holding: hasCopied });
       change();
       script.watch(1500, () => {
