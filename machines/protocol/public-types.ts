@@ -372,7 +372,7 @@ export interface Mirror<T> extends AsyncDisposable {
   readonly size: number;
   /** The time since the copy was last updated or confirmed by a leader, in milliseconds. */
   readonly staleMs: number;
-  /** Aborts when the copy is not updated any more. Its reason is a QuorateError: FORBIDDEN, NO_SUCH_ENSEMBLE, CORRUPT or CLOSED. */
+  /** Aborts when the copy is not updated any more. Its reason is a QuorateError: FORBIDDEN, NO_SUCH_ENSEMBLE, SPLIT_CLUSTER, CORRUPT or CLOSED. */
   readonly signal: AbortSignal;
   /**
    * Calls `listener` after each change. `entry` is undefined if the key was deleted.
@@ -701,7 +701,7 @@ export interface EnsembleClient<T = unknown> extends Transactions<T> {
   clear(selector: Selector, options?: CallOptions): Promise<number>;
   /**
    * Streams the selected entries (default: all) and their changes. The watch waits while the cluster is unavailable. Aborting `signal` closes it.
-   * @throws QuorateError INVALID_ARGUMENT at once; FORBIDDEN, NO_SUCH_ENSEMBLE, CORRUPT or CLOSED from the iteration.
+   * @throws QuorateError INVALID_ARGUMENT at once; FORBIDDEN, NO_SUCH_ENSEMBLE, SPLIT_CLUSTER, CORRUPT or CLOSED from the iteration.
    * @example
    * for await (const event of store.watch({ prefix: "jobs/" })) {
    *   if (event.type === "put") console.log(event.entry.key, event.entry.value);
@@ -778,6 +778,8 @@ export interface ConnectionEvent {
 }
 
 export interface LeaderEvent {
+  /** Set if waiting will not bring a leader: NO_SUCH_ENSEMBLE, SPLIT_CLUSTER, FORBIDDEN, or CLOSED if the NATS connection was closed. `leader` is then null. */
+  readonly error?: QuorateError;
   readonly ensemble: EnsembleName;
   readonly leader: NodeName | null;
   readonly epoch: number;

@@ -8,6 +8,7 @@ import { largestValueBytes } from "#machines/protocol/object";
 import type { Batch, Bus, BusStatus, Channel, Clock, Log, Random } from "#machines/protocol/ports";
 import { Admin } from "./admin.ts";
 import { checkName, checkTimeout } from "../rpc/arguments.ts";
+import { closed } from "../rpc/call-errors.ts";
 import { ConnectionWatch } from "./connection-watch.ts";
 import { clusterHealth, clusterStatus, currentLeader, ensembleNames } from "./cluster-view.ts";
 import { Deadlines } from "../rpc/timeouts/deadlines.ts";
@@ -74,7 +75,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const connection = new ConnectionWatch(clock, log);
   const metrics = new ClientMetrics(clock, observers, connection);
   const admin = new Admin(timeout.addTo({ bus, clock, deadlines, discovery }));
-  const watch = new LeaderWatch({ clock, deadlines, discovery, log });
+  const watch = new LeaderWatch({ clock, deadlines, discovery, log, refusal });
   const locks = new LockAccess(timeout.addTo({ requests, clock, random, locator, host: options.host ?? "" }));
   const watches = new OpenWatches(clock);
   const maxValueBytes = Math.min(options.maxValueBytes ?? Infinity, largestValueBytes);
@@ -85,13 +86,15 @@ export function createClient(options: ClientPorts): QuorateClient {
 
   const inbox = bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
     if (pin.isOwn(batch)) dispatch(batch, handlers, timeout);
+    else pin.refusePending([requests, rings.requests]);
   });
   const status = (now: BusStatus): void => {
+    connection.changed(now === "connected");
     if (now === "closed") {
+      watch.fail(closed());
       void close();
       return;
     }
-    connection.changed(now === "connected");
     requests.connection(now === "connected");
     locator.connection(now === "connected");
   };

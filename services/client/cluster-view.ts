@@ -74,14 +74,20 @@ export async function currentLeader(
     const replies = await discovery.survey(`leader of ${ensemble}`, ensemble, options);
     const serving = servingPeer(replies, ensemble);
     if (serving !== undefined) return nodeOf(serving.peer);
-    if (ensembleNamesIn(replies).includes(ensemble)) return null;
-    if (survey < unknownAfterSurveys) continue;
-    const nodes = [...replies.keys()].join(", ");
-    throw new QuorateError(
-      "NO_SUCH_ENSEMBLE",
-      `no node that answered (${nodes}) knows an ensemble named ${ensemble}: check the name`,
-    );
+    const unknown = unknownEnsemble(replies, ensemble);
+    if (unknown === null) return null;
+    if (survey >= unknownAfterSurveys) throw unknown;
   }
+}
+
+/** Returns NO_SUCH_ENSEMBLE if nodes have replied and none of them knows the ensemble, and otherwise null. */
+export function unknownEnsemble(replies: SurveyReplies, ensemble: EnsembleName): QuorateError | null {
+  if (replies.size === 0 || ensembleNamesIn(replies).includes(ensemble)) return null;
+  const nodes = [...replies.keys()].join(", ");
+  return new QuorateError(
+    "NO_SUCH_ENSEMBLE",
+    `no node that answered (${nodes}) knows an ensemble named ${ensemble}: check the name`,
+  );
 }
 
 function ensembleNamesIn(replies: SurveyReplies): EnsembleName[] {

@@ -2,8 +2,10 @@
  * `client.watchLeader`: notifies listeners of an ensemble's current leader, and then of each change. Source: riak_ensemble "watch_leader_status".
  *
  * The client polls the nodes with surveys, more often right after a change. All listeners of an ensemble share the polling, which stops when the last
- * listener is removed.
+ * listener is removed. An error that is not transient is reported in an event. The polling continues after it, because a listener has no way to
+ * end, and the ensemble may still be created.
  */
+import type { QuorateError } from "#machines/protocol/errors";
 import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { LeaderEvent } from "#machines/protocol/public-types";
@@ -11,6 +13,7 @@ import { checkListener } from "../rpc/arguments.ts";
 import { closed } from "../rpc/call-errors.ts";
 import type { Deadline, Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { type SurveyReplies, servingPeer, statusesOf, surveyMs, type Discovery } from "../rpc/discovery/discovery.ts";
+import { unknownEnsemble } from "./cluster-view.ts";
 
 /** The pause between surveys. It starts at the minimum after a change, and grows by half each time up to the maximum. */
 const minWatchPauseMs = 200;
@@ -29,6 +32,8 @@ interface WatchedEnsemble {
   state: LeaderEvent | undefined;
   pauseMs: number;
   silentSurveys: number;
+  /** The number of consecutive surveys in which no node has known the ensemble. */
+  unknownSurveys: number;
   timer: Deadline | undefined;
 }
 
@@ -37,6 +42,8 @@ export interface LeaderWatchPorts {
   readonly deadlines: Deadlines;
   readonly discovery: Discovery;
   readonly log: Log | undefined;
+  /** Returns the error with which the client refuses calls, such as SPLIT_CLUSTER, or null. */
+  refusal(): QuorateError | null;
 }
 
 export class LeaderWatch {
@@ -61,6 +68,7 @@ export class LeaderWatch {
         state: undefined,
         pauseMs: minWatchPauseMs,
         silentSurveys: 0,
+        unknownSurveys: 0,
         timer: undefined,
       };
       this.#watched.set(ensemble, watched);
@@ -75,6 +83,11 @@ export class LeaderWatch {
       entry.listeners.delete(listener);
       if (entry.listeners.size === 0 && this.#watched.get(ensemble) === entry) this.#drop(entry);
     };
+  }
+
+  /** Reports `error` to the listeners of all ensembles. */
+  fail(error: QuorateError): void {
+    for (const watched of [...this.#watched.values()]) this.#report(watched, error);
   }
 
   close(): void {
@@ -101,6 +114,10 @@ export class LeaderWatch {
   #onReplies(watched: WatchedEnsemble, replies: SurveyReplies): void {
     const { ensemble, state } = watched;
     const known = state?.leader ?? null;
+    const unknown = unknownEnsemble(replies, ensemble);
+    watched.unknownSurveys = unknown === null ? 0 : watched.unknownSurveys + 1;
+    const error = this.#ports.refusal() ?? (watched.unknownSurveys > maxSilentSurveys ? unknown : null);
+    if (error !== null) return this.#report(watched, error);
     const serving = servingPeer(replies, ensemble);
     if (serving !== undefined) {
       watched.silentSurveys = 0;
@@ -115,16 +132,21 @@ export class LeaderWatch {
     if (known !== null) {
       const isLost = replies.has(known) || watched.silentSurveys >= maxSilentSurveys;
       if (isLost) this.#update(watched, { ensemble, leader: null, epoch: state?.epoch ?? 0 });
-    } else if (state === undefined) {
-      let epoch = 0;
+    } else if (state === undefined || (state.error !== undefined && replies.size > 0 && unknown === null)) {
+      let epoch = state?.epoch ?? 0;
       for (const status of statusesOf(replies, ensemble)) epoch = Math.max(epoch, status.epoch);
       this.#update(watched, { ensemble, leader: null, epoch });
     }
   }
 
+  #report(watched: WatchedEnsemble, error: QuorateError): void {
+    this.#update(watched, { ensemble: watched.ensemble, leader: null, epoch: watched.state?.epoch ?? 0, error });
+  }
+
   #update(watched: WatchedEnsemble, event: LeaderEvent): void {
     const { state } = watched;
-    if (state !== undefined && state.leader === event.leader && state.epoch === event.epoch) return;
+    if (state?.leader === event.leader && state.epoch === event.epoch && state.error?.code === event.error?.code)
+      return;
     watched.state = event;
     watched.pauseMs = minWatchPauseMs;
     this.#notify(watched);

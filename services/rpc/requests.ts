@@ -583,8 +583,8 @@ export class Requests {
   }
 
   /**
-   * Fails the pending calls after the NATS server has denied a permission. A write in flight keeps waiting, because it may have been delivered before
-   * the denial.
+   * Fails the pending calls after the NATS server has denied a permission, or a second cluster has replied. A write in flight keeps waiting, because
+   * it may have been delivered before.
    */
   refused(error: QuorateError): void {
     for (const operation of [...this.#operations.keys()])

@@ -40,6 +40,12 @@ export class ClusterPin {
     return false;
   }
 
+  /** Fails pending calls after a reply of another cluster. They would otherwise wait for a cluster that may be lost, and report only its silence. */
+  refusePending(pending: readonly { refused(error: QuorateError): void }[]): void {
+    const error = this.refusal();
+    if (error !== null) for (const calls of pending) calls.refused(error);
+  }
+
   /** Returns a SPLIT_CLUSTER error if another cluster has replied recently, and otherwise null. Check it before sending a call. */
   refusal(): QuorateError | null {
     const { cluster, bus, clock, nextId } = this.#ports;

@@ -1,7 +1,7 @@
 /** ERRORS.md, "Background work": no loop of a client retries in silence what a retry cannot fix. */
 import { beforeAll, describe, expect, it } from "vitest";
 import type { QuorateError } from "#machines/protocol/errors";
-import type { EnsembleClient, Watch } from "#machines/protocol/public-types";
+import type { EnsembleClient, QuorateClient, Watch } from "#machines/protocol/public-types";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { splitMs } from "#services/rpc/discovery/cluster-pin";
 import { codeOf } from "../manager/formed.ts";
@@ -97,6 +97,61 @@ describe("the loops of a client", () => {
     await cluster.clock.advance(4000);
     cluster.loses = () => false;
     await expectEnds("NO_SUCH_ENSEMBLE");
+  });
+});
+
+describe("a call", () => {
+  it("that waits for the lost cluster fails with SPLIT_CLUSTER as soon as the rebuilt one answers", async () => {
+    const { cluster, client, store } = await started();
+    await cluster.result(store.get("k"));
+    cluster.kill("n1");
+    const ends = [store.get("k", { timeoutMs: 60_000 }), store.put("k", 1, { timeoutMs: 60_000 })].map((call) =>
+      call.catch(codeOf),
+    );
+    await cluster.clock.advance(100);
+    await build(cluster, "new");
+    expect(await cluster.result(Promise.all(ends), 1000)).toEqual(["SPLIT_CLUSTER", "SPLIT_CLUSTER"]);
+    await cluster.result(client.close());
+  });
+});
+
+describe("watchLeader", () => {
+  function listen(client: QuorateClient, ensemble = "e"): string[] {
+    const seen: string[] = [];
+    client.watchLeader(ensemble, ({ leader, error }) => void seen.push(error?.code ?? leader ?? "none"));
+    return seen;
+  }
+
+  it("reports a deletion once, and then the leader of a new ensemble of that name", async () => {
+    const { cluster, client } = await started();
+    const seen = listen(client);
+    await cluster.result(client.admin.deleteEnsemble("e"));
+    await cluster.clock.advance(10_000);
+    expect(seen).toEqual(["n1", "none", "NO_SUCH_ENSEMBLE"]);
+    await cluster.result(client.admin.createEnsemble("e", { members: ["n1"], reuseName: true }));
+    await cluster.until(() => seen.at(-1) === "n1");
+  });
+
+  it("reports a rebuilt cluster once, and never its leader", async () => {
+    const { cluster, client } = await started();
+    const seen = listen(client);
+    await cluster.until(() => seen.length > 0);
+    await build(cluster, "new");
+    await cluster.clock.advance(3 * splitMs);
+    expect(seen.filter((one) => one !== "none")).toEqual(["n1", "SPLIT_CLUSTER"]);
+    expect(seen.at(-1)).toBe("SPLIT_CLUSTER");
+  });
+
+  it("reports a connection that is closed under its client, like watchConnection, but not the client's own close", async () => {
+    const { cluster, client } = await started();
+    const bus = cluster.network.bus("shared", "1");
+    const sharing = cluster.client("shared", { bus });
+    const [own, shared] = [listen(client), listen(sharing)];
+    const connected: boolean[] = [];
+    sharing.watchConnection((event) => void connected.push(event.connected));
+    await cluster.until(() => own.length > 0 && shared.length > 0);
+    await cluster.result(Promise.all([client.close(), bus.close()]));
+    expect({ own, shared, connected }).toEqual({ own: ["n1"], shared: ["n1", "CLOSED"], connected: [true, false] });
   });
 });
 
