@@ -3,7 +3,6 @@
  * middle of transfers. At most one node at a time has lost its data. Crashes and cuts have no such limit.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
-import type { AdminClient } from "#machines/protocol/public-types";
 import type { RingStatus } from "#machines/protocol/ring-status";
 import { MemoryVnodeStore } from "#services/storage/vnode-memory";
 import type { Violation } from "../checkers/verdict.ts";
@@ -13,6 +12,7 @@ import { calmNetwork } from "../network.ts";
 import { judgeDisks } from "./convergence.ts";
 import { KeyHistory } from "./key-history.ts";
 import { drawWeather } from "./run.ts";
+import { Waits } from "./waits.ts";
 
 export const ringEvents = [
   "join",
@@ -44,7 +44,6 @@ const tombstoneMs = 2500;
 const longAbsenceMs = 4 * tombstoneMs;
 /** The limit for late frames. A node with a lost disk stays down for longer, as it does in reality. */
 const lateMs = 300;
-const patienceMs = 120_000;
 /** With this many keys in 8 partitions, handoffs descend the hash tree, and need several batches. */
 const manyKeys = 700;
 const firstMembers = ["n1", "n2", "n3"];
@@ -60,6 +59,7 @@ class RingMoves {
   readonly #random: SeededRandom;
   readonly #history: KeyHistory;
   readonly #operator: SimulatedClient;
+  readonly #waits: Waits;
   readonly #counts: Record<string, number> = {};
   readonly #isUpgraded: boolean;
   #members: NodeName[] = [...firstMembers];
@@ -87,6 +87,9 @@ class RingMoves {
       streamOf(seed, "ring/workload"),
     );
     this.#operator = this.#cluster.client("operator");
+    this.#waits = new Waits(this.#cluster, "ring-convergence", () =>
+      this.#members.map((name) => `${name}: ${JSON.stringify(this.#ringOf(name))}`).join("; "),
+    );
   }
 
   result(): RingMovesResult {
@@ -97,12 +100,12 @@ class RingMoves {
   async play(events: readonly RingEvent[]): Promise<void> {
     const [cluster, random, history] = [this.#cluster, this.#random, this.#history];
     for (const name of firstMembers) cluster.start(name);
-    await this.#until("the cluster forms", () => cluster.leader("root") !== undefined && this.#haveJoined());
+    await this.#waits.until("the cluster forms", () => cluster.leader("root") !== undefined && this.#haveJoined());
     history.writeAll();
-    await this.#until("the first writes end", () => history.isIdle);
+    await this.#waits.until("the first writes end", () => history.isIdle);
     history.start(random.pick([25, 60]));
     if (this.#isUpgraded) await this.#upgrade();
-    await this.#until("the ring starts", () => this.#everyRing(({ state }) => state === "settled"));
+    await this.#waits.until("the ring starts", () => this.#everyRing(({ state }) => state === "settled"));
     const weather = drawWeather(random);
     cluster.network.conditions = { ...weather, lateUs: Math.min(weather.lateUs, lateMs * 1000) };
     for (let left = random.between(2, 3); left > 0 && cluster.violations.length === 0; left -= 1) {
@@ -110,16 +113,16 @@ class RingMoves {
       const isRemoval = drawn === "remove" || drawn === "removeDead";
       if (isRemoval && this.#members.length <= 3) await this.#happen("join");
       await this.#happen(drawn);
-      await this.#pass(random.pick([0, 50, 500]));
+      await this.#waits.pass(random.pick([0, 50, 500]));
     }
     history.stop();
     cluster.network.conditions = calmNetwork;
     const reapsAll = random.chance(0.3);
     const isAtRest = ({ state, transfers, tombstones }: RingStatus): boolean =>
       state === "settled" && transfers.length === 0 && (!reapsAll || tombstones === 0);
-    await this.#until("the ring comes to rest", () => history.isIdle && this.#everyRing(isAtRest));
+    await this.#waits.until("the ring comes to rest", () => history.isIdle && this.#everyRing(isAtRest));
     let difference: string | null = null;
-    await this.#until(
+    await this.#waits.until(
       () => `the replicas converge (${difference})`,
       () => (difference = judgeDisks(cluster, this.#members, history, this.#isUpgraded)) === null,
     );
@@ -131,8 +134,8 @@ class RingMoves {
     const [cluster, random] = [this.#cluster, this.#random];
     const losesData = event === "lostDisk" || event === "lostRing" || event === "removeDead";
     // The root ensemble, too, survives only one loss at a time.
-    if (losesData) await this.#until("earlier losses are repaired", () => this.#isWhole());
-    else await this.#until("crashed nodes start", () => this.#crashed.size === 0);
+    if (losesData) await this.#waits.until("earlier losses are repaired", () => this.#isWhole());
+    else await this.#waits.until("crashed nodes start", () => this.#crashed.size === 0);
     const node = random.pick(this.#members);
     const absenceMs = random.chance(0.25) ? longAbsenceMs : random.between(100, 2000);
     this.#count(event);
@@ -141,26 +144,26 @@ class RingMoves {
     if (event === "cut") {
       const heal = this.#cut(node);
       this.#history.burst("write");
-      await this.#pass(absenceMs);
+      await this.#waits.pass(absenceMs);
       return heal();
     }
     // A lost disk matters most if another replica has missed the last writes.
     const lagging = losesData && random.chance(0.5) ? this.#members.find((name) => name !== node) : undefined;
     const heal = lagging === undefined ? undefined : this.#cut(lagging);
     if (event !== "outage") this.#history.burst("write");
-    await this.#pass(random.between(1, 30));
+    await this.#waits.pass(random.between(1, 30));
     const down = event === "blackout" ? this.#members : [node];
     for (const name of down) cluster.crash(name, random.pick([0, 100]));
-    await this.#pass(2 * lateMs);
+    await this.#waits.pass(2 * lateMs);
     if (event === "outage") this.#history.burst("write");
-    if (!losesData) await this.#pass(absenceMs);
+    if (!losesData) await this.#waits.pass(absenceMs);
     // An earlier crash in a transfer may have scheduled a start of the node.
     if (losesData) cluster.crash(node);
     if (event === "lostDisk") cluster.replaceDisk(node);
     if (losesData) cluster.host(node).vnodeDisk.clear();
     heal?.();
     for (const name of down) cluster.start(name);
-    await this.#until("the nodes are back", () => this.#haveJoined());
+    await this.#waits.until("the nodes are back", () => this.#haveJoined());
     this.#history.burst("read");
     return this.#maybeCrashInTransfer();
   }
@@ -169,11 +172,11 @@ class RingMoves {
     this.#count("upgrade");
     for (const name of firstMembers) {
       this.#cluster.crash(name);
-      await this.#pass(this.#random.between(10, 500));
+      await this.#waits.pass(this.#random.between(10, 500));
       this.#cluster.start(name);
-      await this.#pass(100);
+      await this.#waits.pass(100);
     }
-    await this.#ask("finalize", (admin) => admin.finalize());
+    await this.#waits.ask(this.#operator, "finalize", (admin) => admin.finalize());
   }
 
   async #join(): Promise<void> {
@@ -181,7 +184,7 @@ class RingMoves {
     const joining = free.slice(0, this.#random.between(1, 3));
     for (const name of joining) this.#cluster.start(name);
     this.#members = [...this.#members, ...joining];
-    await this.#until("the nodes join", () => this.#haveJoined());
+    await this.#waits.until("the nodes join", () => this.#haveJoined());
     this.#history.burst(this.#random.pick(["read", "write"]));
     this.#maybeCrashInTransfer();
   }
@@ -194,7 +197,8 @@ class RingMoves {
     this.#history.burst("write");
     if (isDead) cluster.crash(leaving);
     this.#maybeCrashInTransfer();
-    await this.#ask(
+    await this.#waits.ask(
+      this.#operator,
       `the removal of ${leaving}`,
       (admin) => admin.remove(leaving, { timeoutMs: 3000 }),
       "NOT_IN_CLUSTER",
@@ -274,41 +278,5 @@ class RingMoves {
       this.#members.every(isReady) &&
       this.#everyRing(({ state }) => state === "settled" || state === "moving")
     );
-  }
-
-  /** Repeats an operator's call until it succeeds, or fails with the code `done`. */
-  async #ask(what: string, call: (admin: AdminClient) => Promise<unknown>, done = ""): Promise<void> {
-    const { api, clock } = this.#operator;
-    let outcome = "no answer";
-    const attempt = (): void =>
-      clock.enter(() => {
-        call(api.admin).then(
-          () => void (outcome = "ok"),
-          (error: Error & { readonly code?: string }) => {
-            outcome = error.code === done ? "ok" : error.message;
-            if (outcome !== "ok") this.#cluster.time.after(200_000, attempt);
-          },
-        );
-      });
-    attempt();
-    await this.#until(
-      () => `${what} ends (${outcome})`,
-      () => outcome === "ok",
-    );
-  }
-
-  #pass(ms: number): Promise<void> {
-    return this.#cluster.runUntil(this.#cluster.nowMs + ms);
-  }
-
-  async #until(what: string | (() => string), isDone: () => boolean): Promise<void> {
-    const cluster = this.#cluster;
-    for (const untilMs = cluster.nowMs + patienceMs; cluster.violations.length === 0 && !isDone();) {
-      await this.#pass(cluster.nowMs < untilMs - patienceMs + 200 ? 10 : 100);
-      if (cluster.nowMs < untilMs) continue;
-      const states = this.#members.map((name) => `${name}: ${JSON.stringify(this.#ringOf(name))}`).join("; ");
-      const text = `waited in vain until ${typeof what === "string" ? what : what()}. ${states}`;
-      cluster.violate({ judge: "ring-convergence", what: text, atMs: cluster.nowMs });
-    }
   }
 }
