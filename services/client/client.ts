@@ -90,13 +90,9 @@ export function createClient(options: ClientPorts): QuorateClient {
   });
   const status = (now: BusStatus): void => {
     connection.changed(now === "connected");
-    if (now === "closed") {
-      watch.fail(closed());
-      void close();
-      return;
-    }
-    requests.connection(now === "connected");
-    locator.connection(now === "connected");
+    if (now !== "closed") return [requests, locator].forEach((part) => part.connection(now === "connected"));
+    watch.fail(closed());
+    void close();
   };
   const undelivered = (channel: Channel, frame: number): void =>
     [requests, admin, rings.requests].forEach((part) => part.undelivered(channel, frame));
