@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import type { VnodeBody, VnodeCommand } from "#machines/protocol/ring-messages";
 import { makeSettings } from "#machines/protocol/settings";
-import { compareStamps, StampClock, type Stamp } from "#machines/protocol/ring-stamp";
+import { compareStamps, maxKeysAhead, maxStampAheadMs, StampClock, type Stamp } from "#machines/protocol/ring-stamp";
 import { Vnodes } from "#services/features/ring/vnodes";
 import { MemoryVnodeStore, type VnodeDisk } from "#services/storage/vnode-memory";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -139,18 +139,40 @@ describe("vnodes", () => {
 });
 
 describe("stamps", () => {
+  const key = { bucket: "b", key: "k" };
+
+  it("are never issued twice, although a refusal takes the clock back", () => {
+    let wall = 1000;
+    const clock = new StampClock("c", () => wall);
+    const first = clock.next(key);
+    wall += 2 * maxStampAheadMs;
+    const wrong = clock.next(key);
+    wall = 1000;
+    expect(clock.refused(key, wrong)).toBe(true);
+    const next = clock.next(key);
+    expect([next.ms, compareStamps(next, first) > 0]).toEqual([1000, true]);
+  });
+
+  it("stay above what was seen of more keys than are remembered separately", () => {
+    const clock = new StampClock("c", () => 0);
+    const keys = Array.from({ length: 2 * maxKeysAhead }, (_, at) => ({ bucket: "b", key: `k${at}` }));
+    const seen = (at: number): Stamp => ({ ms: maxStampAheadMs + ((at * 7) % 100), count: 0, writer: "zz" });
+    keys.forEach((one, at) => clock.saw(one, seen(at)));
+    expect(keys.filter((one, at) => compareStamps(clock.next(one), seen(at)) <= 0)).toEqual([]);
+  });
+
   it("rise, whatever the clock does, and above what was seen", () => {
     let wall = 1000;
     const clock = new StampClock("c", () => wall);
-    const stamps = [clock.next(), clock.next()];
+    const stamps = [clock.next(key), clock.next(key)];
     wall = 10;
-    stamps.push(clock.next());
-    clock.saw({ ms: 5000, count: 7, writer: "zz" });
-    stamps.push(clock.next());
-    clock.saw({ ms: 4000, count: 9, writer: "zz" });
-    stamps.push(clock.next());
+    stamps.push(clock.next(key));
+    clock.saw(key, { ms: 5000, count: 7, writer: "zz" });
+    stamps.push(clock.next(key));
+    clock.saw(key, { ms: 4000, count: 9, writer: "zz" });
+    stamps.push(clock.next(key));
     wall = 6000.7;
-    stamps.push(clock.next());
+    stamps.push(clock.next(key));
     for (let n = 1; n < stamps.length; n += 1)
       expect(compareStamps(stamps[n - 1] as Stamp, stamps[n] as Stamp)).toBeLessThan(0);
     expect(stamps.map(({ ms, count }) => `${ms}/${count}`)).toEqual([

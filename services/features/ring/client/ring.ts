@@ -1,6 +1,6 @@
 /** Builds the object that `client.ring(bucket)` returns. Each call but `read` returns one reply for each vnode. */
 import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
-import { newestFirst, type RingOp, type RingReply, stampOf } from "#machines/protocol/ring-messages";
+import { newestFirst, type RingOp, type RingReply, stampOf, type VnodeError } from "#machines/protocol/ring-messages";
 import { maxPartitions, partitionId } from "#machines/protocol/ring";
 import type { Clock } from "#machines/protocol/ports";
 import { StampClock } from "#machines/protocol/ring-stamp";
@@ -29,7 +29,7 @@ export interface RingPorts {
 
 /** Source: riak_core's default n_val. */
 const defaultReplicas = 3;
-/** The maximum number of attempts of a write that vnodes reject as stale. Each has a newer timestamp, so only constant contention uses them up. */
+/** The maximum number of attempts of a write that vnodes reject for its timestamp. Each has a better one, so only constant contention uses them up. */
 const maxAttempts = 8;
 
 interface QuorumCounts {
@@ -184,18 +184,17 @@ async function request(
   const deadlineMs = (): number => beganMs + timeoutMs();
   let mayBeApplied = false;
   for (let attempt = 1; ; attempt += 1) {
-    const command: RingCommand = { ...target, ...counts, stamp: isWrite ? stamps.next() : null };
-    const result = await requests.request(command, deadlineMs, call?.signal);
-    for (const { body } of result?.replies ?? []) if ("stamp" in body && body.stamp !== null) stamps.saw(body.stamp);
-    if (result?.end === "met") return result;
-    const isStale = result?.replies.some(({ body }) => body.kind === "error" && body.reason === "stale") === true;
-    if (
-      !isWrite ||
-      !isStale ||
-      result?.end !== "outOfReach" ||
-      attempt === maxAttempts ||
-      clock.now() >= deadlineMs()
-    ) {
+    const stamp = isWrite ? stamps.next(target) : null;
+    const result = await requests.request({ ...target, ...counts, stamp }, deadlineMs, call?.signal);
+    for (const { body } of result?.replies ?? [])
+      if ("stamp" in body && body.stamp !== null) stamps.saw(target, body.stamp);
+    if (result?.end === "met") {
+      if (stamp !== null) stamps.saw(target, stamp);
+      return result;
+    }
+    const isTakenBack = stamp !== null && hasRefusal(result, "clock") && stamps.refused(target, stamp);
+    const hasBetterStamp = isTakenBack || hasRefusal(result, "stale");
+    if (!hasBetterStamp || result?.end !== "outOfReach" || attempt === maxAttempts || clock.now() >= deadlineMs()) {
       const error = toRingError(target, counts, result, timeoutMs());
       if (!mayBeApplied || error.code === "UNKNOWN_OUTCOME") throw error;
       const message = `${error.message}; some vnodes may have applied an earlier attempt`;
@@ -203,6 +202,10 @@ async function request(
     }
     mayBeApplied ||= codeOf(target.op, result) === "UNKNOWN_OUTCOME";
   }
+}
+
+function hasRefusal(result: RingResult, reason: VnodeError): boolean {
+  return result?.replies.some(({ body }) => body.kind === "error" && body.reason === reason) === true;
 }
 
 function answersOf<T>(
@@ -243,6 +246,9 @@ function answerOf<T>(
 
 // --------------------------------------------------------------------------------------------------------------- errors
 
+const clockAdvice =
+  "its timestamp is more than an hour ahead of a node's clock: check the clocks of this client, of the nodes, and of the key's last writer";
+
 function toRingError<T>(target: RingCall, counts: QuorumCounts, result: RingResult, timeoutMs: number): RingError<T> {
   const what = `${target.op} of ${formatTerm(target.key)} in bucket ${formatTerm(target.bucket)}`;
   const isWrite = target.op === "put" || target.op === "delete";
@@ -261,12 +267,15 @@ function toRingError<T>(target: RingCall, counts: QuorumCounts, result: RingResu
     return new RingError(end, `${what}: ${message}`, replies, missing);
   if (end === "failed") return new RingError(code, `${what}: the request failed: ${message}`, replies, missing);
   const valid = replies.filter(({ status }) => status !== "error").length;
+  const primaries = replies.filter(({ status, fallback }) => status !== "error" && !fallback).length;
+  const lacksPrimaries = primaries < counts.primaries || message === "";
   const errors = replies.flatMap((one) =>
     one.status === "error" ? [`partition ${one.partition} on ${one.node}: ${one.reason}`] : [],
   );
   const parts = [
     `${what}: ${valid} of ${counts.required} replies${end === "timeout" ? ` within ${timeoutMs} ms` : ""}`,
-    ...(valid >= counts.required ? [`${counts.primaries} had to be of primaries`] : []),
+    ...(valid >= counts.required && lacksPrimaries ? [`${counts.primaries} had to be of primaries`] : []),
+    ...(message === "" ? [] : [message]),
     ...new Set(
       result.replies.flatMap((one) =>
         one.incomplete === true ? `${one.node} is being refilled, and does not count` : [],
@@ -274,6 +283,7 @@ function toRingError<T>(target: RingCall, counts: QuorumCounts, result: RingResu
     ),
     ...(missing.length > 0 ? [`no reply from partition ${missing.join(", ")}`] : []),
     ...errors,
+    ...(hasRefusal(result, "clock") ? [clockAdvice] : []),
     ...(code === "UNKNOWN_OUTCOME" ? ["some vnodes may have applied it"] : []),
   ];
   return new RingError(code, parts.join("; "), replies, missing);
