@@ -11,10 +11,25 @@ import type { RequestContext, RequestEvent } from "./types.ts";
 type VnodeReplyEvent = Extract<RequestEvent, { type: "reply" }>;
 type GoneEvent = Extract<RequestEvent, { type: "nodeGone" }>;
 type Lists = Pick<RequestContext, "list" | "formerList">;
-type Tally = Lists & Pick<RequestContext, "replies" | "required" | "primaries">;
+type Tally = Lists & Pick<RequestContext, "ring" | "former" | "replies" | "required" | "primaries">;
 type Vnode = Pick<Placement, "partition" | "node">;
 
 const isSameVnode = (one: Vnode, other: Vnode): boolean => one.partition === other.partition && one.node === other.node;
+
+/**
+ * How many more valid replies a quorum of `size` needs, after those of `nodes`. The vnodes of one node share its disk, so the quorum also needs
+ * `size` different nodes, or all of them if the ring has fewer.
+ * @param nodes the node of each valid reply.
+ */
+function shortfall(ring: Ring, list: readonly Placement[], nodes: readonly NodeName[], size: number): number {
+  if (nodes.every((node, at) => nodes.indexOf(node) === at)) return size - nodes.length;
+  return Math.max(size - nodes.length, Math.min(size, ownerCount(ring, list)) - new Set(nodes).size);
+}
+
+/** The number of nodes that own the partitions of a list. It is below N only if the ring has fewer nodes. */
+function ownerCount(ring: Ring, list: readonly Placement[]): number {
+  return new Set(list.map(({ partition }) => ring.owners[partition])).size;
+}
 
 /**
  * How many valid replies one list still awaits. A fallback's counts only as far as the request does without its primary: with `primaries` = R and W
@@ -22,24 +37,25 @@ const isSameVnode = (one: Vnode, other: Vnode): boolean => one.partition === oth
  * all primaries reply.
  * @param isHopeful counts the vnodes that have not replied yet as valid replies.
  */
-function remainingIn(list: readonly Placement[], { replies, required, primaries }: Tally, isHopeful: boolean): number {
-  let [all, primary, incomplete] = [0, 0, 0];
+function remainingIn(ring: Ring, list: readonly Placement[], tally: Tally, isHopeful: boolean): number {
+  const all: NodeName[] = [];
+  const primary: NodeName[] = [];
+  const incomplete: NodeName[] = [];
   for (const placement of list) {
-    const reply = replies.find((one) => isSameVnode(one, placement));
+    const reply = tally.replies.find((one) => isSameVnode(one, placement));
     if (reply === undefined ? !isHopeful : reply.body.kind === "error") continue;
-    all += 1;
-    if (placement.fallback) continue;
-    primary += 1;
-    if (reply?.incomplete === true) incomplete += 1;
+    if (placement.fallback) all.push(placement.node);
+    else (reply?.incomplete === true ? incomplete : primary).push(placement.node);
   }
-  const uncounted = primary === list.length ? 0 : incomplete;
-  return Math.max(0, required - all + uncounted, primaries - primary + uncounted);
+  if (primary.length + incomplete.length === list.length) primary.push(...incomplete);
+  all.push(...primary);
+  return Math.max(0, shortfall(ring, list, all, tally.required), shortfall(ring, list, primary, tally.primaries));
 }
 
 function remainingInBoth(context: Tally, isHopeful: boolean): number {
-  const { list, formerList } = context;
-  const former = formerList.length === 0 ? 0 : remainingIn(formerList, context, isHopeful);
-  return Math.max(former, remainingIn(list, context, isHopeful));
+  const { ring, former = ring, list, formerList } = context;
+  const inFormer = formerList.length === 0 ? 0 : remainingIn(former, formerList, context, isHopeful);
+  return Math.max(inFormer, remainingIn(ring, list, context, isHopeful));
 }
 
 export function remainingOf(context: Tally): number {
@@ -51,18 +67,31 @@ export function isOutOfReach(context: Tally): boolean {
   return remainingInBoth(context, true) > 0;
 }
 
+/** How many different nodes must reply, if that is in question because several vnodes of a list are on one node. Otherwise null. */
+export function nodesNeeded({ ring, former = ring, list, formerList, required }: Tally): number | null {
+  const sharesNode = (one: readonly Placement[]): boolean => new Set(one.map(({ node }) => node)).size < one.length;
+  const needed = Math.min(required, Math.max(ownerCount(ring, list), ownerCount(former, formerList)));
+  return needed > 1 && (sharesNode(list) || sharesNode(formerList)) ? needed : null;
+}
+
 /**
- * The preference list in one ring. Being down is a guess: where fallbacks would leave too few primaries, those taken for down are asked
- * themselves.
+ * The preference list in one ring. Being down is a guess: where fallbacks would leave too few primaries or too few nodes, those taken for down are
+ * asked themselves.
  */
-function listIn(ring: Ring, { first, n, down, primaries }: RequestContext): readonly Placement[] {
+function listIn(ring: Ring, context: RequestContext): readonly Placement[] {
+  const { first, n, down, primaries } = context;
+  const atOwner = (one: Placement): Placement => ({
+    ...one,
+    node: ring.owners[one.partition] ?? one.node,
+    fallback: false,
+  });
   let fallbacks = 0;
-  return preferenceList(ring, first, n, (node) => down.includes(node)).map((one) => {
+  const list = preferenceList(ring, first, n, (node) => down.includes(node)).map((one) => {
     if (!one.fallback) return one;
     fallbacks += 1;
-    if (fallbacks <= n - primaries) return one;
-    return { ...one, node: ring.owners[one.partition] ?? one.node, fallback: false };
+    return fallbacks <= n - primaries ? one : atOwner(one);
   });
+  return fallbacks > 0 && remainingIn(ring, list, context, true) > 0 ? list.map(atOwner) : list;
 }
 
 export function chosenLists(context: RequestContext): Lists {

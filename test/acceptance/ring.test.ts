@@ -66,10 +66,10 @@ describe.skipIf(findNatsServer() === undefined)("the ring of processes that form
   }, 600_000);
 });
 
-describe.skipIf(findNatsServer() === undefined)("the ring on three processes", () => {
+describe.skipIf(findNatsServer() === undefined)("the ring on four processes", () => {
   let cluster: ProcessCluster;
   beforeAll(async () => {
-    cluster = await ProcessCluster.start();
+    cluster = await ProcessCluster.start(["n1", "n2", "n3", "n4"]);
   });
   afterAll(() => cluster.stop());
 
@@ -103,7 +103,7 @@ describe.skipIf(findNatsServer() === undefined)("the ring on three processes", (
     const written = await ring.put(atom("other"), "x");
     expect(by(written, "ok")).toHaveLength(3);
     const standIn = (await ring.get(atom("k1"))).find(({ fallback }) => fallback);
-    expect(standIn).toMatchObject({ partition: ids[1], status: "found" });
+    expect(standIn).toMatchObject({ partition: ids[1], status: "notFound" });
     cluster.startNode(victim);
     await eventually("its own vnode answers again", async () => {
       const answers = await ring.get(atom("k1"));

@@ -5,7 +5,7 @@ import type { VnodeBody } from "#machines/protocol/ring-messages";
 import { claim } from "#machines/protocol/ring-claim";
 import { emptyRing, type Placement } from "#machines/protocol/ring";
 import { requestEmptyCells, requestFallThrough, requestStates } from "#machines/request/cells";
-import { remainingOf } from "#machines/request/counting";
+import { openPlacements, remainingOf } from "#machines/request/counting";
 import { requestMachine } from "#machines/request/machine";
 import type { RequestEvent, RequestInput } from "#machines/request/types";
 import { chartClock } from "#services/runtime/actors";
@@ -167,6 +167,51 @@ describe("the request chart", () => {
     actor.subscribe({ error: (error) => (thrown = error) });
     actor.start();
     expect(String(thrown)).toContain(what);
+  });
+});
+
+describe("a quorum counts nodes (RING.md)", () => {
+  const ringOf = (...names: string[]) => claim(emptyRing(64), names, 3);
+  const [one, two, three] = [ringOf("n1"), ringOf("n1", "n2"), ringOf("n1", "n2", "n3")];
+
+  /** Lets all vnodes on `live` reply, and finds the other nodes gone. */
+  function outcomeWith(live: readonly string[], parts: Partial<RequestInput>): string {
+    const { actor, context, reply } = make(parts);
+    while (context().outcome === "open") {
+      const open = openPlacements(context());
+      const { node, partition } = open.find((vnode) => live.includes(vnode.node)) ?? (open[0] as Placement);
+      if (live.includes(node)) reply(node, partition);
+      else actor.send({ type: "nodeGone", node, partitions: [partition] });
+    }
+    return context().outcome;
+  }
+
+  it.each<[string, Partial<RequestInput>, string[], string]>([
+    ["one of two nodes", { ring: two }, ["n1"], "outOfReach"],
+    ["one of two nodes, sloppy", { ring: two, primaries: 0 }, ["n1"], "outOfReach"],
+    ["one of two nodes, for one reply", { ring: two, required: 1, primaries: 1 }, ["n1"], "met"],
+    ["both of two nodes, for three replies", { ring: two, required: 3, primaries: 3 }, ["n1", "n2"], "met"],
+    ["the only node, for three replies", { ring: one, required: 3, primaries: 3 }, ["n1"], "met"],
+    ["one of three nodes, sloppy", { ring: three, primaries: 0 }, ["n1"], "outOfReach"],
+    ["two of three nodes", { ring: three }, ["n1", "n2"], "met"],
+    ["two of three nodes, for three replies", { ring: three, required: 3 }, ["n1", "n2"], "outOfReach"],
+    ["two of three nodes, for three of five", { ring: three, n: 5, required: 3 }, ["n1", "n2"], "outOfReach"],
+    ["two of five nodes, sloppy", { primaries: 0 }, ["n1", "n2"], "met"],
+    ["the former node, while one becomes two", { ring: two, former: one }, ["n1"], "outOfReach"],
+    ["both nodes, while one becomes two", { ring: two, former: one }, ["n1", "n2"], "met"],
+    ["one former node, while two become three", { ring: three, former: two }, ["n1", "n3"], "outOfReach"],
+  ])("%s", (_, parts, live, outcome) => {
+    const dead = ["n1", "n2", "n3", "n4", "n5"].filter((node) => !live.includes(node));
+    for (const op of ["put", "get"] as const)
+      for (const down of [[], dead])
+        for (let first = 0; first < 6; first += 1)
+          expect(outcomeWith(live, { ...parts, op, down, first })).toBe(outcome);
+  });
+
+  it("asks a node that is taken for down, where fallbacks would leave too few nodes", () => {
+    for (const primaries of [0, 2])
+      for (const first of [0, 1])
+        expect(outcomeWith(["n1", "n2"], { ring: two, down: ["n2"], primaries, first })).toBe("met");
   });
 });
 

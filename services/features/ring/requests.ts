@@ -15,7 +15,7 @@ import {
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { RingTerm } from "#machines/protocol/ring-key";
 import type { Json } from "#machines/protocol/trace";
-import { answersOf, askedPlacements, openPlacements, remainingOf } from "#machines/request/counting";
+import { answersOf, askedPlacements, nodesNeeded, openPlacements, remainingOf } from "#machines/request/counting";
 import { type RequestMachine, requestMachine } from "#machines/request/machine";
 import type { RequestContext, RequestInput, RequestSend } from "#machines/request/types";
 import { makeChart } from "../../runtime/actors.ts";
@@ -216,7 +216,12 @@ function resultOf(context: RequestContext): RequestResult {
   const { outcome, replies } = context;
   if (outcome === "met") return { end: "met", replies: answersOf(context), missing: [], message: "" };
   const missing = [...new Set(openPlacements(context).map(({ partition }) => partition))];
-  return { end: outcome === "open" ? "failed" : outcome, replies, missing, message: "" };
+  const refusals = replies.filter(({ body }) => body.kind === "error").length;
+  // If refusals explain the failure, the number of nodes would only distract from them.
+  const needed = refusals > context.n - context.required ? null : nodesNeeded(context);
+  const down = context.down.length === 0 ? "" : ` (down: ${context.down.join(", ")})`;
+  const message = needed === null ? "" : `the replies must come from ${needed} different nodes${down}`;
+  return { end: outcome === "open" ? "failed" : outcome, replies, missing, message };
 }
 
 /** Extracts the client from a trace cause of the form `<client>:<id>`. */

@@ -97,12 +97,12 @@ describe("the ring of a cluster", () => {
   });
 
   it("has fallbacks for a node of it that is down, which say so", async () => {
-    await formed(["n1", "n2", "n3"]);
+    await formed(["n1", "n2", "n3", "n4"]);
     const ring = cluster.client().ring<number>("b");
     const before = await cluster.result(ring.put("k", 1, { w: 3 }));
-    cluster.kill("n3");
+    const victim = before.find(({ node }) => node !== "n1");
+    cluster.kill(victim?.node ?? "");
     const answers = await cluster.result(ring.put("k", 2, { w: 3 }), 2000);
-    const of3 = before.find(({ node }) => node === "n3")?.partition;
-    expect(answers.filter(({ fallback }) => fallback).map(({ partition }) => partition)).toEqual([of3]);
+    expect(answers.filter(({ fallback }) => fallback).map(({ partition }) => partition)).toEqual([victim?.partition]);
   });
 });

@@ -207,11 +207,8 @@ describe("a caller", () => {
 });
 
 describe("a node that is down", () => {
-  it.each([
-    [three, 2],
-    [five, 3],
-  ] as const)("of %o is stood in for by a fallback, which says so", async (names, distinct) => {
-    await start([...names]);
+  it("is stood in for by a fallback, which says so", async () => {
+    await start(five);
     const ring = cluster.client().ring<string>(atom("ns"));
     const before = await cluster.result(ring.ping(atom("k1"), { r: 3 }));
     const victim = before.find(({ partition }) => partition === ids[1])?.node ?? "";
@@ -222,7 +219,7 @@ describe("a node that is down", () => {
       const standIn = answers.find(({ fallback }) => fallback);
       expect(standIn?.partition).toBe(ids[1]);
       expect(standIn?.node).not.toBe(victim);
-      expect(new Set(by(answers, "node")).size).toBe(distinct);
+      expect(new Set(by(answers, "node")).size).toBe(3);
       const read = await cluster.result(ring.get(atom("k1"), { r: 3 }), 1000);
       expect(by(read, "status")).toEqual(["found", "found", "found"]);
     }
@@ -247,15 +244,28 @@ describe("a node that is down", () => {
   });
 
   it("does not let a write count that its fallback alone holds, unless asked for", async () => {
-    await start(three);
+    await start(five);
     const ring = cluster.client().ring<string>(atom("ns"));
-    await cluster.result(ring.ping(atom("k1")));
-    for (const name of ["n2", "n3"]) cluster.kill(name);
-    // n2 and n3 are one primary each; a client finds n1 by itself.
+    for (const { node } of await cluster.result(ring.ping(atom("k1")))) cluster.kill(node);
     const strict = await failure(ring.put(atom("k1"), "v", { timeoutMs: 1000 }));
     expect(["UNAVAILABLE", "UNKNOWN_OUTCOME"]).toContain(strict.code);
     const sloppy = await cluster.result(ring.put(atom("k1"), "v", { pw: 0, w: 3 }));
     expect(by(sloppy, "fallback")).toEqual([false, true, true]);
+  });
+
+  it.each([[["n1", "n2"]], [three]])("leaves no quorum of two on the last disk of %o", async (names) => {
+    await start(names);
+    const ring = cluster.client().ring<string>("b");
+    await cluster.result(ring.put("k", "v", { w: 3 }));
+    for (const name of names.slice(1)) cluster.kill(name);
+    for (const key of ["a", "b", "c", "d", "e", "f"]) {
+      for (const counts of [{}, { pr: 0, pw: 0 }]) {
+        expect((await failure(ring.put(key, "v", counts))).message).toContain("from 2 different nodes (down: n2");
+        expect((await failure(ring.read(key, counts))).code).toBe("UNAVAILABLE");
+      }
+      await cluster.result(ring.put(key, "alone", { w: 1 }));
+      expect(await cluster.result(ring.read(key, { r: 1 }))).toBe("alone");
+    }
   });
 });
 

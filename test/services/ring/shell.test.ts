@@ -15,8 +15,8 @@ const p12 = "274031556999544297163190906134303066185487351808";
 const p13 = "296867520082839655260123481645494988367611297792";
 const p14 = "319703483166135013357056057156686910549735243776";
 
-async function open() {
-  const cluster = await startRing(["n1", "n2", "n3"]);
+async function open(names = ["n1", "n2", "n3"]) {
+  const cluster = await startRing(names);
   const ran: (readonly string[])[] = [];
   const session = new ShellSession({
     ...{ client: cluster.client(), counts: { n: 3, r: 3, w: 3 }, timeoutMs: 5000 },
@@ -117,12 +117,12 @@ describe("the shell", () => {
   });
 
   it("names what did not answer, and says who stood in", async () => {
-    const { type, cluster } = await open();
+    const { type, cluster } = await open(["n1", "n2", "n3", "n4"]);
     await type("ring:ping({ns, k1}).");
     cluster.kill("n2");
     const text = await type("ring:put({ns, k1}, v1).");
     expect(text).toMatch(new RegExp(`% ${p13}|% ${p12}|% ${p14}`));
-    expect(text).toMatch(/: n[13] answered, a fallback\n$/);
+    expect(text).toMatch(/: n4 answered, a fallback\n$/);
   });
 
   it("runs commands of the command line, quoted as in a shell", async () => {
