@@ -79,7 +79,10 @@ it(
     const from = await backUp(site);
     await site.destroy("n1", "n2", "n3");
     site.ledger.excuse(savedKinds, from, site.ledger.now());
-    await site.run(...blocks);
+    await site.run(blocks[0]);
+    expect(await site.ledger.endOfWatch()).toContain("SPLIT_CLUSTER");
+    await site.run(...blocks.slice(1));
+    site.ledger.excuseFailures("SPLIT_CLUSTER");
   }),
 );
 

@@ -31,7 +31,9 @@ export const thisBuild: Build = {
   kinds: allKinds,
 };
 
-export async function release(name: "5ade1a5" | "b3d3653" | "f145fb24"): Promise<Build> {
+export type Release = "5ade1a5" | "b3d3653" | "f145fb24";
+
+export async function release(name: Release): Promise<Build> {
   const releases = process.env["QUORATE_RELEASES"];
   if (releases === undefined) throw new Error('start this test with "npm run test:upgrade"');
   const checkout = join(releases, name);

@@ -11,7 +11,7 @@ export interface Controls {
   node(name: string): Job;
   stop(...nodes: readonly string[]): Promise<void>;
   expectEnd(job: Job): void;
-  install(version: "old" | "new"): void;
+  install(version: string): void;
   startClients(): Promise<void>;
   newestServer(): Job;
   stopOldServer(): Promise<void>;
@@ -59,15 +59,16 @@ const meanings: readonly (readonly [RegExp, Action])[] = [
       for (const other of nodesIn(others)) await site.runLines(before.map((line) => forNode(line, first, other)));
     },
   ],
-  [/^Install the (old|new) version\.$/, (site, [which]) => site.install(which === "old" ? "old" : "new")],
+  [/^(?:Install|Run the next command with) the (old|new) version\.$/, (site, [version = ""]) => site.install(version)],
   [/^Stop the clients\.$/, (site) => site.ledger.stop()],
-  [/^Start the clients(?: with the (?:old|new) (?:version|address))?\.$/, (site) => site.startClients()],
   [
-    /^Restart the clients(?: with the (?:old|new) (?:version|address))?\.$/,
-    (site) => site.ledger.stop().then(() => site.startClients()),
+    /^(Start|Restart) the clients(?: with the (?:(old|new) version|new address))?\.$/,
+    async (site, [verb, version]) => {
+      if (verb === "Restart") await site.ledger.stop();
+      if (version !== undefined) site.install(version);
+      await site.startClients();
+    },
   ],
-  [/^Pause the writes of the clients\.$/, (site) => site.ledger.pause()],
-  [/^Let the clients write again\.$/, (site) => site.ledger.resume()],
   [
     /^Wait until the new server logs "([\w ]+)"\.$/,
     (site, [text = ""]) => printed(site.newestServer(), new RegExp(text)),

@@ -17,7 +17,7 @@ export class Ledger {
   readonly #histories = new Map<Kind, History>();
   /** The number of each kind's writes since the last audit. It names their keys, so no write hides the loss of another. */
   readonly #steps = new Map<Kind, number>();
-  #failures: { readonly at: number; readonly text: string }[] = [];
+  #failures: { readonly code: unknown; readonly text: string }[] = [];
   #kinds: readonly Kind[] = [];
   #clients: QuorateClient[] = [];
   #watch: RunningWatch | undefined;
@@ -68,6 +68,11 @@ export class Ledger {
     this.#traffic = { stop, ended: Promise.all(kinds.map((kind) => this.#keepWriting(kind, stop.signal))) };
   }
 
+  /** Resolves with the error that has ended the watch. */
+  endOfWatch(): Promise<string> {
+    return eventually("the watch ends", () => this.#watch?.end);
+  }
+
   /** Returns the present time, for `excuse`. */
   now(): number {
     return tick();
@@ -93,10 +98,14 @@ export class Ledger {
     await inBatches(keys, (key) => eventually(`the replicas of ${key} agree`, () => agrees(key)));
   }
 
-  /** Declares a loss that a page announces: the writes of these kinds between two times. Calls may have failed in any way meanwhile. */
+  /** Declares a loss that a page announces: the writes of these kinds between two times. */
   excuse(kinds: readonly Kind[], from: number, to: number): void {
     for (const [kind, history] of this.#histories) if (kinds.includes(kind)) excuse(history, from, to);
-    this.#failures = this.#failures.filter(({ at }) => at < from || at > to);
+  }
+
+  /** Declares that the writes of the traffic may have failed with this code so far. */
+  excuseFailures(code: string): void {
+    this.#failures = this.#failures.filter((failure) => failure.code !== code);
   }
 
   /**
@@ -140,14 +149,15 @@ export class Ledger {
 
   async #keepWriting(kind: Kind, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const [at, step] = [tick(), this.#steps.get(kind) ?? 0];
+      const step = this.#steps.get(kind) ?? 0;
       this.#steps.set(kind, step + 1);
       // Every fourth write deletes the key of an earlier one.
       const isDeletion = step % 4 === 3;
       try {
         await dataKinds[kind].write(this.#place(kind), `traffic-${isDeletion ? step - 3 : step}`, isDeletion);
       } catch (error) {
-        if (!isTransient(error)) this.#failures.push({ at, text: `a write of ${kind} failed with ${String(error)}` });
+        const { code } = error as { code?: unknown };
+        if (!isTransient(error)) this.#failures.push({ code, text: `a write of ${kind} failed with ${String(error)}` });
       }
       await delay(paceMs, undefined, { signal }).catch(() => undefined);
     }

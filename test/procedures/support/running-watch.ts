@@ -10,13 +10,14 @@ const sentinel = `${prefix}sentinel`;
 export class RunningWatch {
   readonly #copy = new Map<string, number>();
   #isSynced = false;
-  #end: string | undefined;
+  /** What has ended the watch. */
+  end: string | undefined;
 
   /** The watch runs until the client of `store` is closed. */
   constructor(store: EnsembleClient<number>) {
     this.#follow(store).then(
-      () => (this.#end = "no error"),
-      (error: unknown) => (this.#end = String(error)),
+      () => (this.end = "no error"),
+      (error: unknown) => (this.end = `${(error as { code?: string }).code}: ${String(error)}`),
     );
   }
 
@@ -24,9 +25,9 @@ export class RunningWatch {
   async losses(writer: EnsembleClient<number>, silenceMs?: number): Promise<string[]> {
     const value = tick();
     await surely(() => writer.put(sentinel, value));
-    const hasArrived = () => this.#end !== undefined || (this.#isSynced && this.#copy.get(sentinel) === value);
+    const hasArrived = () => this.end !== undefined || (this.#isSynced && this.#copy.get(sentinel) === value);
     if (!(await eventually("the watch delivers", hasArrived, silenceMs).catch(() => false))) return ["it is silent"];
-    if (this.#end !== undefined) return [`it has ended with ${this.#end}`];
+    if (this.end !== undefined) return [`it has ended with ${this.end}`];
     const stored = new Map((await surely(() => writer.list({ prefix }).toArray())).map((one) => [one.key, one.value]));
     return [...new Set([...stored.keys(), ...this.#copy.keys()])]
       .filter((key) => stored.get(key) !== this.#copy.get(key))

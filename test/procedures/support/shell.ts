@@ -9,6 +9,7 @@ import type { Build } from "./builds.ts";
 
 export interface Job {
   readonly line: string;
+  readonly build: Build;
   /** Standard output and standard error, interleaved. */
   output: string;
   /** The exit code or the signal, once the process has ended. */
@@ -49,7 +50,7 @@ export class Shell {
     const signal = (name: NodeJS.Signals): void => {
       if (!hasExited && child.pid !== undefined) process.kill(-child.pid, name);
     };
-    const job: Job = { line, output: "", end: undefined, signal };
+    const job: Job = { line, build, output: "", end: undefined, signal };
     const killAtExit = (): void => signal("SIGKILL");
     process.setMaxListeners(process.getMaxListeners() + 1).once("exit", killAtExit);
     child.once("exit", () => {

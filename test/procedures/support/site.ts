@@ -115,8 +115,8 @@ export class Site implements Controls {
     return join(this.shell.directory, relative);
   }
 
-  /** Nodes, commands and clients that start from now on are of this version. */
-  install(version: "old" | "new"): void {
+  /** Nodes, commands and clients that start from now on are of this version, which is `old` or `new`. */
+  install(version: string): void {
     this.#installed = version === "old" ? this.oldBuild : thisBuild;
   }
 
