@@ -1,8 +1,8 @@
 /** Repeats the idempotent calls of bulk commands across changes of leader. */
 import { QuorateError } from "#machines/protocol/errors";
+import { isRetryable } from "#services/rpc/call-errors";
 
 const pauseMs = 200;
-const passing: ReadonlySet<string> = new Set(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT", "NO_SUCH_ENSEMBLE"]);
 
 /** Calls `act` until it succeeds, fails for a lasting reason, or `timeoutMs` has passed. */
 export async function repeat<T>(act: () => Promise<T>, timeoutMs: number): Promise<T> {
@@ -11,7 +11,8 @@ export async function repeat<T>(act: () => Promise<T>, timeoutMs: number): Promi
     try {
       return await act();
     } catch (error) {
-      const isPassing = error instanceof QuorateError && passing.has(error.code);
+      // An ensemble that the command has just created may not be known to all nodes yet.
+      const isPassing = isRetryable(error) || (error instanceof QuorateError && error.code === "NO_SUCH_ENSEMBLE");
       if (!isPassing || performance.now() > untilMs) throw error;
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }

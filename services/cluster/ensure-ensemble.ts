@@ -3,11 +3,12 @@
  * serves.
  */
 import { rootEnsemble } from "#machines/protocol/cluster-state";
-import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import { deletedName } from "#machines/protocol/root-operations";
 import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
+import { isRetryableWhileForming } from "../rpc/call-errors.ts";
 import { checkNewEnsemble } from "./cluster-arguments.ts";
 import type { CallOptions, NewEnsemble } from "#machines/protocol/public-types";
 import { type SurveyReplies, servingPeer, statusesOf, type Discovery } from "../rpc/discovery/discovery.ts";
@@ -23,12 +24,6 @@ const defaultTimeoutMs = 60_000;
 /** The timeout of one attempt to create the ensemble. If the response is lost, the attempt is repeated. */
 const attemptMs = 5000;
 const pauseMs = 100;
-
-/** Error codes after which the call is retried. A retry is safe, because a second creation is rejected. */
-const transient: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
-  ...(["NOT_ENABLED", "NO_SUCH_ENSEMBLE", "CHANGE_IN_PROGRESS"] as const),
-  ...(["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"] as const),
-]);
 
 /** See `AdminClient.ensureEnsemble`. */
 export async function ensureEnsemble(
@@ -57,7 +52,8 @@ export async function ensureEnsemble(
       exists ||= isListed(replies, ensemble) || (await createIfMissing(ports, within(attemptMs)));
       lastProblem = "it exists, but has no leader: check that a majority of its nodes runs";
     } catch (error) {
-      if (!(error instanceof QuorateError) || !transient.has(error.code)) throw error;
+      // A retry is safe, because a second creation is rejected.
+      if (!isRetryableWhileForming(error)) throw error;
       // Keep the previous error if the deadline cut this attempt short, because that error is more informative.
       if (lastProblem === "" || clock.now() < deadlineMs) lastProblem = error.message;
     }

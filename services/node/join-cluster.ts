@@ -3,6 +3,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import type { QuorateNode } from "#machines/protocol/public-types";
+import { isRetryableWhileForming } from "../rpc/call-errors.ts";
 
 export type JoinMode =
   | { readonly kind: "enable" }
@@ -17,15 +18,6 @@ const attemptMs = 2000;
 const pauseMs = 200;
 const maxPollMs = 100;
 const maxTimeoutMs = 2 ** 31 - 1;
-/** The error codes after which another attempt can succeed: the other node is still starting, or the outcome is unknown. */
-const retryable = new Set([
-  "NOT_ENABLED",
-  "UNAVAILABLE",
-  "UNKNOWN_OUTCOME",
-  "CHANGE_IN_PROGRESS",
-  "TIMEOUT",
-  "NO_SUCH_ENSEMBLE",
-]);
 
 /**
  * Enables or joins the cluster, and retries without a time limit.
@@ -46,7 +38,7 @@ export async function enterCluster(
       else await node.join(others[tries % others.length] ?? node.name, { timeoutMs: attemptMs, signal });
     } catch (error) {
       if (isIn()) return;
-      if (signal.aborted || !(error instanceof QuorateError) || !retryable.has(error.code)) throw error;
+      if (signal.aborted || !isRetryableWhileForming(error)) throw error;
       await new Promise<void>((resolve) => clock.setTimer(resolve, pauseMs));
     }
   }

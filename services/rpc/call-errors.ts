@@ -30,6 +30,14 @@ export function isRetryable(error: unknown): boolean {
   return classOf(error) === "transient";
 }
 
+/** These codes pass while a cluster or an ensemble is being created. At other times they are permanent. */
+const formingCodes: readonly ErrorCode[] = ["NOT_ENABLED", "NO_SUCH_ENSEMBLE", "CHANGE_IN_PROGRESS"];
+
+/** Whether a loop that waits for a cluster or an ensemble to come into being can retry after the error. */
+export function isRetryableWhileForming(error: unknown): error is QuorateError {
+  return error instanceof QuorateError && (isRetryable(error) || formingCodes.includes(error.code));
+}
+
 export function closed(): QuorateError {
   return new QuorateError("CLOSED", "the client was closed: make a new one with connect()");
 }

@@ -17,6 +17,7 @@ import { ringStillMoving } from "#machines/protocol/ring-status";
 import { formatList, type RootCommand } from "#machines/protocol/root-operations";
 import type { CallOptions } from "#machines/protocol/public-types";
 import { planMoves, type PeerChange } from "./membership.ts";
+import { isRetryable } from "../../rpc/call-errors.ts";
 
 export interface RemovalPorts {
   readonly clock: Clock;
@@ -39,10 +40,6 @@ export interface RemovalPorts {
  * codes.
  */
 const outdatedPlan: readonly ErrorCode[] = ["NOT_A_MEMBER", "ALREADY_MEMBER", "CHANGE_IN_PROGRESS", "NO_SUCH_ENSEMBLE"];
-/**
- * A step that fails with one of these codes, for example in a change of leader, is retried. Every step is idempotent.
- */
-const interrupted: readonly ErrorCode[] = ["UNAVAILABLE", "UNKNOWN_OUTCOME", "TIMEOUT"];
 const replanMs = 250;
 
 /**
@@ -74,7 +71,8 @@ export async function removeNode(
       // The last step may have succeeded although its response was lost.
       if (memberNamed(ports.state(), node) === undefined) return undefined;
       const isOutdated = error instanceof QuorateError && outdatedPlan.includes(error.code);
-      if (!isOutdated && !(error instanceof QuorateError && interrupted.includes(error.code))) throw error;
+      // Every step is idempotent, so it can be repeated after a transient error, such as that of a change of leader.
+      if (!isOutdated && !isRetryable(error)) throw error;
       if (leftMs() <= replanMs)
         throw isOutdated || awaitsOnlyRing(ports.state(), node) ? stillHoldsError(ports.state(), node) : error;
     }
