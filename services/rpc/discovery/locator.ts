@@ -65,8 +65,8 @@ interface EnsembleEntry {
   leader: KnownLeader | undefined;
   /** Whether any node has mentioned this ensemble. If so, the ensemble exists, even if a node that has just started does not know it. */
   isKnownToExist: boolean;
-  /** The nodes whose cluster state has listed the ensemble. If one of them no longer lists it, the ensemble was deleted. */
-  readonly listedBy: Set<NodeName>;
+  /** The nodes whose cluster state has listed the ensemble, each with its cluster's id. If one no longer lists it, the ensemble was deleted. */
+  readonly listedBy: Map<NodeName, string>;
   readonly waiters: Set<LeaderWaiter>;
   search: LeaderSearch | undefined;
 }
@@ -173,17 +173,21 @@ export class Locator {
       if (status.serving && isNewer && !isOld)
         this.#setLeader(entry, { node: located.node, epoch: status.epoch, ...contact });
     }
-    for (const ensemble of located.membership?.ensembles ?? []) {
+    const { cluster = "", ensembles = [] } = located.membership ?? {};
+    for (const ensemble of ensembles) {
       const entry = this.#entries.get(ensemble);
       if (entry === undefined) continue;
       entry.isKnownToExist = true;
-      entry.listedBy.add(located.node);
+      entry.listedBy.set(located.node, cluster);
     }
     for (const entry of this.#searching) {
       const { search } = entry;
       if (search === undefined || !search.locateIds.has(located.id)) continue;
-      if (located.membership?.ensembles.includes(entry.ensemble) === false && entry.listedBy.has(located.node))
+      if (entry.isKnownToExist && entry.listedBy.get(located.node) === cluster && !ensembles.includes(entry.ensemble)) {
         entry.isKnownToExist = false;
+        // The rounds are counted anew, so that any node that still knows the ensemble can object.
+        search.repliedIds.clear();
+      }
       if (search.repliedIds.size === 0) search.firstReplyAtMs = this.#ports.clock.now();
       search.repliedIds.add(located.id);
       if (!search.peerStates.has(located.node)) search.peerStates.set(located.node, "");
@@ -231,7 +235,7 @@ export class Locator {
         ensemble,
         leader: undefined,
         isKnownToExist: false,
-        listedBy: new Set(),
+        listedBy: new Map(),
         waiters: new Set(),
         search: undefined,
       };

@@ -156,6 +156,25 @@ describe("watchLeader", () => {
 });
 
 describe("a watch", () => {
+  it("does not take a rebuilt node for a deletion, while that node's frames lack the new cluster's id", async () => {
+    const { cluster } = await started();
+    const bus = cluster.network.bus("early", "1");
+    const subscribe = bus.subscribe.bind(bus);
+    let hasId = true;
+    bus.subscribe = (channel, onBatch) =>
+      subscribe(channel, (batch) => onBatch(hasId ? batch : { ...batch, cluster: "" }));
+    const seen = follow(cluster.client("early", { bus }).ensemble("e").watch());
+    await cluster.until(() => seen.includes("synced"));
+    cluster.kill("n1");
+    cluster.disks.delete("n1");
+    hasId = false;
+    cluster.start();
+    await cluster.clock.advance(5000);
+    hasId = true;
+    await cluster.until(() => seen.length > 2);
+    expect(seen).toEqual(["old", "synced", "SPLIT_CLUSTER"]);
+  });
+
   it("outlasts a second cluster that answers only for a moment, and misses nothing", async () => {
     const { cluster, store } = await started();
     const seen = follow(store.watch());
