@@ -94,7 +94,7 @@ const commands: readonly ClusterCommand[] = [
   },
   {
     name: "remove",
-    does: "take a node out of the cluster: its peers and the ring's data are moved to others first. The default timeout begins again as long as the ring's data moves",
+    does: "take a node out of the cluster: its peers and the ring's data are moved to others first. The default timeout begins again as long as data moves",
     takes: [["node", "the node to take out; it need not run"]],
     isLong: true,
     question: (node) => `Remove the node ${node} permanently?`,
@@ -137,7 +137,7 @@ const commands: readonly ClusterCommand[] = [
   },
   {
     name: "members",
-    does: "show an ensemble's members, or change them: data moves first, then the new members decide",
+    does: "show an ensemble's members, or change them: data moves first, then the new members decide. Without --timeout, a change waits as long as the new members copy",
     takes: [["ensemble", "its name"]],
     shape: (command) =>
       command
@@ -145,13 +145,13 @@ const commands: readonly ClusterCommand[] = [
         .option("--remove <nodes>", "nodes to remove", nameList),
     isLong: true,
     example: "quorate cluster members accounts --add n4 --remove n1",
-    run: async (client, [ensemble = ""], { add = [], remove = [], timeout }) => {
+    run: async (client, [ensemble = ""], { add = [], remove = [], timeout, givenTimeout }) => {
       const changes: MemberChange[] = [
         ...add.map((node) => ({ add: node })),
         ...remove.map((node) => ({ remove: node })),
       ];
       if (changes.length > 0) {
-        await client.admin.updateMembers(ensemble, changes, within(timeout));
+        await client.admin.updateMembers(ensemble, changes, within(givenTimeout));
         return done(`the members of ${ensemble} have changed`);
       }
       // Says NO_SUCH_ENSEMBLE where there is none.

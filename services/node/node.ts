@@ -47,7 +47,6 @@ import { isRemembered, SentFrames } from "../runtime/sent-frames.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import { publishTrace, Tracer } from "../runtime/tracer.ts";
 import type { NodeDeps, RunningNode, PeerToRun } from "./types.ts";
-import { respondWhenCopied } from "./new-members.ts";
 import { modifierTable } from "./user-modifiers.ts";
 
 /** The codes of errors that no restart can repair. They make the node's start fail. */
@@ -542,8 +541,7 @@ class Node implements RunningNode {
     if (peer === undefined) return respond(noPeer(this.name, ensemble));
     const unknownNodeChange = changes.find((change) => change.op === "add" && !this.#knowsNode(ensemble, change.peer));
     if (unknownNodeChange !== undefined) return respond(notInCluster(unknownNodeChange.peer, peer.gate.leader));
-    const ports = { clock: this.#deps.clock, settings: () => this.#settings, peer: () => this.#peers.get(ensemble) };
-    return peer.updateMembers(changes, (outcome) => respondWhenCopied(changes, ports, outcome, respond));
+    return peer.updateMembers(changes, respond);
   }
 
   /** Whether this peer's node is in the cluster. No other node may become a member (HAZARDS P12). */
