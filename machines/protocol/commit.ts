@@ -10,6 +10,9 @@ import { isInternalKey, maxStoredKeyBytes } from "./stored-key.ts";
 /** The internal key of the commit record. The ensemble's first commit creates it. */
 export const commitRecordKey = "\u0000commits";
 
+/** The version of every empty commit record. Its content hash is thus a constant, by which the hash tree identifies a damaged one. */
+export const emptyRecordVersion = "0.0";
+
 /** The most checks and writes that one commit may have together. */
 export const maxCommitEntries = 1000;
 

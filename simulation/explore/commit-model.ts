@@ -312,8 +312,10 @@ export class CommitModel implements SearchModel<Move, CommitFault> {
       const version = operationOf(objectOf(state, leader, key));
       const isApplied = this.#has("older") ? version >= commit : version === commit;
       const isKnown = isSettled(state, key) || (!this.#has("keys") && isOld(state, key));
-      isComplete &&= isKnown && isApplied;
-      if (!isKnown || isApplied) continue;
+      // A damaged key is not settled: the hash tree shows whether the record's write replaces it, or was superseded.
+      const mayBeDamaged = this.#options.hasDiskFaults && isOld(state, key);
+      isComplete &&= isApplied && (isKnown || (mayBeDamaged && version > commit));
+      if (!(isKnown || mayBeDamaged) || isApplied) continue;
       this.#step(
         state,
         () => `the recovery applies #${commit} to ${slotNames[key]}`,

@@ -2,7 +2,7 @@
  * Makes the writes of a commit atomic: the leader first replicates them together in one object, the commit record, and only then writes the
  * individual keys. These are steps 2 to 5 of decision 0028.
  */
-import { commitRecordKey, type CommitWrite, encodeCommitRecord } from "#machines/protocol/commit";
+import { commitRecordKey, type CommitWrite, emptyRecordVersion, encodeCommitRecord } from "#machines/protocol/commit";
 import { toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
@@ -91,7 +91,9 @@ export class CommitRecord {
       }
     };
     const isQueued = leader.hold(commitRecordKey, clock.now() + holdTimeoutMs, (held, release) => {
-      if ("failed" in held) {
+      // A damaged record is simply overwritten, because this leader has completed its predecessors' commits and knows its own.
+      if ("failed" in held && held.failed.code === "CORRUPT") this.#writeNext(release);
+      else if ("failed" in held) {
         release();
         refuse(held.failed);
       } else if (held.object !== null) this.#writeNext(release);
@@ -144,7 +146,8 @@ export class CommitRecord {
     const objects: StoredObject[] = [];
     for (const one of this.#recorded) objects.push(...one.objects);
     this.#latestWrites = objects;
-    writer.replicate(writer.reserve(commitRecordKey, encodeCommitRecord(objects)), (hasQuorum) => {
+    const version = objects.length === 0 ? emptyRecordVersion : undefined;
+    writer.replicate(writer.reserve(commitRecordKey, encodeCommitRecord(objects), version), (hasQuorum) => {
       if (hasQuorum) this.#settledWrites = objects;
       done(hasQuorum);
     });

@@ -1,23 +1,42 @@
 /** Completes the commits that an earlier leader has left in the commit record. This is step 6 of decision 0028. */
-import { commitRecordKey, decodeCommitRecord, encodeCommitRecord, type RecordedWrite } from "#machines/protocol/commit";
+import {
+  commitRecordKey,
+  decodeCommitRecord,
+  emptyRecordVersion,
+  encodeCommitRecord,
+  type RecordedWrite,
+} from "#machines/protocol/commit";
+import { compareBallots } from "#machines/protocol/ballot";
+import type { LeafEntry } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
-import { compareVersions } from "#machines/protocol/watch";
+import { ballotOf, compareVersions } from "#machines/protocol/watch";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
-import { corrupt, damagedForGood, redirected, type Result } from "../../consensus/leader/results.ts";
+import { corrupt, damagedForGood, redirected, type Result, versionOf } from "../../consensus/leader/results.ts";
 import type { PeerObjects } from "../../consensus/objects.ts";
+import { hasContentHash } from "../../storage/content-hash.ts";
 import { holdTimeoutMs } from "./commit-record.ts";
 
 export interface RecoveryPorts {
   readonly clock: Clock;
   readonly leader: Pick<LeaderContext, "hold" | "writer">;
-  readonly objects: Pick<PeerObjects, "leaf">;
+  readonly objects: Pick<PeerObjects, "leaf" | "read">;
 }
 
 /** The refusal has the code `redirect`, because that is a response after which clients retry every kind of request. */
 const recovering = redirected("the leader is completing the commits of its predecessor");
-const recordLost = corrupt(
-  'the commit record is damaged, and no other member has a copy: save the keys with "quorate dump", and restore them',
-);
+const rebuild =
+  'stop the node, save its keys with "quorate dump", start it, run "quorate cluster delete-ensemble", and then "quorate restore"';
+const recordLost = corrupt(`the commit record is damaged, and no other member has a copy: ${rebuild}`);
+const awaitsCopy = (what: string): Result =>
+  redirected(`${what} is damaged on every member that answers: start the other members, or else ${rebuild}`);
+
+/**
+ * What the hash tree proves about a recorded write whose key is damaged.
+ * - `needed`: the lost object is this write or an older one, so the record's value replaces it.
+ * - `superseded`: the lost object was written after the commit's keys had reached a quorum.
+ * - `unknown`: an interrupted recovery has restamped the lost object, so its ballot does not tell its age.
+ */
+type LostWrite = "needed" | "superseded" | "unknown";
 
 export class Recovery {
   readonly #ports: RecoveryPorts;
@@ -42,21 +61,26 @@ export class Recovery {
   #run(): void {
     const { leader, clock } = this.#ports;
     this.#isRunning = true;
+    const isLostEmpty = this.#isLostEmptyRecord();
     // Holding the record's key settles the record under a ballot of this epoch, which supersedes any later record that only a minority has stored.
-    const isQueued = leader.hold(commitRecordKey, clock.now() + holdTimeoutMs, (held, release) => {
+    const isQueued = leader.hold(commitRecordKey, clock.now() + (isLostEmpty ? 0 : holdTimeoutMs), (held, release) => {
       const end = (refusal: Result | null): void => {
         [this.#refusal, this.#isRunning] = [refusal, false];
         release();
       };
-      if ("failed" in held) return end(held.failed === damagedForGood ? recordLost : stalled(held.failed));
+      const clear = (): void => {
+        const empty = leader.writer.reserve(commitRecordKey, encodeCommitRecord([]), emptyRecordVersion);
+        leader.writer.replicate(empty, (hasQuorum) => end(hasQuorum ? null : recovering));
+      };
+      if ("failed" in held) {
+        if (held.failed.code !== "CORRUPT") return end(stalled(held.failed));
+        if (isLostEmpty) return clear();
+        return end(held.failed === damagedForGood ? recordLost : awaitsCopy("the commit record"));
+      }
       const writes = decodeCommitRecord(held.object?.value ?? null);
       if (writes === null) return end(recordLost);
       if (writes.length === 0) return end(null);
-      return this.#applyAll(writes, (failure) => {
-        if (failure !== null) return end(stalled(failure));
-        const empty = leader.writer.reserve(commitRecordKey, encodeCommitRecord([]));
-        return leader.writer.replicate(empty, (hasQuorum) => end(hasQuorum ? null : recovering));
-      });
+      return this.#applyAll(writes, (failure) => (failure === null ? clear() : end(failure)));
     });
     if (!isQueued) this.#isRunning = false;
   }
@@ -72,20 +96,52 @@ export class Recovery {
   }
 
   /** Ensures that a quorum stores the recorded write of one key, or a later write of that key. */
-  #apply({ key, value, version }: RecordedWrite, done: (failure: Result | null) => void): void {
+  #apply(write: RecordedWrite, done: (failure: Result | null) => void): void {
     const { leader, clock } = this.#ports;
-    const isQueued = leader.hold(key, clock.now() + holdTimeoutMs, (held, release) => {
+    const { key, value, version } = write;
+    const lost = this.#judgeLost(write);
+    // All requests wait for the recovery, so it does not wait for other members' copies of a damaged key unless it needs them.
+    const waitMs = lost === "needed" || lost === "superseded" ? 0 : holdTimeoutMs;
+    const isQueued = leader.hold(key, clock.now() + waitMs, (held, release) => {
       const end = (failure: Result | null): void => {
         release();
         done(failure);
       };
-      // A key whose only copy is damaged is skipped. It stays unreadable, so no client can see a partial commit through it.
-      if ("failed" in held) return end(held.failed === damagedForGood ? null : held.failed);
-      if (held.object !== null && compareVersions(held.object.version, version) >= 0) return end(null);
+      if ("failed" in held) {
+        if (held.failed.code !== "CORRUPT" || lost === null) return end(stalled(held.failed));
+        // Without other members, a skipped key stays unreadable, so no client can see a partial commit through it. With them, an older object
+        // could be fetched later.
+        if (lost === "unknown" && held.failed !== damagedForGood) return end(awaitsCopy("a key of the last commit"));
+        if (lost !== "needed") return end(null);
+      } else if (held.object !== null && compareVersions(held.object.version, version) >= 0) return end(null);
       const object = leader.writer.reserve(key, value, version);
       return leader.writer.replicate(object, (hasQuorum) => end(hasQuorum ? null : recovering));
     });
     if (!isQueued) done(recovering);
+  }
+
+  /** @returns null if the key's object is not damaged. */
+  #judgeLost({ key, value, version }: RecordedWrite): LostWrite | null {
+    const entry = this.#lostEntry(key);
+    if (entry === null) return null;
+    const written = ballotOf(version);
+    if (hasContentHash(key, version, value, entry.hash) || compareBallots(entry.ballot, written) < 0) return "needed";
+    return entry.ballot.epoch === written.epoch ? "superseded" : "unknown";
+  }
+
+  /** Whether the record is damaged, but its content hash proves that it listed no write. Older releases derive its version from its ballot. */
+  #isLostEmptyRecord(): boolean {
+    const entry = this.#lostEntry(commitRecordKey);
+    if (entry === null) return false;
+    const versions = [emptyRecordVersion, versionOf(entry.ballot)];
+    return versions.some((version) => hasContentHash(commitRecordKey, version, encodeCommitRecord([]), entry.hash));
+  }
+
+  /** Returns the tree's entry of a key whose object is damaged, and otherwise null. */
+  #lostEntry(key: string): LeafEntry | null {
+    const { objects } = this.#ports;
+    const leaf = objects.leaf(key);
+    return leaf.kind === "found" && objects.read(key).kind === "damaged" ? leaf.entry : null;
   }
 }
 
