@@ -66,8 +66,13 @@ export interface EntryLine {
   readonly ttlMs?: number;
 }
 
+export interface CounterLine {
+  readonly counter: string;
+  readonly count: number;
+}
+
 /** Belongs to the ensemble that was named last. */
-export type DataLine = EntryLine | { readonly counter: string; readonly count: number };
+export type DataLine = EntryLine | CounterLine;
 
 export interface RingLine {
   readonly ring: readonly [bucket: RingTerm, key: RingTerm];
@@ -88,20 +93,45 @@ export function entryLine(key: string, bytes: Uint8Array, ttlMs: number | undefi
 const blockLength = 2 ** 20;
 const minBlockLength = 4096;
 
-/** A regular file gets the name `path` only when all of it is on disk. @returns how many lines there were. */
+/**
+ * The last line. Gaps are known only at the end, and older releases ignore unknown fields here but no unknown line. So `lacks` stands here, with a
+ * hash of its own.
+ */
+interface BackupEnd {
+  readonly sha256: string;
+  readonly lacks?: readonly string[];
+  readonly lacksSha256?: string;
+}
+
+function endOf(sha256: string, lacks: readonly string[] = []): BackupEnd {
+  if (lacks.length === 0) return { sha256 };
+  return { sha256, lacks, lacksSha256: createHash("sha256").update(JSON.stringify(lacks)).digest("hex") };
+}
+
+/**
+ * A regular file gets the name `path` only when all of it is on disk.
+ * @param lacks returns the file's gaps. It is called after the last line.
+ * @returns how many lines there were.
+ */
 export function writeBackup(
   path: string,
   cluster: string,
   lines: AsyncIterable<BackupLine>,
   scope: BackupScope = { omits: [] },
   hasRing = false,
+  lacks: () => readonly string[] = () => [],
 ): Promise<number> {
   const format = hasRing ? formats.withRing : formats.withoutRing;
   const head: BackupHeader = { quorate: "backup", format, cluster, time: new Date().toISOString(), ...scope };
-  return writeOutput(path, (write) => writeLines(write, head, lines));
+  return writeOutput(path, (write) => writeLines(write, head, lines, lacks));
 }
 
-async function writeLines(write: WriteText, head: BackupHeader, lines: AsyncIterable<BackupLine>): Promise<number> {
+async function writeLines(
+  write: WriteText,
+  head: BackupHeader,
+  lines: AsyncIterable<BackupLine>,
+  lacks: () => readonly string[],
+): Promise<number> {
   const hash = createHash("sha256");
   let count = 0;
   let block = "";
@@ -117,13 +147,15 @@ async function writeLines(write: WriteText, head: BackupHeader, lines: AsyncIter
     if (block.length >= blockLength) await flush();
   }
   await flush();
-  await write(lineOf({ sha256: hash.digest("hex") }));
+  await write(lineOf(endOf(hash.digest("hex"), lacks())));
   return count;
 }
 
 export interface CheckedBackup extends BackupScope {
   readonly ensembles: readonly EnsembleLine[];
   readonly sha256: string;
+  /** The warnings with which the file was written. */
+  readonly lacks: readonly string[];
   /** Reads the backup again. @throws QuorateError CORRUPT, at the latest after the last line, if the file has changed since its check. */
   lines(): AsyncGenerator<BackupLine>;
   close(): Promise<void>;
@@ -139,12 +171,13 @@ export async function openBackup(path: string, progress?: Progress): Promise<Che
   const file = isCopied ? await openTemporary() : await open(path, "r");
   try {
     const ensembles: EnsembleLine[] = [];
-    let sha256 = "";
+    let end: BackupEnd = { sha256: "" };
     let scope: Partial<BackupScope> = {};
     progress?.begin("checking the backup", isCopied ? undefined : (await file.stat()).size);
     const chunks = counted(isCopied ? copying(name, openInput(path), file) : chunksOf(file), progress);
-    for await (const line of checkedLines(name, chunks, (hash, head) => ([sha256, scope] = [hash, head])))
+    for await (const line of checkedLines(name, chunks, (last, head) => ([end, scope] = [last, head])))
       if ("ensemble" in line) ensembles.push(line);
+    const { sha256, lacks = [] } = end;
     async function* lines(): AsyncGenerator<BackupLine> {
       let again = "";
       const { size } = await file.stat();
@@ -152,7 +185,7 @@ export async function openBackup(path: string, progress?: Progress): Promise<Che
       // The progress advances with each block, so a small file is read in small blocks.
       const length = Math.min(blockLength, Math.max(minBlockLength, Math.ceil(size / 100)));
       try {
-        yield* checkedLines(name, counted(chunksOf(file, length), progress), (hash) => (again = hash));
+        yield* checkedLines(name, counted(chunksOf(file, length), progress), (last) => (again = last.sha256));
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
       }
@@ -160,7 +193,7 @@ export async function openBackup(path: string, progress?: Progress): Promise<Che
         throw new QuorateError("CORRUPT", `${name} has changed during the restore, which is not complete`);
     }
     const { omits = allOmissions, access } = scope;
-    return { ensembles, sha256, omits, ...(access && { access }), lines, close: () => file.close() };
+    return { ensembles, sha256, lacks, omits, ...(access && { access }), lines, close: () => file.close() };
   } catch (error) {
     await file.close();
     throw error;
@@ -207,11 +240,11 @@ async function* chunksOf(file: FileHandle, length = blockLength): AsyncGenerator
 async function* checkedLines(
   name: string,
   chunks: AsyncIterable<Buffer>,
-  verified: (sha256: string, head: Partial<BackupHeader>) => void,
+  verified: (end: BackupEnd, head: Partial<BackupHeader>) => void,
 ): AsyncGenerator<BackupLine> {
   const hash = createHash("sha256");
   let head: Partial<BackupHeader> | undefined;
-  let end: { readonly sha256?: string } | undefined;
+  let end: Partial<BackupEnd> | undefined;
   for await (const text of linesIn(name, chunks)) {
     if (end !== undefined && text.trim() === "") continue;
     if (end !== undefined) throw damaged(name);
@@ -225,9 +258,10 @@ async function* checkedLines(
     } else if (line.sha256 === undefined) yield line as BackupLine;
     else end = line;
   }
-  const sha256 = hash.digest("hex");
-  if (head === undefined || end?.sha256 !== sha256) throw damaged(name);
-  verified(sha256, head);
+  const expected = endOf(hash.digest("hex"), Array.isArray(end?.lacks) ? end.lacks.map(String) : []);
+  const isIntact = end?.sha256 === expected.sha256 && end.lacksSha256 === expected.lacksSha256;
+  if (head === undefined || !isIntact) throw damaged(name);
+  verified(expected, head);
 }
 
 /** Invalid text is damage if the file begins like a backup. */

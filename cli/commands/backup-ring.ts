@@ -1,15 +1,18 @@
-/** The ring's part of `quorate backup`, `restore` and `dump`. */
+/** Reads the ring for a backup, from the pages of all nodes. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { QuorateError } from "#machines/protocol/errors";
-import type { QuorateClient } from "#machines/protocol/public-types";
+import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
+import type { ClusterStatus, QuorateClient } from "#machines/protocol/public-types";
+import { maxPartitions } from "#machines/protocol/ring";
 import { decodeRingKey } from "#machines/protocol/ring-key";
 import { compareStamps } from "#machines/protocol/ring-stamp";
-import type { RingEntry, RingPage } from "#machines/protocol/ring-transfer";
+import { byPartition, type RingEntry, type RingPage } from "#machines/protocol/ring-transfer";
 import { comparePositions, type VnodePosition } from "#machines/protocol/vnode-store";
 import { RingBackupCalls } from "#services/features/ring/client/ring-backup";
 import { segmentOf } from "#services/features/ring/replica/layout";
 import type { RingLine } from "./backup-file.ts";
-import { repeat } from "./repeat.ts";
+import type { Gaps } from "./backup-gaps.ts";
+import { SortedSpool } from "./sorted-spool.ts";
 
 /** A node that has not answered this many scans in a row, each within `scanTimeoutMs`, counts as down for the rest of the backup. */
 const scanAttempts = 3;
@@ -31,60 +34,151 @@ interface RingSource {
   readonly lacking: Set<string>;
 }
 
-/**
- * Opens the ring for a backup.
- * @returns "empty" if the ring has no data, and "omitted" if it cannot be read, because the cluster does not use handoff or the user may not read it.
- */
-export async function openRing(
-  client: QuorateClient,
-  timeoutMs: number,
-  warn: (text: string) => void,
-): Promise<AsyncGenerator<RingLine> | "empty" | "omitted"> {
-  const calls = RingBackupCalls.of(client);
-  if (calls === undefined) return "omitted";
-  const { ring = {}, nodes } = await client.status({ timeoutMs });
-  const all = nodes.flatMap((node) => ring[node] ?? []);
-  if (all.length === 0 || all.some(({ state }) => state === "disabled")) return "omitted";
-  const isEmpty = all.every(({ state, keys }) => state !== "loading" && keys === 0);
-  if (isEmpty && 2 * all.length > nodes.length) return "empty";
-  const source: RingSource = { calls, timeoutMs, nodes, down: new Set(), lacking: new Set() };
-  try {
-    return ringLines(source, await readPages(source, 0, ""), warn);
-  } catch (error) {
-    if (!(error instanceof QuorateError && error.code === "FORBIDDEN")) throw error;
-    warn(`the ring is not in this backup: ${error.message}`);
-    return "omitted";
-  }
+export interface RingOptions {
+  readonly timeoutMs: number;
+  readonly spoolDirectory: string;
+  readonly gaps: Gaps;
 }
 
-/** Merges the pages of all nodes, and yields the newest write of each key that has a value. */
-async function* ringLines(
-  source: RingSource,
-  first: RingPage[],
-  warn: (text: string) => void,
-): AsyncGenerator<RingLine> {
-  const positionOf = ({ key }: RingEntry): VnodePosition => ({ partition: segmentOf(key), key });
+export interface RingSurvey {
+  readonly calls: RingBackupCalls | undefined;
+  /** All nodes that may hold data. */
+  readonly nodes: readonly string[];
+  readonly silent: readonly string[];
+  /** The nodes whose release gives no pages before `finalize`. */
+  readonly outdated: readonly string[];
+  /** Whether a majority of the nodes has counted its keys, and no node reports any. */
+  readonly isEmpty: boolean;
+}
+
+/** It is "empty" if no data was found, and "omitted" if no node can be read. */
+export type OpenedRing = AsyncGenerator<RingLine> | "empty" | "omitted";
+
+/** Asks each node for the last page that a ring can have, which is usually empty. It names the nodes of the ring, also those of ensembles with fixed members that no running node belongs to. */
+export async function surveyRing(client: QuorateClient, status: ClusterStatus, timeoutMs: number): Promise<RingSurvey> {
+  const calls = RingBackupCalls.of(client);
+  const reports = new Map(Object.entries(status.ring ?? {}).filter(([node]) => status.nodes.includes(node)));
+  const probe = async (node: string): Promise<readonly [string, RingPage | null | undefined]> => [
+    node,
+    await calls?.scan(node, maxPartitions - 1, "", Math.min(timeoutMs, scanTimeoutMs)),
+  ];
+  const pages = new Map(await Promise.all([...reports.keys()].map(probe)));
+  const nodes = [...new Set([...status.nodes, ...[...pages.values()].flatMap((page) => page?.nodes ?? [])])];
+  const silent = nodes.filter((node) => !Object.hasOwn(status.versions, node));
+  const isOutdated = (node: string): boolean =>
+    !reports.has(node) || (reports.get(node)?.state === "disabled" && pages.get(node)?.end === "UNAVAILABLE");
+  const outdated = nodes.filter((node) => !silent.includes(node) && isOutdated(node));
+  const hasNoKey = [...reports.values()].every(
+    ({ state, keys }) => state !== "loading" && state !== "disabled" && keys === 0,
+  );
+  return {
+    calls,
+    nodes,
+    silent,
+    outdated,
+    isEmpty: hasNoKey && outdated.length === 0 && 2 * reports.size > status.nodes.length,
+  };
+}
+
+/** Opens the ring for a backup, and notes each part of it that cannot be read. @throws QuorateError UNAVAILABLE */
+export async function openRing(
+  { calls, nodes, silent, outdated, isEmpty }: RingSurvey,
+  { timeoutMs, spoolDirectory, gaps }: RingOptions,
+): Promise<OpenedRing> {
+  const noteLacking = (node: string): void =>
+    gaps.add(`${node} is down or lacks data, so the backup misses writes to the ring that no other node has`);
+  if (isEmpty) {
+    silent.forEach(noteLacking);
+    return "empty";
+  }
+  const versions = `${outdated.join(", ")} cannot give it before an upgrade or quorate cluster finalize`;
+  if (calls === undefined || (outdated.length > 0 && outdated.length + silent.length === nodes.length)) {
+    gaps.add(`the backup lacks the ring, if it has data: ${versions}`);
+    return "omitted";
+  }
+  if (outdated.length > 0) gaps.add(`the backup may lack keys of the ring: ${versions}`);
+  const source: RingSource = { calls, timeoutMs, nodes, down: new Set(outdated), lacking: new Set() };
+  const first = await readPages(source, 0, "").catch((error: unknown) => {
+    if (!(error instanceof QuorateError && error.code === "FORBIDDEN")) throw error;
+    gaps.add(`the ring is not in this backup: ${error.message}`);
+    return undefined;
+  });
+  if (first === undefined) return "omitted";
+  async function* lines(pages: RingPage[]): AsyncGenerator<RingLine> {
+    const all = mergePages(source, pages);
+    for await (const line of isByPartition(pages) ? newestLines(all, spoolDirectory) : all)
+      if (line.value !== null) yield line;
+    for (const node of source.lacking) if (!outdated.includes(node)) noteLacking(node);
+  }
+  return unlessEmpty(lines(first));
+}
+
+/** Reads the first line ahead, because the file's format depends on whether there is one. */
+async function unlessEmpty(lines: AsyncGenerator<RingLine>): Promise<OpenedRing> {
+  const first = await lines.next();
+  if (first.done === true) return "empty";
+  return (async function* all(): AsyncGenerator<RingLine> {
+    yield first.value;
+    yield* lines;
+  })();
+}
+
+const isByPartition = (pages: readonly RingPage[]): boolean => pages[0]?.ring === byPartition;
+
+/** Merges the pages of all nodes, and yields the newest write of each key in each range. */
+async function* mergePages(source: RingSource, first: RingPage[]): AsyncGenerator<RingLine> {
+  const positionOf = ({ key }: RingEntry): VnodePosition => ({
+    partition: isByPartition(first) ? 0 : segmentOf(key),
+    key,
+  });
   for (let [range, pages] = [0, first]; ;) {
+    if (isByPartition(pages) !== isByPartition(first))
+      throw new QuorateError(
+        "UNAVAILABLE",
+        "the ring was converted during the backup: no backup was written. Ask again",
+      );
     // Beyond the end of the shortest page, a node may have a newer write.
     const ends = pages.flatMap(({ end, entries }) => (end === "more" ? entries.slice(-1).map(positionOf) : []));
     const [upTo] = ends.toSorted(comparePositions);
     const newest = new Map<string, RingEntry>();
-    for (const entry of pages.flatMap(({ entries }) => entries)) {
-      if (upTo !== undefined && comparePositions(positionOf(entry), upTo) > 0) continue;
-      const known = newest.get(entry.key) ?? entry;
-      const winner = compareStamps(entry.stamp, known.stamp) > 0 ? entry : known;
-      newest.set(entry.key, { ...winner, n: Math.max(entry.n, known.n) });
-    }
-    for (const entry of newest.values()) if (entry.value !== null) yield ringLine(entry);
+    for (const entry of pages.flatMap(({ entries }) => entries))
+      if (upTo === undefined || comparePositions(positionOf(entry), upTo) <= 0)
+        newest.set(entry.key, newerOf(entry, newest.get(entry.key)));
+    for (const entry of newest.values()) yield ringLine(entry);
     if (upTo === undefined) range += 1;
-    if (range === pages[0]?.partitions) break;
+    if (range === pages[0]?.partitions) return;
     pages = await readPages(source, range, upTo?.key ?? "");
   }
-  for (const node of source.lacking)
-    warn(`${node} is down or lacks data, so the backup misses writes to the ring that no other node has`);
 }
 
-/** Reads a page from every node, and all in the same ring. One node may be missing, because a write to a majority is on another one too. */
+function newerOf<Write extends Pick<RingEntry, "stamp" | "n">>(one: Write, known: Write = one): Write {
+  return { ...(compareStamps(one.stamp, known.stamp) > 0 ? one : known), n: Math.max(one.n, known.n) };
+}
+
+/** Yields the newest line of each key. The lines are sorted on disk, so that those of one key follow each other. */
+async function* newestLines(lines: AsyncIterable<RingLine>, spoolDirectory: string): AsyncGenerator<RingLine> {
+  const spool = new SortedSpool(spoolDirectory);
+  const keyOf = ({ ring }: RingLine): string => JSON.stringify(ring);
+  try {
+    let count = 0;
+    for await (const line of lines) spool.set(`${keyOf(line)}${(count += 1)}`, toJsonBytes(line));
+    let newest: RingLine | undefined;
+    for (const entry of spool.entries()) {
+      const line = fromJsonBytes(entry.value()) as RingLine;
+      const isSameKey = newest !== undefined && keyOf(newest) === keyOf(line);
+      if (newest !== undefined && !isSameKey) yield newest;
+      newest = isSameKey ? newerOf(line, newest) : line;
+    }
+    if (newest !== undefined) yield newest;
+  } finally {
+    spool.close();
+  }
+}
+
+/**
+ * Reads a page from every node, and all in the same ring. One node may be missing, because a write to a majority is on another one too. In the layout
+ * by partition any number may be missing, because backups must go on while some nodes run an older release.
+ */
 async function readPages(source: RingSource, range: number, after: string): Promise<RingPage[]> {
   const { calls, down, lacking, timeoutMs } = source;
   const pageFrom = async (node: string): Promise<RingPage[]> => {
@@ -104,52 +198,18 @@ async function readPages(source: RingSource, range: number, after: string): Prom
     source.nodes = pages.length === 0 ? asked : [...new Set(pages.flatMap(({ nodes }) => nodes))];
     const missing = source.nodes.filter((node) => answers[asked.indexOf(node)]?.[0]?.message !== "");
     const isReady = pages.every(({ end, ring }) => end !== "UNAVAILABLE" && ring === pages[0]?.ring);
-    const isCovered = source.nodes.every((node) => asked.includes(node)) && missing.length <= 1 && pages.length > 0;
+    const maxMissing = pages.some(({ ring }) => ring === byPartition) ? Infinity : 1;
+    const isCovered =
+      source.nodes.every((node) => asked.includes(node)) && missing.length <= maxMissing && pages.length > 0;
     if (isReady && isCovered) {
       for (const node of missing) lacking.add(node);
       return pages;
     }
-    if (performance.now() < deadlineMs && missing.filter((node) => down.has(node)).length <= 1) continue;
+    if (performance.now() < deadlineMs && missing.filter((node) => down.has(node)).length <= maxMissing) continue;
     const why = missing.length > 0 ? `${missing.join(", ")} cannot give all their data` : "its nodes keep changing";
     throw new QuorateError(
       "UNAVAILABLE",
       `the ring cannot be read, because ${why}: no backup was written. Ask again, or add --no-ring`,
     );
   }
-}
-
-/** Writes an entry with its original stamp, so a repetition changes nothing. @returns false if the ring has a newer write of the key, which stays. */
-export async function restoreRingLine(client: QuorateClient, line: RingLine, timeoutMs: number): Promise<boolean> {
-  const calls = RingBackupCalls.of(client);
-  if (calls === undefined) throw new QuorateError("CONFIG", "this client cannot restore the ring");
-  const {
-    ring: [bucket, key],
-    stamp,
-    n,
-  } = line;
-  const value = line.value === null ? null : Buffer.from(line.value, "base64");
-  const required = Math.floor(n / 2) + 1;
-  const counts = { n, required, primaries: Math.min(required, n - 1) };
-  let isWritten = true;
-  await repeat(async () => {
-    const result = await calls.request(
-      { op: value === null ? "delete" : "put", bucket, key, value, stamp, ...counts },
-      timeoutMs,
-    );
-    const reasons = (result?.replies ?? []).flatMap(({ body }) => (body.kind === "error" ? body.reason : []));
-    isWritten = !reasons.includes("stale");
-    if (result?.end === "met" || !isWritten) return;
-    const { end = "timeout", message = "" } = result ?? {};
-    const isFinal = end === "FORBIDDEN" || end === "INVALID_ARGUMENT" || end === "N_VAL_VIOLATION";
-    const why = message || reasons.join(", ") || "too few vnodes have replied";
-    throw new QuorateError(
-      isFinal ? end : "UNAVAILABLE",
-      `writing ${JSON.stringify(line.ring)} to the ring failed: ${why}`,
-    );
-  }, timeoutMs).catch((error: unknown) => {
-    if (!(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
-    const advice = "Some replicas may have it. The restore of the ring is not finished, and can be repeated";
-    throw new QuorateError("UNKNOWN_OUTCOME", `${error.message}. ${advice}`, { cause: error });
-  });
-  return isWritten;
 }

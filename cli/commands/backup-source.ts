@@ -2,9 +2,10 @@
  * Reads an ensemble for a backup, in bounded memory. The pages and the concurrent changes of a snapshot go into two spools, whose merge is the
  * ensemble at one point in time (docs/decisions/0021-backups.md).
  */
+import { QuorateError } from "#machines/protocol/errors";
 import { expiryIn, valueIn } from "#machines/protocol/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
-import { isLockKey, nameOfLock } from "#machines/protocol/lock";
+import { describeKey, isLockKey, nameOfLock } from "#machines/protocol/lock";
 import type { QuorateClient } from "#machines/protocol/public-types";
 import { userKeyOf } from "#machines/protocol/stored-key";
 import { bulkCallsOf } from "#services/client/bulk-calls";
@@ -18,19 +19,23 @@ export interface SourceOptions {
   readonly timeoutMs: number;
   readonly spoolDirectory: string;
   readonly progress: Progress;
+  /** Receives the description of each key that is left out, because it is damaged. */
+  readonly onDamaged: (what: string) => void;
 }
 
 export async function* ensembleLines(
   client: QuorateClient,
   ensemble: string,
-  { timeoutMs, spoolDirectory, progress }: SourceOptions,
+  { timeoutMs, spoolDirectory, progress, onDamaged }: SourceOptions,
 ): AsyncGenerator<BackupLine> {
   let spools: SortedSpool[] = [];
   let totalBytes = 0;
+  const damaged = new Set<string>();
   const begin = (): SnapshotSink => {
     for (const spool of spools) spool.close();
     const [pages, changes] = [new SortedSpool(spoolDirectory), new SortedSpool(spoolDirectory)];
     [spools, totalBytes] = [[pages, changes], 0];
+    damaged.clear();
     progress.begin(`reading ${ensemble}`);
     return {
       page: (entries) => {
@@ -40,6 +45,7 @@ export async function* ensembleLines(
         progress.add(entries.length, bytes);
       },
       change: ({ key, value }) => changes.set(key, value),
+      damaged: (key) => void damaged.add(key),
     };
   };
   try {
@@ -49,19 +55,29 @@ export async function* ensembleLines(
     progress.begin(`writing ${ensemble}`, totalBytes);
     for (const entry of merged(spools.map((spool) => spool.entries()))) {
       const value = entry.value();
+      // A write during the snapshot replaces a damaged value.
+      damaged.delete(entry.key);
       if (!isInSnapshot(value)) continue;
-      yield dataLine(entry.key, value);
+      const line = dataLine(entry.key, value);
+      if (line === null) damaged.add(entry.key);
+      else yield line;
       progress.add(1, entry.key.length + value.length);
     }
+    for (const key of damaged) onDamaged(`${describeKey(key)} of ${ensemble}`);
   } finally {
     for (const spool of spools) spool.close();
   }
 }
 
-/** @throws QuorateError CORRUPT for a value that a restore could not decode. */
-function dataLine(storedKey: string, stored: Uint8Array): DataLine {
+/** Returns null for a value that a restore could not decode. */
+function dataLine(storedKey: string, stored: Uint8Array): DataLine | null {
   if (isLockKey(storedKey)) return { counter: nameOfLock(storedKey), count: countIn(stored) };
   const [key, value] = [userKeyOf(storedKey), valueIn(stored)];
-  decodeValue(value, key, true);
+  try {
+    decodeValue(value, key, true);
+  } catch (error) {
+    if (error instanceof QuorateError && error.code === "CORRUPT") return null;
+    throw error;
+  }
   return entryLine(key, value, expiryIn(stored)?.ttlMs);
 }

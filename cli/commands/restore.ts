@@ -17,7 +17,7 @@ import {
   openBackup,
 } from "./backup-file.ts";
 import { type BackupReport, printReport } from "./backup-report.ts";
-import { restoreRingLine } from "./backup-ring.ts";
+import { restoreRingLine } from "./restore-ring.ts";
 import { Progress } from "./progress-bar.ts";
 import { repeat } from "./repeat.ts";
 import { type AccessPlan, applyAccess, planAccess } from "./restore-access.ts";
@@ -65,7 +65,7 @@ async function restoreFrom(
   }: { readonly terminal: Terminal; readonly connect: Connect; readonly progress: Progress },
 ): Promise<void> {
   const { as: names = {}, timeout: timeoutMs } = options;
-  const { sha256 } = checked;
+  const { sha256, lacks } = checked;
   const found = options.ringOnly === true ? [] : checked.ensembles;
   if (options.ringOnly === true && checked.omits.includes("ring")) throw new UsageError(`${file} has no ring`);
   if (options.ringOnly === true && Object.keys(names).length > 0)
@@ -75,6 +75,7 @@ async function restoreFrom(
   const saved = options.access === true ? checked.access : undefined;
   if (options.access === true && saved === undefined)
     throw new UsageError(`${file} has no access rules: only quorate backup --access saves them`);
+  for (const gap of lacks) terminal.err(`warning from the time of the backup: ${showText(gap)}\n`);
   await withClient(connect, options, terminal.env, async (client) => {
     const nameOf = (ensemble: string): string => new Map(Object.entries(names)).get(ensemble) ?? ensemble;
     const targets = found.map(({ ensemble }) => nameOf(ensemble));
@@ -118,6 +119,7 @@ async function restoreFrom(
       ensembles: targets,
       ...written,
       ...rules,
+      ...(lacks.length > 0 && { lacks }),
       notRestored: [...skippedBy(options, checked), ...notRestored(checked, access)],
     });
   });

@@ -24,6 +24,8 @@ export interface ListRequest {
   readonly joined?: boolean;
   /** The client will delete the listed keys, so it needs the right to write the whole selection. */
   readonly clears?: boolean;
+  /** The page lists the stored locks, elections and semaphores instead of data, and never their values. Older leaders ignore this field. */
+  readonly locks?: boolean;
 }
 
 /** Summarizes the live keys in `(after, last]`: their count, and the two halves of their checksum. */
@@ -58,9 +60,10 @@ export function isBound(text: unknown): boolean {
 
 export function readListRequest(bytes: Uint8Array | null): ListRequest | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { start, end, after, reverse, limit, values, unless = "", spans = [] } = found;
+  const { start, end, after, reverse, limit, values, unless = "", spans = [], locks = false } = found;
   if (![start, end, after, unless].every(isBound)) return null;
   if (typeof reverse !== "boolean" || typeof values !== "boolean") return null;
+  if (typeof locks !== "boolean" || (locks && values)) return null;
   if (!Number.isInteger(limit) || (limit as number) < 1 || (limit as number) > maxListed) return null;
   if (!Array.isArray(spans) || spans.length > maxListed || !spans.every(isSpan)) return null;
   // Spans must be sorted and disjoint, so that one request makes the leader read each range of its key index at most once.

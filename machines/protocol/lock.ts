@@ -4,7 +4,7 @@
  * their use, and docs/decisions/0019 for the design.
  */
 import { isName, type EnsembleName } from "./identifiers.ts";
-import { isInternalKey } from "./stored-key.ts";
+import { isInternalKey, userKeyOf } from "./stored-key.ts";
 
 /** The prefix of internal keys. stored-key.ts escapes user keys, so that they cannot collide. */
 const reserved = "\u0000";
@@ -44,6 +44,12 @@ export function isHoldable(key: string): boolean {
 /** The name that the user gave the lock. Access rights are checked against it. */
 export function nameOfLock(key: string): string {
   return key.slice(key.indexOf("/") + 1);
+}
+
+/** Names a stored key as its user knows it: `the key "alice"`, `the counter "visits"`. */
+export function describeKey(key: string): string {
+  const kind = kindOfLock(key);
+  return `the ${kind ?? "key"} ${JSON.stringify(kind === null ? userKeyOf(key) : nameOfLock(key))}`;
 }
 
 /** The number of permits of a lock. An exclusive holder takes all of them, and a shared holder takes one. */

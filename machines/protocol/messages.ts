@@ -393,7 +393,7 @@ export interface AdminRequest {
   /** For `createEnsemble`: the members. For `updateMembers`: the nodes to add, while `remove` has those to remove. */
   readonly add: readonly NodeName[];
   readonly remove: readonly NodeName[];
-  /** JSON. For `createEnsemble`: the `firstEpoch`. For `access`: the user and the rights. */
+  /** JSON. For `createEnsemble`: the `firstEpoch`. For `access`: the user and the rights. For `stepDown`: the `aboveEpoch` of a restore. */
   readonly options: string;
   readonly timeoutMs: number;
 }
@@ -407,6 +407,7 @@ export type AdminParts =
   | AdminWith<"enable">
   | AdminWith<"join" | "remove", "node">
   | AdminWith<"stepDown" | "deleteEnsemble" | "recover", "ensemble">
+  | AdminWith<"stepDown", "ensemble" | "options">
   | AdminWith<"createEnsemble", "ensemble" | "add" | "options">
   | AdminWith<"updateMembers", "ensemble" | "add" | "remove">
   | AdminWith<"access", "options">

@@ -84,6 +84,12 @@ export interface RingScan {
   readonly after: string;
 }
 
+/**
+ * The `ring` of a page from a store that still has the layout by partition, in which no data moves. Such a page holds the records of the partition
+ * `range`, in the order of their keys. So a key appears in several ranges.
+ */
+export const byPartition = 0;
+
 export const pageEnds = ["more", "last", "UNAVAILABLE", "FORBIDDEN"] as const;
 
 export interface RingPage {

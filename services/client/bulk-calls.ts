@@ -1,6 +1,7 @@
-/** The calls of an ensemble that only the command line uses. They are not part of the public interface, so they are kept under a symbol. */
+/** The calls that only the command line uses. They are not part of the public interface, so they are kept under a symbol. */
 import { invariant } from "#machines/protocol/errors";
-import type { CallOptions, Selector } from "#machines/protocol/public-types";
+import type { AdminClient, CallOptions, Selector } from "#machines/protocol/public-types";
+import type { Occupancy } from "../features/lists/client/occupancy.ts";
 import type { SnapshotSink } from "../features/lists/client/snapshot.ts";
 
 export interface BulkCalls {
@@ -9,6 +10,8 @@ export interface BulkCalls {
    * @param begin returns an empty sink. It is called again if the snapshot has to start over.
    */
   readSnapshot(begin: () => SnapshotSink, timeoutMs: number): Promise<number>;
+  /** Looks for any entry, counter or held lock. @param ignored a key that does not count. */
+  readOccupancy(ignored: string): Promise<Occupancy>;
   /** Like `EnsembleClient.clear`. @param onDeleted receives the number of entries in each deleted batch. */
   clear(selector: Selector, options: CallOptions | undefined, onDeleted: (count: number) => void): Promise<number>;
 }
@@ -20,4 +23,18 @@ export function bulkCallsOf(ensemble: object): BulkCalls {
   const calls = (ensemble as { readonly [bulkCallsKey]?: BulkCalls })[bulkCallsKey];
   invariant(calls !== undefined, "the ensemble of a client has bulk calls");
   return calls;
+}
+
+export const raiseEpochKey: unique symbol = Symbol.for("quorate.raiseEpoch");
+
+export interface EpochCalls {
+  [raiseEpochKey](ensemble: string, epoch: number): Promise<void>;
+}
+
+/**
+ * Makes the ensemble's leader stand for election again, above `epoch`. Another member can win the election in a lower epoch.
+ * @throws QuorateError as `AdminClient.stepDown`, and CONFIG if the leader runs an older release.
+ */
+export function raiseEpoch(admin: AdminClient, ensemble: string, epoch: number): Promise<void> {
+  return (admin as AdminClient & EpochCalls)[raiseEpochKey](ensemble, epoch);
 }

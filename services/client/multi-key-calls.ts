@@ -4,6 +4,7 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";
 import type { CallOptions, EnsembleClient, Entry } from "#machines/protocol/public-types";
 import { listingOf } from "../features/lists/client/list.ts";
+import { readOccupancy } from "../features/lists/client/occupancy.ts";
 import { mirrorOf } from "../features/watches/client/mirror.ts";
 import { type ClientWatchPorts, OpenWatch } from "../features/watches/client/watch.ts";
 import { readSnapshot, snapshotOf } from "../features/lists/client/snapshot.ts";
@@ -74,6 +75,7 @@ export function multiKeyCalls<T>(
     clear: (selector, options) => clear(selector, options, () => undefined),
     [bulkCallsKey]: {
       clear,
+      readOccupancy: (ignored) => readOccupancy(ports.requests, name, ignored, {}),
       readSnapshot: (begin, timeoutMs) => readSnapshot(name, ports, { timeoutMs, lateRestarts }, begin),
     },
     watch: (selector, options = {}, ...surplus: unknown[]) => {

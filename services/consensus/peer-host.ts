@@ -282,13 +282,18 @@ export class PeerHost {
     this.#damage.foundInTree(reason);
   }
 
-  /** Gives up the leadership after the running operations have ended. @returns false if this peer does not lead. */
-  stepDown(reason: string): boolean {
+  /**
+   * Gives up the leadership after the running operations have ended.
+   * @param aboveEpoch if this is above its epoch, the peer names no successor, and stands for election above it. A candidate may skip any epochs.
+   * @returns false if this peer does not lead.
+   */
+  stepDown(reason: string, aboveEpoch = 0): boolean {
     const { epoch, state } = this.#gate;
     if (state !== "leading") return false;
     this.#kv?.drain(() => {
-      if (this.#gate.state === "leading" && this.#gate.epoch === epoch)
-        this.#send({ type: "stepDown", reason, successor: this.successor() });
+      if (this.#gate.state !== "leading" || this.#gate.epoch !== epoch) return;
+      if (aboveEpoch > epoch) this.#send({ type: "higherEpochSeen", epoch: aboveEpoch });
+      else this.#send({ type: "stepDown", reason, successor: this.successor() });
     });
     return true;
   }

@@ -10,6 +10,7 @@ import {
   type MembersRequest,
 } from "#machines/protocol/messages";
 import type { Bus } from "#machines/protocol/ports";
+import { isFirstEpoch, maxFirstEpoch } from "#machines/protocol/recovery";
 import type { ViewChange } from "#machines/protocol/views";
 import type { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
 import type { MembersOutcome } from "../consensus/member-changes.ts";
@@ -105,8 +106,14 @@ export class AdminRequests {
     const { command, ensemble, node, add, remove, options, timeoutMs } = message;
     const call = { timeoutMs: Math.max(1, timeoutMs) };
     switch (command) {
-      case "stepDown":
-        return commands.stepDown(ensemble, call.timeoutMs);
+      case "stepDown": {
+        const { aboveEpoch = 0 } = objectIn(options);
+        if (!isFirstEpoch(aboveEpoch))
+          throw new QuorateError("INVALID_ARGUMENT", `an epoch can be raised to at most ${maxFirstEpoch}`);
+        await commands.stepDown(ensemble, call.timeoutMs, aboveEpoch);
+        // The result tells the client that this node knows the option.
+        return options;
+      }
       case "recover":
         return commands.recover(ensemble, call.timeoutMs);
       case "enable":

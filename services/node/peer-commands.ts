@@ -18,13 +18,14 @@ export class PeerCommands {
 
   /**
    * Makes the local leader step down, and resolves when it no longer leads that epoch.
+   * @param aboveEpoch as for `PeerHost.stepDown`.
    * @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE, UNKNOWN_OUTCOME
    */
-  async stepDown(ensemble: EnsembleName, timeoutMs: number): Promise<void> {
+  async stepDown(ensemble: EnsembleName, timeoutMs: number, aboveEpoch = 0): Promise<void> {
     const peer = this.#peers.get(ensemble);
     if (peer === undefined) throw new QuorateError("NO_SUCH_ENSEMBLE", `${this.#node} runs no peer of ${ensemble}`);
     const { epoch } = peer.gate;
-    if (!peer.stepDown("asked by an operator"))
+    if (!peer.stepDown("asked by an operator", aboveEpoch))
       throw new QuorateError("UNAVAILABLE", `${this.#node} does not lead ${ensemble}`);
     if (await this.#waits.untilTimeout(() => peer.gate.state !== "leading" || peer.gate.epoch !== epoch, timeoutMs))
       return;

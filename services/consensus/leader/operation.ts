@@ -63,8 +63,14 @@ export type HoldCallback = (held: Held, release: () => void) => void;
 /** Queues a hold on a key: `held` gets the settled object, and exclusive use of the key. @returns false if the key's queue is full. */
 export type Hold = (key: string, deadline: number, held: HoldCallback) => boolean;
 
-/** The settled objects of several held keys, or the reason why one of them could not be settled. */
-export type HeldKeys = ReadonlyMap<string, StoredObject | null> | { readonly failed: Result };
+/** A key that could not be settled, with the reason. */
+export interface FailedKey {
+  readonly key: string;
+  readonly failed: Result;
+}
+
+/** The settled objects of several held keys, or one of them that could not be settled. */
+export type HeldKeys = ReadonlyMap<string, StoredObject | null> | FailedKey;
 
 /**
  * Holds and settles these distinct keys, and passes their objects to `use`, which must call `release` once. The holds enter all of the keys' FIFO
@@ -81,12 +87,13 @@ export function holdKeys(
   const releaseAll = (): void => {
     for (const one of releases) one();
   };
-  let failure: { readonly failed: Result } | undefined;
+  let failure: FailedKey | undefined;
   if (keys.length === 0) use(objects, releaseAll);
   for (const key of keys) {
     const take = (held: Held, release: () => void): void => {
-      if ("failed" in held) failure = held;
-      else objects.set(key, held.object);
+      if (!("failed" in held)) objects.set(key, held.object);
+      // Damage is reported in preference to other failures, because asking again does not help against it.
+      else if (failure?.failed.code !== "CORRUPT") failure = { key, failed: held.failed };
       if (releases.push(release) === keys.length) use(failure ?? objects, releaseAll);
     };
     if (!hold(key, deadline, take))

@@ -14,12 +14,12 @@ import {
   type ListedEntry,
   type SpanSum,
 } from "#machines/protocol/list";
-import { countersStart, isData } from "#machines/protocol/lock";
+import { countersStart, isData, isHoldable, toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock, ScannedKey } from "#machines/protocol/ports";
 import { afterInternalKeys, firstPlainKey } from "#machines/protocol/stored-key";
 import { type Result, steppedDown, treeDamaged, unavailable } from "../../consensus/leader/results.ts";
-import { holdAll, type Operation } from "../../consensus/leader/operation.ts";
+import { type FailedKey, holdAll, type Operation } from "../../consensus/leader/operation.ts";
 import type { PeerObjects } from "../../consensus/objects.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
@@ -100,10 +100,10 @@ export class Lists {
     const asked = readListRequest(operation.request.value);
     if (asked === null) return operation.respond(malformed);
     const [start, end] = boundsOf(operation.request.key, asked);
-    const { reverse, limit, values, unless, joined, spans } = asked;
+    const { reverse, limit, values, unless, joined, spans, locks } = asked;
     if (spans !== undefined) return this.whenIndexed(operation, () => this.#compare(operation, spans, start, end));
     this.#created ??= new InFlight();
-    const name = JSON.stringify([this.#owner, start, end, reverse, limit, values, unless, joined === true]);
+    const name = JSON.stringify([this.#owner, start, end, reverse, limit, values, unless, joined === true, locks]);
     if (this.#waiting.push({ ...asked, start, end, operation, name }) === 1) this.#nextPage();
     return undefined;
   }
@@ -204,8 +204,11 @@ export class Lists {
     if (first.isWhole) return end(first);
     if (first.keys.length >= copyWait.minKeys && this.#mayAwaitCopies(operation))
       return void this.#ports.clock.setTimer(() => this.#collect(wanted, slice, triesLeft, release), copyWait.pollMs);
-    return holdAll(this.#ports.leader.hold, first.keys, operation.deadline, (held) => {
-      if ("failed" in held) return end(held.failed);
+    // The search for a copy of a damaged key lasts until its deadline. It gets half of the time, so that its failure reaches the client.
+    const timeLeftMs = operation.deadline - this.#ports.clock.now();
+    const deadline = operation.deadline - (first.hasDamage ? timeLeftMs / 2 : 0);
+    return holdAll(this.#ports.leader.hold, first.keys, deadline, (held) => {
+      if ("failed" in held) return end(pageFailure(held));
       const page = this.#readPage(wanted, slice, held);
       if (!slice.isStale && (page.isWhole || page.next !== "")) return end(page);
       return this.#collect(wanted, slice, triesLeft - 1, release);
@@ -237,7 +240,14 @@ export class Lists {
 
   /** Reads as many keys as fit into a page. @param held the settled objects of the keys that are held. */
   #readPage(wanted: PageRequest, slice: KeySlice, held: ReadonlyMap<string, StoredObject | null>): ReadPage {
-    const page = { keys: [] as string[], entries: [] as ListedEntry[], next: "", isWhole: true, isStable: true };
+    const page = {
+      keys: [] as string[],
+      entries: [] as ListedEntry[],
+      next: "",
+      isWhole: true,
+      isStable: true,
+      hasDamage: false,
+    };
     const candidates = selected(slice, wanted);
     let bytesLeft = Math.min(maxPageBytes, this.#ports.maxReplyBytes());
     let slowKeys = 0;
@@ -263,6 +273,7 @@ export class Lists {
       taken += 1;
       if (isListed) page.keys.push(key);
       if (value !== null || object === undefined) withValue += 1;
+      page.hasDamage ||= object === undefined;
       page.isWhole &&= isSettled;
       if (!page.isWhole) continue;
       page.next = key;
@@ -297,6 +308,8 @@ interface ReadPage extends ListPage {
   readonly isWhole: boolean;
   /** Whether the page may be cached, because only a write can change it. An expiring entry or a key's pending first write prevents that. */
   readonly isStable: boolean;
+  /** Whether the local copy of one of the keys is damaged. */
+  readonly hasDamage: boolean;
 }
 
 const malformed: Result = {
@@ -307,19 +320,25 @@ const malformed: Result = {
 };
 const alwaysWritten = unavailable("the keys of the list are written to all the time; ask again");
 
+/** The failure for a damaged key carries that key, so that the client can name it and read around it. */
+function pageFailure({ key, failed }: FailedKey): Result {
+  return failed.code === "CORRUPT" ? { ...failed, value: toJsonBytes(key) } : failed;
+}
+
 /** Returns the slice's keys that the request selects, in the order of the list. */
-function selected(slice: KeySlice, { start, end, reverse }: PageRequest): ScannedKey[] {
+function selected(slice: KeySlice, { start, end, reverse, locks }: PageRequest): ScannedKey[] {
   const isInside = compareKeys(start, slice.start) <= 0 && compareKeys(slice.end, end) <= 0;
-  const keys = slice.keys().filter(({ key }) => isData(key) && (isInside || isBetween(key, start, end)));
+  const isListed = locks === true ? isHoldable : isData;
+  const keys = slice.keys().filter(({ key }) => isListed(key) && (isInside || isBetween(key, start, end)));
   return reverse ? keys.reverse() : keys;
 }
 
 /** Returns the cursor after a page that includes its whole slice. Slices end at range boundaries, so the next page starts with a whole range. */
-function behind(slice: KeySlice, { start, end, reverse }: PageRequest): string {
+function behind(slice: KeySlice, { start, end, reverse, locks }: PageRequest): string {
   if (reverse ? compareKeys(slice.start, start) <= 0 : slice.end === afterAllKeys || compareKeys(slice.end, end) >= 0)
     return "";
   const edge = reverse ? slice.start : slice.end.slice(0, -1);
-  if (isData(edge)) return edge;
+  if (isData(edge) || locks === true) return edge;
   // A cursor must not reveal the keys of locks and sessions, which sort between those of counters and those of users.
   return reverse ? countersStart + afterAllKeys : afterInternalKeys;
 }

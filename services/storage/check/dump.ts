@@ -1,6 +1,6 @@
 /** Reads the ensembles, entries and counters from a stopped node's data directory, for a dump. Does not change the directory. */
 import { QuorateError } from "#machines/protocol/errors";
-import { rootEnsemble } from "#machines/protocol/cluster-state";
+import { ensemblesIn, type Members, membersIn, rootEnsemble } from "#machines/protocol/cluster-state";
 import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#machines/protocol/commit";
 import { ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { expiryIn, valueIn } from "#machines/protocol/expiry";
@@ -20,6 +20,7 @@ import { formats, type Metadata } from "../record-codec.ts";
 import { readCheckpoint } from "../checkpoint.ts";
 import { readTail } from "../log/tail.ts";
 import type { Source } from "../recovery.ts";
+import type { Finding } from "./findings.ts";
 import { checkPromises } from "./promises.ts";
 import { openReadCopy, openTempDirectory } from "./read-copy.ts";
 import { sourceOf } from "./source.ts";
@@ -29,7 +30,10 @@ export type DumpItem =
   | { readonly ensemble: string; readonly members: readonly string[]; readonly epoch: number }
   | { readonly key: string; readonly value: Uint8Array; readonly ttlMs?: number }
   | { readonly counter: string; readonly count: number }
-  | { readonly damaged: string };
+  /** A key that is left out. `damaged` has the form of `Finding.where`. */
+  | { readonly damaged: string; readonly what: string }
+  /** A warning about data of the cluster that this directory lacks. */
+  | { readonly lacks: string };
 
 export interface Directory {
   readonly cluster: string;
@@ -75,10 +79,10 @@ function noMetadataError(dir: string): QuorateError {
   );
 }
 
-/** Whether the store has damage that can hide keys from `Directory.read`. Call this while the directory is not open. */
-export async function mayHaveLostKeys(dir: string, options?: CheckOptions): Promise<boolean> {
+/** Returns the damage that can hide keys from `Directory.read`. Call this while the directory is not open. */
+export async function findLosses(dir: string, options?: CheckOptions): Promise<readonly Finding[]> {
   const { findings } = await checkStore(dir, options);
-  return findings.some(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
+  return findings.filter(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
 }
 
 /** Returns the records of the database with those of the log's tail. The trees are left out, because a dump does not need them. */
@@ -98,12 +102,15 @@ async function* flatten(lists: AsyncIterable<ScannedRecord[]>): AsyncGenerator<S
 }
 
 async function* readAll(
-  { peers, manager }: Metadata,
+  { peers, manager, node }: Metadata,
   source: Source,
   isPreviousFormat: boolean,
 ): AsyncGenerator<DumpItem> {
   const contents = await withTail(source);
   const known = storedKnowledge(isPreviousFormat ? convertManager(manager) : manager);
+  const { state } = known;
+  const nodes = new Set((state === null ? [] : membersIn(state)).map(({ name }) => name));
+  const absent = new Set((state === null ? [] : ensemblesIn(state)).map(({ name }) => name));
   for (const [label, { record }] of peers) {
     const { id, peer } = parseLabel(label);
     const ensemble = ensembleNameOf(id);
@@ -112,13 +119,22 @@ async function* readAll(
     // Skip the root ensemble. It holds the state of this cluster, and the cluster that loads the dump creates its own.
     if (ensemble === rootEnsemble) continue;
     const { promised, fact } = record;
-    yield {
-      ensemble,
-      members: (fact.views[0] ?? []).map(nodeOf),
-      epoch: Math.max(promised.epoch, fact.epoch),
-    };
+    const members = (fact.views[0] ?? []).map(nodeOf);
+    absent.delete(ensemble);
+    for (const member of members) nodes.add(member);
+    yield { ensemble, members, epoch: Math.max(promised.epoch, fact.epoch) };
+    if (!record.trusted) yield { lacks: `the dump may lack keys of ${ensemble}, because ${node} had no complete copy` };
     yield* readEnsemble(id, contents, isPreviousFormat);
   }
+  absent.delete(rootEnsemble);
+  for (const ensemble of absent)
+    yield { lacks: `the dump lacks the ensemble ${ensemble}, of which ${node} has no copy` };
+  nodes.delete(node);
+  if (nodes.size > 0)
+    yield { lacks: `the dump lacks any write, and any key of the ring, that reached only ${[...nodes].join(", ")}` };
+  // The first release stored no list of rules.
+  const { access = [] }: Partial<Members> = state?.members ?? {};
+  if (access.length > 0) yield { lacks: "the dump lacks the cluster's access rules" };
 }
 
 /**
@@ -135,7 +151,7 @@ async function* readEnsemble(
   for await (const [stored, objectKey, record] of flatten(contents.records.scan(ensemble))) {
     const found = decodeVerified(stored, objectKey, record, contents.readValue);
     if (!found.ok) {
-      yield { damaged: `${ensemble}, key ${JSON.stringify(stored)}: ${found.what}` };
+      yield { damaged: `${ensemble}: key ${JSON.stringify(stored)}`, what: found.what };
       // Drop the commit record's write of this key, because the damaged object may be newer than that write.
       recorded.delete(stored);
       continue;

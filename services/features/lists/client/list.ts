@@ -1,7 +1,7 @@
 /** `ensemble.list`: reads a range of keys page by page, and encodes the cursors. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { decodePage, type ListPage, maxListed, openPage, type PageReader, type SpanSum } from "#machines/protocol/list";
-import { fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
+import { describeKey, fromJsonBytes, toJsonBytes } from "#machines/protocol/lock";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock } from "#machines/protocol/ports";
 import { storedKey, userKeyOf } from "#machines/protocol/stored-key";
@@ -41,6 +41,18 @@ export interface PageOptions {
   readonly unless?: string;
   readonly spans?: readonly SpanSum[];
   readonly clears?: true;
+  readonly locks?: true;
+}
+
+/** A page cannot be read, because no member that answered has an intact copy of one of its keys. */
+export class DamagedKey extends QuorateError {
+  /** The key in its stored form. */
+  readonly stored: string;
+
+  constructor(ensemble: EnsembleName, stored: string, why: string) {
+    super("CORRUPT", `list in ensemble ${ensemble}: ${describeKey(stored)}: ${why}`);
+    this.stored = stored;
+  }
 }
 
 export async function readPage(...args: Parameters<typeof requestPage>): Promise<ListPage> {
@@ -57,6 +69,8 @@ async function requestPage(
   const value = toJsonBytes({ start: startOf(range), end: range.end, joined: true, ...options });
   const command = commandOf(ensemble, "list", range.prefix, { value });
   return requests.call(command, call, (response) => {
+    const damaged = response.code === "CORRUPT" ? fromJsonBytes(response.value) : undefined;
+    if (typeof damaged === "string") throw new DamagedKey(ensemble, damaged, response.message);
     throwFailure(response, command);
     const page = openPage(response.value);
     if (page === null) throw new QuorateError("CORRUPT", "the answer is no page of a list");

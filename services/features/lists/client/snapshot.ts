@@ -18,7 +18,7 @@ import { compareKeys } from "#machines/protocol/key-order";
 import { isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import { entryOf } from "../../../rpc/values/entry.ts";
-import { readPage } from "./list.ts";
+import { DamagedKey, readPage } from "./list.ts";
 import type { CallOptions, Entry, Snapshot } from "#machines/protocol/public-types";
 import type { Requests } from "../../../rpc/requests.ts";
 import type { OpenWatches } from "../../watches/client/open-watches.ts";
@@ -52,6 +52,8 @@ export interface SnapshotSink {
   page(entries: readonly ListedEntry[]): void;
   /** A null value means that the key was deleted. */
   change(entry: ListedEntry): void;
+  /** Receives a key that the pages lack, because it is damaged. Without this method, such a key fails the snapshot with CORRUPT. */
+  damaged?(key: string): void;
 }
 
 export interface SnapshotOptions {
@@ -191,14 +193,25 @@ class SnapshotAttempt {
   async #readPages(): Promise<boolean> {
     const { requests, clock } = this.#ports;
     let renewedAtMs = clock.now();
+    // These are the damaged keys that lie ahead. A page ends before the nearest one, which is always the last that was found.
+    const damaged: string[] = [];
     for (let after = ""; ;) {
       const options = { after, reverse: false, limit: maxListed, values: true };
-      const page = await readPage(requests, this.#ensemble, allKeys, options, this.#call);
+      const range = { ...allKeys, end: damaged.at(-1) ?? "" };
+      const page = await readPage(requests, this.#ensemble, range, options, this.#call).catch((error: unknown) => {
+        if (!(error instanceof DamagedKey) || this.#sink.damaged === undefined) throw error;
+        return error;
+      });
       if (this.#error !== null) throw this.#error;
       this.hasReadPage = true;
-      this.#sink.page(page.entries);
-      if (page.next === "") return true;
-      after = page.next;
+      if (page instanceof DamagedKey) {
+        damaged.push(page.stored);
+        this.#sink.damaged?.(page.stored);
+      } else {
+        this.#sink.page(page.entries);
+        after = page.next || (damaged.pop() ?? "");
+        if (after === "") return true;
+      }
       if (clock.now() - renewedAtMs < renewMs) continue;
       if (!(await this.#awaitChanges(await this.#renew(false)))) return false;
       renewedAtMs = clock.now();

@@ -187,6 +187,11 @@ export class Replica {
     return { entries, next: last === undefined ? null : { segment: segmentAt(last.partition), key: last.key } };
   }
 
+  /** Returns the next durable records of a partition in the layout by partition. */
+  oldPage(after: VnodePosition): Promise<VnodePage> {
+    return this.#scan(after, after.partition + 1, pageRecords);
+  }
+
   whenDurable(callback: (isDurable: boolean) => void): void {
     this.#batches.whenDurable(callback);
   }
@@ -294,7 +299,7 @@ export class Replica {
 }
 
 /** An old record does not say how many replicas its key has. A partition that comes late in the key's preference list shows that there are more. */
-function replicasFor(view: RingView, partition: number, key: string): number {
+export function replicasFor(view: RingView, partition: number, key: string): number {
   const { ring } = view;
   const first = (view.rangeOf(segmentOf(key)) + 1) % ring.partitions;
   if ((partition - first + ring.partitions) % ring.partitions < defaultReplicas) return defaultReplicas;

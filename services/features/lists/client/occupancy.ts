@@ -1,0 +1,52 @@
+/** Finds out whether an ensemble holds anything, so that a restore writes only into an empty one. */
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { maxListed } from "#machines/protocol/list";
+import { countersStart, fromJsonBytes, type LockHolders, lockKey } from "#machines/protocol/lock";
+import type { CallOptions } from "#machines/protocol/public-types";
+import { afterInternalKeys } from "#machines/protocol/stored-key";
+import { commandOf, throwFailure } from "../../../rpc/command.ts";
+import type { Requests } from "../../../rpc/requests.ts";
+import { type PageOptions, readPage } from "./list.ts";
+import type { Range } from "./selector.ts";
+
+export interface Occupancy {
+  /** The stored key of an entry, a counter or a held lock; undefined if the ensemble has none. */
+  readonly key: string | undefined;
+  /** The leader's epoch. */
+  readonly epoch: number;
+}
+
+const data: Range = { prefix: "", start: countersStart, end: "" };
+/** Of the keys that can have holders, those of elections sort first. */
+const locks: Range = { prefix: "", start: lockKey("election", ""), end: afterInternalKeys };
+
+/** @param ignored a stored key that does not count. */
+export async function readOccupancy(
+  requests: Requests,
+  ensemble: EnsembleName,
+  ignored: string,
+  call: CallOptions,
+): Promise<Occupancy> {
+  async function* keysIn(range: Range, kind: Pick<PageOptions, "limit" | "locks">): AsyncGenerator<string> {
+    let after = "";
+    do {
+      const page = await readPage(requests, ensemble, range, { after, reverse: false, values: false, ...kind }, call);
+      for (const { key } of page.entries) yield key;
+      after = page.next;
+    } while (after !== "");
+  }
+  const holdersOf = (key: string): Promise<{ readonly isHeld: boolean; readonly epoch: number }> => {
+    const command = commandOf(ensemble, "holders", key);
+    return requests.call(command, call, (response) => {
+      throwFailure(response, command);
+      return { isHeld: (fromJsonBytes(response.value) as LockHolders).holders.length > 0, epoch: response.epoch };
+    });
+  };
+  // The epoch is read first, so that everything that an earlier epoch has granted is found below.
+  const { epoch } = await holdersOf(lockKey("lock", ignored));
+  for await (const key of keysIn(data, { limit: 2 })) if (key !== ignored) return { key, epoch };
+  // The record of a lock can outlast its holders' sessions.
+  for await (const key of keysIn(locks, { limit: maxListed, locks: true }))
+    if ((await holdersOf(key)).isHeld) return { key, epoch };
+  return { key: undefined, epoch };
+}
