@@ -825,7 +825,7 @@ export interface ClusterStatus {
 export interface RingOptions {
   /** The number of vnodes that store a key. Default: 3. */
   readonly n?: number;
-  /** The number of vnodes that must reply to a read, from different nodes if the cluster has that many. Default: a majority of `n`. */
+  /** The number of vnodes that must reply to a read. Default: a majority of `n`. */
   readonly r?: number;
   /** The number of vnodes that must reply to a write, from different nodes if the cluster has that many. Default: a majority of `n`. */
   readonly w?: number;

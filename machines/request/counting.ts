@@ -11,7 +11,7 @@ import type { RequestContext, RequestEvent } from "./types.ts";
 type VnodeReplyEvent = Extract<RequestEvent, { type: "reply" }>;
 type GoneEvent = Extract<RequestEvent, { type: "nodeGone" }>;
 type Lists = Pick<RequestContext, "list" | "formerList">;
-type Tally = Lists & Pick<RequestContext, "ring" | "former" | "replies" | "required" | "primaries">;
+type Tally = Lists & Pick<RequestContext, "op" | "ring" | "former" | "replies" | "required" | "primaries">;
 type Vnode = Pick<Placement, "partition" | "node">;
 
 const isSameVnode = (one: Vnode, other: Vnode): boolean => one.partition === other.partition && one.node === other.node;
@@ -49,7 +49,13 @@ function remainingIn(ring: Ring, list: readonly Placement[], tally: Tally, isHop
   }
   if (primary.length + incomplete.length === list.length) primary.push(...incomplete);
   all.push(...primary);
-  return Math.max(0, shortfall(ring, list, all, tally.required), shortfall(ring, list, primary, tally.primaries));
+  const ofAll = isWrite(tally) ? shortfall(ring, list, all, tally.required) : tally.required - all.length;
+  return Math.max(0, ofAll, shortfall(ring, list, primary, tally.primaries));
+}
+
+/** W promises disks, so it counts nodes. What a read promises follows from its primaries alone, so R counts vnodes. */
+function isWrite({ op }: Tally): boolean {
+  return op === "put" || op === "delete";
 }
 
 function remainingInBoth(context: Tally, isHopeful: boolean): number {
@@ -68,7 +74,9 @@ export function isOutOfReach(context: Tally): boolean {
 }
 
 /** How many different nodes must reply, if that is in question because several vnodes of a list are on one node. Otherwise null. */
-export function nodesNeeded({ ring, former = ring, list, formerList, required }: Tally): number | null {
+export function nodesNeeded(tally: Tally): number | null {
+  const { ring, former = ring, list, formerList } = tally;
+  const required = isWrite(tally) ? tally.required : tally.primaries;
   const sharesNode = (one: readonly Placement[]): boolean => new Set(one.map(({ node }) => node)).size < one.length;
   const needed = Math.min(required, Math.max(ownerCount(ring, list), ownerCount(former, formerList)));
   return needed > 1 && (sharesNode(list) || sharesNode(formerList)) ? needed : null;

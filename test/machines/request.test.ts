@@ -202,10 +202,19 @@ describe("a quorum counts nodes (RING.md)", () => {
     ["one former node, while two become three", { ring: three, former: two }, ["n1", "n3"], "outOfReach"],
   ])("%s", (_, parts, live, outcome) => {
     const dead = ["n1", "n2", "n3", "n4", "n5"].filter((node) => !live.includes(node));
-    for (const op of ["put", "get"] as const)
+    for (const op of ["put", "delete"] as const)
       for (const down of [[], dead])
         for (let first = 0; first < 6; first += 1)
           expect(outcomeWith(live, { ...parts, op, down, first })).toBe(outcome);
+  });
+
+  it("a read counts nodes only among its primaries", () => {
+    for (let first = 0; first < 6; first += 1) {
+      const read = (live: string[], parts: Partial<RequestInput>) => outcomeWith(live, { ...parts, op: "get", first });
+      expect(read(["n1"], { ring: two })).toBe("outOfReach");
+      expect(read(["n1"], { ring: three, primaries: 0 })).toBe("met");
+      expect(read(["n1", "n2"], { ring: three, required: 3, primaries: 1 })).toBe("met");
+    }
   });
 
   it("asks a node that is taken for down, where fallbacks would leave too few nodes", () => {

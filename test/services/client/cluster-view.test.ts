@@ -11,6 +11,10 @@ describe("status, ensembles, leader", () => {
     const call = outcomeOf(cluster.client.status());
     await cluster.clock.advance(300);
     expect(call.value).toEqual({
+      health: expect.objectContaining({
+        healthy: false,
+        problems: [{ kind: "node-down", node: "n3", message: "node n3 does not answer" }],
+      }),
       cluster: "c",
       enabled: true,
       nodes: ["n1", "n2", "n3"],

@@ -259,7 +259,7 @@ describe("a node that is down", () => {
     await cluster.result(ring.put("k", "v", { w: 3 }));
     for (const name of names.slice(1)) cluster.kill(name);
     for (const key of ["a", "b", "c", "d", "e", "f"]) {
-      for (const counts of [{}, { pr: 0, pw: 0 }]) {
+      for (const counts of [{}, { pw: 0 }]) {
         expect((await failure(ring.put(key, "v", counts))).message).toContain("from 2 different nodes (down: n2");
         expect((await failure(ring.read(key, counts))).code).toBe("UNAVAILABLE");
       }
