@@ -265,6 +265,8 @@ export interface Storage {
    * @param hasRemoved the caller has just removed its last objects.
    */
   release?(ensemble: EnsembleName, hasRemoved: boolean): Promise<void>;
+  /** Frees the disk space of replaced and deleted values, for as long as the disk is nearly full. It does nothing while the store is closed. */
+  reclaim?(): Promise<void>;
   /** Resolves when the batch is durable. @throws the disk's error, after which the node stops serving. */
   commit(batch: WriteBatch): Promise<void>;
   close(): Promise<void>;

@@ -64,5 +64,7 @@ export interface VnodeStore {
    * may have been overwritten by the time the caller gets it.
    */
   scan(after: VnodePosition, end: number, limit: number): Promise<VnodePage>;
+  /** See `Storage.reclaim`. */
+  reclaim?(): Promise<void>;
   close(): Promise<void>;
 }

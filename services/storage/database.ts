@@ -14,6 +14,15 @@ export interface DatabaseBatch {
   write(): Promise<void>;
 }
 
+export interface CompactionLimits {
+  /** The live data that one step compacts. */
+  readonly sliceBytes: number;
+  /** A database with more live data than this is left alone, because the disk may have no room for a step's output. */
+  readonly maxLiveBytes: number;
+  /** Asked before each step. */
+  isWanted(): boolean;
+}
+
 export interface Database {
   /** A record that cannot be read is returned as an empty one, which no decoder accepts. */
   get(key: Buffer): Buffer | undefined;
@@ -25,6 +34,8 @@ export interface Database {
   batch(): DatabaseBatch;
   /** Frees the space of the deleted records in a range, if the database can. */
   compact(range: Range): Promise<void>;
+  /** Frees the space of all replaced and deleted records, if the database can. @returns false if the limits have ended the work early. */
+  compactAll?(limits: CompactionLimits): Promise<boolean>;
   /** Yields to the event loop. Long loops call this periodically. */
   pause(): Promise<void>;
   close(): Promise<void>;

@@ -30,4 +30,6 @@ export interface Disk {
   openDatabase(isKnown: boolean, wasClosed: boolean): Promise<OpenedDatabase>;
   /** Implements `Storage.spill`. */
   spill(bytes: Uint8Array): SpillHandle | null;
+  /** Frees the disk space of all spilled bytes. */
+  dropSpilled?(): void;
 }

@@ -1,16 +1,11 @@
 /** Implements the store's `Database` with a database of the Level family. */
-import type { AbstractLevel } from "abstract-level";
 import { QuorateError } from "#machines/protocol/errors";
-import type { Database, DatabaseBatch, Range } from "./database.ts";
+import type { CompactionLimits, Database, DatabaseBatch, Range } from "./database.ts";
 import { isCorruption } from "./level-db.ts";
+import { type AnyLevel, type Compactable, compactInSlices } from "./leveldb/sliced-compaction.ts";
 import { nodeFiles } from "./node-files.ts";
 
-export type AnyLevel = AbstractLevel<string | Buffer | Uint8Array, unknown, unknown>;
-
-/** A method of classic-level that `abstract-level` does not declare. */
-interface Compactable {
-  compactRange?(start: Buffer, end: Buffer, options: object): Promise<void>;
-}
+export type { AnyLevel };
 
 const binary = { keyEncoding: "buffer", valueEncoding: "buffer" };
 const synced = { sync: true } as object;
@@ -89,6 +84,10 @@ export class LevelDatabase implements Database {
     for (const key of [Buffer.concat([gte, lastKey]), gte.subarray(0, -1)]) batch.del(key);
     await batch.write();
     await this.#level.compactRange?.(gte, lt, binary);
+  }
+
+  compactAll(limits: CompactionLimits): Promise<boolean> {
+    return compactInSlices(this.#level, limits);
   }
 
   pause(): Promise<void> {

@@ -7,8 +7,9 @@ import { crc32 } from "node:zlib";
 import type { Level } from "level";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Files } from "./files.ts";
-import { type Damage, findDamage, salvage } from "./leveldb/salvage.ts";
+import { type Damage, findDamage, removeUnfinishedTables, salvage } from "./leveldb/salvage.ts";
 import { orUndo } from "./run-all.ts";
+import type { LevelSizes } from "./space/sizes.ts";
 
 export type Db = Level<Buffer, Buffer>;
 
@@ -29,13 +30,14 @@ interface LevelError {
 }
 
 /** @throws LevelDB's error, which `classifyOpenError` interprets. */
-export async function openLevel(path: string, createIfMissing: boolean): Promise<Db> {
+export async function openLevel(path: string, createIfMissing: boolean, sizes: LevelSizes = {}): Promise<Db> {
   const db: Db = new (await loadLevel())<Buffer, Buffer>(path, {
     keyEncoding: "buffer",
     valueEncoding: "buffer",
     createIfMissing,
     // Values are opaque bytes, and uncompressed tables can be verified without a decompressor.
     compression: false,
+    ...sizes,
   });
   await db.open();
   withoutHeldSnapshots(db);
@@ -101,25 +103,34 @@ export async function openDb(
   owner: () => Promise<string>,
   isCommit: (key: Buffer) => boolean = () => true,
   checksTables = true,
+  sizes: LevelSizes = {},
 ): Promise<OpenedDb> {
   if (known) await finishReplacing(files, path);
   const damage = known ? await findDamage(files, path, isCommit, checksTables) : undefined;
   if (damage !== undefined) {
     // A file that another process is still writing looks damaged, so check the lock first.
     await refuseIfLocked(path, owner);
-    return replace(files, path, owner, { ...damage, what: `the object store is damaged (${damage.what})` });
+    return replace(files, path, owner, { ...damage, what: `the object store is damaged (${damage.what})` }, sizes);
   }
   const marked = await readDamageMarker(files, path);
+  const open = (): Promise<Db> => openLevel(path, !known, sizes);
+  const openWithMoreRoom = async (error: unknown): Promise<Db> => {
+    const isFull = known && /No space left|quota exceeded/i.test(classifyOpenError(error).text);
+    if (isFull && (await removeUnfinishedTables(files, path))) return open();
+    throw error;
+  };
   try {
-    return { db: await openLevel(path, !known), lost: marked?.what, isBlockDamage: marked?.isBlockDamage === true };
+    return {
+      db: await open().catch(openWithMoreRoom),
+      lost: marked?.what,
+      isBlockDamage: marked?.isBlockDamage === true,
+    };
   } catch (error) {
     const { locked, gone, text } = classifyOpenError(error);
     if (locked) throw await lockedError(path, error, owner);
     if (!gone) throw new QuorateError("CONFIG", `${path} cannot be opened: ${text}`, { cause: error });
-    return replace(files, path, owner, {
-      what: `the object store could not be opened (${text})`,
-      isBlockDamage: false,
-    });
+    const what = `the object store could not be opened (${text})`;
+    return replace(files, path, owner, { what, isBlockDamage: false }, sizes);
   }
 }
 
@@ -166,6 +177,7 @@ async function replace(
   path: string,
   owner: () => Promise<string>,
   { what: lost, isBlockDamage }: Damage,
+  sizes: LevelSizes,
 ): Promise<OpenedDb> {
   const [salvaged, aside] = [salvagedPath(path), `${path}.damaged`];
   await refuseIfLocked(salvaged, owner);
@@ -179,7 +191,7 @@ async function replace(
     await files.syncDirectory(dirname(path));
   }
   await finishReplacing(files, path);
-  return { db: await openLevel(path, false), lost, isBlockDamage };
+  return { db: await openLevel(path, false, sizes), lost, isBlockDamage };
 }
 
 /** Creates a new store at `salvaged` from the valid records of the store at `path`. */

@@ -12,6 +12,7 @@ import { describeTableDamage, readLiveTables } from "./leveldb/salvage.ts";
 import { type DirectoryLock, readOwner } from "./lock/directory-lock.ts";
 import { runAll } from "./run-all.ts";
 import { ScratchFile } from "./scratch-file.ts";
+import { levelSizesFor } from "./space/sizes.ts";
 import type { StorageOptions } from "./storage-options.ts";
 
 /** Up to this many LevelDB tables are verified before each open, which takes a few milliseconds for each. */
@@ -58,11 +59,12 @@ export class NodeDisk implements Disk {
   }
 
   async openDatabase(isKnown: boolean, wasClosed: boolean): Promise<OpenedDatabase> {
-    const { dir, files, backend } = this.#options;
+    const { dir, files, backend, space } = this.#options;
     if (backend !== undefined) return { db: await openBackend(backend, dir, isKnown) };
     const path = `${dir}/objects`;
     const isDeferred = wasClosed && ((await readLiveTables(files, path))?.size ?? 0) > tablesAtOnce;
-    const { db, ...damage } = await openDb(files, path, isKnown, () => readOwner(dir), isChainKey, !isDeferred);
+    const owner = (): Promise<string> => readOwner(dir);
+    const { db, ...damage } = await openDb(files, path, isKnown, owner, isChainKey, !isDeferred, levelSizesFor(space));
     return {
       ...damage,
       db: new LevelDatabase(db, path),
@@ -73,5 +75,9 @@ export class NodeDisk implements Disk {
 
   spill(bytes: Uint8Array): SpillHandle | null {
     return this.#scratch.spill(bytes);
+  }
+
+  dropSpilled(): void {
+    this.#scratch.close();
   }
 }

@@ -41,14 +41,14 @@ export function openStorage(options: OpenStorageOptions): Store {
   return new Store(disk, options);
 }
 
-export interface OpenVnodesOptions extends Pick<OpenStorageOptions, "backend" | "files" | "lock"> {
+export interface OpenVnodesOptions extends Pick<OpenStorageOptions, "backend" | "files" | "lock" | "space"> {
   /** The node's data directory. The `level` backend stores the vnodes in its subdirectory `ring/`. */
   readonly dir: string;
   readonly onLost: (what: string) => void;
 }
 
 /** Creates the store of a node's vnodes, without opening it. */
-export function openVnodes({ backend, dir, files = nodeFiles, lock, onLost }: OpenVnodesOptions): VnodeStore {
+export function openVnodes({ backend, dir, files = nodeFiles, lock, space, onLost }: OpenVnodesOptions): VnodeStore {
   if (backend === "memory") return new MemoryVnodeStore();
-  return new LevelVnodeStore({ dir: `${dir}/ring`, files, lock, onLost });
+  return new LevelVnodeStore({ dir: `${dir}/ring`, files, lock, space, onLost });
 }

@@ -1,5 +1,6 @@
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
+import type { DiskSpace } from "./space/disk-space.ts";
 
 /** An event that a store reports for the log. `what` is a human-readable description. */
 export interface StorageEvent {
@@ -45,5 +46,7 @@ export interface StorageOptions {
   /** Starts the scrub after each open. Without a clock, only a call of `Store.scrub` does. */
   readonly clock?: Clock | undefined;
   readonly tuning?: Partial<Tuning> | undefined;
+  /** The gauge of the file system, which the store tells about its writes. */
+  readonly space?: DiskSpace | undefined;
   readonly onEvent?: ((event: StorageEvent) => void) | undefined;
 }

@@ -34,8 +34,10 @@ import { damagedTree, scannedKey } from "./object-codec.ts";
 import { Overlay } from "./overlay.ts";
 import { PeerRecords } from "./peer-records.ts";
 import { orUndo, runAll } from "./run-all.ts";
+import { diskBytesOf } from "./space/disk-space.ts";
+import { tuningFor } from "./space/sizes.ts";
 import { closedName, start, type Started } from "./startup.ts";
-import { defaultTuning, type StorageOptions } from "./storage-options.ts";
+import type { StorageOptions } from "./storage-options.ts";
 import { segmentOf } from "./tree/shape.ts";
 import type { Tree } from "./tree/tree.ts";
 import { Upkeep } from "./upkeep.ts";
@@ -56,6 +58,8 @@ interface Opened extends Started {
   readonly orphans: Map<EnsembleName, readonly string[]>;
   /** The number of running calls of `verify`. */
   verifying: number;
+  /** False if nothing was committed since `reclaim` freed all that it could. */
+  mayHaveGarbage: boolean;
   filesChecked: Promise<void> | undefined;
 }
 
@@ -77,7 +81,7 @@ export class Store implements Storage {
   async open(watcher?: StorageWatcher): Promise<OpenReport> {
     invariant(this.#opened === undefined, "a store is opened once");
     const closers = [await this.#disk.lock()] as (() => Promise<unknown>)[];
-    const tuning = { ...defaultTuning, ...this.#options.tuning };
+    const tuning = { ...tuningFor(this.#options.space), ...this.#options.tuning };
     let opened: Opened | undefined;
     const begin = (): Promise<Started> =>
       start({
@@ -96,7 +100,7 @@ export class Store implements Storage {
       failed: (error) => this.#options.onEvent?.({ type: "compactionFailed", what: String(error) }),
     });
     const state = { overlay: new Overlay(), orphans: new Map(), verifying: 0, filesChecked: undefined };
-    this.#opened = opened = { ...started, ...state, upkeep, watcher };
+    this.#opened = opened = { ...started, ...state, upkeep, watcher, mayHaveGarbage: true };
     [this.#peers, this.#closers] = [started.peers, closers];
     upkeep.schedule();
     const { clock } = this.#options;
@@ -135,7 +139,11 @@ export class Store implements Storage {
   }
 
   spill(bytes: Uint8Array): SpillHandle | null {
-    return this.#opened === undefined ? null : this.#disk.spill(bytes);
+    const { space } = this.#options;
+    if (this.#opened === undefined || space?.isTight === true) return null;
+    const handle = this.#disk.spill(bytes);
+    space?.wrote(bytes.length);
+    return handle;
   }
 
   hasDamage(ensemble: EnsembleName): boolean {
@@ -209,8 +217,25 @@ export class Store implements Storage {
     await this.#requireOpen().upkeep.release(ensemble, hasRemoved);
   }
 
+  async reclaim(): Promise<void> {
+    const [opened, { space }] = [this.#opened, this.#options];
+    if (opened === undefined || space === undefined) return;
+    this.#disk.dropSpilled?.();
+    if (!opened.mayHaveGarbage) return;
+    opened.mayHaveGarbage = false;
+    try {
+      if (!(await opened.upkeep.reclaim(space))) opened.mayHaveGarbage = true;
+    } catch (error) {
+      if (this.#opened === opened) throw error;
+    }
+  }
+
   async commit(batch: WriteBatch): Promise<void> {
-    await this.#commit(this.#requireOpen(), batch);
+    const opened = this.#requireOpen();
+    await this.#commit(opened, batch);
+    if (batch.objects.length + batch.removed.length === 0) return;
+    opened.mayHaveGarbage = true;
+    this.#options.space?.wrote(bytesOf(batch));
   }
 
   async close(): Promise<void> {
@@ -279,6 +304,13 @@ export class Store implements Storage {
 }
 
 const closedError = (): QuorateError => new QuorateError("CLOSED", "the store is not open");
+
+function bytesOf({ objects, removed }: WriteBatch): number {
+  let bytes = 0;
+  for (const { object } of objects) bytes += diskBytesOf(object.key, object.value);
+  for (const { key } of removed) bytes += diskBytesOf(key, null);
+  return bytes;
+}
 
 function orphansOf({ orphans }: Opened, dropped: NonNullable<WriteBatch["dropped"]>): WriteBatch["removed"] {
   const places = new Set(dropped.map(({ ensemble, segment }) => `${ensemble}/${segment}`));

@@ -7,6 +7,8 @@ import { type Contents, forgetUsage } from "./contents.ts";
 import { clearRange, rangeOf } from "./database.ts";
 import { decodeVerified, objectPrefix, placeIn, uncheckedPlaceIn } from "./object-codec.ts";
 import type { ScannedRecord } from "./object-records.ts";
+import type { DiskSpace } from "./space/disk-space.ts";
+import { compactionLimitsFor } from "./space/sizes.ts";
 import type { Tuning } from "./storage-options.ts";
 import { isZero } from "./tree/hashes.ts";
 import { Usage } from "./usage.ts";
@@ -14,6 +16,17 @@ import type { Writer } from "./writer.ts";
 
 /** Values are moved and verified in steps of about this many bytes, so that commits can run in between. */
 const stepBytes = 2 ** 20;
+/** On a nearly full disk, a log file is compacted if it has at least this share of garbage. */
+const minGarbageShare = 1 / 64;
+/** The values that such a compaction copies at a time may take this share of the free space. */
+const maxUsedShare = 7 / 8;
+
+/** A log file that a compaction may remove. */
+interface OldFile {
+  readonly file: number;
+  readonly bytes: number;
+  readonly liveBytes: number;
+}
 
 export interface UpkeepPorts {
   readonly contents: Contents;
@@ -90,6 +103,19 @@ export class Upkeep {
     });
   }
 
+  /** Implements `Storage.reclaim`. @returns false if it may have left garbage. */
+  reclaim(space: DiskSpace): Promise<boolean> {
+    const { contents, writer } = this.#ports;
+    const isWanted = (): boolean => !this.#isStopped && space.isTight;
+    return this.#run(async () => {
+      await this.#countAll();
+      if (contents.records.recentKeys > 0) await writer.checkpoint();
+      await this.#packLog(space, isWanted);
+      const limits = compactionLimitsFor(space, () => !this.#isStopped);
+      return isWanted() && (await contents.db.compactAll?.(limits)) !== false;
+    });
+  }
+
   #run<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#queue.then(() => (this.#throwIfStopped(), work()));
     this.#queue = done.catch(() => undefined);
@@ -126,22 +152,52 @@ export class Upkeep {
    * @param isUrgent an ensemble was deleted, so any amount of garbage is worth a compaction.
    */
   async #compact(isUrgent: boolean): Promise<void> {
-    const { contents, writer, tuning } = this.#ports;
-    const live = writer.liveBytes();
-    const sparse = new Set<number>();
-    let garbage = 0;
-    for (const [file, bytes] of writer.kept) {
-      const used = live?.get(file) ?? bytes;
-      const isSparse = used < Math.max(bytes, isUrgent ? tuning.checkpointBytes / 4 : 0) / 2;
-      if (live === undefined || file >= writer.checkpointedFile || !isSparse || this.#tried.has(file)) continue;
-      sparse.add(file);
-      garbage += bytes - used;
-    }
+    const { contents, tuning } = this.#ports;
+    const minBytes = isUrgent ? tuning.checkpointBytes / 4 : 0;
+    const files = this.#oldFiles().filter(({ bytes, liveBytes }) => liveBytes < Math.max(bytes, minBytes) / 2);
+    const sparse = new Set(files.map(({ file }) => file));
     const ensembles = this.#ensemblesWith((file) => sparse.has(file));
     const dataBytes = ensembles.reduce((sum, ensemble) => sum + contents.of(ensemble).usage.bytes, 0);
-    if (sparse.size === 0 || (!isUrgent && garbage <= Math.max(2 * tuning.checkpointBytes, dataBytes / 2))) return;
+    const isWorthwhile = isUrgent || garbageIn(files) > Math.max(2 * tuning.checkpointBytes, dataBytes / 2);
+    if (sparse.size > 0 && isWorthwhile) await this.#moveValues(sparse);
+  }
+
+  /** Compacts the log files with the largest share of garbage, a few at a time, because their values take twice their space until the checkpoint. */
+  async #packLog(space: DiskSpace, isWanted: () => boolean): Promise<void> {
+    const { writer, tuning } = this.#ports;
+    const firstNewFile = writer.checkpointedFile;
+    for (space.measure(); isWanted(); space.measure()) {
+      const before = this.#oldFiles();
+      const roomBytes = (space.size?.freeBytes ?? 0) * maxUsedShare;
+      const candidates = before
+        .filter(({ file, bytes, liveBytes }) => file < firstNewFile && liveBytes <= bytes * (1 - minGarbageShare))
+        .filter(({ liveBytes }) => liveBytes <= roomBytes)
+        .sort((one, other) => one.liveBytes / one.bytes - other.liveBytes / other.bytes);
+      const maxBytes = Math.min(roomBytes, tuning.checkpointBytes);
+      let movedBytes = 0;
+      const files = candidates.filter(({ liveBytes }, at) => (movedBytes += liveBytes) <= maxBytes || at === 0);
+      if (files.length === 0) return;
+      await this.#moveValues(new Set(files.map(({ file }) => file)));
+      // The indexes of frames count as garbage, but a compaction writes them again. If it has gained little, the remaining files are no better.
+      if (garbageIn(before) - garbageIn(this.#oldFiles()) < garbageIn(files) / 8) return;
+    }
+  }
+
+  /** Lists no file while the objects of any ensemble are not counted. */
+  #oldFiles(): OldFile[] {
+    const { writer } = this.#ports;
+    const live = writer.liveBytes();
+    if (live === undefined) return [];
+    return [...writer.kept]
+      .filter(([file]) => file < writer.checkpointedFile && !this.#tried.has(file))
+      .map(([file, bytes]) => ({ file, bytes, liveBytes: live.get(file) ?? bytes }));
+  }
+
+  /** Commits the live values of these files again, and takes the checkpoint that removes the files. */
+  async #moveValues(sparse: ReadonlySet<number>): Promise<void> {
+    const { contents, writer } = this.#ports;
     for (const file of sparse) this.#tried.add(file);
-    for (const ensemble of ensembles)
+    for (const ensemble of this.#ensemblesWith((file) => sparse.has(file)))
       for await (const step of this.#largeValues(ensemble, (file) => sparse.has(file))) {
         const objects = step.flatMap((one): { ensemble: EnsembleName; object: StoredObject }[] => {
           const read = this.#isCurrent(ensemble, one) ? contents.readStored(ensemble, one[0]) : undefined;
@@ -183,4 +239,8 @@ export class Upkeep {
     this.#throwIfStopped();
     yield step;
   }
+}
+
+function garbageIn(files: readonly OldFile[]): number {
+  return files.reduce((sum, { bytes, liveBytes }) => sum + bytes - liveBytes, 0);
 }

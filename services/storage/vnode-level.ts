@@ -18,9 +18,12 @@ import {
 import type { Files } from "./files.ts";
 import { type Db, clearDamageMarker, isCorruption, openDb } from "./level-db.ts";
 import { FolderSync } from "./leveldb/folder-sync.ts";
+import { type AnyLevel, compactInSlices } from "./leveldb/sliced-compaction.ts";
 import { DirectoryLock } from "./lock/directory-lock.ts";
 import type { Release } from "./lock/host-lock.ts";
 import { orUndo, runAll } from "./run-all.ts";
+import { type DiskSpace, diskBytesOf } from "./space/disk-space.ts";
+import { compactionLimitsFor, levelSizesFor } from "./space/sizes.ts";
 import { decodeEntry, encodeEntry, parseVnodeKey, vnodeKey } from "./vnode-codec.ts";
 import { PendingWrites } from "./vnode-pending.ts";
 
@@ -29,6 +32,8 @@ export interface LevelVnodeOptions {
   readonly files: Files;
   /** The lock of the data directory, which is the parent of `dir`. By default the store creates its own. */
   readonly lock?: DirectoryLock | undefined;
+  /** The gauge of the file system, which the store tells about its writes. */
+  readonly space?: DiskSpace | undefined;
   /** Called with a description when a damaged store was replaced. */
   readonly onLost: (what: string) => void;
 }
@@ -42,6 +47,9 @@ export class LevelVnodeStore implements VnodeStore {
   #db: Db | undefined;
   #tail: Promise<void> = Promise.resolve();
   #failure: { readonly error: unknown } | undefined;
+  /** False if nothing was committed since `reclaim` freed all that it could. */
+  #mayHaveGarbage = true;
+  #reclaiming: Promise<unknown> = Promise.resolve();
 
   constructor(options: LevelVnodeOptions) {
     this.#options = options;
@@ -60,10 +68,10 @@ export class LevelVnodeStore implements VnodeStore {
     this.#pending.clear();
     this.#failure = undefined;
     this.#tail = Promise.resolve();
-    const { dir, files, onLost } = this.#options;
+    const { dir, files, space, onLost } = this.#options;
     const isKnown = (await files.list(dir)).length > 0;
     if (!isKnown) await files.makeDirectory(dir);
-    const { db, lost } = await openDb(files, dir, isKnown, async () => "");
+    const { db, lost } = await openDb(files, dir, isKnown, async () => "", undefined, true, levelSizesFor(space));
     const prepare = async (): Promise<void> => {
       // Each open renames `CURRENT` without a sync. The parent is synced too, because a start may have crashed right after it created `dir`.
       await Promise.all([this.#folder.sync(), files.syncDirectory(dirname(dir))]);
@@ -97,6 +105,18 @@ export class LevelVnodeStore implements VnodeStore {
     this.#tail = done.catch(() => undefined);
     await done;
     this.#pending.markDurable(writes);
+    this.#mayHaveGarbage = true;
+    this.#options.space?.wrote(writes.reduce((sum, { key, entry }) => sum + diskBytesOf(key, entry?.value ?? null), 0));
+  }
+
+  async reclaim(): Promise<void> {
+    const [db, { space }] = [this.#db, this.#options];
+    if (db === undefined || space === undefined || !this.#mayHaveGarbage) return;
+    this.#mayHaveGarbage = false;
+    const limits = compactionLimitsFor(space, () => this.#db === db);
+    const done = compactInSlices(db as object as AnyLevel, limits);
+    this.#reclaiming = done.catch(() => undefined);
+    if (!(await done)) this.#mayHaveGarbage = true;
   }
 
   async scan(after: VnodePosition, end: number, limit: number): Promise<VnodePage> {
@@ -124,7 +144,7 @@ export class LevelVnodeStore implements VnodeStore {
     if (db === undefined) return;
     this.#db = undefined;
     const release = this.#release;
-    await runAll([() => this.#tail, () => db.close(), async () => release?.()]);
+    await runAll([() => this.#tail, () => this.#reclaiming, () => db.close(), async () => release?.()]);
   }
 
   async #write(db: Db, writes: readonly VnodeWrite[]): Promise<void> {

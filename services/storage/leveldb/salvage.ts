@@ -99,6 +99,20 @@ export async function readLiveTables(files: Files, dir: string): Promise<Set<num
   return manifest === undefined ? undefined : liveTables(manifest);
 }
 
+/**
+ * Removes the tables that the manifest does not list, which an interrupted compaction has left. LevelDB removes them only after a successful open,
+ * and on a full disk the open needs their space. The database must be closed, and must have no damage.
+ * @returns whether there were any.
+ */
+export async function removeUnfinishedTables(files: Files, dir: string): Promise<boolean> {
+  const live = await readLiveTables(files, dir);
+  const isUnfinished = (name: string): boolean =>
+    tableName.test(name) && live?.has(Number.parseInt(name, 10)) === false;
+  const names = (await files.list(dir)).filter(isUnfinished);
+  for (const name of names) await files.remove(`${dir}/${name}`);
+  return names.length > 0;
+}
+
 /** Receives the salvaged records. */
 export interface SalvageTarget {
   /** Whether to accept a write that comes from a damaged block. */
