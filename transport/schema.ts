@@ -111,6 +111,7 @@ const peerStatus = f.tuple<PeerStatus>({
   serving: f.bool,
   views: f.views,
   size: f.optional(f.tuple<EnsembleSize>({ keys: f.uint, tombstones: f.uint, bytes: f.uint })),
+  isChanging: f.optional(f.bool),
 });
 
 const leaderChange = f.tuple<LeaderChange>({

@@ -130,9 +130,7 @@ const exchangeSetup = base.extend({
     noteNoQuorum: assign(({ context }) => ({
       reason: context.input.sync ? "no quorum of trusted members answered" : "the leader does not serve yet",
     })),
-    noteMissing: assign(({ context }) => ({
-      reason: `${context.peers[0] ?? "a peer"} lost an object that its tree lists`,
-    })),
+    noteMissing: assign(({ context }) => ({ reason: steps.missingReason(context) })),
     noteDeleted: assign(({ context }) => ({ deleted: context.deleted + context.surplus.length, surplus: [] })),
     beginPeer: assign(({ context }) => steps.beginPeer(context)),
     takeQuestion: assign(({ context }) => steps.takeQuestion(context)),

@@ -59,6 +59,11 @@ export function isObjects(body: ReplyBody): body is Extract<ReplyBody, { kind: "
   return body.kind === "objects" && body.trusted;
 }
 
+/** The reason of a failure at an object that the peer being compared cannot read. */
+export function missingReason({ peers }: ExchangeContext): string {
+  return `${peers[0] ?? "a peer"} lost an object that its tree lists`;
+}
+
 /** The pages of an answer, when they are of the level that was asked for, and no more of them. */
 export function pagesIn({ question }: ExchangeContext, body: ReplyBody): TreeAnswer | null {
   if (question === null) return null;

@@ -315,6 +315,8 @@ export interface PeerStatus {
   readonly views: Views;
   /** The size of this peer's copy. Absent while it is being counted, and if the node is too old to report it. */
   readonly size?: EnsembleSize;
+  /** Whether a change of members is under way, also one that is only proposed. Absent if the node is too old to report it. */
+  readonly isChanging?: boolean | undefined;
 }
 
 export interface Located {

@@ -237,11 +237,12 @@ export interface QuorateNode {
   ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
   /**
    * Deletes an ensemble. Its members delete their copies in the background. A new ensemble needs `reuseName` to take its name.
+   * Stop its writers first: a majority of members that is cut off from the cluster goes on acknowledging writes, and these are lost.
    * @throws QuorateError NOT_ENABLED, NO_SUCH_ENSEMBLE, UNAVAILABLE, UNKNOWN_OUTCOME.
    */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   /**
-   * Adds and removes replicas of an ensemble. Resolves when quorums consist of the new members only. The default timeout is 60,000 ms.
+   * Adds and removes replicas of an ensemble. Resolves when each running new member has the data. See `AdminClient.updateMembers` for details.
    * @throws QuorateError NOT_ENABLED, NO_SUCH_ENSEMBLE, NOT_IN_CLUSTER, ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS, UNAVAILABLE,
    * UNKNOWN_OUTCOME.
    */
@@ -939,12 +940,15 @@ export interface AdminClient {
   ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
   /**
    * Deletes an ensemble. Its members delete their copies in the background. A new ensemble needs `reuseName` to take its name.
+   * Stop its writers first: a majority of members that is cut off from the cluster goes on acknowledging writes, and these are lost.
    * @throws QuorateError NO_SUCH_ENSEMBLE
    */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   /**
-   * Adds and removes replicas of an ensemble. The default timeout is 60,000 ms.
-   * @throws QuorateError NO_SUCH_ENSEMBLE, NOT_IN_CLUSTER, ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS.
+   * Adds and removes replicas of an ensemble. No replica is removed before the new ones have a full copy. Resolves when each running new member has
+   * the data. Without `timeoutMs`, it waits as long as the copy takes.
+   * @throws QuorateError NO_SUCH_ENSEMBLE, NOT_IN_CLUSTER, ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS; UNAVAILABLE if the change was abandoned,
+   * because a new member did not respond; UNKNOWN_OUTCOME at the timeout, after which the change goes on.
    * @example
    * await client.admin.updateMembers("orders", [{ add: "n4" }, { remove: "n1" }]);
    */

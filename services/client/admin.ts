@@ -4,16 +4,19 @@
  */
 import { type AccessRule, patternOf } from "#machines/protocol/access";
 import { rootEnsemble } from "#machines/protocol/cluster-state";
-import { QuorateError } from "#machines/protocol/errors";
+import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { type AdminDone, type AdminParts, adminRequest } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "#machines/protocol/public-types";
 import type { Sighting } from "#machines/protocol/root-operations";
 import { isRingStillMoving, ringStillMoving } from "#machines/protocol/ring-status";
+import type { ViewChange } from "#machines/protocol/views";
+import { changeMembers } from "../cluster/change-members.ts";
 import { checkName, checkOptions } from "../rpc/arguments.ts";
 import { checkChanges, checkNewEnsemble, checkRights, moveTimeoutMs } from "../cluster/cluster-arguments.ts";
 import { currentLeader } from "./cluster-view.ts";
+import { ensemblesOn, isCopying } from "./removal-progress.ts";
 import type { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { ensureEnsemble } from "../cluster/ensure-ensemble.ts";
 import * as callErrors from "../rpc/call-errors.ts";
@@ -24,6 +27,8 @@ import { commonFeatures, membershipIn, type Discovery, type SurveyReplies } from
 const graceMs = 500;
 /** A move counts as stuck only after this many surveys, because a busy node can miss one. */
 const stuckSurveys = 5;
+/** The codes with which a removal ends at its timeout. */
+const timeoutCodes: readonly ErrorCode[] = ["CHANGE_IN_PROGRESS", "UNKNOWN_OUTCOME", "UNAVAILABLE", "TIMEOUT"];
 
 export interface AdminPorts {
   readonly bus: Bus;
@@ -60,16 +65,7 @@ export class Admin {
     },
     remove: async (node, options) => {
       checkName("the node", node);
-      const timeoutMs = checkOptions(options, moveTimeoutMs);
-      for (;;) {
-        try {
-          return void (await this.#requestViaMember({ command: "remove", node }, { ...options, timeoutMs }, node));
-        } catch (error) {
-          // The time for a move grows with the ring's data, so the default timeout ends only a removal that is stuck.
-          if (options?.timeoutMs !== undefined || !isRingStillMoving(error)) throw error;
-          await this.#checkMove(node, options);
-        }
-      }
+      await this.#remove(node, options);
     },
     createEnsemble: async (ensemble, config, options) => {
       checkName("the ensemble", ensemble);
@@ -93,9 +89,10 @@ export class Admin {
     },
     updateMembers: async (ensemble, changes, options) => {
       checkName("the ensemble", ensemble);
-      const { add, remove } = splitChanges(changes);
-      const timeoutMs = checkOptions(options, moveTimeoutMs);
-      await this.#requestViaMember({ command: "updateMembers", ensemble, add, remove }, { ...options, timeoutMs });
+      const { clock, discovery } = this.#ports;
+      const send = (some: readonly ViewChange[], call: CallOptions): Promise<string> =>
+        this.#requestViaMember({ command: "updateMembers", ensemble, ...splitChanges(some) }, call);
+      await changeMembers({ clock, discovery, send }, ensemble, checkChanges(changes).map(asViewChange), options);
     },
     recover: async (ensemble, node, options) => {
       checkName("the ensemble", ensemble);
@@ -158,6 +155,37 @@ export class Admin {
 
   #timeout(options: CallOptions | undefined): number {
     return checkOptions(options, this.#ports.timeoutMs);
+  }
+
+  /** The time for a removal grows with the data, so the default timeout ends only a removal that is stuck. */
+  async #remove(node: NodeName, options: CallOptions | undefined): Promise<void> {
+    const { clock, discovery } = this.#ports;
+    const call = { ...options, timeoutMs: checkOptions(options, moveTimeoutMs) };
+    const request = (): Promise<string> => this.#requestViaMember({ command: "remove", node }, call, node);
+    if (options?.timeoutMs !== undefined) return void (await request());
+    let held = ensemblesOn(await discovery.survey("remove", null, call), node);
+    const hasPeersMoving = async (): Promise<boolean> => {
+      const before = held.size;
+      for (let surveys = 0; surveys < stuckSurveys; surveys += 1) {
+        const replies = await discovery.survey("remove", null, options);
+        held = ensemblesOn(replies, node);
+        if (held.size < before || isCopying(replies, held)) return true;
+      }
+      return false;
+    };
+    for (;;) {
+      const beganMs = clock.now();
+      try {
+        return void (await request());
+      } catch (error) {
+        const isLate =
+          clock.now() - beganMs > moveTimeoutMs / 2 &&
+          error instanceof QuorateError &&
+          timeoutCodes.includes(error.code);
+        if (isRingStillMoving(error)) await this.#checkMove(node, options);
+        else if (!isLate || !(await hasPeersMoving().catch(() => false))) throw error;
+      }
+    }
   }
 
   /** @throws QuorateError CHANGE_IN_PROGRESS if the move of the ring's data off the node is stuck. */
@@ -236,11 +264,13 @@ function parseRules(result: string): AccessRules {
   );
 }
 
-function splitChanges(changes: readonly MemberChange[]): { readonly add: NodeName[]; readonly remove: NodeName[] } {
-  const [add, remove]: [NodeName[], NodeName[]] = [[], []];
-  for (const change of checkChanges(changes)) {
-    if ("add" in change) add.push(change.add);
-    else remove.push(change.remove);
-  }
-  return { add, remove };
+/** A client names nodes in place of peers. The node that relays the change finds their peers. */
+function asViewChange(change: MemberChange): ViewChange {
+  return "add" in change ? { op: "add", peer: change.add } : { op: "remove", peer: change.remove };
+}
+
+function splitChanges(changes: readonly ViewChange[]): { readonly add: NodeName[]; readonly remove: NodeName[] } {
+  const named = (wanted: ViewChange["op"]): NodeName[] =>
+    changes.flatMap(({ op, peer }) => (op === wanted ? peer : []));
+  return { add: named("add"), remove: named("remove") };
 }

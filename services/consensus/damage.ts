@@ -19,6 +19,8 @@ export interface PeerDamagePorts {
   leader(): KvLeader | null;
   /** Whether the ensemble has another member, which may hold a sound copy. */
   hasOtherMembers(): boolean;
+  /** Whether this peer follows a leader, and runs no exchange. */
+  isIdleFollower(): boolean;
   fetchTimeoutMs(): number;
   send(event: PeerEvent): void;
   /** Called when the set of damaged keys has changed outside a step of the chart. */
@@ -35,6 +37,8 @@ export class PeerDamage {
   readonly #ports: PeerDamagePorts;
   /** The timer for a leader's next fetch; null while a fetch runs, or none is needed. */
   #timer: TimerHandle | null = null;
+  #recheckTimer: TimerHandle | null = null;
+  #rechecks = 0;
   #isFetching = false;
   #retryMs = minRetryMs;
 
@@ -75,6 +79,8 @@ export class PeerDamage {
   foundByReplica(key: string, what: string): void {
     const leader = this.#ports.leader();
     if (leader !== null) return leader.repairKey(key);
+    // An exchange has already been told of this key. A restart for each of the leader's fetches would keep it from ever completing.
+    if (this.keys.has(key)) return undefined;
     this.foundByRead(key, what);
     return this.#ports.send({ type: "objectsDamaged" });
   }
@@ -82,15 +88,42 @@ export class PeerDamage {
   foundByRead(key: string, what: string): void {
     this.#count(`object ${JSON.stringify(key)}: ${what}`);
     this.keys.add(key);
-    this.fetchAsLeader();
+    this.schedule();
     this.#ports.changed();
+  }
+
+  /** Starts the background work on damaged keys, unless it runs. */
+  schedule(): void {
+    if (!this.isRepairing) return;
+    this.#fetchAsLeader();
+    this.#recheckTimer ??= this.#ports.clock.setTimer(() => this.#recheck(), minRetryMs);
+  }
+
+  /**
+   * Forgets the keys that have been overwritten. A follower with a placeholder also copies its leader again from time to time, because it may have
+   * missed the write that repaired the key.
+   */
+  #recheck(): void {
+    const { objects, isIdleFollower, send, changed } = this.#ports;
+    this.#recheckTimer = null;
+    for (const key of this.keys) {
+      if (objects.read(key).kind === "damaged") break;
+      this.keys.delete(key);
+    }
+    this.#rechecks = this.keys.size === 0 ? 0 : this.#rechecks + 1;
+    if (this.#rechecks * minRetryMs >= maxRetryMs && isIdleFollower()) {
+      this.#rechecks = 0;
+      send({ type: "objectsDamaged" });
+    }
+    this.schedule();
+    changed();
   }
 
   /**
    * Makes a leader read its damaged keys one by one. A read of a damaged key fetches the object from other members, so the repair does not wait for a
    * client to request the key.
    */
-  fetchAsLeader(pauseMs = 0): void {
+  #fetchAsLeader(pauseMs = 0): void {
     if (!this.isRepairing || this.#isFetching || this.#timer !== null || this.#ports.leader() === null) return;
     this.#timer = this.#ports.clock.setTimer(() => {
       this.#timer = null;
@@ -99,8 +132,8 @@ export class PeerDamage {
   }
 
   close(): void {
-    if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
-    this.#timer = null;
+    for (const timer of [this.#timer, this.#recheckTimer]) if (timer !== null) this.#ports.clock.clearTimer(timer);
+    [this.#timer, this.#recheckTimer] = [null, null];
   }
 
   #fetchNext(): void {
@@ -115,7 +148,7 @@ export class PeerDamage {
       const isRepaired = objects.read(key).kind !== "damaged";
       // A key that stays damaged moves to the end of the set, so that it does not block the others.
       if (this.keys.delete(key) && !isRepaired) this.keys.add(key);
-      this.fetchAsLeader(isRepaired ? 0 : this.#retryMs);
+      this.#fetchAsLeader(isRepaired ? 0 : this.#retryMs);
       this.#retryMs = isRepaired ? minRetryMs : Math.min(maxRetryMs, 2 * this.#retryMs);
       this.#ports.changed();
     };

@@ -7,10 +7,10 @@ import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import { reapFloorKey } from "#machines/protocol/reap-floor";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, ReadResult, TimerHandle } from "#machines/protocol/ports";
 import type { TreeAnswer, Question } from "#machines/exchange/comparison";
 import { exchangeMachine } from "#machines/exchange/machine";
-import { isReplaced } from "#machines/exchange/steps";
+import { isReplaced, missingReason } from "#machines/exchange/steps";
 import type { DeleteParams, ExchangeEntry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
 import { type SegmentPage, treeHeight, type TreeRead } from "#machines/protocol/tree";
 import type { ExchangeParams } from "#machines/peer/types";
@@ -19,8 +19,10 @@ import type { Actor, SnapshotFrom } from "xstate";
 import { hosted, makeChart } from "../runtime/actors.ts";
 import { damageText, hasHash } from "./follower.ts";
 import type { Tracer } from "../runtime/tracer.ts";
+import { sameHash } from "../storage/content-hash.ts";
 import { segmentOf } from "../storage/tree/shape.ts";
 import type { PeerObjects } from "./objects.ts";
+import { isPlaceholder } from "./placeholder.ts";
 
 export interface ExchangeRunnerPorts {
   readonly self: PeerId;
@@ -34,6 +36,8 @@ export interface ExchangeRunnerPorts {
   timeoutMs(): number;
   /** This peer's copied epoch (PROTOCOL R24). */
   copiedEpoch(): number;
+  /** Whether a leader may ask this peer for its copy of a damaged object. That is not so for a member that is being added. */
+  isRepairSource?(): boolean;
   ask(params: ExchangeAsk): void;
   whenDurable(callback: () => void): void;
   /** Called when a damaged object has been replaced by a fetched copy. */
@@ -42,7 +46,8 @@ export interface ExchangeRunnerPorts {
   fetched?(objects: readonly StoredObject[]): void;
   /** @param base the highest copied epoch of the members that were read, including a new leader's own. */
   complete(params: ExchangeParams, base: number): void;
-  failed(job: number, reason: string): void;
+  /** @param holder the member whose newer object a new leader could not fetch, because it is damaged there. */
+  failed(job: number, reason: string, holder?: PeerId): void;
   damaged(reason: string): void;
   crashed(error: unknown): void;
 }
@@ -67,7 +72,9 @@ interface ExchangeJob {
   readonly actor: Actor<typeof exchangeMachine>;
   readonly unfollow: () => void;
   /** The keys of the damaged objects that this exchange fetches from the leader. */
-  readonly damagedKeys: ReadonlySet<string>;
+  readonly damagedKeys: Set<string>;
+  /** Whether this peer has kept an object in place of the leader's placeholder, so that its copy is not complete. */
+  isPartial: boolean;
 }
 
 export class ExchangeRunner {
@@ -135,10 +142,13 @@ export class ExchangeRunner {
         this.#cancelResend();
         running?.unfollow();
         const { value, context } = actor.getSnapshot();
-        if (value === "complete") {
+        if (value === "complete" && running?.isPartial === true) ports.failed(job, "the leader has lost an object");
+        else if (value === "complete") {
           this.#forgetDamaged(damagedKeys, params.epoch);
           ports.complete(params, context.base);
         } else if (value === "corrupted") ports.damaged(context.reason);
+        else if (params.sync && context.reason === missingReason(context))
+          ports.failed(job, context.reason, context.peers[0]);
         else ports.failed(job, context.reason);
       },
       crashed: (error) => {
@@ -156,7 +166,7 @@ export class ExchangeRunner {
         peers: [...context.peers],
       };
     });
-    running = { job, actor, unfollow, damagedKeys };
+    running = { job, actor, unfollow, damagedKeys, isPartial: false };
     this.#running = running;
     actor.start();
   }
@@ -283,7 +293,7 @@ export class ExchangeRunner {
   /** Stores fetched objects. It never overwrites a newer one that the leader has sent meanwhile (PROTOCOL R18). */
   #store(objects: readonly StoredObject[], isRunning: () => boolean): void {
     for (const object of objects) {
-      if (!hasHash(object))
+      if (!hasHash(object) && !isPlaceholder(object))
         return this.#running?.actor.send({ type: "failed", reason: `object ${object.key} fails its hash` });
       const local = this.#ports.objects.read(object.key);
       if (local.kind === "damaged" && local.part === "tree")
@@ -292,15 +302,42 @@ export class ExchangeRunner {
       const isDamaged = isHidden && local.kind === "damaged";
       if (isDamaged && this.#isOutdated(object))
         return this.#running?.actor.send({ type: "failed", reason: `object ${object.key} was damaged again` });
+      if (isPlaceholder(object)) {
+        this.#storePlaceholder(object, local, isDamaged);
+        continue;
+      }
       if (isHidden) this.#ports.damagedKeys.delete(object.key);
       if (isDamaged) this.#ports.repaired?.();
       if (isDamaged || this.#isWanted(object)) this.#ports.objects.replace(object);
     }
-    if (objects.length > 0) this.#ports.fetched?.(objects);
+    const intact = objects.filter((object) => !isPlaceholder(object));
+    if (intact.length > 0) this.#ports.fetched?.(intact);
     const keys = objects.map((object) => object.key);
     return this.#ports.whenDurable(() => {
       if (isRunning()) this.#running?.actor.send({ type: "stored", keys });
     });
+  }
+
+  /** Records that the leader has lost an object, so that the key is neither absent nor outdated here (PROTOCOL R26). */
+  #storePlaceholder(placeholder: StoredObject, local: ReadResult, isDamaged: boolean): void {
+    const { objects, damagedKeys, isRepairSource } = this.#ports;
+    const { key, ballot, hash } = placeholder;
+    const running = this.#running;
+    if (running === null) return;
+    // The leader has this key, so `#forgetDamaged` must not delete it.
+    running.damagedKeys.delete(key);
+    if (!isDamaged && !this.#isWanted(placeholder)) return;
+    if (local.kind === "found" && sameHash(local.object.hash, hash)) {
+      // This peer has the lost content under an earlier ballot. Under the leader's ballot, the leader's next fetch accepts it.
+      objects.replace({ ...local.object, ballot });
+    } else if (local.kind === "found" && isRepairSource?.() === true) {
+      // The lost write may never have had a quorum. The leader can then still repair the key from the other members' older copies.
+      running.isPartial = true;
+    } else {
+      const leaf = objects.leaf(key);
+      if (leaf.kind !== "found" || !sameBallot(leaf.entry.ballot, ballot)) objects.replace(placeholder);
+      damagedKeys.add(key);
+    }
   }
 }
 

@@ -77,6 +77,8 @@ export interface ReplicationState {
   isCopied(): boolean;
   /** Whether the leader has synced with a quorum, and no membership change is in progress. */
   isStable(): boolean;
+  /** Whether the leader has synced with a quorum. */
+  isServing(): boolean;
 }
 
 // --------------------------------------------------------------------------------------------- what features implement

@@ -9,6 +9,7 @@ import type { ReadResult } from "#machines/protocol/ports";
 import { hasContentHash, sameHash } from "../storage/content-hash.ts";
 import type { PeerObjects } from "./objects.ts";
 import { rejectFetchReason, rejectLeaderReason, rejectReaderReason, type Gate } from "./gate.ts";
+import { placeholderOf } from "./placeholder.ts";
 import { heldOf, holdsExactly } from "./leader/reaper.ts";
 
 type Damaged = Extract<ReadResult, { kind: "damaged" }>;
@@ -21,6 +22,8 @@ export interface FollowerPorts {
   damaged(reason: string): void;
   /** Reports that a requested object fails its checksum. */
   damagedKey(key: string, what: string): void;
+  /** Whether this peer leads, and has failed to fetch this damaged object from the other members. */
+  isLost?(key: string): boolean;
   /** The limit on the total size of the values in one reply. */
   maxReplyBytes(): number;
 }
@@ -164,7 +167,7 @@ export function reap(ports: FollowerPorts, message: Reap): void {
     if (holdsExactly(ports.objects, key, ballot)) ports.objects.remove(key);
 }
 
-/** Replies with as many of the requested objects as fit. The requester fetches the rest with another request. */
+/** Replies with as many of the requested objects as fit. The requester fetches the rest with another request. A lost object is sent as a placeholder (PROTOCOL R26). */
 export function answerFetch(ports: FollowerPorts, message: Fetch): void {
   const { from, req, epoch, keys } = message;
   const gate = ports.gate();
@@ -180,7 +183,9 @@ export function answerFetch(ports: FollowerPorts, message: Fetch): void {
     const size = valueBytes + key.length * 3 + objectOverhead;
     if (bytes > 0 && bytes + size > ports.maxReplyBytes()) continue;
     bytes += size;
+    const leaf = result.kind === "damaged" && ports.isLost?.(key) === true ? ports.objects.leaf(key) : null;
     if (result.kind === "found") objects.push(result.object);
+    else if (leaf?.kind === "found") objects.push(placeholderOf(leaf.entry));
     else missing.push(key);
     if (result.kind === "damaged") damaged.push({ key, damage: result });
   }

@@ -17,6 +17,7 @@ import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/pro
 import type { Outbox } from "../runtime/outbox.ts";
 import { listEntries } from "../storage/tree/listing.ts";
 import { segmentOf } from "../storage/tree/shape.ts";
+import { isPlaceholder } from "./placeholder.ts";
 import { ReapFloor } from "./reap-floor.ts";
 
 /** Observes the objects of one peer, whether it leads, follows or copies. */
@@ -26,6 +27,8 @@ export interface ObjectObserver {
   /** Called when any key may have changed, because the peer has started or has repaired its tree. @param isEmpty the peer has no objects. */
   reset(isEmpty: boolean): void;
 }
+
+const lost: ReadResult = { kind: "damaged", part: "object", what: "the leader had no intact copy of the object" };
 
 export class PeerObjects {
   readonly reapFloor: ReapFloor = new ReapFloor(this);
@@ -46,9 +49,12 @@ export class PeerObjects {
 
   read(key: string): ReadResult {
     const pending = this.#outbox.pending(this.#ensemble, key);
-    if (pending !== undefined) return pending === null ? { kind: "absent" } : { kind: "found", object: pending };
-    const found = this.#storage.read(this.#ensemble, key);
-    return found.kind !== "absent" && this.#isDropped(key) ? { kind: "absent" } : found;
+    if (pending === null) return { kind: "absent" };
+    const found: ReadResult =
+      pending === undefined ? this.#storage.read(this.#ensemble, key) : { kind: "found", object: pending };
+    if (pending === undefined && found.kind !== "absent" && this.#isDropped(key)) return { kind: "absent" };
+    // The store verifies only what it reads from the disk, so it returns a placeholder that is still in memory as an object.
+    return found.kind === "found" && isPlaceholder(found.object) ? lost : found;
   }
 
   /** Returns the key's ballot and content hash from the tree. That is enough to order a write, and much cheaper than reading the object. */

@@ -18,14 +18,22 @@ import type {
 } from "#machines/peer/types";
 import { type EnsembleId, ensembleNameOf } from "#machines/protocol/ensemble-id";
 import { invariant } from "#machines/protocol/errors";
-import { initialFact, membersOf, noPromise, type Fact, type PeerRecord, type View } from "#machines/protocol/fact";
+import {
+  initialFact,
+  isMember,
+  membersOf,
+  noPromise,
+  type Fact,
+  type PeerRecord,
+  type View,
+} from "#machines/protocol/fact";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { ClientRequest, PeerMessage, PeerStatus, Reply, ReplyBody } from "#machines/protocol/messages";
 import type { Clock, DamageReport, Log, Storage } from "#machines/protocol/ports";
 import type { ExchangeAsk } from "#machines/exchange/types";
 import { castAll } from "#machines/protocol/quorum-messaging";
 import { drainTimeoutMs, type Settings } from "#machines/protocol/settings";
-import { dataViews, type ViewChange } from "#machines/protocol/views";
+import { dataViews, exchangeViews, stageOf, type ViewChange } from "#machines/protocol/views";
 import { hosted, makeChart } from "../runtime/actors.ts";
 import { closedGate, gateOf, hasMoved, type Gate } from "./gate.ts";
 import { redirected, type Result } from "./leader/results.ts";
@@ -168,6 +176,7 @@ export class PeerHost {
       ...{ label: this.label, clock, objects: this.#objects, log: options.log, metrics: options.metrics },
       leader: () => (this.#gate.serving ? this.#kv : null),
       hasOtherMembers: () => membersOf(this.context.fact.views).length > 1,
+      isIdleFollower: () => this.#gate.replicating && !this.#gate.exchanging,
       fetchTimeoutMs: () => drainTimeoutMs(this.timeouts),
       send: (event) => this.#send(event),
       changed: () => this.#noteReadiness() && options.changed(),
@@ -192,6 +201,7 @@ export class PeerHost {
       reply: (to, req, body) => this.#reply(to, req, this.#gate.epoch, body),
       damaged: (reason) => this.#damage.foundInTree(reason),
       damagedKey: (key, what) => this.#damage.foundByReplica(key, what),
+      isLost: (key) => this.#kv?.isLost(key) === true,
       maxReplyBytes: () => options.maxReplyBytes(),
     };
   }
@@ -221,7 +231,18 @@ export class PeerHost {
     const trusted = isComplete(this.#readiness);
     const serving = this.#gate.serving && this.#kv?.isDraining !== true;
     const { ensemble, self: peer } = this;
-    return { ensemble, peer, state, epoch, leader, trusted, serving, views: this.context.fact.views };
+    const { fact } = this.context;
+    return {
+      ensemble,
+      peer,
+      state,
+      epoch,
+      leader,
+      trusted,
+      serving,
+      views: fact.views,
+      isChanging: stageOf(fact) !== "stable",
+    };
   }
 
   /** Only the leader reports to inspectors, so that an ensemble takes one record. */
@@ -465,7 +486,7 @@ export class PeerHost {
     if (this.#kv === null) this.#previousEpoch = fact.epoch;
     else this.#beats.lead(snapshot.context);
     this.#options.timeouts.observe(snapshot.context, this.#gate.replicating && !this.#gate.exchanging);
-    this.#damage.fetchAsLeader();
+    this.#damage.schedule();
     if (!this.#noteReadiness() && !hasMoved(before, this.#gate)) return;
     this.#options.elections.moved(this.#beats, this.#gate.state, this.#gate.serving);
     this.#options.changed();
@@ -569,6 +590,7 @@ export class PeerHost {
       chart: {
         knowsViews: (peer) => holdsViews(this.context, peer),
         isStable: () => this.#gate.serving && isStable(this.context),
+        isServing: () => this.#gate.serving,
         isCopied: () =>
           this.#copiedEpoch === epoch
             ? isCopiedByQuorum(this.context)
@@ -633,6 +655,7 @@ export class PeerHost {
         tracer: options.tracer,
         timeoutMs: () => this.timeouts.exchangeTimeoutMs,
         copiedEpoch: () => this.#copiedEpoch,
+        isRepairSource: () => this.#gate.trusted && isMember(this.self, exchangeViews(this.context.fact.views)),
         ask: (params: ExchangeAsk) => {
           for (const to of params.to)
             options.outbox.send({ ensemble: this.id, from: this.self, to, req: params.req, ...params.ask });
@@ -641,9 +664,10 @@ export class PeerHost {
         repaired: () => void (options.metrics.repairs += 1),
         fetched: (objects) => this.#copy.fetched(objects),
         complete: (params, base) => this.#completeExchange(params, base),
-        failed: (job, reason) => {
+        failed: (job, reason, holder) => {
           options.log.write("debug", "exchange failed", { peer: this.label, reason });
-          this.#send({ type: "exchangeFailed", job, reason });
+          if (holder === undefined) this.#send({ type: "exchangeFailed", job, reason });
+          else this.#yieldTo(holder, job, reason);
         },
         damaged: (reason) => this.#damage.foundInTree(reason),
         crashed: (error) => this.#crash(error),
@@ -663,6 +687,17 @@ export class PeerHost {
     }
     this.#copy.finished();
     this.#send({ type: "exchangeComplete", job });
+  }
+
+  /**
+   * Hands the leadership to the member whose damaged object has stopped this leader's sync. That member can serve all other keys, whereas this peer
+   * could win and fail every further election (PROTOCOL R26). The pause limits the rate of elections if that member fails too.
+   */
+  #yieldTo(successor: PeerId, job: number, reason: string): void {
+    const stepDown = (): void => {
+      if (this.#wantedJob === job) this.#send({ type: "stepDown", reason, successor });
+    };
+    this.#clock.setTimer(stepDown, this.timeouts.probeDelayMs);
   }
 
   #wantExchange(params: ExchangeParams): void {

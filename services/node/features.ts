@@ -120,7 +120,7 @@ function createFeatureSet(
     clock,
     objects,
     settings,
-    isStable: leader.replication.isStable,
+    isServing: leader.replication.isServing,
     isPaused: () => recovery.refusal() !== null,
     submit: leader.submit,
     isSessionAlive: (name, ttlMs) => locks.isSessionAlive(name, ttlMs),

@@ -16,6 +16,7 @@ import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines
 import type { Message } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/object";
 import { stageOf } from "#machines/protocol/views";
+import { isPlaceholder } from "#services/consensus/placeholder";
 import type { Violation } from "./verdict.ts";
 
 export interface LedgerOptions {
@@ -305,6 +306,8 @@ export class Ledger {
     // The two numbers fit into one key, because seqs stay far below 2^32 in a run.
     const name = ballot.epoch * 4_294_967_296 + ballot.seq;
     const known = key.byBallot.get(name);
+    // A placeholder has no content of its own, so only its hash must be that of its ballot's object (PROTOCOL R26).
+    if (isPlaceholder(object) && (known === undefined || sameBytes(known.hash, object.hash))) return;
     if (known === undefined) {
       key.byBallot.set(name, object);
       if (!key.firstBallot.has(object.version))

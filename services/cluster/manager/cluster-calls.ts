@@ -13,6 +13,7 @@ import type { RootCommand, Sighting } from "#machines/protocol/root-operations";
 import type { Settings } from "#machines/protocol/settings";
 import { onAbort } from "../../rpc/abort.ts";
 import { checkName, checkOptions, invalid } from "../../rpc/arguments.ts";
+import { changeMembers } from "../change-members.ts";
 import { checkChanges, checkNewEnsemble, moveTimeoutMs } from "../cluster-arguments.ts";
 import { ensureEnsemble } from "../ensure-ensemble.ts";
 import type { CallOptions, MemberChange, NewEnsemble } from "#machines/protocol/public-types";
@@ -117,9 +118,15 @@ export class ClusterCalls {
   async updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void> {
     checkName("the ensemble", ensemble);
     const wanted = checkChanges(changes);
-    const timeoutMs = checkOptions(options, moveTimeoutMs);
-    const all = await this.#planChanges(ensemble, wanted);
-    await this.#abortOnSignal(options, this.#ports.membership.updateMembers(ensemble, all, { ...options, timeoutMs }));
+    checkOptions(options, moveTimeoutMs);
+    await this.#changePeers(ensemble, await this.#planChanges(ensemble, wanted), options);
+  }
+
+  #changePeers(ensemble: EnsembleName, changes: readonly PeerChange[], options?: CallOptions): Promise<void> {
+    const { clock, root, membership } = this.#ports;
+    const send = (some: readonly PeerChange[], call: CallOptions): Promise<void> =>
+      this.#abortOnSignal(call, membership.updateMembers(ensemble, some, call));
+    return changeMembers({ clock, discovery: root.discovery, send }, ensemble, changes, options);
   }
 
   /**
@@ -146,15 +153,14 @@ export class ClusterCalls {
   async remove(node: NodeName, options?: CallOptions): Promise<void> {
     checkName("the node", node);
     if (node === this.#ports.self) throw invalid(`node ${node} cannot remove itself: ask another node of the cluster`);
-    const { clock, membership, waitFor } = this.#ports;
+    const { clock, waitFor } = this.#ports;
     const ports: RemovalPorts = {
       ...{ clock, waitFor, ring: this.#ports.ring?.() ?? null },
       isMember: () => (this.#ports.manager()?.state ?? null) !== null,
       state: () => this.#member().state,
       sync: () => this.#syncWithRoot(this.#member().state),
       change: (command, call) => this.#change(command, call),
-      updateMembers: (ensemble, changes, call) =>
-        this.#abortOnSignal(call, membership.updateMembers(ensemble, changes, call)),
+      updateMembers: (ensemble, changes, call) => this.#changePeers(ensemble, changes, call),
     };
     await removeNode(ports, node, checkOptions(options, moveTimeoutMs), options?.signal);
   }

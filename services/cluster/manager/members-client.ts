@@ -24,6 +24,14 @@ export interface MembersPorts {
 
 type MembersResult = Omit<MembersOutcome, "leader"> & { readonly leader: NodeName | "" };
 
+/** A request is resent until its deadline has passed or its signal has fired. */
+interface RequestLimit {
+  readonly deadline: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+const unanswered = (node: NodeName): string => `${node} did not say how the change ended: look at the views`;
+
 /** The delay before an unanswered request is resent, and before another node is tried. */
 const retryMs = 250;
 
@@ -57,7 +65,7 @@ export class MembersClient implements PeerMembership {
       if (this.#isClosed) throw new QuorateError("CLOSED", `${this.#ports.self} is stopped`);
       const node: NodeName | "" = target === "" ? this.#pickNode(ensemble, attempt) : target;
       if (node === "") throw new QuorateError("NO_SUCH_ENSEMBLE", `there is no ensemble ${ensemble}`);
-      const outcome = await this.#request(node, ensemble, changes, deadline);
+      const outcome = await this.#request(node, ensemble, changes, { deadline, signal: options.signal });
       if (outcome.code === "ok") return;
       lastError = outcome.message;
       const isElsewhere = outcome.code === "redirect" || outcome.code === "NO_SUCH_ENSEMBLE";
@@ -82,34 +90,33 @@ export class MembersClient implements PeerMembership {
     node: NodeName,
     ensemble: EnsembleName,
     changes: readonly ViewChange[],
-    deadline: number,
+    limit: RequestLimit,
   ): Promise<MembersResult> {
-    const { self, local } = this.#ports;
-    if (node !== self) return this.#requestRemote(node, ensemble, changes, deadline);
-    return new Promise((resolve) =>
-      local(ensemble, changes, ({ code, message, leader }) =>
-        resolve({ code, message, leader: leader === "" ? "" : nodeOf(leader) }),
-      ),
-    );
+    const { self, clock, local } = this.#ports;
+    if (node !== self) return this.#requestRemote(node, ensemble, changes, limit);
+    return new Promise((resolve) => {
+      const late = (): void => resolve({ code: "UNKNOWN_OUTCOME", message: unanswered(node), leader: "" });
+      const timer = clock.setTimer(late, limit.deadline - clock.now());
+      local(ensemble, changes, ({ code, message, leader }) => {
+        clock.clearTimer(timer);
+        resolve({ code, message, leader: leader === "" ? "" : nodeOf(leader) });
+      });
+    });
   }
 
   #requestRemote(
     node: NodeName,
     ensemble: EnsembleName,
     changes: readonly ViewChange[],
-    deadline: number,
+    limit: RequestLimit,
   ): Promise<MembersResult> {
     const { bus, clock } = this.#ports;
     let isSent = false;
     const send = (id: number): void => {
       if (this.#pending.get(id) === undefined) return;
-      if (this.#isClosed || clock.now() >= deadline) {
+      if (this.#isClosed || clock.now() >= limit.deadline || limit.signal?.aborted === true) {
         const code = isSent ? "UNKNOWN_OUTCOME" : "UNAVAILABLE";
-        this.#pending.resolve(id, {
-          code,
-          message: `${node} did not say how the change ended: look at the views`,
-          leader: "",
-        });
+        this.#pending.resolve(id, { code, message: unanswered(node), leader: "" });
         return;
       }
       bus.publish({ kind: "admin", node }, [{ type: "members", id, ensemble, changes }]);

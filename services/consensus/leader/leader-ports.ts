@@ -46,6 +46,8 @@ export interface LeaderChart {
   knowsViews(peer: PeerId): boolean;
   /** Whether the leader has synced, has a single view, and no membership change is pending (PROTOCOL R10). */
   isStable(): boolean;
+  /** Whether the leader has synced with a quorum. */
+  isServing(): boolean;
   /** Whether enough members have copied this leader for its objects of earlier epochs to be settled (PROTOCOL R17). */
   isCopied(): boolean;
   higherEpochSeen(epoch: number): void;

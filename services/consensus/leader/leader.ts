@@ -84,6 +84,8 @@ export class KvLeader {
   readonly #unsettled = new InFlight<string, number>();
   /** The keys for which `repairKey` has queued a read. */
   readonly #repairing = new Set<string>();
+  /** The damaged keys whose last fetch from the other members has failed. */
+  readonly #lost = new Set<string>();
   /** Whether the features refused the last request, because the work of an earlier epoch was not finished. */
   #hasRefused = false;
   #seq = 0;
@@ -155,6 +157,7 @@ export class KvLeader {
         isSettled: (object) => this.#settlementOf(object) === "settled",
         isCopied: chart.isCopied,
         isStable: chart.isStable,
+        isServing: () => chart.isServing(),
       },
       submit: (request, respond) => this.#submitInternal(request, respond),
       hold: (key, deadline, hold) => this.#hold(key, deadline, hold),
@@ -233,6 +236,11 @@ export class KvLeader {
     if (this.#repairing.has(key)) return;
     this.#repairing.add(key);
     this.#submitInternal({ key }, () => void this.#repairing.delete(key));
+  }
+
+  /** Whether the last attempt to fetch this damaged key has failed. Followers then copy a placeholder (PROTOCOL R26). */
+  isLost(key: string): boolean {
+    return this.#lost.has(key);
   }
 
   /** Replicates a reap floor below every write that may have to be sent again (PROTOCOL R1, R23). */
@@ -567,11 +575,15 @@ export class KvLeader {
     // During a membership change only the old view has all objects (PROTOCOL R14). The key cannot change during the fetch, because this operation
     // is at the head of its queue.
     const electorate = makeElectorate(this.#ports.self, exchangeViews(this.#views), "other");
+    const fail = (result: Result): void => {
+      this.#lost.add(key);
+      then({ kind: "failed", result });
+    };
     // An ensemble with one member has no other copy.
-    if (targetsOf(electorate).length === 0) return then({ kind: "failed", result: damagedForGood });
+    if (targetsOf(electorate).length === 0) return fail(damagedForGood);
     return fetchNewest(this.#ports, this.#rounds, electorate, key, deadline, (end, newest) => {
-      if (end !== "quorum" || newest === null)
-        return then({ kind: "failed", result: (end === "stopped" ? unavailable : corrupt)(notRepaired) });
+      if (end !== "quorum" || newest === null) return fail((end === "stopped" ? unavailable : corrupt)(notRepaired));
+      this.#lost.delete(key);
       this.#ports.reports.repaired();
       if (this.#features.expiry.isExpired(newest)) return this.#expire(key, deadline, then);
       const repaired: StoredObject = { ...newest, ballot: this.#nextBallot() };

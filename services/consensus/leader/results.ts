@@ -30,7 +30,7 @@ export const damagedForGood = corrupt(
   "the only copy is damaged, and there is no other member to fetch it from; write or delete the key to go on without it",
 );
 export const notRepaired =
-  "the leader's copy is damaged and not enough replicas hold a verified one; bring them back and ask again";
+  "the leader's copy is damaged and not enough replicas hold a verified one; bring them back and ask again, or write or delete the key";
 
 export function readResult(object: StoredObject | null): Result {
   if (object === null || object.value === null) return { code: "absent", value: null, version: "", message: "" };

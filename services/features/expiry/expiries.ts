@@ -17,8 +17,8 @@ export interface ExpiryPorts {
   readonly clock: Clock;
   readonly objects: PeerObjects;
   settings(): Settings;
-  /** Whether the leader has synced with a quorum, and no membership change is in progress. */
-  isStable(): boolean;
+  /** Whether the leader has synced with a quorum. */
+  isServing(): boolean;
   /** Whether a session is still valid. @param ttlMs the lifetime to assume if this leader has seen no renewal of the session. */
   isSessionAlive(name: string, ttlMs: number): boolean;
   /**
@@ -76,9 +76,9 @@ export class Expiries implements ExpiryPolicy {
 
   /** Scans for the expiring entries of earlier epochs, as soon as this leader has synced with a quorum. */
   start(): void {
-    const { clock, objects, isStable } = this.#ports;
+    const { clock, objects, isServing } = this.#ports;
     if (this.#isClosed) return;
-    if (!isStable()) return void clock.setTimer(() => this.start(), stepMs);
+    if (!isServing()) return void clock.setTimer(() => this.start(), stepMs);
     if (objects.read(markerKey).kind === "absent") return;
     this.#hasMarker = true;
     this.#scan(null);

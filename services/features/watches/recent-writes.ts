@@ -7,6 +7,7 @@ import type { LeafEntry, StoredObject } from "#machines/protocol/object";
 import { isTombstoneHash } from "../../storage/content-hash.ts";
 import { LruCache } from "../../storage/tree/lru-cache.ts";
 import type { PeerObjects } from "../../consensus/objects.ts";
+import { isPlaceholder } from "../../consensus/placeholder.ts";
 import { versionOf } from "../../consensus/leader/results.ts";
 
 /** The presence of this key marks an ensemble that may have watchers. Only then do its members keep their recent writes. */
@@ -45,8 +46,9 @@ export class RecentWrites {
     this.see(ballot);
     if (key === watchedKey) this.#isWatched = value !== null;
     this.#writes = this.isWatched ? (this.#writes ?? new LruCache(generationBytes, generationBytes)) : null;
+    if (this.#writes === null || isPlaceholder({ version })) return;
     // The value is copied, because it may be a small view that keeps a large frame in memory.
-    this.#writes?.set(
+    this.#writes.set(
       versionOf(ballot),
       { key, value: value && new Uint8Array(value), version, ballot },
       writeOverhead + key.length + (value?.length ?? 0),

@@ -27,7 +27,7 @@ function newLeader(next: Uint8Array | null = null) {
     clock,
     objects,
     settings: () => makeSettings({}),
-    isStable: () => isSettled,
+    isServing: () => isSettled,
     isSessionAlive: () => true,
     submit: ({ key }, respond) => {
       looked.push(key);

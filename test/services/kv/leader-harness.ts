@@ -87,6 +87,7 @@ export class LeaderHarness {
         knowsViews: (member) => !this.unaware.has(member),
         isCopied: () => false,
         isStable: () => this.isSettled,
+        isServing: () => this.isSettled,
         higherEpochSeen: (epoch) => {
           this.higher.push(epoch);
           this.leader.stop();

@@ -28,6 +28,7 @@ it.each([0, 50])(
           isSettled: () => true,
           isCopied: () => true,
           isStable: () => true,
+          isServing: () => true,
         },
         respondConfirmed: (operation, result) => operation.respond(result),
         ...{

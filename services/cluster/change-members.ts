@@ -1,0 +1,174 @@
+/**
+ * Implements `updateMembers` for nodes and clients: sends a change of members once, and waits for its end. A copy of the data can outlast the request,
+ * the leader and the node that relays the request, so the leader's status is polled beside the response.
+ */
+import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
+import type { PeerStatus } from "#machines/protocol/messages";
+import type { Clock } from "#machines/protocol/ports";
+import type { CallOptions } from "#machines/protocol/public-types";
+import type { ViewChange } from "#machines/protocol/views";
+import { onAbort } from "../rpc/abort.ts";
+import { checkOptions } from "../rpc/arguments.ts";
+import { type Discovery, servingPeer, statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
+import { moveTimeoutMs } from "./cluster-arguments.ts";
+
+export interface ChangePorts {
+  readonly clock: Clock;
+  readonly discovery: Discovery;
+  /** Sends the request, and resolves with the leader's `ok`. */
+  send(changes: readonly ViewChange[], options: CallOptions): Promise<unknown>;
+}
+
+/** What a survey says about a change. It is `unknown` while no leader replies. */
+type Progress = "running" | "done" | "unchanged" | "unknown";
+
+const pollMs = 1000;
+/** A request that is resent to a restarted node can meet its own change, and is then refused with one of these codes. */
+const ownChangeCodes: readonly ErrorCode[] = ["CHANGE_IN_PROGRESS", "ALREADY_MEMBER", "NOT_A_MEMBER"];
+
+/** See `AdminClient.updateMembers`. Without `options.timeoutMs`, the call waits as long as the change runs. */
+export async function changeMembers(
+  ports: ChangePorts,
+  ensemble: EnsembleName,
+  changes: readonly ViewChange[],
+  options: CallOptions | undefined,
+): Promise<void> {
+  const timeoutMs = checkOptions(options, moveTimeoutMs);
+  const deadlineMs = options?.timeoutMs === undefined ? Infinity : ports.clock.now() + timeoutMs;
+  const call: ChangeCall = { ports, ensemble, deadlineMs, signal: options?.signal };
+  const added = changes.filter(({ op }) => op === "add");
+  const removed = changes.filter(({ op }) => op === "remove");
+  if (added.length === 0 || removed.length === 0 || !(await dropsEarly(call, removed))) return follow(call, changes);
+  await follow(call, added);
+  // Such a leader also reports success if a new member has stopped in the middle of its copy.
+  while (!added.every(isCompleteIn(await survey(call), ensemble))) {
+    if (!added.every(isPresentIn(await survey(call), ensemble)) || ports.clock.now() >= deadlineMs) {
+      const message = `${nodesOf(added)} joined ${ensemble} without a complete copy, so ${nodesOf(removed)} was not removed`;
+      throw new QuorateError("UNKNOWN_OUTCOME", message);
+    }
+    await pause(ports.clock, pollMs);
+  }
+  return follow(call, removed);
+}
+
+interface ChangeCall {
+  readonly ports: ChangePorts;
+  readonly ensemble: EnsembleName;
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Whether the leader is of a release without PROTOCOL R25. It would drop these members before the copy, so they are removed in a second change. */
+async function dropsEarly(call: ChangeCall, removed: readonly ViewChange[]): Promise<boolean> {
+  const leader = servingPeer(await survey(call), call.ensemble);
+  return leader !== undefined && leader.isChanging === undefined && removed.every(({ peer }) => hasNode(leader, peer));
+}
+
+async function follow(call: ChangeCall, changes: readonly ViewChange[]): Promise<void> {
+  const { ports, ensemble, deadlineMs, signal } = call;
+  const { clock } = ports;
+  const request = new AbortController();
+  if (signal?.aborted === true) request.abort();
+  const unlink = onAbort(signal, () => request.abort());
+  const state: { isDone: boolean; error: Error | null } = { isDone: false, error: null };
+  const timeoutMs = deadlineMs === Infinity ? moveTimeoutMs : Math.max(1, deadlineMs - clock.now());
+  const response = ports.send(changes, { timeoutMs, signal: request.signal }).then(
+    () => void (state.isDone = true),
+    (error: Error) => void (state.error = error),
+  );
+  /** The highest epoch in which the change was seen running, or 0. A deposed leader of a lower epoch may not know of the change. */
+  let runningEpoch = 0;
+  let runningAtMs = clock.now();
+  try {
+    for (;;) {
+      const waitMs = Math.min(pollMs, Math.max(deadlineMs - clock.now(), pollMs / 10));
+      await pause(clock, waitMs, state.error === null ? response : undefined);
+      const { isDone, error } = state;
+      if (isDone) return;
+      if (error !== null && !isInDoubt(error, runningEpoch > 0)) throw error;
+      const replies = await survey(call, error);
+      const leader = servingPeer(replies, ensemble);
+      const progress =
+        leader === undefined || leader.epoch < runningEpoch ? "unknown" : progressOf(replies, leader, changes);
+      if (progress === "running") [runningEpoch, runningAtMs] = [leader?.epoch ?? 0, clock.now()];
+      if (progress === "done" && (runningEpoch > 0 || error !== null)) return;
+      if (progress === "unchanged" && runningEpoch > 0 && leader?.isChanging === false) throw abandoned(ensemble);
+      if (error === null) continue;
+      if (progress === "running" && clock.now() >= deadlineMs) throw stillRunning(ensemble);
+      if (progress === "unchanged" || clock.now() >= Math.min(deadlineMs, runningAtMs + moveTimeoutMs))
+        throw new QuorateError("UNKNOWN_OUTCOME", error.message);
+    }
+  } finally {
+    // The request must not be resent after the call has ended.
+    request.abort();
+    unlink();
+  }
+}
+
+function isInDoubt(error: unknown, wasRunning: boolean): boolean {
+  if (!(error instanceof QuorateError)) return false;
+  return error.code === "UNKNOWN_OUTCOME" || (wasRunning && ownChangeCodes.includes(error.code));
+}
+
+function progressOf(replies: SurveyReplies, leader: PeerStatus, changes: readonly ViewChange[]): Progress {
+  if (leader.isChanging ?? leader.views.length > 1) return "running";
+  if (!changes.every(({ op, peer }) => hasNode(leader, peer) === (op === "add"))) return "unchanged";
+  if (leader.isChanging === false) return "done";
+  // A leader of an older release ends the change before the copy.
+  const added = changes.filter(({ op }) => op === "add");
+  if (added.every(isCompleteIn(replies, leader.ensemble))) return "done";
+  return added.every(isPresentIn(replies, leader.ensemble)) ? "running" : "unknown";
+}
+
+/**
+ * Surveys the ensemble. The result is empty if no node replies.
+ * @param doubt the error that is thrown instead of CLOSED, if the request has already failed.
+ */
+async function survey({ ports, ensemble, signal }: ChangeCall, doubt: unknown = null): Promise<SurveyReplies> {
+  try {
+    return await ports.discovery.survey("updateMembers", ensemble, { ...(signal && { signal }), timeoutMs: pollMs });
+  } catch (error) {
+    const code = error instanceof QuorateError ? error.code : null;
+    if (code === "UNAVAILABLE") return new Map();
+    throw code === "CLOSED" ? (doubt ?? error) : error;
+  }
+}
+
+/** Resolves after `ms`, or as soon as `early` has resolved. */
+function pause(clock: Clock, ms: number, early?: Promise<void>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = clock.setTimer(resolve, ms);
+    void early?.then(() => resolve(clock.clearTimer(timer)));
+  });
+}
+
+function hasNode({ views }: PeerStatus, peer: string): boolean {
+  return views.some((view) => view.some((member) => nodeOf(member) === nodeOf(peer)));
+}
+
+function statusOf(replies: SurveyReplies, ensemble: EnsembleName, peer: string): PeerStatus | undefined {
+  return [...statusesOf(replies, ensemble)].find((status) => nodeOf(status.peer) === nodeOf(peer));
+}
+
+function isPresentIn(replies: SurveyReplies, ensemble: EnsembleName): (change: ViewChange) => boolean {
+  return ({ peer }) => statusOf(replies, ensemble, peer) !== undefined;
+}
+
+function isCompleteIn(replies: SurveyReplies, ensemble: EnsembleName): (change: ViewChange) => boolean {
+  return ({ peer }) => statusOf(replies, ensemble, peer)?.trusted === true;
+}
+
+function nodesOf(changes: readonly ViewChange[]): string {
+  return changes.map(({ peer }) => nodeOf(peer)).join(", ");
+}
+
+function abandoned(ensemble: EnsembleName): QuorateError {
+  const message = `the change of ${ensemble} was abandoned, because a new member did not respond in time: nothing was changed`;
+  return new QuorateError("UNAVAILABLE", message);
+}
+
+function stillRunning(ensemble: EnsembleName): QuorateError {
+  const message = `the members of ${ensemble} are still changing at the timeout: the change goes on until the new members have the data`;
+  return new QuorateError("UNKNOWN_OUTCOME", message);
+}
