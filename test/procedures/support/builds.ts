@@ -18,7 +18,7 @@ export interface Build {
   readonly kinds: readonly Kind[];
 }
 
-const patient = [...longTimeouts.split(" "), "requestTimeoutMs=120000", "changeTimeoutMs=60000"];
+const patient = [...longTimeouts.split(" "), "requestTimeoutMs=120000", "changeTimeoutMs=15000"];
 
 /** The lowest rate makes a refill of a few hundred keys last for seconds, as that of a large ring does at the default rate. */
 const slowHandoffs = "ringHandoffRate=50";

@@ -10,6 +10,7 @@ import type { Build } from "./builds.ts";
 export interface Job {
   readonly line: string;
   readonly build: Build;
+  readonly startedAt: Date;
   /** Standard output and standard error, interleaved. */
   output: string;
   /** The exit code or the signal, once the process has ended. */
@@ -50,7 +51,7 @@ export class Shell {
     const signal = (name: NodeJS.Signals): void => {
       if (!hasExited && child.pid !== undefined) process.kill(-child.pid, name);
     };
-    const job: Job = { line, build, output: "", end: undefined, signal };
+    const job: Job = { line, build, startedAt: new Date(), output: "", end: undefined, signal };
     const killAtExit = (): void => signal("SIGKILL");
     process.setMaxListeners(process.getMaxListeners() + 1).once("exit", killAtExit);
     child.once("exit", () => {
@@ -68,7 +69,10 @@ export class Shell {
   transcript(): string {
     return this.jobs
       .filter((job, at) => job.end === undefined || at >= this.jobs.length - 10)
-      .map(({ line, output, end }) => `$ ${line} (${end ?? "runs"})\n${output.slice(-3000)}`)
+      .map(
+        ({ line, startedAt, output, end }) =>
+          `${startedAt.toISOString()} $ ${line} (${end ?? "runs"})\n${output.slice(-3000)}`,
+      )
       .join("\n");
   }
 
