@@ -1,6 +1,6 @@
 /**
- * Nodes of two builds work together, and so do their clients. `npm run test:upgrade` builds the last release, and names it in
- * `QUORATE_OTHER_BUILD`. Without that variable both builds are this one, so the test only checks a rolling restart.
+ * Nodes of two builds work together, and so do their clients. `npm run test:upgrade` builds the releases into the folder
+ * `QUORATE_RELEASES`. Without that variable both builds are this one, so the test only checks a rolling restart.
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -12,9 +12,14 @@ import { findNatsServer, ProcessCluster } from "#test/support/cluster";
 import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
+import { useLongTimeouts } from "#test/support/long-timeouts";
+
+// The turns under the lock repeat no write, so no leader may change between the restarts.
+useLongTimeouts();
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const directory = process.env["QUORATE_OTHER_BUILD"] ?? root;
+const releases = process.env["QUORATE_RELEASES"];
+const otherBuilds = releases === undefined ? [root] : ["b3d3653", "f145fb24"].map((name) => join(releases, name));
 
 function pathsOf(checkout: string) {
   const { bin, exports } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"));
@@ -67,9 +72,9 @@ function own<T extends object>(ensemble: T, client: number): T {
 }
 
 // A run that asks for another build must not pass by being skipped.
-test.skipIf(findNatsServer() === undefined && directory === root)(
-  "nodes of another build are replaced one at a time by those of this one, and back, under load",
-  async () => {
+test.skipIf(findNatsServer() === undefined && releases === undefined).each(otherBuilds)(
+  "nodes of the build %s are replaced one at a time by those of this one, and back, under load",
+  async (directory) => {
     const [otherBuild, thisBuild] = [pathsOf(directory).command, pathsOf(root).command];
     const running = (cluster = await ProcessCluster.form(["n1", "n2", "n3"], otherBuild));
     await (await running.client(60_000)).admin.createEnsemble(running.ensemble, { members: running.nodes });
@@ -89,8 +94,9 @@ test.skipIf(findNatsServer() === undefined && directory === root)(
       running.build = build;
       for (const node of running.nodes) {
         await running.kill(node, "SIGTERM");
-        // The last release cannot open a converted directory, so a rollback begins with an empty one.
-        if (build !== thisBuild) rmSync(join(running.directory, node), { recursive: true });
+        // The release b3d3653 cannot open a converted directory, so a rollback begins with an empty one.
+        if (build !== thisBuild && directory.endsWith("b3d3653"))
+          rmSync(join(running.directory, node), { recursive: true });
         running.startNode(node);
         await running.allInPlace();
         await takeTurns();

@@ -1,11 +1,16 @@
-/** `npm run test:upgrade [-- COMMIT]`: builds the last release from the git history in a temporary folder, and runs the rolling upgrade against it. */
+/**
+ * `npm run test:upgrade [-- FILES AND OPTIONS OF VITEST]`: runs the tests that need earlier releases. Those are built once from the git history, into
+ * the user's cache folder, or into the folder that `QUORATE_RELEASES` names. A subfolder that has a release's name counts as its build.
+ */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { cacheDirOf } from "#cli/up/debian-packages";
 
-const lastRelease = "f145fb24";
+const releases = ["5ade1a5", "b3d3653", "f145fb24"];
+const tests = ["test/procedures/releases", "test/acceptance/upgrade.test.ts"];
 const root = join(import.meta.dirname, "../..");
+const folder = resolve(process.env.QUORATE_RELEASES || join(cacheDirOf(process.env), "releases"));
 const run = (command, args, options) => execFileSync(command, args, { cwd: root, stdio: "inherit", ...options });
 
 function commitOf(name) {
@@ -19,26 +24,35 @@ function commitOf(name) {
   }
 }
 
-function build(commit, checkout) {
+/** A build gets its name only when it is complete, so an interrupted one is never used. */
+function build(release) {
   const npm = process.env.npm_execpath;
   if (npm === undefined) throw new Error('start this script with "npm run test:upgrade"');
-  run("git", ["clone", "--quiet", "--no-checkout", ".", checkout]);
-  run("git", ["checkout", "--quiet", "--detach", commit], { cwd: checkout });
-  for (const args of [
-    ["ci", "--no-audit", "--no-fund"],
-    ["run", "build"],
-  ])
-    run(process.execPath, [npm, ...args], { cwd: checkout });
+  const commit = commitOf(release);
+  mkdirSync(folder, { recursive: true });
+  const checkout = mkdtempSync(join(folder, `${release}.building-`));
+  try {
+    run("git", ["clone", "--quiet", "--no-checkout", ".", checkout]);
+    run("git", ["checkout", "--quiet", "--detach", commit], { cwd: checkout });
+    for (const args of [
+      ["ci", "--no-audit", "--no-fund"],
+      ["run", "build"],
+    ])
+      run(process.execPath, [npm, ...args], { cwd: checkout });
+    // Another run may have finished the same build meanwhile.
+    if (!existsSync(join(folder, release))) renameSync(checkout, join(folder, release));
+  } finally {
+    rmSync(checkout, { recursive: true, force: true });
+  }
 }
 
-const checkout = mkdtempSync(join(tmpdir(), "quorate-last-release-"));
 try {
-  build(commitOf(process.argv[2] ?? lastRelease), checkout);
-  const env = { ...process.env, QUORATE_OTHER_BUILD: checkout };
-  run(process.execPath, ["test/acceptance/run.mjs", "test/acceptance/upgrade.test.ts"], { env });
+  for (const release of releases) if (!existsSync(join(folder, release))) build(release);
+  const args = process.argv.slice(2);
+  const files = args.some((arg) => arg.startsWith("test/")) ? [] : tests;
+  const env = { ...process.env, QUORATE_RELEASES: folder };
+  run(process.execPath, ["test/acceptance/run.mjs", ...files, ...args], { env });
 } catch (error) {
-  console.error(`the upgrade test has failed: ${error.message}`);
+  console.error(`the upgrade tests have failed: ${error.message}`);
   process.exitCode = 1;
-} finally {
-  rmSync(checkout, { recursive: true, force: true });
 }

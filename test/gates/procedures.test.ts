@@ -1,0 +1,103 @@
+/** Each section of docs/OPERATIONS.md and docs/UPGRADING.md has a test in test/procedures, or is listed here with the reason why it needs none. */
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { type Excuse, gapsIn, testedIn } from "#test/procedures/support/gate";
+import { commandsOf, operations, readPage, root, sectionsIn, upgrading } from "#test/procedures/support/pages";
+import { follow } from "#test/procedures/support/procedure";
+
+const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
+  [operations]: {
+    Operations: {
+      exempt: "It is no procedure. Every test of a procedure begins with its block, which names the server.",
+    },
+    "Run nodes as services": {
+      exempt: "The tests have no systemd, Docker or Kubernetes. See test/gates/deploy.test.ts.",
+    },
+    "What an ensemble survives": { reference: "It gives the sizes of majorities." },
+    "When a node is ready": { reference: "It defines a signal for which the procedures wait." },
+    Health: { reference: "It defines a signal for which the procedures wait." },
+    "What a backup can lack": { reference: "It lists the warnings of a backup." },
+    "Move to other NATS servers": { reference: "It introduces its two subsections, which have tests." },
+    Troubleshooting: { reference: "It leads from symptoms to the procedures." },
+    "Why the leader changed": { reference: "It lists the fields of a status." },
+    "Health and metrics": { reference: "It lists the paths of the HTTP server." },
+    Metrics: { reference: "It lists metrics and alerts." },
+    Sizes: { reference: "It defines the numbers of a status." },
+    "The data directory": { reference: "It lists files." },
+    Limits: { reference: "It lists the resources of a node." },
+  },
+  [upgrading]: {
+    Upgrading: { reference: "It leads from each release to its section." },
+    "From f145fb24": {
+      reference: 'Its steps are those of "Upgrade" in docs/OPERATIONS.md, which run from this release.',
+    },
+    "From b3d3653": {
+      reference: 'Its steps are those of "Upgrade" in docs/OPERATIONS.md, which run from this release.',
+    },
+    "If the migration stops or finds damage": {
+      reference: "It lists what a node does by itself. See test/releases/migration.test.ts.",
+    },
+    "Programs and their files": { reference: "It lists differences between the releases." },
+  },
+};
+
+const sources = readdirSync(join(root, "test/procedures"), { recursive: true, encoding: "utf8" })
+  .filter((file) => file.endsWith(".test.ts"))
+  .map((file) => readPage(join("test/procedures", file)));
+
+function gapsOf(page: string, text = readPage(page)): string[] {
+  const tested = sources.flatMap((source) => testedIn(source, page));
+  return gapsIn(sectionsIn(text), tested, excuses[page] ?? {});
+}
+
+it.each([operations, upgrading])("%s has no section and no command block without a test", (page) => {
+  expect(gapsOf(page)).toEqual([]);
+});
+
+it("each release of docs/UPGRADING.md is built and upgraded by npm run test:upgrade, which CI runs", () => {
+  const releases = [...readPage(upgrading).matchAll(/^\| .*commit `(\w+)`/gm)].map(([, commit]) => commit);
+  expect(releases.length).toBeGreaterThan(2);
+  for (const release of releases) {
+    const source = readPage(`test/procedures/releases/${release}.test.ts`);
+    const tested = [...testedIn(source, operations), ...testedIn(source, upgrading)];
+    expect(tested.filter((heading) => ["Upgrade", `From ${release}`].includes(heading))).toHaveLength(1);
+    expect(readPage("test/releases/upgrade.mjs")).toContain(`"${release}"`);
+  }
+  expect(readPage(".ci/run")).toMatch(/^npm run test:upgrade /m);
+});
+
+describe("the gate fails", () => {
+  const block = "```sh\nquorate cluster status\n```\n";
+  const planted = (printed: string, instead: string) =>
+    gapsOf(operations, readPage(operations).replace(printed, instead));
+
+  it.each([
+    ["a section with commands", "## Limits\n", `## Rotate keys\n${block}## Limits\n`, '"Rotate keys" has no test'],
+    ["a subsection in prose", "## Limits\n", "### Rotate keys\nDo it.\n## Limits\n", '"Rotate keys" has no test'],
+    ["commands in a reference", "## Limits\n", `## Limits\n${block}`, '"Limits" has a command block'],
+    ["commands as text", "## Limits\n", `## Limits\n${block.replace("sh", "text")}`, '"Limits" has a command block'],
+    ["a block without a language", "## Limits\n", "## Limits\n```\nrm -r data\n```\n", '"Limits" has a command block'],
+    ["an unknown step", "# Stop n1.\n", "# Reboot n1.\n", "without meaning: # Reboot n1."],
+    ["a repeated heading", "## Limits\n", "## First start\n## Limits\n", '"First start" is the heading of two'],
+    ["a section that is gone", "## Limits\n", "", '"Limits" is no section'],
+  ])("for %s", (_, printed, instead, gap) => {
+    expect(planted(printed, instead)).toEqual([expect.stringContaining(gap)]);
+  });
+
+  it("for a test that is skipped, conditional or commented out", () => {
+    const test = '("a", procedure(operations, "First start", work));';
+    expect(testedIn(`it${test}`, operations)).toEqual(["First start"]);
+    for (const start of ["it.skip", "if (isFull)\n  it", "// it"])
+      expect(testedIn(start + test, operations)).toEqual([]);
+  });
+
+  it("for a test that leaves out a block of its section", async () => {
+    const runsOnlyTheFirst = follow(commandsOf(operations, "First start"), async (blocks) => {
+      for (const first of blocks.slice(0, 1)) first.hasRun = true;
+    });
+    await expect(runsOnlyTheFirst).rejects.toThrow(
+      "no test has run the block that begins with: quorate cluster create",
+    );
+  });
+});
