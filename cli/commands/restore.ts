@@ -1,27 +1,24 @@
-/** `quorate restore`: creates ensembles from a backup file, and merges its entries of the ring into the cluster's. */
-import { deletedName } from "#machines/protocol/root-operations";
+/** `quorate restore`: writes the ensembles of a backup file into new or empty ones, and merges its entries of the ring into the cluster's. */
 import { QuorateError } from "#machines/protocol/errors";
 import type { QuorateClient } from "#machines/protocol/public-types";
-import { decodeValue, encodeValue } from "#services/rpc/values/values";
 import { describeError, type Terminal, UsageError } from "../output.ts";
 import { type Connect, type TargetOptions, withClient } from "../target.ts";
 import { showText } from "../value-text.ts";
 import {
   type BackupLine,
-  type RingLine,
   type CheckedBackup,
   type DataLine,
-  type EnsembleLine,
-  entryLine,
   omissions,
   openBackup,
+  type RingLine,
 } from "./backup-file.ts";
-import { type BackupReport, printReport } from "./backup-report.ts";
-import { restoreRingLine } from "./restore-ring.ts";
+import { type BackupReport, printReport, someOf } from "./backup-report.ts";
 import { Progress } from "./progress-bar.ts";
 import { repeat } from "./repeat.ts";
 import { type AccessPlan, applyAccess, planAccess } from "./restore-access.ts";
-import { olderUnfinishedKey, unfinishedKey } from "./restore-mark.ts";
+import { restoreDataLine } from "./restore-data.ts";
+import { restoreRingLine } from "./restore-ring.ts";
+import { RestoreTargets } from "./restore-target.ts";
 
 export interface RestoreOptions extends TargetOptions {
   readonly timeout: number;
@@ -36,7 +33,6 @@ export interface RestoreOptions extends TargetOptions {
 /** A restore has at most so many writes in flight, with so many bytes of keys and values. A larger value is written alone. */
 const maxWritesInFlight = 500;
 const maxBytesInFlight = 2 * 2 ** 20;
-const startOf2020 = Date.UTC(2020, 0, 1);
 
 export async function restore(
   file: string,
@@ -83,36 +79,37 @@ async function restoreFrom(
     if (twice !== undefined) throw new UsageError(`two ensembles would get the name ${twice}: nothing was written`);
     const present = await client.ensembles({ timeoutMs });
     const existing = targets.filter((name) => present.includes(name));
-    if (options.continue === true) await checkUnfinished(client, existing, file, sha256, timeoutMs);
-    else if (existing[0] !== undefined) throw exists(existing[0]);
-    const missing = found.filter(({ ensemble }) => !existing.includes(nameOf(ensemble)));
+    const { members } = options;
+    const prepared = new RestoreTargets({ client, sha256, timeoutMs, members, mayContinue: options.continue === true });
+    await prepared.check(existing);
+    for (const name of members === undefined ? [] : existing)
+      if (!prepared.continued.has(name))
+        terminal.err(`warning: ${name} exists, and keeps its members despite --members\n`);
     const access = saved && planAccess(saved, await client.admin.access({ timeoutMs }), nameOf);
-    const unfinished = new Set(existing);
+    const conflicts: string[] = [];
+    const writeData = async (ensemble: string, line: DataLine): Promise<void> => {
+      const name = nameOf(ensemble);
+      if (await restoreDataLine(client.ensemble(name), line, prepared.continued.has(name), timeoutMs)) return;
+      const what = "key" in line ? `key ${JSON.stringify(line.key)}` : `counter ${JSON.stringify(line.counter)}`;
+      conflicts.push(`the ${what} of ${name}`);
+    };
     let written: Written;
     try {
-      for (const line of missing) {
-        await create(client, line, nameOf(line.ensemble), options);
-        unfinished.add(nameOf(line.ensemble));
-      }
-      // Where it stands, the restore has not ended. Nothing else is written before all have it.
-      const mark = entryLine(unfinishedKey(sha256), encodeValue(sha256, Infinity), undefined);
-      await Promise.all(targets.map((target) => write(client, target, mark, timeoutMs)));
-      for (const target of existing) await removeOlderMark(client, target, sha256, timeoutMs);
-      written = await progress.during(() => writeAll(client, checked.lines(), nameOf, options, progress));
-      await Promise.all(
-        targets.map(async (target) => {
-          await repeat(() => client.ensemble(target).delete(mark.key), timeoutMs);
-          unfinished.delete(target);
-        }),
+      await prepared.begin(
+        found.map((line) => ({ ...line, ensemble: nameOf(line.ensemble) })),
+        existing,
       );
+      written = await progress.during(() => writeAll(client, checked.lines(), writeData, options, progress));
+      await prepared.finish(targets);
     } catch (error) {
-      throw unfinished.size === 0 ? error : notFinished(error, [...unfinished]);
+      throw prepared.unfinished.size === 0 ? error : notFinished(error, [...prepared.unfinished]);
     }
     // The rules come last, because they may take the right to write from the user who restores.
     if (access !== undefined)
       await applyAccess(access, (user, rights) =>
         repeat(() => client.admin.setAccess(user, rights, { timeoutMs }), timeoutMs),
       );
+    if (conflicts.length > 0) throw writtenMeanwhile(conflicts);
     const rules = access && { accessRules: access.added.map(([user]) => user) };
     printReport(terminal, options, {
       file,
@@ -147,17 +144,17 @@ type Written = Pick<BackupReport, "entries" | "ringEntries" | "ringEntriesOutdat
 async function writeAll(
   client: QuorateClient,
   lines: AsyncIterable<BackupLine>,
-  nameOf: (ensemble: string) => string,
+  writeData: (ensemble: string, line: DataLine) => Promise<void>,
   { timeout: timeoutMs, ring = true, ringOnly }: RestoreOptions,
   progress: Progress,
 ): Promise<Written> {
   let [entries, ringEntries, ringEntriesOutdated] = [0, 0, 0];
-  let target = "";
+  let ensemble = "";
   let batch: (DataLine | RingLine)[] = [];
   let batchBytes = 0;
   const writeLine = async (line: DataLine | RingLine): Promise<void> => {
     if (!("ring" in line)) {
-      await write(client, target, line, timeoutMs);
+      await writeData(ensemble, line);
       entries += 1;
     } else if (await restoreRingLine(client, line, timeoutMs)) ringEntries += 1;
     else ringEntriesOutdated += 1;
@@ -171,7 +168,7 @@ async function writeAll(
   for await (const line of lines) {
     if ("ensemble" in line) {
       await flush();
-      target = nameOf(line.ensemble);
+      ({ ensemble } = line);
       continue;
     }
     if ("ring" in line ? !ring : ringOnly === true) continue;
@@ -195,89 +192,10 @@ function notFinished(cause: unknown, ensembles: readonly string[]): QuorateError
   );
 }
 
-async function removeOlderMark(
-  client: QuorateClient,
-  ensemble: string,
-  sha256: string,
-  timeoutMs: number,
-): Promise<void> {
-  const store = client.ensemble(ensemble);
-  await repeat(async () => {
-    if ((await store.get(olderUnfinishedKey))?.value === sha256) await store.delete(olderUnfinishedKey);
-  }, timeoutMs);
-}
-
-/**
- * Whoever goes on with a restore writes over what is there. So that has to be from this file, and nobody else's.
- * @throws QuorateError ENSEMBLE_EXISTS
- */
-async function checkUnfinished(
-  client: QuorateClient,
-  ensembles: readonly string[],
-  file: string,
-  sha256: string,
-  timeoutMs: number,
-): Promise<void> {
-  for (const ensemble of ensembles) {
-    const store = client.ensemble(ensemble);
-    const marks = await store.getMany([unfinishedKey(sha256), olderUnfinishedKey], { timeoutMs });
-    if (marks.some((mark) => mark?.value === sha256)) continue;
-    // It was interrupted before it had written anything.
-    if ((await store.list({}, { limit: 1, timeoutMs }).toArray()).length === 0) continue;
-    throw new QuorateError(
-      "ENSEMBLE_EXISTS",
-      `${ensemble} has data that no unfinished restore of ${file} has written: nothing was changed. ` +
-        "To restore into a new ensemble, choose another name with --as, without --continue",
-    );
-  }
-}
-
-function exists(ensemble: string): QuorateError {
+function writtenMeanwhile(keys: readonly string[]): QuorateError {
   return new QuorateError(
-    "ENSEMBLE_EXISTS",
-    `an ensemble ${ensemble} exists: nothing was written. Choose another name with --as. ` +
-      "If a restore of this file was interrupted, go on with --continue",
+    "PRECONDITION_FAILED",
+    `clients have written ${someOf(keys)} during the restore. Such a key keeps the client's value, and such a counter has the sum. ` +
+      "Everything else is restored. To read the saved values, restore the file under another name with --as",
   );
-}
-
-/** Versions and fencing tokens go on above all that were ever given, also since the backup: nobody elects a leader each second for years. */
-async function create(
-  client: QuorateClient,
-  { members: before, epoch }: EnsembleLine,
-  name: string,
-  { members, timeout: timeoutMs }: RestoreOptions,
-): Promise<void> {
-  const seconds = Math.floor((Date.now() - startOf2020) / 1000);
-  const firstEpoch = epoch < seconds ? seconds : epoch + 2 ** 20;
-  const config = { members: members ?? before, firstEpoch };
-  try {
-    await client.admin.createEnsemble(name, config, { timeoutMs });
-  } catch (error) {
-    if (!(error instanceof QuorateError && error.message.includes(deletedName))) throw error;
-    // `reuseName` is sent only where it is needed, because nodes of an older version refuse the option.
-    await client.admin.createEnsemble(name, { ...config, reuseName: true }, { timeoutMs }).catch((cause: unknown) => {
-      throw cause instanceof QuorateError && cause.code === "INVALID_ARGUMENT" && cause.message.includes("reuseName")
-        ? error
-        : cause;
-    });
-  }
-}
-
-async function write(client: QuorateClient, ensemble: string, line: DataLine, timeoutMs: number): Promise<void> {
-  const store = client.ensemble(ensemble);
-  await repeat(async () => {
-    if ("key" in line) {
-      const { key, value, ttlMs } = line;
-      await store.put(key, decodeValue(Buffer.from(value, "base64"), key), ttlMs === undefined ? {} : { ttlMs });
-    } else {
-      const missing = line.count - (await store.counter(line.counter).get());
-      // With an id it is added once, however often it is asked for.
-      if (missing !== 0) await store.counter(line.counter).add(missing, { once: `restore to ${line.count}` });
-    }
-  }, timeoutMs).catch((cause: unknown) => {
-    const { code, message } = describeError(cause);
-    const name = JSON.stringify("key" in line ? line.key : line.counter);
-    if (message.includes(name)) throw cause;
-    throw new QuorateError(code, `writing ${name} to ${ensemble} failed: ${message}`, { cause });
-  });
 }

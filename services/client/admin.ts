@@ -15,6 +15,7 @@ import type { ViewChange } from "#machines/protocol/views";
 import { changeMembers } from "../cluster/change-members.ts";
 import { checkName, checkOptions } from "../rpc/arguments.ts";
 import { checkChanges, checkNewEnsemble, checkRights, moveTimeoutMs } from "../cluster/cluster-arguments.ts";
+import { type EpochCalls, raiseEpochKey } from "./bulk-calls.ts";
 import { currentLeader } from "./cluster-view.ts";
 import { ensemblesOn, isCopying } from "./removal-progress.ts";
 import type { Deadlines } from "../rpc/timeouts/deadlines.ts";
@@ -53,7 +54,7 @@ export class Admin {
   }
 
   /** The object that users get as `client.admin`. */
-  readonly calls: AdminClient = {
+  readonly calls: AdminClient & EpochCalls = {
     enable: async (node, options) => {
       checkName("the node", node);
       await this.#request(node, { command: "enable" }, this.#timeout(options), options);
@@ -117,10 +118,18 @@ export class Admin {
     },
     stepDown: async (ensemble, options) => {
       checkName("the ensemble", ensemble);
-      const leader = await currentLeader(this.#ports.discovery, ensemble, options);
-      if (leader === null)
-        throw new QuorateError("UNAVAILABLE", `nobody leads ${ensemble}: there is nothing to step down from`);
+      const leader = await this.#leaderOf(ensemble, options);
       await this.#request(leader, { command: "stepDown", ensemble }, this.#timeout(options), options);
+    },
+    [raiseEpochKey]: async (ensemble, aboveEpoch) => {
+      const leader = await this.#leaderOf(ensemble, undefined);
+      const parts = { command: "stepDown", ensemble, options: JSON.stringify({ aboveEpoch }) } as const;
+      if ((await this.#request(leader, parts, this.#timeout(undefined), undefined)) !== "") return;
+      throw new QuorateError(
+        "CONFIG",
+        `${leader} runs an older release, which cannot raise the versions and fencing tokens of ${ensemble} for a restore: ` +
+          "upgrade its nodes, or restore into a new ensemble",
+      );
     },
   };
 
@@ -151,6 +160,12 @@ export class Admin {
   close(): void {
     this.#closed = true;
     this.#pending.rejectAll(new QuorateError("UNKNOWN_OUTCOME", "the client was closed before the answer came"));
+  }
+
+  async #leaderOf(ensemble: string, options: CallOptions | undefined): Promise<NodeName> {
+    const leader = await currentLeader(this.#ports.discovery, ensemble, options);
+    if (leader !== null) return leader;
+    throw new QuorateError("UNAVAILABLE", `nobody leads ${ensemble}: there is nothing to step down from`);
   }
 
   #timeout(options: CallOptions | undefined): number {

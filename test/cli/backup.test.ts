@@ -110,10 +110,10 @@ const connectUpTo =
     const ensemble = real.ensemble.bind(real);
     const limited: typeof ensemble = (name) => {
       const store = ensemble<never>(name);
-      const put = store.put.bind(store);
+      const create = store.create.bind(store);
       return Object.assign(store, {
-        put: (...[key, ...rest]: Parameters<typeof put>) =>
-          key === last ? Promise.reject(new QuorateError("FORBIDDEN", "no more")) : put(key, ...rest),
+        create: (...[key, ...rest]: Parameters<typeof create>) =>
+          key === last ? Promise.reject(new QuorateError("FORBIDDEN", "no more")) : create(key, ...rest),
       });
     };
     return Object.assign(real, { ensemble: limited });
@@ -208,11 +208,11 @@ it("a restore bounds the bytes that it has in flight", async () => {
     const real = await connect(options);
     const ensemble = (name: string) => {
       const store = real.ensemble(name);
-      const put = (...args: Parameters<typeof store.put>) => {
+      const create = (...args: Parameters<typeof store.create>) => {
         most = Math.max(most, (inFlight += 1));
-        return store.put(...args).finally(() => (inFlight -= 1));
+        return store.create(...args).finally(() => (inFlight -= 1));
       };
-      return { ...store, put };
+      return { ...store, create };
     };
     return { ...real, ensemble } as QuorateClient;
   };
