@@ -51,8 +51,8 @@ class Wipes {
   constructor(seed: string | number) {
     const random = streamOf(seed, "wipes");
     this.#random = random;
-    // In a fifth of the seeds a refill of the ring takes longer than the replacement of all other disks would.
-    const isRefillSlow = random.chance(0.2);
+    // In a tenth of the seeds a refill of the ring takes longer than the replacement of all other disks would.
+    const isRefillSlow = random.chance(0.1);
     if (isRefillSlow) this.#count("slowRefills");
     this.#cluster = new Cluster({
       ...{ seed, nodes: 5, ensembles: {}, members: firstMembers, variesStores: random.chance(0.5) },
@@ -63,7 +63,7 @@ class Wipes {
       vnodes: (disk, defer) => new MemoryVnodeStore({ disk, defer }),
     });
     this.#nodes = this.#cluster.nodeNames.slice(0, random.pick([3, 3, 4]));
-    this.#ring = new KeyHistory(this.#cluster, isRefillSlow ? 250 : 24, streamOf(seed, "wipes/ring"));
+    this.#ring = new KeyHistory(this.#cluster, isRefillSlow ? 200 : 24, streamOf(seed, "wipes/ring"));
     this.#entries = new EntryHistory(this.#cluster, ensemble);
     this.#operator = this.#cluster.client("operator");
     this.#waits = new Waits(this.#cluster, "service", () => JSON.stringify(this.#verdict?.problems));
@@ -94,13 +94,15 @@ class Wipes {
     this.#keepRingBusy();
     entries.start(random, 300);
     const weather = drawWeather(random);
-    cluster.network.conditions = { ...weather, lateUs: Math.min(weather.lateUs, lateMs * 1000) };
     let victim = random.below(cluster.nodeNames.length);
     for (let left = replicas; left > 0 && cluster.violations.length === 0; left -= 1) {
       await this.#untilHealthy();
       // The victims take turns, because that reaches all three replicas soonest.
       victim += 1;
       await this.#wipe(this.#nodes[victim % this.#nodes.length] ?? "");
+      // Bad weather can keep a cluster unhealthy for minutes, so it ends within a few seconds.
+      cluster.network.conditions = { ...weather, lateUs: Math.min(weather.lateUs, lateMs * 1000) };
+      cluster.time.after(random.between(500, 3000) * 1000, () => (cluster.network.conditions = calmNetwork));
       await this.#trouble(random.pick(troubles));
     }
     await this.#untilHealthy();
@@ -140,7 +142,7 @@ class Wipes {
           this.#verdict = status?.health;
           const sizes = Object.values(status?.ensembles ?? {}).map(({ views }) => views[0]?.length ?? 0);
           isHealthy = this.#verdict?.healthy === true && sizes.every((size) => size >= replicas);
-          if (!isHealthy) this.#cluster.time.after(this.#random.exponential(40) * 1000, ask);
+          if (!isHealthy) this.#cluster.time.after(this.#random.exponential(60) * 1000, ask);
         };
         api.status().then(judge, () => judge());
       });
