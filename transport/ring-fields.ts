@@ -105,6 +105,7 @@ export const ringShapes = {
     missing: f.list(partition, maxPartitions),
     message: f.explanation,
     leaving: f.optional(f.bool),
+    noSpace: f.optional(f.bool),
   } satisfies f.MessageFields<RingResponse>,
 };
 

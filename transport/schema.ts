@@ -27,6 +27,7 @@ import {
   type ClientRequest,
   type ClientResponse,
   type Commit,
+  type DiskState,
   type ExchangeRequest,
   type Fetch,
   type Gossip,
@@ -252,6 +253,7 @@ const shapes = {
     leader: f.nameOrEmpty,
     epoch: f.uint,
     nodeTime: f.uint,
+    noSpace: f.optional(f.bool),
   } satisfies f.MessageFields<ClientResponse>,
   locate: { id: f.uint, ensemble: f.nameOrNull } satisfies f.MessageFields<Locate>,
   located: {
@@ -292,6 +294,7 @@ const shapes = {
     code: f.oneOf(adminCodes),
     message: f.explanation,
     result: f.text(4 * maxAccessLength),
+    noSpace: f.optional(f.bool),
   } satisfies f.MessageFields<AdminDone>,
   watch: { id: f.name, ms: f.ms } satisfies f.MessageFields<TraceRequest>,
   trace: {
@@ -369,6 +372,7 @@ const shapes = {
   } satisfies f.MessageFields<Change>,
   storeFailed: { reason: f.text(1024) } satisfies f.MessageFields<StoreFailed>,
   ...transferShapes,
+  diskState: { isFull: f.bool } satisfies f.MessageFields<DiskState>,
 } satisfies { readonly [T in MessageType]: object };
 
 /** Types in the order of their numbers: never reorder, only append. */

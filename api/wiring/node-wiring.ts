@@ -14,6 +14,7 @@ import { metadataFileNames } from "#services/storage/metadata-file";
 import { nodeFiles } from "#services/storage/node-files";
 import { openStorage, openVnodes } from "#services/storage/open";
 import { logOf, type MakeBus } from "./assemble-client.ts";
+import { wireDisk } from "./disk-wiring.ts";
 import { watchEventLoop } from "./event-loop.ts";
 import { makeLog } from "./log.ts";
 import { toPublicNode } from "./public-node.ts";
@@ -35,13 +36,17 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
     const backend = db === undefined ? given : "memory";
     if (backend === "memory" && metadataFileNames.some((file) => existsSync(`${dataDir}/${file}`)))
       log.write("warn", `${dataDir} holds the data of a node, but the backend is not permanent and ignores it`);
-    // The node locks its directory before it serves any request. It keeps the lock while it reopens its store after a disk error.
-    if (backend !== "memory") releaseDirectory = await lock.hold();
     const guard = new DirectoryGuard(dataDir);
     const files = guard.protect(nodeFiles);
+    const disk = backend === "memory" ? undefined : await wireDisk(dataDir, files, settings, log);
+    // The node locks its directory before it serves any request. It keeps the lock while it reopens its store after a disk error.
+    if (backend !== "memory") releaseDirectory = await lock.hold();
+    const space = disk?.space;
+    space?.measure();
     const storage = openStorage({
       dir: dataDir,
       files,
+      space,
       lock,
       cluster,
       node: name,
@@ -54,10 +59,13 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
     const vnodes = openVnodes({
       dir: dataDir,
       files,
+      space,
       lock,
       backend,
       onLost: (what) => log.write("warn", what),
     });
+    const [stopKeeping, unlock] = [disk?.keep([storage, vnodes]), releaseDirectory];
+    if (stopKeeping !== undefined) releaseDirectory = () => stopKeeping().then(unlock);
     const ensembles = options.ensembles ?? {};
     const node = createNode({
       name,
@@ -72,6 +80,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       bus,
       storage,
       vnodes,
+      space,
       releaseDirectory,
       stopsAtOnce: releaseDirectory === undefined,
       log,

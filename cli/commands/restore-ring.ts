@@ -30,7 +30,7 @@ export async function restoreRingLine(client: QuorateClient, line: RingLine, tim
     const isFinal = end === "FORBIDDEN" || end === "INVALID_ARGUMENT" || end === "N_VAL_VIOLATION";
     const why = message || reasons.join(", ") || "too few vnodes have replied";
     throw new QuorateError(
-      isFinal ? end : "UNAVAILABLE",
+      result?.noSpace === true ? "NO_SPACE" : isFinal ? end : "UNAVAILABLE",
       `writing ${JSON.stringify(line.ring)} to the ring failed: ${why}`,
     );
   }, timeoutMs).catch((error: unknown) => {

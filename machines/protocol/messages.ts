@@ -287,6 +287,8 @@ export interface ClientResponse {
   readonly epoch: number;
   /** The node's clock, in seconds. */
   readonly nodeTime: number;
+  /** Turns the code UNAVAILABLE into NO_SPACE. Earlier releases would skip a response with a new code, and then report an unknown outcome. */
+  readonly noSpace?: boolean | undefined;
 }
 
 /**
@@ -350,6 +352,12 @@ export interface StoreFailed {
   readonly type: "storeFailed";
   /** A sentence that names the node and the cause. */
   readonly reason: string;
+}
+
+/** A node tells all others that its disk is full, or has room again. Older nodes skip this message. */
+export interface DiskState {
+  readonly type: "diskState";
+  readonly isFull: boolean;
 }
 
 export interface Membership {
@@ -451,6 +459,8 @@ export interface AdminDone {
   readonly message: string;
   /** The command's result as JSON, or empty if it has none. */
   readonly result: string;
+  /** See `ClientResponse`. */
+  readonly noSpace?: boolean | undefined;
 }
 
 // ------------------------------------------------------------------------------------------------------------ identity
@@ -597,6 +607,7 @@ export type Message =
   | Locate
   | Located
   | StoreFailed
+  | DiskState
   | AdminRequest
   | AdminDone
   | TraceRequest

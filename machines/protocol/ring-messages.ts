@@ -134,6 +134,8 @@ export interface RingResponse {
   readonly message: string;
   /** The coordinator is being removed, and will stop without answering its open requests. The client should use other nodes. */
   readonly leaving?: boolean | undefined;
+  /** Turns the end UNAVAILABLE into the code NO_SPACE, which earlier releases do not know. */
+  readonly noSpace?: boolean | undefined;
 }
 
 /** Orders replies by their stamps, newest first. Replies without a stamp follow, and errors come last. */

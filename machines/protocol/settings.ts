@@ -60,6 +60,11 @@ export interface Settings {
   readonly requestTimeoutMs: number;
   /** Larger values are rejected. The setting is capped at `largestValueBytes`. */
   readonly maxValueBytes: number;
+  /**
+   * A node's disk counts as full when fewer bytes than this are free. At most a quarter of the file system is reserved, or 32 MiB and at most half
+   * of a smaller one. 0 turns the reserve off.
+   */
+  readonly diskReserveBytes: number;
   /** The maximum number of requests queued for one key at its leader. Further requests fail with UNAVAILABLE. */
   readonly maxQueuedPerKey: number;
   /**
@@ -122,6 +127,7 @@ export const defaultSettings: Settings = {
   treeValidation: "whenDamaged",
   requestTimeoutMs: 5000,
   maxValueBytes: defaultMaxValueBytes,
+  diskReserveBytes: 256 * 2 ** 20,
   maxQueuedPerKey: 4096,
   maxClients: 10_000,
   clientMemoryMs: 30_000,
@@ -189,6 +195,10 @@ export const settingRelations: readonly Relation[] = [
         s.directoryAgeMs,
         s.restartMinMs,
       ) >= 1,
+  },
+  {
+    text: "diskReserveBytes = 0 (no reserve), or diskReserveBytes >= 33554432",
+    holds: (s) => s.diskReserveBytes === 0 || s.diskReserveBytes >= 2 ** 25,
   },
   { text: "gossipMs >= tickMs", holds: (s) => s.gossipMs >= s.tickMs },
   {

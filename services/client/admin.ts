@@ -133,10 +133,10 @@ export class Admin {
     },
   };
 
-  receive(batch: Batch, { id, code, message, result }: AdminDone): void {
+  receive(batch: Batch, { id, code, message, result, noSpace }: AdminDone): void {
     if (this.#pending.get(id)?.node !== batch.sender) return;
     if (code === "ok") this.#pending.resolve(id, result);
-    else this.#pending.reject(id, new QuorateError(code, message));
+    else this.#pending.reject(id, new QuorateError(noSpace === true ? "NO_SPACE" : code, message));
   }
 
   undelivered(channel: Channel, frame: number): void {

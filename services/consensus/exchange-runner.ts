@@ -23,6 +23,7 @@ import { sameHash } from "../storage/content-hash.ts";
 import { segmentOf } from "../storage/tree/shape.ts";
 import type { PeerObjects } from "./objects.ts";
 import { isPlaceholder } from "./placeholder.ts";
+import type { ReplicaRoom } from "./space/replica-room.ts";
 
 export interface ExchangeRunnerPorts {
   readonly self: PeerId;
@@ -33,6 +34,8 @@ export interface ExchangeRunnerPorts {
   readonly tracer: Tracer;
   /** The keys of objects that fail their checksums. An exchange fetches them again, and removes them from this set. */
   readonly damagedKeys: Set<string>;
+  /** If it is undefined, the disk has room for every object. */
+  readonly room?: ReplicaRoom | undefined;
   timeoutMs(): number;
   /** This peer's copied epoch (PROTOCOL R24). */
   copiedEpoch(): number;
@@ -61,6 +64,8 @@ const exchangesPerBoot = 2 ** 17;
 
 /** An unanswered request is sent this many times within the exchange's timeout. */
 const triesBeforeTimeout = 4;
+
+const noRoom = "the disk has no room for the missing objects";
 
 /** Returns the first request id of the exchange with the number `count`. */
 export function firstReqOf(firstReq: number, count: number): number {
@@ -92,6 +97,7 @@ export class ExchangeRunner {
   start(params: ExchangeParams): void {
     this.cancel();
     const { ports, job } = { ports: this.#ports, job: params.job };
+    if (ports.room?.beginExchange(params.sync) === false) return ports.failed(job, noRoom);
     this.#count += 1;
     // A new leader's sync skips damaged objects, because an exchange fetches from a single member, whose copy may be outdated. The leader repairs
     // them through leader/fetch-newest.ts instead.
@@ -142,7 +148,8 @@ export class ExchangeRunner {
         this.#cancelResend();
         running?.unfollow();
         const { value, context } = actor.getSnapshot();
-        if (value === "complete" && running?.isPartial === true) ports.failed(job, "the leader has lost an object");
+        if (value === "complete" && ports.room?.endExchange() === false) ports.failed(job, noRoom);
+        else if (value === "complete" && running?.isPartial === true) ports.failed(job, "the leader has lost an object");
         else if (value === "complete") {
           this.#forgetDamaged(damagedKeys, params.epoch);
           ports.complete(params, context.base);
@@ -290,6 +297,12 @@ export class ExchangeRunner {
     return leaf.kind === "found" && leaf.entry.ballot.epoch === epoch && compareBallots(ballot, leaf.entry.ballot) < 0;
   }
 
+  #hasRoomFor(object: StoredObject): boolean {
+    const { room, objects } = this.#ports;
+    const isSync = this.#running?.actor.getSnapshot().context.input.sync === true;
+    return room?.admitsFetched(object, objects.leaf(object.key), isSync) !== false;
+  }
+
   /** Stores fetched objects. It never overwrites a newer one that the leader has sent meanwhile (PROTOCOL R18). */
   #store(objects: readonly StoredObject[], isRunning: () => boolean): void {
     for (const object of objects) {
@@ -308,7 +321,10 @@ export class ExchangeRunner {
       }
       if (isHidden) this.#ports.damagedKeys.delete(object.key);
       if (isDamaged) this.#ports.repaired?.();
-      if (isDamaged || this.#isWanted(object)) this.#ports.objects.replace(object);
+      if (!isDamaged && !this.#isWanted(object)) continue;
+      // Without room a follower goes on, because the deletions that it has missed may make some. A new leader steps down, which ends its exchange.
+      if (isDamaged || this.#hasRoomFor(object)) this.#ports.objects.replace(object);
+      else if (!isRunning()) return undefined;
     }
     const intact = objects.filter((object) => !isPlaceholder(object));
     if (intact.length > 0) this.#ports.fetched?.(intact);

@@ -14,6 +14,7 @@ import type { InFlight } from "../runtime/in-flight.ts";
 import type { Hold, Operation } from "./leader/operation.ts";
 import { invalidArgument, type Result } from "./leader/results.ts";
 import type { ObjectObserver, PeerObjects } from "./objects.ts";
+import type { SpaceNeed } from "./space/leader-room.ts";
 
 // ------------------------------------------------------------------------------------------------ what the core offers
 
@@ -43,6 +44,8 @@ export interface LeaderContext {
   submit(request: InternalRequest, respond: (result: Result) => void): void;
   readonly hold: Hold;
   readonly writer: HeldKeyWriter;
+  /** Asks for the disk space of a write that adds data. @returns the refusal, or null if the write may begin. */
+  admit(bytes: number): Result | null;
   /** Responds with a result that was read from local state, once a lease or a quorum has confirmed the leadership (PROTOCOL R19). */
   respondConfirmed(operation: Operation, result: Result): void;
   /** Reads a key in the background. The read repairs a damaged copy, and resolves a write whose outcome is unknown. */
@@ -136,6 +139,8 @@ export interface Decision {
   readonly value?: Uint8Array | null;
   /** The version to write. If it is undefined, the version is derived from the write's ballot. */
   readonly version?: string;
+  /** What the write does to the disks. If it is undefined, even full disks take the write. */
+  readonly space?: SpaceNeed;
   /** Called when the write has ended. `hasQuorum` is false if it failed or its outcome is unknown. */
   written?(hasQuorum: boolean): void;
 }

@@ -11,11 +11,14 @@ import type { PeerObjects } from "./objects.ts";
 import { rejectFetchReason, rejectLeaderReason, rejectReaderReason, type Gate } from "./gate.ts";
 import { placeholderOf } from "./placeholder.ts";
 import { heldOf, holdsExactly } from "./leader/reaper.ts";
+import type { ReplicaRoom } from "./space/replica-room.ts";
 
 type Damaged = Extract<ReadResult, { kind: "damaged" }>;
 
 export interface FollowerPorts {
   readonly objects: PeerObjects;
+  /** If it is undefined, the disk has room for every object. */
+  readonly room?: ReplicaRoom | undefined;
   gate(): Gate;
   /** Queues a reply, which is sent when all earlier writes are durable (PROTOCOL R7, R15). */
   reply(to: string, req: number, body: ReplyBody): void;
@@ -55,6 +58,8 @@ export function replicate(ports: FollowerPorts, message: Put): void {
     object.ballot.epoch === ports.gate().epoch,
     "R3: a follower stores only ballots of the epoch that it has promised",
   );
+  if (order > 0 && ports.room?.admitsPut(object, present) === false)
+    return ports.reply(from, req, { kind: "nack", reason: "storage" });
   const isStored = order === 0 || ports.objects.write(object, present);
   invariant(isStored, "R7, P15: a follower acknowledges only an object that it stores");
   return ports.reply(from, req, { kind: "stored", seq: object.ballot.seq });

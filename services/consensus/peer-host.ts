@@ -33,7 +33,7 @@ import type { Clock, DamageReport, Log, Storage } from "#machines/protocol/ports
 import type { ExchangeAsk } from "#machines/exchange/types";
 import { castAll } from "#machines/protocol/quorum-messaging";
 import { drainTimeoutMs, type Settings } from "#machines/protocol/settings";
-import { dataViews, exchangeViews, stageOf, type ViewChange } from "#machines/protocol/views";
+import { dataViews, exchangeViews, newestView, stageOf, type ViewChange } from "#machines/protocol/views";
 import { hosted, makeChart } from "../runtime/actors.ts";
 import { closedGate, gateOf, hasMoved, type Gate } from "./gate.ts";
 import { redirected, type Result } from "./leader/results.ts";
@@ -60,6 +60,8 @@ import { PeerBeats } from "./heartbeats/heartbeat-coalescing.ts";
 import { CopyProgress } from "./copy-progress.ts";
 import { PeerDamage } from "./damage.ts";
 import { isComplete, readinessOf, type Readiness } from "./readiness.ts";
+import type { FullNodes } from "./space/full-nodes.ts";
+import { PeerRoom } from "./space/peer-room.ts";
 import { peerDelays } from "./ticks.ts";
 
 export interface PeerHostOptions {
@@ -74,6 +76,8 @@ export interface PeerHostOptions {
   readonly elections: ElectionQueue;
   readonly timeouts: Timeouts;
   readonly budget: ByteBudget;
+  /** If it is undefined, full disks refuse no write of this ensemble. */
+  readonly fullNodes?: FullNodes | undefined;
   /** Creates the peer's features. `() => noFeatures` runs the core alone. */
   createFeatures(peer: PeerEnvironment): PeerFeatures;
   readonly storage: Storage;
@@ -129,6 +133,7 @@ export class PeerHost {
   readonly #beats: PeerBeats;
   readonly #damage: PeerDamage;
   readonly #copy: CopyProgress;
+  readonly #room: PeerRoom | undefined;
   readonly #changes = new MemberChanges(() => this.#gate.leader);
   #kv: KvLeader | null = null;
   #gate: Gate = closedGate;
@@ -188,6 +193,7 @@ export class PeerHost {
       context: () => this.context,
       send: (event) => this.#guard(() => this.#send(event)),
     });
+    this.#room = this.#makeRoom();
     this.#exchange = this.#makeExchange();
     this.#actor = this.#makeActor();
     this.#leaseActor = makeChart(hosted(leaseMachine, { actions: {} }), {
@@ -197,6 +203,7 @@ export class PeerHost {
     });
     this.#follower = {
       objects: this.#objects,
+      room: this.#room?.replica,
       gate: () => this.#gate,
       reply: (to, req, body) => this.#reply(to, req, this.#gate.epoch, body),
       damaged: (reason) => this.#damage.foundInTree(reason),
@@ -295,7 +302,8 @@ export class PeerHost {
 
   /** The member to which this leader would hand over, or "" if there is no other member. */
   successor(): PeerId | "" {
-    return successorOf(this.context);
+    const best = successorOf(this.context);
+    return this.#room?.successor(best) ?? best;
   }
 
   /** Makes the peer verify all its data, because the store has found damage in it. */
@@ -586,6 +594,7 @@ export class PeerHost {
       lease: this.#lease,
       objects: this.#objects,
       budget: this.#options.budget,
+      admit: this.#room?.admit,
       modifiers: this.#options.modifiers,
       chart: {
         knowsViews: (peer) => holdsViews(this.context, peer),
@@ -617,6 +626,20 @@ export class PeerHost {
       settings: () => this.#options.settings(),
       timeouts: () => this.timeouts,
       createFeatures: (leader) => this.#features.lead(leader, this.#previousEpoch),
+    });
+  }
+
+  #makeRoom(): PeerRoom | undefined {
+    const { fullNodes, liveness } = this.#options;
+    if (fullNodes === undefined) return undefined;
+    return new PeerRoom({
+      ...{ self: this.self, clock: this.#clock, fullNodes },
+      silentNodes: () => liveness.silentNodes(),
+      gate: () => this.#gate,
+      members: () => newestView(this.context.fact),
+      successor: () => this.successor(),
+      drain: (reason) => void (this.#kv?.isDraining === false && this.stepDown(reason)),
+      send: (event) => this.#send(event),
     });
   }
 
@@ -652,6 +675,7 @@ export class PeerHost {
         clock: this.#clock,
         objects: this.#objects,
         damagedKeys: this.#damage.keys,
+        room: this.#room?.replica,
         tracer: options.tracer,
         timeoutMs: () => this.timeouts.exchangeTimeoutMs,
         copiedEpoch: () => this.#copiedEpoch,

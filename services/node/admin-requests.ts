@@ -77,9 +77,10 @@ export class AdminRequests {
     const key = `${address} ${message.id}`;
     if (this.#running.has(key)) return;
     this.#running.add(key);
-    const done = (code: AdminCode, text: string, result = ""): void => {
+    const done = (code: AdminCode | "NO_SPACE", text: string, result = ""): void => {
       this.#running.delete(key);
-      const reply = { type: "adminDone", id: message.id, code, message: text, result } as const;
+      const outcome = code === "NO_SPACE" ? ({ code: "UNAVAILABLE", noSpace: true } as const) : { code };
+      const reply = { type: "adminDone", id: message.id, ...outcome, message: text, result } as const;
       const failure = this.#ports.storeFailure();
       if (failure === null) this.#ports.outbox()?.reply(address, reply);
       // The outbox has closed with the store, so the reply goes directly to the bus.
@@ -146,8 +147,8 @@ export class AdminRequests {
   }
 }
 
-function isAdminCode(code: string): code is AdminCode {
-  return (adminCodes as readonly string[]).includes(code);
+function isAdminCode(code: string): code is AdminCode | "NO_SPACE" {
+  return code === "NO_SPACE" || (adminCodes as readonly string[]).includes(code);
 }
 
 /** Parses the options of an admin command. @throws QuorateError INVALID_ARGUMENT if they are not JSON. */

@@ -21,6 +21,7 @@ import { drawId } from "../runtime/draw-id.ts";
 import { Identity } from "../cluster/identity/identity.ts";
 import { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
 import { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
+import { FullNodes } from "../consensus/space/full-nodes.ts";
 import { Manager } from "../cluster/manager/manager.ts";
 import { isPresent, type PeerChange, type PeerPlacement } from "../cluster/manager/membership.ts";
 import { MembersClient } from "../cluster/manager/members-client.ts";
@@ -28,6 +29,7 @@ import { noPeer, notInCluster, type MembersOutcome } from "../consensus/member-c
 import { diskExtensionMs, extendTimeouts } from "../consensus/timeouts.ts";
 import { rootBallotOf, RootClient } from "../cluster/manager/root.ts";
 import { AccessControl } from "./access-control.ts";
+import { diskFindings } from "./disk-findings.ts";
 import { NodeWaits } from "./readiness.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { ObsoleteCopies } from "./obsolete-copies.ts";
@@ -37,6 +39,7 @@ import { AdminRequests } from "./admin-requests.ts";
 import { PeerCommands } from "./peer-commands.ts";
 import { countCopying, findingsOf, type NodeFacts, notLoaded } from "./status.ts";
 import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "#machines/protocol/public-types";
+import { publishAll } from "../runtime/publish.ts";
 import { Quota } from "../runtime/quota.ts";
 import { RequestMemories, RequestDedup } from "./request-dedup.ts";
 import { outlastLeases, RestartWaits } from "./restart-wait.ts";
@@ -68,6 +71,7 @@ class Node implements RunningNode {
   readonly #tracer: Tracer;
   readonly #supervisor: Supervisor;
   readonly #liveness: NodeHeartbeats;
+  readonly #fullNodes: FullNodes;
   readonly #peers: PeerSet;
   readonly #quota: Quota;
   readonly #router: Router;
@@ -125,7 +129,9 @@ class Node implements RunningNode {
       crashed: (error) => this.#supervisor.failed("peers", error),
     });
     this.#quota = new Quota(clock, () => deps.bus.flush());
+    this.#fullNodes = this.#makeFullNodes();
     this.#peers = new PeerSet({
+      fullNodes: this.#fullNodes,
       ...{ clock, random, storage, tracer, log, settings, outbox, liveness: this.#liveness, metrics: this.#metrics },
       restartWaits: this.#restartWaits,
       modifiers: modifierTable(deps.modifiers ?? {}),
@@ -161,7 +167,7 @@ class Node implements RunningNode {
       local: (ensemble, changes, respond) => this.changeMembers(ensemble, changes, respond),
     });
     this.#calls = new ClusterCalls({
-      ...{ self: name, clock, log, manager, settings, root: this.#root },
+      ...{ self: name, clock, log, manager, settings, root: this.#root, fullNodes: this.#fullNodes },
       membership: deps.membership ?? this.#members,
       rootBallot: () => rootBallotOf(this.#peers.get(rootEnsemble)?.gate, storage),
       placements: () => this.#placements(),
@@ -176,6 +182,19 @@ class Node implements RunningNode {
     this.#ring = this.#makeRing();
     this.#router = this.#makeRouter();
     this.#supervisor = this.#makeSupervisor();
+  }
+
+  #makeFullNodes(): FullNodes {
+    const { name: self, clock, space, log } = this.#deps;
+    let wasFull = false;
+    const announce = (isFull: boolean): void => {
+      const text = diskFindings(self, space).problems?.[0]?.message ?? `the disk of ${self} has room again`;
+      if (isFull !== wasFull) log.write("warn", text);
+      wasFull = isFull;
+      // The outbox would hold the message back until the pending writes are on the disk.
+      publishAll(this.#identity.bus, { kind: "gossip" }, [{ type: "diskState", isFull }], () => undefined);
+    };
+    return new FullNodes({ self, clock, space, announce });
   }
 
   #makeSupervisor(): Supervisor {
@@ -199,7 +218,7 @@ class Node implements RunningNode {
     const settings = (): Settings => this.#settings;
     return new Router({
       ...{ name, boot, clock, settings, bus: this.#identity.bus, identity: this.#identity, versions: this.#versions },
-      ...{ tracer: this.#tracer, liveness: this.#liveness, peers: this.#peers },
+      ...{ tracer: this.#tracer, liveness: this.#liveness, fullNodes: this.#fullNodes, peers: this.#peers },
       ring: () => this.#ring?.host ?? null,
       manager: () => this.#manager,
       outbox: () => this.#outbox,
@@ -279,7 +298,9 @@ class Node implements RunningNode {
   async metrics(): Promise<string> {
     const status = this.status();
     const traffic = this.#deps.bus.traffic?.() ?? { sent: 0, received: 0 };
-    return this.#metrics.format(status, traffic, countCopying(this.#facts(status.membership)), this.#ring?.sent);
+    const { space } = this.#deps;
+    const disk = space?.size && { freeBytes: space.size.freeBytes, reserveBytes: space.reserveBytes };
+    return this.#metrics.format(status, traffic, countCopying(this.#facts(status.membership)), this.#ring?.sent, disk);
   }
 
   #facts(membership: NodeStatus["membership"]): NodeFacts {
@@ -292,7 +313,7 @@ class Node implements RunningNode {
       fixed: [...this.#wanted.keys()],
       awaitsRules: this.#awaitsRules(),
       failure: this.#failure(),
-      parts: [this.#ring?.findings() ?? {}],
+      parts: [diskFindings(this.name, this.#deps.space), this.#ring?.findings() ?? {}],
     };
   }
 
@@ -645,7 +666,10 @@ class Node implements RunningNode {
     const supportsHandoff = (node: NodeName): boolean =>
       (node === name ? this.#versions : this.#identity.versions().get(node))?.features.includes(ringHandoffFeature) ===
       true;
-    return new RingPart({ ...parts, moveEnd, supportsHandoff, isNewDirectory: () => this.#report.fresh }, fixed);
+    return new RingPart(
+      { ...parts, fullNodes: this.#fullNodes, moveEnd, supportsHandoff, isNewDirectory: () => this.#report.fresh },
+      fixed,
+    );
   }
 
   #isFixed(ensemble: EnsembleName): boolean {

@@ -14,6 +14,8 @@ import type { RestartWaits } from "./restart-wait.ts";
 import { rootModifiers } from "./user-modifiers.ts";
 import { settingsFor } from "./value-limit.ts";
 import type { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
+import type { FullNodes } from "../consensus/space/full-nodes.ts";
+import { inFlightLimit } from "../consensus/space/leader-room.ts";
 import type { PeerPlacement } from "../cluster/manager/membership.ts";
 import { PeerTimeouts } from "../consensus/timeouts.ts";
 import { ByteBudget } from "../runtime/byte-budget.ts";
@@ -32,6 +34,7 @@ export interface PeerSetOptions {
   readonly storage: Storage;
   readonly tracer: Tracer;
   readonly liveness: NodeHeartbeats;
+  readonly fullNodes: FullNodes;
   readonly log: Log;
   readonly metrics: Metrics;
   readonly modifiers: ModifierTable;
@@ -77,7 +80,7 @@ export class PeerSet {
 
   constructor(options: PeerSetOptions) {
     this.#elections = new ElectionQueue(options.clock, options.random);
-    this.#budget = new ByteBudget(options.clock);
+    this.#budget = new ByteBudget(options.clock, () => inFlightLimit(options.fullNodes.space));
     this.#createFeatures = nodeFeatures(options.clock, options.tracer);
     this.#options = options;
   }
@@ -247,6 +250,8 @@ export class PeerSet {
       liveness,
       elections: this.#elections,
       budget: this.#budget,
+      // An operator needs the cluster's commands to make room.
+      fullNodes: ensemble === rootEnsemble ? undefined : this.#options.fullNodes,
       timeouts: new PeerTimeouts({
         ...{ clock, settings },
         writeMs: () => outbox.writeMs,

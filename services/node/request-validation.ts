@@ -91,5 +91,17 @@ export function responseTo(
   const { code, value, version, message } = result;
   const { leader, epoch } = peer?.gate ?? closedGate;
   const leads = leader === "" ? "" : nodeOf(leader);
-  return { type: "response", id: request.id, code, value, version, message, leader: leads, epoch, nodeTime };
+  const { id } = request;
+  const response: ClientResponse = {
+    type: "response",
+    id,
+    code,
+    value,
+    version,
+    message,
+    leader: leads,
+    epoch,
+    nodeTime,
+  };
+  return result.noSpace === true ? { ...response, noSpace: true } : response;
 }

@@ -39,6 +39,7 @@ import {
 import { isWriteOp, operations } from "#machines/protocol/operations";
 import type { Identity } from "../cluster/identity/identity.ts";
 import type { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
+import type { FullNodes } from "../consensus/space/full-nodes.ts";
 import type { Manager } from "../cluster/manager/manager.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
@@ -59,6 +60,7 @@ export interface RouterPorts {
   readonly clock: Clock;
   readonly tracer: Tracer;
   readonly liveness: NodeHeartbeats;
+  readonly fullNodes: FullNodes;
   readonly peers: PeerSet;
   readonly memories: RequestMemories;
   readonly quota: Quota;
@@ -240,8 +242,10 @@ export class Router {
 
   #fromManagers(batch: Batch): void {
     if (batch.sender === this.#ports.name) return;
-    for (const message of batch.messages)
+    for (const message of batch.messages) {
       if (message.type === "askCluster") this.#ports.manager()?.receive(batch, message);
+      if (message.type === "diskState") this.#ports.fullNodes.receive(batch.sender, message.isFull);
+    }
   }
 
   #undelivered(channel: Channel, frame: number): void {
@@ -333,7 +337,7 @@ export class Router {
     if (admission.kind === "refused")
       return this.#respond(caller, responseTo(request, unavailable(quotaMessage(user)), peer, this.#nodeTime()));
     return this.#run(caller, request, peer, (result) => {
-      metrics.recordResponse(request.op, result.code, sinceMs);
+      metrics.recordResponse(request.op, result.noSpace === true ? "NO_SPACE" : result.code, sinceMs);
       const response = responseTo(request, result, peer, this.#nodeTime());
       memory.record(address, response);
       this.#respond(caller, response);

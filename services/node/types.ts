@@ -9,6 +9,7 @@ import type { VnodeStore } from "#machines/protocol/vnode-store";
 import type { EnsembleConfig, Modifier, QuorateNode } from "#machines/protocol/public-types";
 import type { PeerChange, PeerMembership } from "../cluster/manager/membership.ts";
 import type { MembersOutcome } from "../consensus/member-changes.ts";
+import type { DiskSpace } from "../storage/space/disk-space.ts";
 
 export interface NodeDeps {
   readonly name: NodeName;
@@ -27,6 +28,8 @@ export interface NodeDeps {
   readonly storage: Storage;
   /** The store of the node's vnodes. Without it the node takes no part in the ring. */
   readonly vnodes?: VnodeStore;
+  /** The gauge of the file system that holds both stores. Without it, this node has room for every write. */
+  readonly space?: DiskSpace | undefined;
   /** Unlocks the data directory. It is called once, when the node has stopped for any reason and its stores are closed. */
   readonly releaseDirectory?: (() => Promise<void>) | undefined;
   /** True if `stop` is not to wait out the node's leases, because its store is in memory. The next start waits instead (PROTOCOL R11). */

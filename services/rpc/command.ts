@@ -32,9 +32,12 @@ export function formatCommand({ key, op, ensemble }: Command): string {
 }
 
 /** Throws the response's failure as a QuorateError, unless its code is `ok`. If `command` is given, the message begins with its description. */
-export function throwFailure({ code, message }: ClientResponse, command?: Command): void {
+export function throwFailure({ code, message, noSpace }: ClientResponse, command?: Command): void {
   if (code === "ok") return;
   const why = message || (code === "absent" ? "the key does not exist: create it" : `the node answered ${code}`);
   const known = code === "absent" ? "PRECONDITION_FAILED" : code === "redirect" ? "UNAVAILABLE" : code;
-  throw requestError(known, command === undefined ? why : `${formatCommand(command)}: ${why}`);
+  throw requestError(
+    noSpace === true ? "NO_SPACE" : known,
+    command === undefined ? why : `${formatCommand(command)}: ${why}`,
+  );
 }

@@ -456,7 +456,8 @@ export class Requests {
         if (!this.#followRedirect(operation, leader, response)) this.#retry(operation, leader, response.message);
         return;
       case "UNAVAILABLE":
-        if (operations[operation.command.op].retry === "unlessUnavailable") this.#finish(operation, response, leader);
+        if (response.noSpace === true || operations[operation.command.op].retry === "unlessUnavailable")
+          this.#finish(operation, response, leader);
         else this.#retry(operation, leader, response.message);
         return;
       case "UNKNOWN_OUTCOME":

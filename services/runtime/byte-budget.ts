@@ -17,17 +17,20 @@ interface BudgetWaiter {
 
 export class ByteBudget {
   readonly #clock: Clock;
+  readonly #lowerLimit: () => number;
   readonly #waiting = new Set<BudgetWaiter>();
   #usedBytes = 0;
   #isScheduled = false;
 
-  constructor(clock: Clock) {
+  /** @param lowerLimit returns a limit that applies at the moment in addition to the usual one. */
+  constructor(clock: Clock, lowerLimit: () => number = () => Infinity) {
     this.#clock = clock;
+    this.#lowerLimit = lowerLimit;
   }
 
   /** Whether a write must call `wait` first. If false, a write of any size may start. */
   get isExhausted(): boolean {
-    return this.#usedBytes >= maxReplicatingBytes || this.#waiting.size > 0;
+    return this.#isUsedUp || this.#waiting.size > 0;
   }
 
   charge(bytes: number): void {
@@ -56,9 +59,13 @@ export class ByteBudget {
     for (const waiter of own) waiter.run(false);
   }
 
+  get #isUsedUp(): boolean {
+    return this.#usedBytes >= Math.min(maxReplicatingBytes, this.#lowerLimit());
+  }
+
   #admit(): void {
     for (const waiter of this.#waiting) {
-      if (this.#usedBytes >= maxReplicatingBytes) break;
+      if (this.#isUsedUp) break;
       this.#waiting.delete(waiter);
       waiter.run(true);
     }

@@ -10,11 +10,13 @@ import type { NodeStatus } from "#machines/protocol/public-types";
 import { counter, gauge, header, Histogram } from "./prometheus.ts";
 import { type ClientOp, operations } from "#machines/protocol/operations";
 
+type CountedCode = ResponseCode | "NO_SPACE";
+
 /** Response codes that do not count as errors of the cluster. */
-const nonErrorCodes: ReadonlySet<ResponseCode> = new Set(["ok", "absent", "redirect", "PRECONDITION_FAILED"]);
+const nonErrorCodes: ReadonlySet<CountedCode> = new Set(["ok", "absent", "redirect", "PRECONDITION_FAILED"]);
 
 /** These error counters are exported from the start, because Prometheus misses the first increase of a new series. */
-const initialErrorCodes: readonly ResponseCode[] = ["UNAVAILABLE", "UNKNOWN_OUTCOME", "CORRUPT"];
+const initialErrorCodes: readonly CountedCode[] = ["UNAVAILABLE", "UNKNOWN_OUTCOME", "CORRUPT", "NO_SPACE"];
 /**
  * Reading the clock twice costs 2 % of a get. So if gets arrive less than this far apart, only one in 16 is timed. The others are recorded with the
  * duration of the last timed get.
@@ -74,7 +76,7 @@ export class Metrics {
     return nowMs;
   }
 
-  recordResponse(op: ClientOp, code: ResponseCode, sinceMs: number): void {
+  recordResponse(op: ClientOp, code: CountedCode, sinceMs: number): void {
     if (code !== "ok" && !nonErrorCodes.has(code))
       return void this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1);
     if (sinceMs === 0 || code === "redirect") return;
@@ -99,12 +101,14 @@ export class Metrics {
    * @param bytes the traffic of the NATS connection.
    * @param copying the number of ensembles whose data this node does not have in full.
    * @param ringSent the entries that the ring's handoffs have sent.
+   * @param disk undefined if the node's data is in memory, or the size of its file system is unknown.
    */
   format(
     status: NodeStatus,
     bytes: { readonly sent: number; readonly received: number },
     copying = 0,
     ringSent = 0,
+    disk?: { readonly freeBytes: number; readonly reserveBytes: number },
   ): string {
     this.#isMeasuring = true;
     const { peers, problems, connected, refused, ring } = status;
@@ -140,6 +144,10 @@ export class Metrics {
       ),
       gauge("quorate_ring_transfers", "Handoffs from this node that have not ended.", ring?.transfers.length ?? 0),
       counter("quorate_ring_sent_entries_total", "Entries that handoffs from this node have sent.", ringSent),
+      header("quorate_disk_free_bytes", "gauge", "Free bytes on the file system of the data directory."),
+      disk === undefined ? "" : `quorate_disk_free_bytes ${disk.freeBytes}\n`,
+      header("quorate_disk_reserve_bytes", "gauge", "The disk counts as full when fewer bytes than this are free."),
+      disk === undefined ? "" : `quorate_disk_reserve_bytes ${disk.reserveBytes}\n`,
       counter("quorate_elections_total", "How often this node has begun to lead an ensemble.", this.elections),
       counter("quorate_quorum_rounds_total", "How often its leaders have asked a quorum.", this.quorumRounds),
       counter("quorate_connection_losses_total", "Losses of the connection to NATS.", this.connectionLosses),

@@ -277,6 +277,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
   reply: record({ type: constant("reply"), ...round, epoch: count, body: replyBody }),
   beat: record({ type: constant("beat"), number: count, sums: bytesOf(beatBuckets * beatSumBytes) }),
   storeFailed: record({ type: constant("storeFailed"), reason: name }),
+  diskState: record({ type: constant("diskState"), isFull: fc.boolean() }),
   lockGranted: record({
     type: constant("lockGranted"),
     ensemble: name,

@@ -46,7 +46,7 @@ test("the numbers of types stay what they are: nodes of two versions talk to eac
     "probe prepare newEpoch commit checkEpoch exchange tree fetch put handover reply request response locate located " +
       "admin adminDone watch trace reapCheck reap askCluster knownCluster gossip " +
       "members membersDone vnodeCommand vnodeReply ringRequest ringResponse hello staleStart beat beatReply lockGranted change storeFailed " +
-      "ringAsk ringAnswer ringScan ringPage",
+      "ringAsk ringAnswer ringScan ringPage diskState",
   );
 });
 
@@ -118,8 +118,10 @@ describe.each(messageTypes)("%s", (type) => {
     expect(decodeFrame(wrapped([...tuple, null]), limit)).toMatchObject({ ok: true, skipped: 1 });
     // An older version does not send the last fields of these.
     const added: Partial<Record<MessageType, number>> = {
-      located: 5,
-      ringResponse: 1,
+      response: 1,
+      located: 6,
+      adminDone: 1,
+      ringResponse: 2,
       hello: 1,
       change: 1,
       vnodeCommand: 2,

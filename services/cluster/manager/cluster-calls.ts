@@ -7,7 +7,7 @@ import type { AccessRule, Rights } from "#machines/protocol/access";
 import type { Ballot } from "#machines/protocol/ballot";
 import { ensembleNamed, rootEnsemble, type ClusterState } from "#machines/protocol/cluster-state";
 import { QuorateError } from "#machines/protocol/errors";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { RootCommand, Sighting } from "#machines/protocol/root-operations";
 import type { Settings } from "#machines/protocol/settings";
@@ -15,6 +15,7 @@ import { onAbort } from "../../rpc/abort.ts";
 import { checkName, checkOptions, invalid } from "../../rpc/arguments.ts";
 import { changeMembers } from "../change-members.ts";
 import { checkChanges, checkNewEnsemble, moveTimeoutMs } from "../cluster-arguments.ts";
+import { type FullNodes, majorityOf } from "../../consensus/space/full-nodes.ts";
 import { ensureEnsemble } from "../ensure-ensemble.ts";
 import type { CallOptions, MemberChange, NewEnsemble } from "#machines/protocol/public-types";
 import type { Manager } from "./manager.ts";
@@ -36,6 +37,7 @@ export interface ClusterCallPorts {
   readonly log: Log;
   readonly root: RootClient;
   readonly membership: PeerMembership;
+  readonly fullNodes: FullNodes;
   /** Returns undefined while the manager is not running. */
   manager(): Manager | undefined;
   settings(): Settings;
@@ -79,6 +81,10 @@ export class ClusterCalls {
   async createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
     checkName("the ensemble", ensemble);
     const command = { type: "createEnsemble", name: ensemble, ...checkNewEnsemble(config) } as const;
+    const state = this.#ports.manager()?.state ?? null;
+    // A program that creates its ensemble at each start expects ENSEMBLE_EXISTS, and it may be starting in order to delete data.
+    if (state !== null && ensembleNamed(state, ensemble) === undefined)
+      this.#checkRoom(command.members, majorityOf(command.members));
     await this.#changeInBatch(command, options);
   }
 
@@ -119,7 +125,10 @@ export class ClusterCalls {
     checkName("the ensemble", ensemble);
     const wanted = checkChanges(changes);
     checkOptions(options, moveTimeoutMs);
-    await this.#changePeers(ensemble, await this.#planChanges(ensemble, wanted), options);
+    const planned = await this.#planChanges(ensemble, wanted);
+    const added = planned.flatMap(({ op, peer }) => (op === "add" ? nodeOf(peer) : []));
+    if (ensemble !== rootEnsemble) this.#checkRoom(added, added.length);
+    await this.#changePeers(ensemble, planned, options);
   }
 
   #changePeers(ensemble: EnsembleName, changes: readonly PeerChange[], options?: CallOptions): Promise<void> {
@@ -127,6 +136,12 @@ export class ClusterCalls {
     const send = (some: readonly PeerChange[], call: CallOptions): Promise<void> =>
       this.#abortOnSignal(call, membership.updateMembers(ensemble, some, call));
     return changeMembers({ clock, discovery: root.discovery, send }, ensemble, changes, options);
+  }
+
+  /** @throws QuorateError NO_SPACE unless `needed` of these nodes have room for data. */
+  #checkRoom(nodes: readonly NodeName[], needed: number): void {
+    const shortage = this.#ports.fullNodes.shortage(nodes, needed);
+    if (shortage !== null) throw new QuorateError("NO_SPACE", shortage);
   }
 
   /**

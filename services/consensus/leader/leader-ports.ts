@@ -9,8 +9,10 @@ import type { Outbox } from "../../runtime/outbox.ts";
 import type { LeaderContext, LeaderFeatures } from "../feature-interfaces.ts";
 import type { Lease } from "../lease/lease.ts";
 import type { PeerObjects } from "../objects.ts";
+import type { SpaceNeed } from "../space/leader-room.ts";
 import type { ModifierTable } from "./modifiers.ts";
 import type { Tombstone } from "./reaper.ts";
+import type { Result } from "./results.ts";
 
 export interface LeaderPorts {
   readonly self: PeerId;
@@ -24,6 +26,8 @@ export interface LeaderPorts {
   readonly objects: PeerObjects;
   /** Limits the total size of the writes that are waiting for a quorum. All leaders of a node share one budget. */
   readonly budget: ByteBudget;
+  /** Returns the refusal of a write for which the disks have no room, or null. If it is undefined, every write has room. */
+  readonly admit?: ((views: Views, need: SpaceNeed, bytes: number) => Result | null) | undefined;
   readonly modifiers: ModifierTable;
   readonly chart: LeaderChart;
   readonly messages: LeaderMessages;

@@ -25,7 +25,8 @@ import { exchangeViews } from "#machines/protocol/views";
 import { objectOverheadBytes } from "../../runtime/byte-budget.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
 import { contentHash } from "../../storage/content-hash.ts";
-import type { InternalRequest, LeaderContext, LeaderFeatures, WritePurpose } from "../feature-interfaces.ts";
+import { diskBytesOf } from "../../storage/space/disk-space.ts";
+import type { Decision, InternalRequest, LeaderContext, LeaderFeatures, WritePurpose } from "../feature-interfaces.ts";
 import { Drain } from "./drain.ts";
 import { EpochChecks } from "./epoch-checks.ts";
 import { fetchNewest } from "./fetch-newest.ts";
@@ -165,6 +166,7 @@ export class KvLeader {
         reserve: (key, value, version) => this.#reserve(key, value, version),
         replicate: (object, done) => this.#replicateHeld(object, done),
       },
+      admit: (bytes) => this.#ports.admit?.(this.#views, "grows", bytes) ?? null,
       respondConfirmed: (operation, result) => this.#confirmLeadership(result, (final) => operation.respond(final)),
       repairKey: (key) => this.repairKey(key),
       treeDamaged: reports.treeDamaged,
@@ -383,13 +385,14 @@ export class KvLeader {
   }
 
   #decideInFeature(operation: Operation, object: StoredObject | null, finish: Finish): void {
-    const { result, value, version, written } = this.#features.operations.decide(operation, object, this.#peekBallot());
+    const decision = this.#features.operations.decide(operation, object, this.#peekBallot());
+    const { result, value, written } = decision;
     if (value === undefined) return this.#confirmLeadership(result, finish);
     const ended: Finish = (end) => {
       written?.(end.code === "ok");
       finish(end.code === "ok" ? result : end);
     };
-    return this.#write({ ...operation, request: { ...operation.request, value } }, ended, version);
+    return this.#write({ ...operation, request: { ...operation.request, value } }, ended, decision);
   }
 
   /**
@@ -446,9 +449,9 @@ export class KvLeader {
 
   /**
    * Gives the request's value the next ballot, and replicates it.
-   * @param keptVersion the version of the new object, if it is not to be derived from the ballot.
+   * @param decision present if a feature has computed the value.
    */
-  #write(operation: Operation, finish: Finish, keptVersion?: string): void {
+  #write(operation: Operation, finish: Finish, decision?: Decision): void {
     const { request, deadline } = operation;
     const { expiry } = this.#features;
     if (this.#ports.clock.now() >= deadline)
@@ -459,10 +462,14 @@ export class KvLeader {
     const isSettle = request.op === "settle";
     const value = request.op === "delete" || request.op === "safeDelete" || isSettle ? null : request.value;
     const isDelayed = expiry.delaysWrite(value, (failed) =>
-      failed === null ? this.#write(operation, finish, keptVersion) : finish(failed),
+      failed === null ? this.#write(operation, finish, decision) : finish(failed),
     );
     if (isDelayed) return undefined;
-    const object = this.#newObject(request.key, value, keptVersion);
+    // The leader's own writes, such as the reap floor, finish what it has already admitted.
+    const need = value === null || request.id === 0 ? undefined : decision === undefined ? "grows" : decision.space;
+    const shortage = need && this.#ports.admit?.(this.#views, need, diskBytesOf(request.key, value));
+    if (shortage) return finish(shortage);
+    const object = this.#newObject(request.key, value, decision?.version);
     expiry.written(request.key, value);
     return this.#replicate(object, deadline, "write", (end) => {
       if (end === "damaged") return finish(treeDamaged);

@@ -8,6 +8,8 @@ export interface Result {
   readonly value: Uint8Array | null;
   readonly version: string;
   readonly message: string;
+  /** See `ClientResponse`. */
+  readonly noSpace?: true;
 }
 
 const without = (code: ResponseCode) => (message: string) => ({ code, value: null, version: "", message }) as const;
@@ -17,6 +19,10 @@ export const unknown = without("UNKNOWN_OUTCOME");
 export const redirected = without("redirect");
 export const invalidArgument = without("INVALID_ARGUMENT");
 export const corrupt = without("CORRUPT");
+
+export function noSpace(message: string): Result {
+  return { ...unavailable(message), noSpace: true };
+}
 
 export const treeDamaged = unavailable("the leader's tree is damaged there and another peer takes over; ask again");
 export const steppedDown = unavailable("the leader stepped down before the request began; ask again");

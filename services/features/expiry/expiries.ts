@@ -246,7 +246,7 @@ export function decideTouch({ request }: Operation, object: StoredObject | null)
   const before = expiryIn(object.value) ?? { session: "", sessionTtlMs: 0 };
   const value = withExpiry({ ...before, ttlMs: wanted.ttlMs }, valueIn(object.value));
   const { version } = object;
-  return { result: { code: "ok", value: null, version, message: "" }, value, version };
+  return { result: { code: "ok", value: null, version, message: "" }, value, version, space: "rewrites" };
 }
 
 function stepOf(ms: number): number {

@@ -120,7 +120,9 @@ export class LockOperations {
           result: unavailable("the counter remembers too many additions of the last 24 hours; ask again later"),
         };
       const result = ok({ state: "counted", count: sum.count });
-      return sum.value === null ? { result } : { result, value: sum.value };
+      // A new counter takes space, and so does the id of an addition, for a day.
+      const space = present === null || command.once !== "" ? "grows" : "rewrites";
+      return sum.value === null ? { result } : { result, value: sum.value, space };
     }
     try {
       const { outcome, ...rest } = this.#locks.decide(key, present, command, ballot);

@@ -26,6 +26,8 @@ export interface RequestResult {
   readonly replies: readonly RingReply[];
   readonly missing: readonly number[];
   readonly message: string;
+  /** See `RingResponse`. */
+  readonly noSpace?: true;
 }
 
 export interface RingRequestsOptions {

@@ -16,12 +16,13 @@ import type {
 } from "#machines/protocol/ring-messages";
 import { valueTooLarge } from "#machines/protocol/object";
 import type { Bus, Clock, Log, Random } from "#machines/protocol/ports";
-import { firstPartition } from "#machines/protocol/ring";
+import { firstPartition, preferenceList } from "#machines/protocol/ring";
 import type { RingStatus } from "#machines/protocol/ring-status";
 import type { RingScan } from "#machines/protocol/ring-transfer";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Settings } from "#machines/protocol/settings";
 import type { VnodeStore } from "#machines/protocol/vnode-store";
+import type { FullNodes } from "../../consensus/space/full-nodes.ts";
 import { Supervisor } from "../../runtime/supervision.ts";
 import type { Tracer } from "../../runtime/tracer.ts";
 import { hashOf } from "./key-hash.ts";
@@ -39,6 +40,7 @@ import { Vnodes } from "./vnodes.ts";
 export interface RingHostOptions {
   readonly name: NodeName;
   readonly store: VnodeStore;
+  readonly fullNodes: FullNodes;
   readonly bus: Bus;
   readonly clock: Clock;
   readonly random: Random;
@@ -103,6 +105,7 @@ export class RingHost {
       store,
       clock,
       settings,
+      space: options.fullNodes.space,
       partitions: () => options.view().ring.partitions,
       opened: (replica) => this.#startHandoffs(replica),
       failed: (error) => this.#supervisor.failed(vnodes, error),
@@ -248,6 +251,7 @@ export class RingHost {
     const { supportsHandoff, isNewDirectory } = this.#options;
     this.#handoffs = new Handoffs({
       ...{ self, clock, random, tracer, settings, view, moveEnd, countSent, replica, supportsHandoff, isNewDirectory },
+      space: this.#options.fullNodes.space,
       isBusy: () => clock.now() - this.#usedAtMs < busyMs,
       send: (node, message) => this.#outbox.send(node, message),
     });
@@ -284,7 +288,7 @@ export class RingHost {
     this.#requests = null;
   }
 
-  #rejectReason(message: RingRequest): { readonly end: RingEnd; readonly message: string } | null {
+  #rejectReason(message: RingRequest): Pick<RequestResult, "end" | "message" | "noSpace"> | null {
     const { op, n, required, primaries, value, stamp } = message;
     const { ring, owners } = this.#options.view();
     const { partitions } = ring;
@@ -303,10 +307,23 @@ export class RingHost {
     if (this.#requests === null) return refuse("UNAVAILABLE", "the ring does not run here now");
     if (this.#requests.size >= maxRingRequests)
       return refuse("UNAVAILABLE", `${maxRingRequests} ring requests run on ${this.#options.name} already`);
-    return null;
+    const shortage = op === "put" && this.#options.fullNodes.mayHaveAny ? this.#shortageFor(message) : null;
+    return shortage === null ? null : { ...refuse("UNAVAILABLE", shortage), noSpace: true };
   }
 
-  #respond(client: string, { id }: RingRequest, { end, replies, missing, message }: RequestResult): void {
+  /** A put that cannot reach its quorum is not sent, because the vnodes with room would store it, and its outcome would be unknown. */
+  #shortageFor(request: RingRequest): string | null {
+    const { fullNodes, view } = this.#options;
+    const { ring } = view();
+    const list = preferenceList(ring, firstPartition(hashOf(request), ring.partitions), request.n);
+    const nodes = list.map(({ node }) => node);
+    // A quorum needs both that many vnodes and that many different nodes, if the ring has them.
+    const distinct = [...new Set(nodes)];
+    const { required } = request;
+    return fullNodes.shortage(nodes, required) ?? fullNodes.shortage(distinct, Math.min(required, distinct.length));
+  }
+
+  #respond(client: string, { id }: RingRequest, { end, replies, missing, message, noSpace }: RequestResult): void {
     const { partitions } = this.#options.view().ring;
     const parts = inParts(replies, this.#options.bus.maxFrameBytes / 2);
     parts.forEach((some, index) => {
@@ -315,6 +332,7 @@ export class RingHost {
         ...{ type: "ringResponse", id, end, part, parts: parts.length, partitions },
         ...{ replies: some, missing, message },
         ...(this.isLeaving && { leaving: true }),
+        ...(noSpace && { noSpace }),
       };
       this.#outbox.reply(client, response);
     });

@@ -10,12 +10,15 @@ import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { compareStamps, maxStampAheadMs } from "#machines/protocol/ring-stamp";
 import type { VnodeRead, VnodeStore } from "#machines/protocol/vnode-store";
+import { type DiskSpace, diskBytesOf } from "../../storage/space/disk-space.ts";
 import { keyText } from "./key-hash.ts";
 import { defaultReplicas } from "./replica/layout.ts";
 import { Replica } from "./replica/replica.ts";
 
 export interface VnodesOptions {
   readonly store: VnodeStore;
+  /** If it is undefined, the disk has room for every value. */
+  readonly space?: DiskSpace | undefined;
   readonly clock: Clock;
   settings(): Settings;
   partitions(): number;
@@ -79,7 +82,7 @@ export class Vnodes {
     if (fault !== null) return respond(fault);
     let result: VnodeResult;
     try {
-      result = apply(replica, command);
+      result = apply(replica, command, this.#options.space);
     } catch (error) {
       replica.fail(error);
       return respond(refusal("storage"));
@@ -107,7 +110,7 @@ interface VnodeResult {
   readonly isPending: boolean;
 }
 
-function apply(replica: Replica, command: VnodeCommand): VnodeResult {
+function apply(replica: Replica, command: VnodeCommand, space: DiskSpace | undefined): VnodeResult {
   const { op, partition, value, stamp, n = defaultReplicas } = command;
   const key = keyText(command);
   const { found, isPending } = replica.read(partition, key);
@@ -118,6 +121,8 @@ function apply(replica: Replica, command: VnodeCommand): VnodeResult {
     // An equal timestamp means a repeated command. It is acknowledged again, once the first one is durable.
     if (order === 0 && n <= (found.entry.n ?? n)) return { body: ok, isPending };
   }
+  if (op === "put" && space?.admit(diskBytesOf(key, value), "usual") === false)
+    return { body: refusal("storage"), isPending: false };
   replica.write(partition, key, { value: op === "put" ? value : null, stamp, n });
   return { body: ok, isPending: true };
 }

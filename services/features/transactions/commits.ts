@@ -7,12 +7,13 @@ import type { Clock } from "#machines/protocol/ports";
 import type { ExpiryPolicy, LeaderContext } from "../../consensus/feature-interfaces.ts";
 import { holdKeys, type Operation, type Precondition } from "../../consensus/leader/operation.ts";
 import { invalidArgument, type Result, unavailable } from "../../consensus/leader/results.ts";
+import { diskBytesOf } from "../../storage/space/disk-space.ts";
 import { Claims } from "./claims.ts";
 import type { CommitRecord } from "./commit-record.ts";
 
 export interface CommitPorts {
   readonly clock: Clock;
-  readonly leader: Pick<LeaderContext, "hold" | "respondConfirmed">;
+  readonly leader: Pick<LeaderContext, "hold" | "admit" | "respondConfirmed">;
   readonly record: CommitRecord;
   readonly expiry: Pick<ExpiryPolicy, "isExpired" | "delaysWrite">;
   /** Calls `then` with a write precondition that the claim `id` holds the lock, or with a refusal if the lock cannot be read. */
@@ -74,7 +75,7 @@ export class Commits {
     const result = fence() ?? this.#conflictOf(held) ?? this.#lapseOf(held);
     if (result !== null || commit.writes.length === 0) return this.#finishRead(held, result ?? passed);
     const mayBegin = (): boolean => {
-      const refusal = fence() ?? this.#lapseOf(held);
+      const refusal = fence() ?? this.#lapseOf(held) ?? this.#shortageOf(commit);
       if (refusal !== null) this.#finishRead(held, refusal);
       return refusal === null;
     };
@@ -111,6 +112,12 @@ export class Commits {
       if (object !== null && expiry.isExpired(object)) return expiredMeanwhile;
     }
     return null;
+  }
+
+  /** A commit that only deletes needs no room. Any other one stores each value twice: in the commit record, and under its key. */
+  #shortageOf({ writes }: Commit): Result | null {
+    if (writes.every(({ value }) => value === null)) return null;
+    return this.#ports.leader.admit(writes.reduce((sum, { key, value }) => sum + 2 * diskBytesOf(key, value), 0));
   }
 
   /** Ends a request that writes nothing. Its result was read from local state, so the leadership has to be confirmed (PROTOCOL R19). */

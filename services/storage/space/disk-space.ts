@@ -34,8 +34,8 @@ interface Sample {
   readonly baseBytes: number;
 }
 
-/** A LevelDB compaction temporarily takes up to about 12 MiB, however small the disk is. */
-const smallReserveBytes = 16 * 2 ** 20;
+/** A LevelDB compaction can temporarily take about 24 MiB, even with its smallest tables. It never takes more than the database has. */
+const smallReserveBytes = 32 * 2 ** 20;
 /** The temporary files of a compaction must not switch writes off and on. So a change that no write explains counts only after this time. */
 const settleMs = 2000;
 /** The estimated size of a key's frame entry, record and tree entry, without the key itself. */
@@ -49,7 +49,7 @@ export function diskBytesOf(key: string, value: Uint8Array | null): number {
   return recordOverheadBytes + 2 * key.length + (value?.length ?? 0);
 }
 
-/** Limits the configured reserve to a quarter of the file system, or to half of one that has less than 64 MiB. */
+/** Limits the configured reserve to a quarter of the file system. A file system below 128 MiB gets 32 MiB, and at most half. */
 export function reserveFor(configuredBytes: number, totalBytes: number): number {
   return Math.floor(Math.min(configuredBytes, Math.max(totalBytes / 4, Math.min(smallReserveBytes, totalBytes / 2))));
 }

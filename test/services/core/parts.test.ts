@@ -208,6 +208,7 @@ describe("settings", () => {
       { followerTimeoutMs: 320, tickMs: 120 },
       { quorumTimeoutMs: 99 },
       { probeDelayMs: 0 },
+      { diskReserveBytes: 256 },
       { gossipMs: 50 },
       { rootPeers: 2.5 },
       { restartMinMs: 20_000 },

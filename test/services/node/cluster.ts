@@ -13,6 +13,7 @@ import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
 import type { Modifier, QuorateClient } from "#machines/protocol/public-types";
 import { MemoryDisk } from "#services/storage/memory-disk";
+import type { DiskSpace } from "#services/storage/space/disk-space";
 import { Store } from "#services/storage/store";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -100,6 +101,8 @@ export interface ClusterOptions {
   readonly seed?: number;
   /** Called at each start of a node. Without it, nodes have no part in the ring. */
   readonly vnodes?: (name: NodeName) => VnodeStore;
+  /** Called at each start of a node. Without it, disks have no limit. */
+  readonly space?: (name: NodeName) => DiskSpace;
   /** How often `until` looks at its condition; 10 unless given. */
   readonly stepMs?: number;
   /** Of another cluster, when both are to share it. */
@@ -183,7 +186,13 @@ export class TestCluster {
       storage.isWriting = false;
       await new Promise<void>((resolve) => this.clock.setTimer(resolve, this.commitMs));
     };
-    const storage = new TrickyStorage(disk.attach(sync), { cluster: "test", node: name, tuning: { cacheBytes: 0 } });
+    const space = this.#options.space?.(name);
+    const storage = new TrickyStorage(disk.attach(sync), {
+      cluster: "test",
+      node: name,
+      tuning: { cacheBytes: 0 },
+      space,
+    });
     const bus = this.#counted(name, this.network.bus(name, boot, nodesUser));
     const clock = new NodeClock(this.clock);
     const subscribe = bus.subscribe.bind(bus);
@@ -208,6 +217,7 @@ export class TestCluster {
       random: this.#random,
       bus,
       storage,
+      space,
       ...(this.#options.vnodes === undefined ? {} : { vnodes: this.#options.vnodes(name) }),
       log: {
         write: (level, message, fields) => {

@@ -197,13 +197,13 @@ export class RingRequests {
   }
 
   #complete(id: number, response: RingResponse, replies: readonly RingReply[]): void {
-    const { end, partitions, missing, message } = response;
+    const { end, partitions, missing, message, noSpace } = response;
     if (this.#pending.get(id)?.command.op === "get")
       this.#readBytes = nextReadBytes(
         this.#readBytes,
         Math.max(0, ...replies.map(({ body }) => ("value" in body ? body.value.length : 0))),
       );
-    this.#pending.resolve(id, { end, partitions, missing, message, replies });
+    this.#pending.resolve(id, { end, partitions, missing, message, replies, noSpace });
   }
 
   #setDeadline(id: number, call: PendingRingCall): void {

@@ -263,6 +263,7 @@ function toRingError<T>(target: RingCall, counts: QuorumCounts, result: RingResu
   const replies = answersOf<T>(target, result);
   const missing = result.missing.map((index) => partitionId(partitions, index));
   const code = codeOf(target.op, result);
+  if (result.noSpace === true) return new RingError("NO_SPACE", `${what}: ${message}`);
   if (end === "N_VAL_VIOLATION" || end === "INVALID_ARGUMENT" || end === "UNAVAILABLE" || end === "FORBIDDEN")
     return new RingError(end, `${what}: ${message}`, replies, missing);
   if (end === "failed") return new RingError(code, `${what}: the request failed: ${message}`, replies, missing);

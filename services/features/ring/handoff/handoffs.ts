@@ -7,6 +7,7 @@ import type { RingStatus } from "#machines/protocol/ring-status";
 import type { NodeProgress, RingAnswer, RingAsk, RingVerdict } from "#machines/protocol/ring-transfer";
 import type { Settings } from "#machines/protocol/settings";
 import type { Tracer } from "../../../runtime/tracer.ts";
+import type { DiskSpace } from "../../../storage/space/disk-space.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { RingView } from "../ring-view.ts";
 import { Handoff, type HandoffHost } from "./handoff.ts";
@@ -25,6 +26,7 @@ export interface HandoffsOptions {
   readonly random: Random;
   readonly tracer: Tracer;
   readonly replica: Replica;
+  readonly space: DiskSpace | undefined;
   readonly moveEnd: MoveEnd;
   settings(): Settings;
   view(): RingView;
@@ -111,7 +113,8 @@ export class Handoffs {
     if (body.kind === "status") return this.#answerStatus(sender, body.token, isReady, answer);
     if (!isReady) return answer(refused);
     try {
-      const indexes = applyQuestion(this.#host, body);
+      const indexes = applyQuestion(this.#host, body, this.#options.space);
+      if (indexes === null) return answer(refused);
       return replica.whenDurable((isDurable) => answer(isDurable ? { kind: "done", indexes } : refused));
     } catch (error) {
       replica.fail(error);

@@ -1,0 +1,32 @@
+/** Connects the gauge of a data directory's file system to the real disk and clock. */
+import type { Log } from "#machines/protocol/ports";
+import type { Settings } from "#machines/protocol/settings";
+import type { Files } from "#services/storage/files";
+import { Ballast } from "#services/storage/space/ballast";
+import { DiskSpace } from "#services/storage/space/disk-space";
+import { volumeOf } from "#services/storage/space/node-volume";
+import { SpaceKeeper, type SpaceKeeperOptions } from "#services/storage/space/space-keeper";
+import { systemClock } from "./system-ports.ts";
+
+export interface WiredDisk {
+  readonly space: DiskSpace;
+  /** Starts the periodic work. The caller holds the directory's lock. @returns the function that ends the work. */
+  keep(stores: SpaceKeeperOptions["stores"]): () => Promise<void>;
+}
+
+/** Call this before the directory is locked, because even the lock needs the room that the ballast may have to give. */
+export async function wireDisk(dir: string, files: Files, settings: Settings, log: Log): Promise<WiredDisk> {
+  const space = new DiskSpace({ volume: volumeOf(dir), clock: systemClock, reserveBytes: settings.diskReserveBytes });
+  const ballast = new Ballast(files, dir, space);
+  space.measure();
+  // If the directory is not usable, the lock reports why.
+  await ballast.dropIfNeeded().catch(() => undefined);
+  return {
+    space,
+    keep: (stores) => {
+      const keeper = new SpaceKeeper({ space, ballast, stores, clock: systemClock, log });
+      keeper.start();
+      return () => keeper.stop();
+    },
+  };
+}

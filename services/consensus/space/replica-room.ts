@@ -1,0 +1,106 @@
+/**
+ * Decides which objects of other members a peer stores while its disk is full. It leaves out new values, unless the ensemble cannot do without its
+ * copy, and fetches them when it has room again. It always stores deletions and locks. See decision 0035.
+ */
+import type { Ballot } from "#machines/protocol/ballot";
+import { isHoldable } from "#machines/protocol/lock";
+import type { StoredObject } from "#machines/protocol/object";
+import type { Clock, LeafResult } from "#machines/protocol/ports";
+import { reapFloorKey } from "#machines/protocol/reap-floor";
+import { isInternalKey } from "#machines/protocol/stored-key";
+import { sameHash } from "../../storage/content-hash.ts";
+import { type DiskSpace, diskBytesOf } from "../../storage/space/disk-space.ts";
+
+export interface ReplicaRoomPorts {
+  readonly space: DiskSpace;
+  readonly clock: Clock;
+  /** Called when the peer has refused a write of its leader. */
+  missedWrite(): void;
+  /** Called when a new leader has no room for the objects that it lacks. It would win each election again unless it names a successor. */
+  cannotLead(): void;
+}
+
+/** The number of refused writes that are remembered. A leader has about a quarter as many in flight. */
+const maxRefused = 4096;
+/** A new leader may take this much from the reserve, which covers the writes that were in flight. With a larger backlog, another member has to lead. */
+const syncAllowanceBytes = 4 * 2 ** 20;
+/** Without room, an exchange only finds the deletions that the peer has missed. The next one waits ten times as long as it took, and at least this. */
+const minPauseMs = 5000;
+
+export class ReplicaRoom {
+  /** Whether an object was left out since the last exchange began. */
+  hasLeftOut = false;
+  readonly #ports: ReplicaRoomPorts;
+  /** The ballots of the last refused writes, oldest first. */
+  readonly #refused = new Set<string>();
+  #syncedBytes = 0;
+  #exchangeSinceMs = 0;
+  #pausesUntilMs = 0;
+
+  constructor(ports: ReplicaRoomPorts) {
+    this.#ports = ports;
+  }
+
+  /** Whether to store a leader's write. A leader sends a write again only if it has no quorum without this peer, which makes that write urgent. */
+  admitsPut(object: StoredObject, present: LeafResult): boolean {
+    if (this.#admits(object, present)) return true;
+    const name = nameOf(object.ballot);
+    if (this.#refused.has(name) && this.#ports.space.admit(bytesOf(object), "urgent")) return true;
+    if (this.#refused.add(name).size > maxRefused) this.#refused.delete(this.#refused.values().next().value ?? "");
+    if (!this.hasLeftOut) this.#pause(minPauseMs);
+    this.hasLeftOut = true;
+    this.#ports.missedWrite();
+    return false;
+  }
+
+  /** Whether to store an object that an exchange has fetched. @param isSync the peer is a new leader. */
+  admitsFetched(object: StoredObject, present: LeafResult, isSync: boolean): boolean {
+    if (this.#admits(object, present)) return true;
+    const bytes = bytesOf(object);
+    if (isSync && this.#syncedBytes < syncAllowanceBytes && this.#ports.space.admit(bytes, "urgent")) {
+      this.#syncedBytes += bytes;
+      return true;
+    }
+    this.hasLeftOut = true;
+    if (isSync) this.#ports.cannotLead();
+    return false;
+  }
+
+  /** @returns false if a follower's exchange has to wait. */
+  beginExchange(isSync: boolean): boolean {
+    const { space, clock } = this.#ports;
+    if (!space.isFull) this.#syncedBytes = 0;
+    else if (!isSync && clock.now() < this.#pausesUntilMs) return false;
+    this.hasLeftOut = false;
+    this.#exchangeSinceMs = clock.now();
+    return true;
+  }
+
+  /** @returns false if the peer still lacks objects. */
+  endExchange(): boolean {
+    if (this.hasLeftOut) this.#pause(Math.max(minPauseMs, 10 * (this.#ports.clock.now() - this.#exchangeSinceMs)));
+    return !this.hasLeftOut;
+  }
+
+  #admits(object: StoredObject, present: LeafResult): boolean {
+    const { space } = this.#ports;
+    if (object.value === null || space.admit(bytesOf(object), "usual")) return true;
+    const { key, hash } = object;
+    if (isHoldable(key) || key === reapFloorKey) return true;
+    // A counter, the commit record and a value with a new ballot only replace their earlier copy.
+    const isRewrite = present.kind === "found" && (isInternalKey(key) || sameHash(hash, present.entry.hash));
+    return isRewrite && space.admit(bytesOf(object), "urgent");
+  }
+
+  #pause(ms: number): void {
+    this.#pausesUntilMs = this.#ports.clock.now() + ms;
+  }
+}
+
+function nameOf({ epoch, seq }: Ballot): string {
+  return `${epoch} ${seq}`;
+}
+
+function bytesOf({ key, value }: StoredObject): number {
+  return diskBytesOf(key, value);
+}

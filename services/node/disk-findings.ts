@@ -1,0 +1,20 @@
+/** Reports a disk that is filling or full, as a part of the node's findings (status.ts). */
+import type { Findings } from "#machines/protocol/health";
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { DiskSpace } from "../storage/space/disk-space.ts";
+
+const inMebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
+
+export function diskFindings(node: NodeName, space: DiskSpace | undefined): Partial<Findings> {
+  if (space?.size === undefined || !space.isFilling) return {};
+  const free = `${inMebibytes(space.size.freeBytes)} of ${inMebibytes(space.size.totalBytes)} are free`;
+  const remedy = "Delete data or add disk space";
+  if (space.isFull) {
+    const end = `It takes new data again by itself when ${inMebibytes(space.resumeBytes)} are free`;
+    return { problems: [{ kind: "disk-full", message: `the disk of ${node} is full: ${free}. ${remedy}. ${end}` }] };
+  }
+  const end = `Below ${inMebibytes(space.reserveBytes)}, writes can fail with NO_SPACE`;
+  return {
+    warnings: [{ kind: "disk-filling", message: `the disk of ${node} is filling: ${free}. ${remedy}. ${end}` }],
+  };
+}
