@@ -38,6 +38,8 @@ export interface Database {
   compactAll?(limits: CompactionLimits): Promise<boolean>;
   /** Yields to the event loop. Long loops call this periodically. */
   pause(): Promise<void>;
+  /** Shortens the next start. It creates files by their paths, so it is not called after a failure, when the directory may be another one. */
+  flush?(): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -94,10 +94,12 @@ export class LevelDatabase implements Database {
     return new Promise((resolve) => setImmediate(resolve));
   }
 
+  /** A compaction of no key moves LevelDB's own log into a table, so that the next start need not read that log. */
+  async flush(): Promise<void> {
+    if (this.#location !== undefined) await this.#level.compactRange?.(lastKey, lastKey, binary).catch(() => undefined);
+  }
+
   async close(): Promise<void> {
-    if (this.#location === undefined) return;
-    // A compaction of no key moves LevelDB's own log into a table, so that the next start need not read that log.
-    await this.#level.compactRange?.(lastKey, lastKey, binary).catch(() => undefined);
-    await this.#level.close();
+    if (this.#location !== undefined) await this.#level.close();
   }
 }

@@ -281,11 +281,12 @@ export class Store implements Storage {
     return (opened.filesChecked ??= check());
   }
 
-  async #finish({ writer }: Opened): Promise<void> {
+  async #finish({ writer, contents }: Opened): Promise<void> {
     if (writer.failure !== undefined) return;
     const { files, dir } = this.#disk;
     try {
       await writer.finish();
+      await contents.db.flush?.();
       await (await files.open(`${dir}/${closedName}`)).close();
       await files.syncDirectory(dir);
     } catch (error) {

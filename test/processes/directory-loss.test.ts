@@ -52,7 +52,7 @@ it.concurrent.for(Object.entries(losses))("a directory that is %s", async ([clus
     await putSurely(client.ensemble("e"), "k", 1);
     await eventually("it is ready", () => node.status().problems.length === 0);
     lose(data, parent);
-    const found = () => listing(parent).filter((path) => !/\.old|objects\//.test(path));
+    const found = () => listing(parent).filter((path) => !path.includes(".old"));
     const left = found();
     await eventually("it has noticed", () => /data directory.* while the node ran/.test(node.status().problems.join()));
     await expect(client.ensemble("e").put("k", 2, { timeoutMs: 500 })).rejects.toThrow();
