@@ -91,7 +91,7 @@ export function problemOf({ ensemble, readiness, gate }: PeerFacts): string | nu
       if (gate.trusted) return `${noLeader} This member still has to copy its data`;
       return `${noLeader} This member has lost data. If no complete members are left, see "quorate cluster recover"`;
     case "repairing":
-      return `${ensemble} fetches damaged objects from other members; the log names their keys`;
+      return `${ensemble} fetches damaged objects from other members; the log names their keys. If no member has them, write or delete these keys`;
     case "changing":
       return `${ensemble} is changing its members`;
   }

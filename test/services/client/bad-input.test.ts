@@ -121,6 +121,7 @@ const calls: Readonly<Record<"client" | "admin" | "ensemble" | "node", Readonly<
     countQuorum: ["name", "options"],
     stableViews: ["name", "options"],
     status: ["options"],
+    health: ["options"],
     watchLeader: ["name", "listener"],
     watchConnection: ["listener"],
   },
@@ -181,7 +182,7 @@ const others = {
   node: ["name", "status", "metrics", "whenRemoved", "stop"],
 } as const;
 
-const nodeCalls = new Set(["start", "configure", "isTrusted", "want", "changeMembers", "constructor"]);
+const nodeCalls = new Set(["start", "configure", "isTrusted", "failStore", "want", "changeMembers", "constructor"]);
 
 let cluster: TestCluster;
 let client: QuorateClient;
