@@ -24,6 +24,9 @@ import * as callErrors from "../rpc/call-errors.ts";
 import { PendingCalls } from "../rpc/pending-calls.ts";
 import { commonFeatures, membershipIn, type Discovery, type SurveyReplies } from "../rpc/discovery/discovery.ts";
 
+/** `finalize` needs the reply of every node, so it gives a busy one this long. The survey ends as soon as all have replied. */
+const finalizeSurveyMs = 3000;
+
 /** The client waits this much longer than the timeout, so that it receives the more specific error of a node that has timed out itself. */
 const graceMs = 500;
 /** A move counts as stuck only after this many surveys, because a busy node can miss one. */
@@ -112,7 +115,7 @@ export class Admin {
       return parseRules(await this.#requestViaMember(parts, options));
     },
     finalize: async (options) => {
-      const features = commonFeatures(await this.#ports.discovery.survey("finalize", null, options));
+      const features = commonFeatures(await this.#ports.discovery.survey("finalize", null, options, finalizeSurveyMs));
       await this.#requestViaMember({ command: "finalize", add: features }, options);
       return features;
     },

@@ -78,3 +78,14 @@ it("a new cluster uses everything from the beginning", async () => {
   const stored = cluster.member("n2").storage.manager() ?? new Uint8Array();
   expect(new TextDecoder().decode(stored)).toContain(`"features":${JSON.stringify(ownVersions.features)}`);
 });
+
+it("finalize waits for a node that is slow to say its version", async () => {
+  const cluster = new TestCluster(nodes, { ensembles: [], first: nodes });
+  cluster.start();
+  await cluster.until(() => nodes.every((name) => cluster.member(name).node.status().membership.id !== null));
+  const resume = cluster.pause(cluster.member("n3"));
+  const finalized = cluster.client().admin.finalize({ timeoutMs: 20_000 }).catch(String);
+  await cluster.clock.advance(1000);
+  resume();
+  expect(await cluster.result(finalized)).toEqual(ownVersions.features);
+});
