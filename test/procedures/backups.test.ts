@@ -1,5 +1,6 @@
 /** The procedures of docs/OPERATIONS.md that back up, restore and delete data, one after another on one site. */
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
+import { connect } from "#api/quorate";
 import { eventually } from "#test/support/cluster";
 import { firstStart } from "./support/first-start.ts";
 import { surely } from "./support/kinds.ts";
@@ -9,7 +10,8 @@ import { endOf } from "./support/shell.ts";
 import type { Site } from "./support/site.ts";
 import { tripwireTo } from "./support/tripwire.ts";
 
-const procedure = proceduresOn(useSite(firstStart));
+const sharedSite = useSite(firstStart);
+const procedure = proceduresOn(sharedSite);
 
 const savedKinds = ["entries", "ttls", "counters", "ring", "rules"] as const;
 
@@ -85,6 +87,23 @@ it(
     site.ledger.excuseFailures("SPLIT_CLUSTER");
   }),
 );
+
+it("The whole cluster is lost: the application may call ensureEnsemble and watch before the restore", async () => {
+  const [site, [creation, restore]] = [sharedSite(), commandsOf(operations, "The whole cluster is lost")];
+  const from = await backUp(site);
+  await site.destroy("n1", "n2", "n3");
+  await site.ledger.stop();
+  site.ledger.excuse(savedKinds, from, site.ledger.now());
+  await site.run(creation);
+  const application = await connect({ cluster: "shop", servers: site.natsUrl });
+  onTestFinished(() => application.close());
+  await application.admin.ensureEnsemble("orders", { members: ["n1", "n2", "n3"] }, { timeoutMs: 300_000 });
+  await site.connectClients();
+  await site.ledger.watchIsSynced();
+  await site.runLines(restore?.lines.filter((line) => line !== "# Restart the clients.") ?? []);
+  site.ledger.resume();
+  expect(await site.audit()).toEqual([]);
+});
 
 it(
   "One disk is left, and no backup: the dump has what n1 had",

@@ -26,8 +26,9 @@ async function newEnsemble(): Promise<string> {
 async function open(kinds: readonly Kind[]) {
   const name = await newEnsemble();
   const [ledger, clients] = [new Ledger(name), [] as QuorateClient[]];
-  await ledger.start(async () => clients[clients.push(await cluster.connect()) - 1] as QuorateClient, kinds);
+  await ledger.connect(async () => clients[clients.push(await cluster.connect()) - 1] as QuorateClient, kinds);
   onTestFinished(() => ledger.stop());
+  ledger.resume();
   await ledger.pause();
   expect(await ledger.audit()).toEqual([]);
   return { ledger, name, store: other.ensemble<number>(name), watcher: clients[1] as QuorateClient };

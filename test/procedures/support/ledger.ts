@@ -18,6 +18,8 @@ export class Ledger {
   /** The number of each kind's writes since the last audit. It names their keys, so no write hides the loss of another. */
   readonly #steps = new Map<Kind, number>();
   #failures: { readonly code: unknown; readonly text: string }[] = [];
+  /** The next audit applies them, because the acknowledgement of an excused write can still be on its way. */
+  readonly #excuses: { readonly kinds: readonly Kind[]; readonly from: number; readonly to: number }[] = [];
   #kinds: readonly Kind[] = [];
   #clients: QuorateClient[] = [];
   #watch: RunningWatch | undefined;
@@ -32,8 +34,8 @@ export class Ledger {
     return this.#clients[0];
   }
 
-  /** Connects a writer and a watcher, writes the stock of each new kind, and starts the traffic. */
-  async start(connect: () => Promise<QuorateClient>, kinds: readonly Kind[]): Promise<void> {
+  /** Connects a writer and a watcher, and writes the stock of each new kind. `resume` starts the traffic. */
+  async connect(connect: () => Promise<QuorateClient>, kinds: readonly Kind[]): Promise<void> {
     this.#clients = [await surely(connect), await surely(connect)];
     this.#kinds = kinds;
     const watched = this.#clients[1]?.ensemble<number>(this.#ensemble);
@@ -46,7 +48,6 @@ export class Ledger {
       await inBatches(keys, (key) => write(key, false));
       await inBatches(keys.slice(0, keys.length / 10), (key) => write(key, true));
     }
-    this.resume();
   }
 
   async stop(): Promise<void> {
@@ -66,6 +67,10 @@ export class Ledger {
     const stop = new AbortController();
     const kinds = this.#kinds.filter((kind) => dataKinds[kind].isTraffic);
     this.#traffic = { stop, ended: Promise.all(kinds.map((kind) => this.#keepWriting(kind, stop.signal))) };
+  }
+
+  async watchIsSynced(): Promise<void> {
+    await eventually("the watch is synced", () => this.#watch?.isSynced);
   }
 
   /** Resolves with the error that has ended the watch. */
@@ -100,7 +105,7 @@ export class Ledger {
 
   /** Declares a loss that a page announces: the writes of these kinds between two times. */
   excuse(kinds: readonly Kind[], from: number, to: number): void {
-    for (const [kind, history] of this.#histories) if (kinds.includes(kind)) excuse(history, from, to);
+    this.#excuses.push({ kinds, from, to });
   }
 
   /** Declares that the writes of the traffic may have failed with this code so far. */
@@ -116,6 +121,8 @@ export class Ledger {
   async audit(silenceMs?: number): Promise<string[]> {
     const wasRunning = this.#traffic !== undefined;
     await this.pause();
+    for (const { kinds, from, to } of this.#excuses.splice(0))
+      for (const [kind, history] of this.#histories) if (kinds.includes(kind)) excuse(history, from, to);
     const losses = this.#failures.splice(0).map(({ text }) => `traffic: ${text}`);
     for (const kind of this.#kinds) {
       const place = this.#place(kind);

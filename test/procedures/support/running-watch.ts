@@ -9,7 +9,7 @@ const sentinel = `${prefix}sentinel`;
 
 export class RunningWatch {
   readonly #copy = new Map<string, number>();
-  #isSynced = false;
+  isSynced = false;
   /** What has ended the watch. */
   end: string | undefined;
 
@@ -25,7 +25,7 @@ export class RunningWatch {
   async losses(writer: EnsembleClient<number>, silenceMs?: number): Promise<string[]> {
     const value = tick();
     await surely(() => writer.put(sentinel, value));
-    const hasArrived = () => this.end !== undefined || (this.#isSynced && this.#copy.get(sentinel) === value);
+    const hasArrived = () => this.end !== undefined || (this.isSynced && this.#copy.get(sentinel) === value);
     if (!(await eventually("the watch delivers", hasArrived, silenceMs).catch(() => false))) return ["it is silent"];
     if (this.end !== undefined) return [`it has ended with ${this.end}`];
     const stored = new Map((await surely(() => writer.list({ prefix }).toArray())).map((one) => [one.key, one.value]));
@@ -38,7 +38,7 @@ export class RunningWatch {
     for await (const event of store.watch({ prefix }, { timeoutMs: 300_000 })) {
       if (event.type === "put") this.#copy.set(event.entry.key, event.entry.value);
       else if (event.type === "delete") this.#copy.delete(event.key);
-      else this.#isSynced = event.type === "synced";
+      else this.isSynced = event.type === "synced";
       if (event.type === "reset") this.#copy.clear();
     }
   }

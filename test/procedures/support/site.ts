@@ -120,10 +120,16 @@ export class Site implements Controls {
     this.#installed = version === "old" ? this.oldBuild : thisBuild;
   }
 
-  startClients(): Promise<void> {
+  async startClients(): Promise<void> {
+    await this.connectClients();
+    this.ledger.resume();
+  }
+
+  /** The clients watch, but have no traffic yet. */
+  connectClients(): Promise<void> {
     const [{ connect, kinds }, servers] = [this.#installed, this.#natsUrl];
     const stored = kinds.filter((kind) => !this.lacks.includes(kind));
-    return this.ledger.start(() => connect({ cluster: "shop", servers, timeoutMs: 5000 }), stored);
+    return this.ledger.connect(() => connect({ cluster: "shop", servers, timeoutMs: 5000 }), stored);
   }
 
   newestServer(): Job {
