@@ -49,14 +49,14 @@ it("limits the reserve on small file systems, and refuses a useless setting", ()
   expect(volumeOf(join(dir, "missing"))()).toBeUndefined();
 });
 
-it("stops at the reserve with few measurements, although writes take twice the estimated space", () => {
+it("stops at the reserve with few measurements, although writes take a tenth more than estimated", () => {
   const { space, disk } = gauge(60);
   let writes = 0;
   for (; !space.isFull && space.admit(500, "usual"); writes += 1) {
-    disk.freeBytes -= 1000;
+    disk.freeBytes -= 550;
     space.wrote(500);
   }
-  expect(disk.freeBytes).toBeGreaterThan(mebibyte / 2);
+  expect(disk.freeBytes).toBeGreaterThan(11.5 * mebibyte);
   expect(disk.measurements).toBeLessThan(writes / 500);
 });
 
