@@ -149,7 +149,8 @@ export class ExchangeRunner {
         running?.unfollow();
         const { value, context } = actor.getSnapshot();
         if (value === "complete" && ports.room?.endExchange() === false) ports.failed(job, noRoom);
-        else if (value === "complete" && running?.isPartial === true) ports.failed(job, "the leader has lost an object");
+        else if (value === "complete" && running?.isPartial === true)
+          ports.failed(job, "the leader has lost an object");
         else if (value === "complete") {
           this.#forgetDamaged(damagedKeys, params.epoch);
           ports.complete(params, context.base);
