@@ -94,12 +94,16 @@ export function isProposalTaken(context: PeerContext): boolean {
   );
 }
 
-/** PROTOCOL R25: a proposal is abandoned if no quorum of the new view replies, or if it would replace a member by a silent one. */
+/**
+ * PROTOCOL R25: a proposal is abandoned if no quorum of the new view replies, or if it would replace a copy by a silent member. A member whose node
+ * stays in the view under another directory has no copy to lose.
+ */
 export function mustAbandon(context: PeerContext): boolean {
   const [next = [], old = []] = context.fact.pending.views;
   const silent = findSilentPeers(context);
   if (!hasQuorum(next, (peer) => !silent.includes(peer))) return true;
-  return old.some((peer) => !next.includes(peer)) && newMembers(context.fact).some((peer) => silent.includes(peer));
+  const dropsCopy = old.some((peer) => !next.some((other) => nodeOf(other) === nodeOf(peer)));
+  return dropsCopy && newMembers(context.fact).some((peer) => silent.includes(peer));
 }
 
 /** Whether a member has copied this leader since it accepted the views in force; the leader itself has read a quorum. */
