@@ -137,10 +137,10 @@ export class SimulatedOperator {
   #reuse(oldId: EnsembleId, members: readonly NodeName[]): void {
     const { ledger, time } = this.#cluster;
     const ensemble = ensembleNameOf(oldId);
+    // A node that is not in the cluster may be about to lose its directory, so the new ensemble's majority must not need it.
+    const hasMajority = 2 * members.filter((node) => this.#stateOf(node) === "enabled").length > members.length;
     const peers = members.map((node) => this.#cluster.peerAt(node));
-    // Until the cluster has admitted a node's new directory, it would create the ensemble on the lost one.
-    const isAdmitted = 2 * peers.filter((peer) => this.#cluster.hasDirectoryOf(peer)).length > peers.length;
-    const end = isAdmitted ? this.#losses.expect([[`${ensemble}.next`, peers]]) : null;
+    const end = hasMajority ? this.#losses.expect([[`${ensemble}.next`, peers]]) : null;
     if (end === null) return void time.after(lookEveryMs * 1000, () => this.#reuse(oldId, members));
     return this.#askUntil(
       () => ledger.idOf(ensemble) !== oldId,

@@ -106,6 +106,19 @@ describe("a leader's change", () => {
     expect(peer.context.leadership.removedPeers).toEqual(["d", "e"]);
   });
 
+  it.each([
+    { next: "d", reached: "stable" },
+    { next: "c#2", reached: "joint" },
+  ])("R25: the replacement of c by a silent $next leaves the proposal for $reached", async ({ next, reached }) => {
+    const peer = await serving();
+    update(peer, [...add(next), ...remove("c")]);
+    for (let ms = 0; ms < 3 * peer.context.settings.changeTimeoutMs && stage(peer) === "proposed"; ms += 100) {
+      await peer.pass(100);
+      grant(peer, "b");
+    }
+    expect(stage(peer)).toBe(reached);
+  });
+
   it("R12: [new] is not committed before a quorum of it has copied the leader", async () => {
     const peer = await joint();
     for (const from of ["b", "d", "e"]) grant(peer, from);
