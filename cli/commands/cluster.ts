@@ -145,13 +145,14 @@ const commands: readonly ClusterCommand[] = [
         .option("--remove <nodes>", "nodes to remove", nameList),
     isLong: true,
     example: "quorate cluster members accounts --add n4 --remove n1",
-    run: async (client, [ensemble = ""], { add = [], remove = [], timeout, givenTimeout }) => {
+    run: async (client, [ensemble = ""], { add = [], remove = [], timeout, givenTimeout }, terminal) => {
       const changes: MemberChange[] = [
         ...add.map((node) => ({ add: node })),
         ...remove.map((node) => ({ remove: node })),
       ];
       if (changes.length > 0) {
         await client.admin.updateMembers(ensemble, changes, within(givenTimeout));
+        if (add.length > 0) await warnOfSilentMembers(client, ensemble, add, terminal);
         return done(`the members of ${ensemble} have changed`);
       }
       // Says NO_SUCH_ENSEMBLE where there is none.
@@ -209,6 +210,19 @@ const commands: readonly ClusterCommand[] = [
     },
   },
 ];
+
+/** A change that only adds members goes on without one that does not answer. The change has succeeded, so a failed survey is no error. */
+async function warnOfSilentMembers(
+  client: QuorateClient,
+  ensemble: string,
+  added: readonly string[],
+  terminal: Terminal,
+): Promise<void> {
+  const health = await client.health().catch(() => undefined);
+  for (const { kind, node = "" } of health?.problems ?? [])
+    if (kind === "node-down" && added.includes(node))
+      terminal.err(`warning: ${node} is a member of ${ensemble} now, but does not answer, and may not have the data\n`);
+}
 
 /** A repeated flag adds its patterns. */
 function patterns(text: string, before: readonly string[] = []): readonly string[] {

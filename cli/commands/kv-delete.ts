@@ -1,5 +1,6 @@
 /** `quorate kv delete` and `kv clear`: delete one key, or all keys with a prefix. */
 import type { Command } from "commander";
+import { QuorateError } from "#machines/protocol/errors";
 import { bulkCallsOf } from "#services/client/bulk-calls";
 import { confirm, type ConfirmOptions, withYesFlag } from "../confirm.ts";
 import { type Terminal, toJson, UsageError } from "../output.ts";
@@ -60,7 +61,13 @@ async function clear(
   const deleted = await withClient(connect, options, terminal.env, (client) => {
     const calls = bulkCallsOf(client.ensemble(ensemble));
     progress.begin(`clearing ${ensemble}`);
-    return progress.during(() => calls.clear({ prefix }, within(options.timeout), (count) => progress.add(count)));
+    return progress
+      .during(() => calls.clear({ prefix }, within(options.timeout), (count) => progress.add(count)))
+      .catch((error: unknown) => {
+        if (!(error instanceof QuorateError) || error.code !== "UNKNOWN_OUTCOME") throw error;
+        const others = "Any other of the keys may have been deleted too: repeat the command to delete the rest";
+        throw new QuorateError(error.code, `${error.message}. ${others}`, { cause: error });
+      });
   });
   terminal.out(options.json === true ? `${toJson({ deleted })}\n` : `deleted ${deleted} entries\n`);
 }

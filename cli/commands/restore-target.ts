@@ -99,7 +99,8 @@ export class RestoreTargets {
     throw new QuorateError(
       "ENSEMBLE_EXISTS",
       `the ensemble ${name} exists, and holds ${showText(describeKey(key))}: no data was written. ` +
-        "A restore needs an ensemble without entries, counters and held locks. Stop its clients, or choose another name with --as",
+        (this.#options.mayContinue ? "It has no unfinished restore of this file to continue. " : "") +
+        "A restore needs an ensemble without entries, counters and held locks. Choose another name with --as, or empty it and stop its clients",
     );
   }
 

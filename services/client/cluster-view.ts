@@ -15,7 +15,7 @@ import {
   type Discovery,
 } from "../rpc/discovery/discovery.ts";
 import type { StoreFailures } from "../rpc/discovery/store-failures.ts";
-import { unhealthy, verdictOf } from "./verdict.ts";
+import { silenceOf, unhealthy, verdictOf } from "./verdict.ts";
 
 /** The state that is reported for a member whose node did not reply. */
 const unansweredState = "offline";
@@ -45,7 +45,8 @@ export async function clusterHealth(ports: ClusterViewPorts, options: CallOption
     return verdictOf(summary(ports.cluster, replies), replies, (node) => ports.failures.of(node));
   } catch (error) {
     if (!(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
-    return unhealthy({ kind: "no-answer", message: error.message });
+    const failed = ports.failures.nodes.map((node) => silenceOf(node, ports.failures.of(node)));
+    return failed.length > 0 ? unhealthy(...failed) : unhealthy({ kind: "no-answer", message: error.message });
   }
 }
 

@@ -38,11 +38,11 @@ export function verdictOf(
   return { healthy: problems.length === 0, problems, warnings };
 }
 
-export function unhealthy(problem: Finding): ClusterHealth {
-  return { healthy: false, problems: [problem], warnings: [] };
+export function unhealthy(...problems: readonly Finding[]): ClusterHealth {
+  return { healthy: false, problems, warnings: [] };
 }
 
-function silenceOf(node: NodeName, storeFailure: string | null): Finding {
+export function silenceOf(node: NodeName, storeFailure: string | null): Finding {
   return { kind: "node-down", node, message: storeFailure ?? `node ${node} does not answer` };
 }
 

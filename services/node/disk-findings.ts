@@ -10,7 +10,7 @@ export function diskFindings(node: NodeName, space: DiskSpace | undefined): Part
   const free = `${inMebibytes(space.size.freeBytes)} of ${inMebibytes(space.size.totalBytes)} are free`;
   const remedy = "Delete data or add disk space";
   if (space.isFull) {
-    const end = `It takes new data again by itself when ${inMebibytes(space.resumeBytes)} are free`;
+    const end = `It keeps a reserve (diskReserveBytes), and takes new data again by itself when ${inMebibytes(space.resumeBytes)} are free`;
     return { problems: [{ kind: "disk-full", message: `the disk of ${node} is full: ${free}. ${remedy}. ${end}` }] };
   }
   const end = `Below ${inMebibytes(space.reserveBytes)}, writes can fail with NO_SPACE`;

@@ -484,7 +484,7 @@ class Node implements RunningNode {
 
   #noteStoreFailure(error: unknown): void {
     const cause = error instanceof Error ? error.message : String(error);
-    this.#storeFailure = `${this.name} cannot write to its disk: ${cause.slice(0, 200)}`;
+    this.#storeFailure = `${this.name} cannot write to its disk: ${cause.slice(0, 400)}`;
   }
 
   #noteFinal(error: unknown): void {

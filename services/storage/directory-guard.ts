@@ -14,6 +14,7 @@ import { metadataFileNames } from "./metadata-file.ts";
 const parts = ["owner.lock", ...metadataFileNames, "high-water", "log", "objects", backendFolder, "ring"];
 /** ESTALE is the error of NFS for a file that another host has removed. */
 const goneCodes = new Set(["ENOENT", "ENOTDIR", "ESTALE"]);
+const remedy = "Stop the node, and put it back if you can: a start without it counts as a lost disk";
 
 export class DirectoryGuard {
   readonly #paths: readonly string[];
@@ -72,8 +73,8 @@ export class DirectoryGuard {
     const known = this.#known.get(path);
     if (identity === undefined || identity === known) return;
     if (known === undefined) return void (identity !== null && this.#known.set(path, identity));
-    const what = `${identity === null ? "removed" : "replaced"} while the node ran, so the node must be restarted`;
-    this.#loss ??= new QuorateError("CONFIG", `the data directory, or a part of it, was ${what}: ${path}`);
+    const what = `${identity === null ? "removed" : "replaced"} while the node ran (${path})`;
+    this.#loss ??= new QuorateError("CONFIG", `the data directory, or a part of it, was ${what}. ${remedy}`);
   }
 }
 

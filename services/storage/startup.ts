@@ -132,6 +132,6 @@ function lostPromisesError(dir: string): QuorateError {
   return new QuorateError(
     "CORRUPT",
     `${dir} holds objects but none of the promises made with them (${metadataFileNames.join(" and ")} are missing): ` +
-      "restore both files, or remove this node from the cluster and let it join again with an empty directory",
+      "put both files back if they were only moved, never from an older copy; or start the node with an empty directory",
   );
 }

@@ -82,6 +82,11 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
         if (cluster.failure !== undefined) throw cluster.failure;
         return status;
       },
+      health: async () => ({
+        healthy: false,
+        problems: [{ kind: "node-down", node: "n9", message: "node n9 does not answer" }],
+        warnings: [],
+      }),
       watchLeader: () => () => undefined,
       close: async () => void (cluster.closed += 1),
     };

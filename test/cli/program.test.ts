@@ -240,6 +240,13 @@ describe("cluster", () => {
     expect((await run(["cluster", "access", "--clear", ...target])).code).toBe(2);
   });
 
+  it("warns of a new member that does not answer", async () => {
+    expect(await run(["cluster", "members", "a", "--add", "n4,n9", ...target])).toMatchObject({
+      code: 0,
+      err: "warning: n9 is a member of a now, but does not answer, and may not have the data\n",
+    });
+  });
+
   it("shows an ensemble's members when nothing is to be changed", async () => {
     expect(json((await run(["cluster", "members", "demo", ...target, "--json"])).out)).toEqual({
       ensemble: "demo",

@@ -57,7 +57,12 @@ it.concurrent.for(Object.entries(losses))("a directory that is %s", async ([clus
     await eventually("it has noticed", () => /data directory.* while the node ran/.test(node.status().problems.join()));
     await expect(client.ensemble("e").put("k", 2, { timeoutMs: 500 })).rejects.toThrow();
     await expect(client.ring("b").put("k", 2, { timeoutMs: 500 })).rejects.toThrow();
-    expect((await client.health({ timeoutMs: 500 })).healthy).toBe(false);
+    const health = await eventually("the verdict has the cause", async () => {
+      const verdict = await client.health({ timeoutMs: 500 });
+      expect(verdict.healthy).toBe(false);
+      return verdict.problems[0]?.kind === "node-down" && verdict;
+    });
+    expect(health.problems[0]?.message).toContain("put it back");
     await eventually("it has tried to open its store again", () => attempts >= 3);
     await node.stop();
     expect(found().filter((path) => !left.includes(path))).toEqual([]);

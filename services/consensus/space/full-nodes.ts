@@ -62,7 +62,7 @@ export class FullNodes {
 
 export function describeFull(nodes: readonly NodeName[]): string {
   const what = nodes.length === 1 ? `the disk of ${nodes.join()} is` : `the disks of ${nodes.join(", ")} are`;
-  return `${what} full, so nothing was written. Delete data or add disk space, and writes resume by themselves`;
+  return `${what} full, so nothing was written. Delete data or add disk space, and try again; no node needs a restart`;
 }
 
 export function majorityOf(members: readonly unknown[]): number {

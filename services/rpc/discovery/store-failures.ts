@@ -25,6 +25,11 @@ export class StoreFailures {
     return report !== undefined && report.atMs >= this.#clock.now() - retentionMs ? report.reason : null;
   }
 
+  /** The nodes that have a recent report. */
+  get nodes(): NodeName[] {
+    return [...this.#reports.keys()].filter((node) => this.of(node) !== null).toSorted();
+  }
+
   /** Joins the recent reports into one text. Returns null if there is none. */
   describe(): string | null {
     const sinceMs = this.#clock.now() - retentionMs;
