@@ -45,7 +45,7 @@ import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 import type { PeerSet } from "./peer-set.ts";
-import type { Quota } from "../runtime/quota.ts";
+import { maxLookups, type Quota } from "../runtime/quota.ts";
 import { nodeTimeOf, type RequestMemories } from "./request-dedup.ts";
 import { settingsFor } from "./value-limit.ts";
 import type { RingHost } from "../features/ring/ring-host.ts";
@@ -405,8 +405,8 @@ export class Router {
 
   #fromLocator(batch: Batch): void {
     if (batch.replyTo === "") return;
-    // A request above the user's quota gets no reply, and the client repeats it.
-    for (const message of batch.messages)
+    // A request above the user's quota gets no reply, and the client repeats it. One frame gets one interval's quota, however long its replies take.
+    for (const message of batch.messages.slice(0, maxLookups))
       if (message.type === "locate" && this.#ports.quota.mayLocate(batch.user)) this.#located(batch.replyTo, message);
   }
 

@@ -25,7 +25,7 @@ const busyBytes = 1024 * 1024;
 const busyWorkMs = 40;
 const requestOverheadBytes = 256;
 /** The maximum number of leader lookups that are answered for one user within `intervalMs`. */
-const maxLookups = 1000;
+export const maxLookups = 1000;
 /** The maximum processing time for one user within `intervalMs`. The limit applies only while other users are active. */
 const maxWorkMs = 50;
 /** A user counts as active for this time after the start of its last accounting interval (`Interval`). */

@@ -23,6 +23,7 @@ import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { damagedKey, damagedTreeKey, hostInput, hostSettings } from "./models/peer-host.ts";
 
+let damages = 0;
 const label = "demo/a";
 const members = ["a", "b", "c"];
 /** Messages that belong to an exchange or to the data plane, not to the chart's effects. */
@@ -75,7 +76,7 @@ class GatedStorage implements Storage {
   segments: Storage["segments"] = (...args) => this.#reading(this.#inner.segments(...args));
   verifyUpper: Storage["verifyUpper"] = (ensemble) => this.#reading(this.#inner.verifyUpper(ensemble));
   read: Storage["read"] = (ensemble, key) =>
-    key === damagedKey
+    key.startsWith(`${damagedKey}/`)
       ? { kind: "damaged", part: "object", what: "test" }
       : key === damagedTreeKey
         ? { kind: "damaged", part: "tree", what: "test" }
@@ -307,7 +308,8 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
           deliver({ type: "fetch", req: 9, epoch: host.gate.epoch, keys: [damagedTreeKey] });
           break;
         case "objectsDamaged":
-          deliver({ type: "fetch", req: 9, epoch: host.gate.epoch, keys: [damagedKey] });
+          // The host tells its chart of each damaged key only once.
+          deliver({ type: "fetch", req: 9, epoch: host.gate.epoch, keys: [`${damagedKey}/${(damages += 1)}`] });
           break;
         case "leaderGone":
           host.undelivered({

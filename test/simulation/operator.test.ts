@@ -17,20 +17,20 @@ it("a new member votes although the leader was lost before it told anybody of th
   };
   expect(await operator.form({ [ensembleName]: ["n1", "n2", "n3"] })).toBe(true);
   const leader = cluster.leader() ?? "";
-  const [kept = "", replaced = ""] = ["n1", "n2", "n3"].filter((name) => name !== leader);
   cluster.network.rules.add({ pick: { kinds: ["gossip"] }, act: "lose" });
-  operator.changeMembers(ensembleName, [leader, kept, "n4"]);
+  // Only a change that removes nobody goes on without its new member. The next leader then needs that member's vote.
+  operator.changeMembers(ensembleName, ["n1", "n2", "n3", "n4"]);
   const isAlone = (): boolean =>
     cluster.ledger
       .viewsOf(ensembleName)
       .map((view) => view.toSorted().join())
-      .join() === [leader, kept, "n4"].toSorted().join();
+      .join() === "n1,n2,n3,n4";
   expect(await soon(isAlone)).toBe(true);
 
   cluster.crash(leader);
   cluster.network.rules.clear();
   expect(await soon(() => cluster.leader() !== undefined)).toBe(true);
-  expect([replaced, leader]).not.toContain(cluster.leader());
+  expect(cluster.leader()).not.toBe(leader);
   expect(cluster.violations).toEqual([]);
 });
 

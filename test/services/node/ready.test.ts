@@ -60,7 +60,7 @@ it("all disks are replaced, each as soon as the node before is ready: nothing is
   expect(entries.filter((entry) => entry?.value === "x".repeat(200))).toHaveLength(keys);
 });
 
-it("no member is ready while a change of the members is under way", async () => {
+it("a new member is not ready until it has copied the data, and the old one stays ready meanwhile", async () => {
   const cluster = new TestCluster(["n1", "n2"], { members: ["n1"] });
   cluster.start();
   await cluster.put();
@@ -68,10 +68,7 @@ it("no member is ready while a change of the members is under way", async () => 
   cluster.loses = (_, batch) => fetches(batch);
   cluster.member("n1").node.changeMembers("demo", [{ op: "add", peer: "n2" }], () => undefined);
   await cluster.clock.advance(1000);
-  expect([problems(cluster, "n1"), problems(cluster, "n2")]).toEqual([
-    ["demo is changing its members"],
-    ["demo still copies its data"],
-  ]);
+  expect([problems(cluster, "n1"), problems(cluster, "n2")]).toEqual([[], ["demo still copies its data"]]);
   cluster.loses = () => false;
   await cluster.until(() => problems(cluster, "n1").length + problems(cluster, "n2").length === 0);
 });

@@ -106,5 +106,5 @@ it("dumps an ensemble with a reused name under that name, and no deleted ensembl
   const items = [];
   for await (const item of directory.read()) items.push("key" in item ? Buffer.from(item.value).toString() : item);
   await directory.close();
-  expect(items).toMatchObject([{ ensemble: "e" }, "e.4096"]);
+  expect(items).toMatchObject([{ ensemble: "e" }, "e.4096", { lacks: expect.stringContaining("n2, n3") }]);
 });
