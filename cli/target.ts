@@ -57,7 +57,8 @@ export function connectionOf({ nats: urls, user: name, config }: NatsFlags): Con
   const user = name ?? file.user;
   // Credentials in the URL override those of the file.
   const hasLogin = file.nats !== undefined && servers !== undefined && parseServers(servers).login !== undefined;
-  const nats = hasLogin ? file.nats?.tls && { tls: file.nats.tls } : file.nats;
+  const tls = file.nats?.tls;
+  const nats = hasLogin ? (tls === undefined ? undefined : { tls }) : file.nats;
   return {
     ...(servers === undefined ? {} : { servers }),
     ...(user === undefined ? {} : { user }),

@@ -80,7 +80,7 @@ export function checkNatsOptions(nats: unknown): void {
     if (!isAbsent && !accepts(fields[key])) refuse(`nats.${key} takes ${takes}`);
   }
   if (!["undefined", "object", "boolean"].includes(typeof fields["tls"]))
-    refuse("nats.tls takes an object, true or false");
+    refuse("nats.tls takes an object, true, false or null");
 }
 
 /** @throws QuorateError CONFIG if `value` is no object, or has a field that is neither known nor ignored. */

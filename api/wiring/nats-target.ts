@@ -5,13 +5,12 @@
  * Credentials are removed from URLs before the URLs are passed on, so that no error, log or file shows them.
  */
 import { dirname, resolve } from "node:path";
-import type { Authenticator } from "@nats-io/transport-node";
 import { QuorateError } from "#machines/protocol/errors";
 import { anyUser, isName, nodesUser } from "#machines/protocol/identifiers";
 import { seedIn } from "#machines/protocol/secrets";
 import { tlsFiles } from "#machines/protocol/tls-files";
 import type { ConnectionOptions, NatsOptions } from "#machines/protocol/public-types";
-import type { NatsCredentials } from "#transport/nats/credentials";
+import type { Authenticator, NatsCredentials } from "#transport/nats/credentials";
 import type { NatsClientOptions } from "#transport/nats/dialer";
 import { credentialReader, isContents, readNamedFile, tlsOptions } from "./credential-files.ts";
 import { descriptorOf, textOf } from "./input-files.ts";
@@ -59,7 +58,8 @@ export function natsTarget(options: ConnectionOptions, env: Environment = proces
       ...(creds === undefined ? {} : { creds: credentialReader("creds", creds) }),
       ...(nkey === undefined ? {} : { nkeySeed: credentialReader("nkey", nkey) }),
       ...(authenticator === undefined ? {} : { authenticators: [authenticator].flat() as Authenticator[] }),
-      // If `tls` is set, even to an empty object, a server without TLS is refused.
+      ...(tls === null && { tls }),
+      // If `tls` is set, even to an empty object, a server without TLS is refused. A tls:// URL outweighs `tls: null`.
       ...(tls || urls.some((url) => url.startsWith("tls:")) ? { tls: tlsOptions(tls || {}) } : {}),
     },
     client: clientOptionsOf(sources),

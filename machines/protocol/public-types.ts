@@ -57,10 +57,12 @@ export interface NatsOptions {
   readonly creds?: string;
   /** The seed of an nkey, or the path of a file with it. A file is read again at each connection. */
   readonly nkey?: string;
-  /** `{ caFile, certFile, keyFile }`, each a path or PEM text, and other TLS options. If this is set, even to `{}`, a server without TLS is refused. */
-  readonly tls?: object;
-  /** One or more authenticators of the NATS client, such as `jwtAuthenticator(...)`. They are called at each connection. */
-  readonly authenticator?: ((nonce?: string) => unknown) | readonly ((nonce?: string) => unknown)[];
+  /** `{ caFile, certFile, keyFile }`, each a path or PEM text, and other TLS options. If this is set, even to `{}`, a server without TLS is refused. `null` turns TLS off. */
+  readonly tls?: object | null;
+  /** One or more authenticators of the NATS client, such as `jwtAuthenticator(...)`. They are called at each connection, and may be async. `signal` aborts when the attempt is given up. */
+  readonly authenticator?:
+    | ((nonce?: string, signal?: AbortSignal) => unknown)
+    | readonly ((nonce?: string, signal?: AbortSignal) => unknown)[];
   /** The connection's name in the server's monitoring. Default: `quorate`, the cluster, and the node's name or the client's id. */
   readonly name?: string;
   /** The prefix of the NATS client's inboxes. Quorate's replies do not use inboxes. */

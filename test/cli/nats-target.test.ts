@@ -23,16 +23,12 @@ const target = (options: ConnectionOptions, env = {}) => natsTarget(options, env
 const local = "nats://127.0.0.1:4222";
 
 describe("the options of a program's own NATS connection", () => {
-  it.each([
-    { name: "mine" },
-    { tls: false },
-    { tls: null },
-    { maxReconnectAttempts: -1 },
-    { port: undefined },
-    { servers: [local] },
-  ])("are accepted: %j", (more) => {
-    expect(target({ servers: local, nats: { user: "app", ...more } as never }).credentials).toEqual({ user: "app" });
-  });
+  it.each([{ name: "mine" }, { tls: false }, { maxReconnectAttempts: -1 }, { port: undefined }, { servers: [local] }])(
+    "are accepted: %j",
+    (more) => {
+      expect(target({ servers: local, nats: { user: "app", ...more } as never }).credentials).toEqual({ user: "app" });
+    },
+  );
 
   it("reach the NATS client, each from the first source that sets it, unless they would end the reconnects", () => {
     const config = file("client.json", `{ "nats": { "name": "file", "ignoreClusterUpdates": true } }`);
@@ -53,6 +49,11 @@ describe("the options of a program's own NATS connection", () => {
       expect(() => target({ nats: nats as never })).toThrow(`nats.${Object.keys(nats)[0]} takes`);
     },
   );
+
+  it("turn TLS off with tls: null, also in a file", () => {
+    expect(target({ nats: { tls: null } }).credentials).toEqual({ tls: null });
+    expect(target({ config: `{ "nats": { "tls": null } }` }).credentials).toEqual({ tls: null });
+  });
 
   it("require TLS with tls: true, and with a tls:// URL even beside tls: false", () => {
     expect(target({ nats: { tls: true } as never }).credentials).toEqual({ tls: {} });

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { findTarget, type TargetOptions } from "#cli/target";
+import { connectionOf, findTarget, type TargetOptions } from "#cli/target";
 import { natsTarget } from "#api/wiring/nats-target";
 
 let directory: string;
@@ -39,6 +39,11 @@ function asked(flags: Partial<TargetOptions>, env: Record<string, string> = {}):
 it("a command needs no URL for a cluster that it names, as in docs/GETTING_STARTED.md", () => {
   expect(findTarget({ timeout: 1, cluster: "shop" }, {})).toEqual({ cluster: "shop", timeoutMs: 1 });
   expect(() => asked({})).toThrow("no cluster is known here");
+});
+
+it.each([null, false])("tls: %s of the file still counts when the URL has the credentials", (tls) => {
+  const flags = { nats: "nats://token@flag", config: JSON.stringify({ nats: { user: "file", tls } }) };
+  expect(connectionOf(flags).nats).toEqual({ tls });
 });
 
 it("what the user names wins", () => {

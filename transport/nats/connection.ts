@@ -13,13 +13,20 @@ import {
   type NatsConnection,
   NatsConnectionImpl,
   ProtocolHandler,
+  type ServerInfo,
   type Transport,
 } from "@nats-io/transport-node";
 import type { Inbound } from "./inbound.ts";
-import type { OpenSocket } from "./socket.ts";
+import { notNats, type OpenSocket } from "./socket.ts";
+
+export interface LoggedIn {
+  readonly connection: NatsConnection;
+  /** Returns the servers that the latest INFO lists, or undefined while the only INFO is a greeting from before the TLS handshake. */
+  readonly advertised: () => readonly unknown[] | undefined;
+}
 
 /** Logs in. Rejects if the server refuses the login, or the socket closes first. The socket is destroyed when the connection ends. */
-export async function connectOver(open: OpenSocket, options: ConnectionOptions): Promise<NatsConnection> {
+export async function connectOver(open: OpenSocket, options: ConnectionOptions): Promise<LoggedIn> {
   const Connection = NatsConnectionImpl as unknown as new (options: ConnectionOptions) => NatsConnectionImpl;
   const connection = new Connection({ ...options, reconnect: false, resolve: false });
   const transport = new SocketTransport(open);
@@ -27,10 +34,50 @@ export async function connectOver(open: OpenSocket, options: ConnectionOptions):
   // The handler's own `prepare` would ask the global factory for a transport.
   Object.assign(protocol, { transport, prepare: () => expectLogin(protocol) });
   Object.assign(protocol, { flushPending: () => flush(protocol, transport) });
-  void transport.closed().then(() => protocol.close(open.socket.errored ?? new Error("the connection was closed")));
+  closeOnBadBytes(protocol, open.socket);
+  const advertised = followAdvertised(protocol, open);
+  void transport.closed().then(() => protocol.close(whyClosed(protocol, open.socket)));
   await protocol.dialLoop();
   connection.protocol = protocol;
-  return connection as NatsConnection;
+  return { connection: connection as NatsConnection, advertised };
+}
+
+function whyClosed({ lastError }: ProtocolHandler, socket: Socket): Error {
+  if (lastError !== undefined)
+    return new Error(`the server closed the connection with ${JSON.stringify(lastError.message)}`);
+  return socket.errored ?? new Error("the connection was closed");
+}
+
+/** After an error of its parser, the handler would print the bytes and stop reading, but keep the connection open. */
+function closeOnBadBytes(protocol: ProtocolHandler, socket: Socket): void {
+  const { parser } = protocol;
+  let isBroken = false;
+  const parse = (bytes: Uint8Array): void => {
+    try {
+      if (!isBroken) parser.parse(bytes);
+    } catch {
+      isBroken = true;
+      socket.destroy(notNats());
+    }
+  };
+  Object.assign(protocol, { parser: { parse } });
+}
+
+/** Takes each INFO in place of the handler's own list of servers, which is unused. With `ignoreClusterUpdates`, the handler passes none on. */
+function followAdvertised(protocol: ProtocolHandler, { isUpgraded }: OpenSocket): LoggedIn["advertised"] {
+  let advertised: readonly unknown[] | undefined;
+  let isTrusted = !isUpgraded;
+  protocol.servers.update = (info: ServerInfo) => {
+    if (isTrusted) {
+      const urls: unknown = info.connect_urls ?? [];
+      if (!Array.isArray(urls)) throw notNats();
+      advertised = urls;
+    }
+    isTrusted = true;
+    // Any result makes the handler report the status "update".
+    return { added: [], deleted: [] };
+  };
+  return () => advertised;
 }
 
 /** Returns the promise of the login, which the first PONG confirms. */

@@ -1,12 +1,12 @@
 /** Finds a NATS server that accepts the login, and classifies the failures. */
 import type { Socket } from "node:net";
-import { type ConnectionOptions, errors, type NatsConnection } from "@nats-io/transport-node";
+import { type Auth, type ConnectionOptions, errors } from "@nats-io/transport-node";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock, Random } from "#machines/protocol/ports";
-import { connectOver } from "./connection.ts";
-import { authenticatorsOf, type NatsCredentials } from "./credentials.ts";
+import { connectOver, type LoggedIn } from "./connection.ts";
+import { authenticate, type Authenticator, authenticatorsOf, type NatsCredentials } from "./credentials.ts";
 import { type Endpoint, formatEndpoint, ServerPool } from "./server-pool.ts";
-import { openSocket } from "./socket.ts";
+import { type OpenSocket, openSocket } from "./socket.ts";
 import { type Attempt, staggeredRace } from "./staggered-race.ts";
 
 /** The options of the NATS client that an application can set. They have that client's meanings, and other defaults (docs/NATS.md). */
@@ -35,8 +35,7 @@ export interface DialerOptions {
   readonly random: Random;
 }
 
-export interface Dialed {
-  readonly connection: NatsConnection;
+export interface Dialed extends LoggedIn {
   readonly socket: Socket;
   readonly endpoint: Endpoint;
 }
@@ -45,6 +44,7 @@ export class Dialer {
   readonly #options: DialerOptions;
   readonly #pool: ServerPool;
   readonly #login: ConnectionOptions;
+  readonly #authenticators: readonly Authenticator[];
   readonly #timeoutMs: number;
 
   /** @throws QuorateError CONFIG */
@@ -54,13 +54,13 @@ export class Dialer {
     this.#options = options;
     this.#pool = new ServerPool(servers, client.noRandomize === true ? undefined : random);
     this.#timeoutMs = client.timeout ?? 5000;
+    this.#authenticators = authenticatorsOf(credentials);
     this.#login = {
       pingInterval: 700,
       ...client,
       ...(user !== undefined && { user }),
       ...(pass !== undefined && { pass }),
       ...(token !== undefined && { token }),
-      authenticator: authenticatorsOf(credentials),
       noAsyncTraces: true,
       // The link decides when a server is silent and `#dial` has the timeout, so the client's own limits must not be reached.
       maxPingOut: Number.MAX_SAFE_INTEGER,
@@ -102,9 +102,10 @@ export class Dialer {
   }
 
   /** Takes over the servers that a connection's server advertises. */
-  learn({ connection, endpoint }: Dialed): void {
-    if (this.#options.client.ignoreClusterUpdates !== true && connection.info !== undefined)
-      this.#pool.advertise(connection.info.connect_urls ?? [], endpoint);
+  learn({ advertised, socket, endpoint }: Dialed): void {
+    const urls = advertised();
+    if (this.#options.client.ignoreClusterUpdates !== true && urls !== undefined)
+      this.#pool.advertise(urls, "encrypted" in socket ? endpoint.tlsName : undefined);
   }
 
   #attempts(left: Endpoint | undefined): Attempt<Dialed>[] {
@@ -123,8 +124,20 @@ export class Dialer {
   #dial(endpoint: Endpoint, outer: AbortSignal): Promise<Dialed> {
     return this.#inTime(outer, async (signal) => {
       const open = await openSocket(endpoint, this.#options.credentials.tls, signal);
-      const connection = await connectOver(open, { ...this.#login, servers: formatEndpoint(endpoint) });
-      return { connection, socket: open.socket, endpoint };
+      const fields = await this.#authenticate(open, signal);
+      const login = { ...this.#login, authenticator: () => fields, servers: formatEndpoint(endpoint) };
+      return { ...(await connectOver(open, login)), socket: open.socket, endpoint };
+    });
+  }
+
+  /** Rejects if the socket closes first, as it does when the server's time for a login has passed. */
+  #authenticate({ socket, greeting }: OpenSocket, signal: AbortSignal): Promise<Auth> {
+    return new Promise((resolve, reject) => {
+      const onClose = (): void => reject(new Error("the connection was closed before nats.authenticator answered"));
+      socket.once("close", onClose);
+      void authenticate(this.#authenticators, greeting.nonce, signal)
+        .then(resolve, reject)
+        .finally(() => socket.off("close", onClose));
     });
   }
 

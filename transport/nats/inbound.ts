@@ -9,6 +9,8 @@ const scratchBytes = 64 * 1024;
 /** A larger message is delivered in pieces, so that its header alone cannot claim more memory than this. */
 export const maxChunkBytes = 8 * 2 ** 20;
 export const maxLineBytes = 2 ** 20;
+/** The NATS client 3.5 has this limit too. Version 3.3 would collect a message of any size. */
+const maxPayloadBytes = 64 * 2 ** 20;
 const [newline, zero, crlfBytes] = [0x0a, 0x30, 2];
 const nothing = Buffer.alloc(0);
 
@@ -38,7 +40,7 @@ export class Inbound {
   /** Called when there are chunks to take. */
   onChunk: () => void = () => undefined;
   readonly #scratch = Buffer.allocUnsafeSlow(scratchBytes);
-  readonly #onLongLine: () => void;
+  readonly #onOversize: () => void;
   #chunks: Uint8Array[] = [];
   /** The beginning of a line whose end has not arrived. */
   #partialLine: Buffer = nothing;
@@ -48,9 +50,9 @@ export class Inbound {
   /** The bytes of that message that do not fit into `#target`. */
   #beyond = 0;
 
-  /** @param onLongLine called if a line exceeds `maxLineBytes`. It must close the socket. */
-  constructor(onLongLine: () => void) {
-    this.#onLongLine = onLongLine;
+  /** @param onOversize called if a line exceeds `maxLineBytes`, or a message `maxPayloadBytes`. It must close the socket. */
+  constructor(onOversize: () => void) {
+    this.#onOversize = onOversize;
   }
 
   /** Takes bytes that were read without `onread`. */
@@ -82,10 +84,11 @@ export class Inbound {
       end = lineEnd + 1 + bytesAfter(bytes, whole, lineEnd);
     }
     this.#partialLine = nothing;
-    if (end > bytes.length) {
+    if (end - bytes.length > maxPayloadBytes + crlfBytes) this.#onOversize();
+    else if (end > bytes.length) {
       this.#expect(end - whole);
       this.#filled = bytes.copy(this.#target as Buffer, 0, whole);
-    } else if (bytes.length - whole > maxLineBytes) this.#onLongLine();
+    } else if (bytes.length - whole > maxLineBytes) this.#onOversize();
     else if (whole < bytes.length) this.#partialLine = Buffer.from(bytes.subarray(whole));
     if (whole > 0) this.#deliver(Buffer.from(bytes.subarray(0, whole)));
   }

@@ -41,12 +41,15 @@ export class ServerPool {
     this.#random = random;
   }
 
-  /** Replaces the advertised servers with those that `source` lists. As in all NATS clients, an advertised IP address inherits the source's TLS name. */
-  advertise(urls: readonly string[], source: Endpoint): void {
+  /**
+   * Replaces the advertised servers, and skips malformed entries.
+   * @param verifiedName the name that TLS has verified for the server that lists them. As in all NATS clients, an advertised IP address inherits it.
+   */
+  advertise(urls: readonly unknown[], verifiedName: string | undefined): void {
     const configured = new Set(this.#configured.map(formatEndpoint));
-    const inherited = isIP(source.tlsName) === 0 ? source.tlsName : undefined;
+    const inherited = verifiedName !== undefined && isIP(verifiedName) === 0 ? verifiedName : undefined;
     this.#advertised = urls
-      .flatMap((url) => parseEndpoint(url) ?? [])
+      .flatMap((url) => (typeof url === "string" ? (parseEndpoint(url) ?? []) : []))
       .filter((server) => !configured.has(formatEndpoint(server)))
       .map((server) => (isIP(server.host) === 0 ? server : { ...server, tlsName: inherited ?? server.host }));
   }

@@ -21,15 +21,19 @@ interface Reading {
 export interface OpenSocket extends Reading {
   /** The bytes that were taken from `inbound`, beginning with the INFO line. */
   readonly received: Uint8Array;
+  /** The contents of that line. */
+  readonly greeting: Partial<ServerInfo>;
+  /** Whether the TLS handshake came after the greeting, which anybody on the path could therefore have written. */
+  readonly isUpgraded: boolean;
 }
 
 /**
- * @param tls if it is given, a server without TLS is refused. Otherwise TLS is used if the server offers it.
+ * @param tls With an object, a server without TLS is refused. With null, a server that requires TLS is refused. Otherwise TLS is used if it is offered.
  * @param signal destroys the socket, also after this call has resolved.
  */
 export async function openSocket(
   endpoint: Endpoint,
-  tls: object | undefined,
+  tls: object | null | undefined,
   signal: AbortSignal,
 ): Promise<OpenSocket> {
   const options = await withFileContents(tls ?? {});
@@ -39,25 +43,35 @@ export async function openSocket(
     await nextEvent(plain.socket, "connect");
     const first = options.handshakeFirst === true ? await secure(plain, endpoint, options, signal) : plain;
     const received = await readLine(first);
-    if (first !== plain) return { ...first, received };
     const line = received.subarray(0, received.indexOf("\r\n") + 2);
-    const info = parseInfo(line);
+    const greeting = parseInfo(line);
+    if (first !== plain || !needsHandshake(greeting, tls)) return { ...first, received, greeting, isUpgraded: false };
     // Bytes that follow the INFO line before the handshake are dropped, because they would pass for encrypted ones.
-    if (info.tls_required === true || info.tls_available === true)
-      return { ...(await secure(plain, endpoint, options, signal)), received: line };
-    if (tls !== undefined) throw new Error("the server does not support 'tls'");
-    return { ...plain, received };
+    return { ...(await secure(plain, endpoint, options, signal)), received: line, greeting, isUpgraded: true };
   } catch (error) {
     plain.socket.destroy();
     throw error;
   }
 }
 
+/** Throws if the server's greeting and the option `tls` contradict each other. */
+function needsHandshake(greeting: Partial<ServerInfo>, tls: object | null | undefined): boolean {
+  const isRequired = Boolean(greeting.tls_required);
+  if (tls === null) {
+    if (isRequired) throw new Error("the server requires TLS, and nats.tls is null");
+    return false;
+  }
+  const isOffered = isRequired || Boolean(greeting.tls_available);
+  if (tls !== undefined && !isOffered) throw new Error("the server does not support 'tls'");
+  return isOffered;
+}
+
 /** Reads the files at each connection, because certificates are renewed. */
 async function withFileContents(tls: object): Promise<TlsOptions> {
-  const options: Record<string, unknown> = { ...tls };
+  // A field that is undefined must not replace a default, such as the name that the certificate is checked against.
+  const options = Object.fromEntries(Object.entries(tls).filter(([, value]) => value !== undefined));
   for (const [file, contents] of tlsFiles) {
-    const path = options[file];
+    const path: unknown = options[file];
     if (typeof path !== "string") continue;
     options[contents] = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
       throw new Error(`the file of tls.${file} cannot be read (${code})`);
@@ -82,8 +96,9 @@ async function secure(
   options: TlsOptions,
   signal: AbortSignal,
 ): Promise<Reading> {
-  // The certificate is checked against `servername`, or else `host`. RFC 6066 forbids an IP address as the server name.
-  const identity = isIP(tlsName) === 0 ? { servername: tlsName.replace(/\.$/, "") } : { host: tlsName };
+  // The certificate is checked against `servername`, or else `host`, or else "localhost". RFC 6066 forbids an IP address as the server name.
+  const host = tlsName.replace(/\.$/, "");
+  const identity = { host, ...(isIP(host) === 0 && { servername: host }) };
   const secured = guard(() => connectTls({ rejectUnauthorized: true, ...identity, ...options, socket }), signal);
   await nextEvent(secured.socket, "secureConnect");
   return secured;
@@ -102,7 +117,7 @@ async function readLine({ socket, inbound }: Reading): Promise<Buffer> {
 }
 
 function parseInfo(line: Buffer): Partial<ServerInfo> {
-  const [, json] = /^INFO\s+(\{.*\})\s*$/is.exec(line.toString()) ?? [];
+  const [, json] = /^INFO[ \t]+(\{[^\r\n]*\})[ \t]*\r\n$/i.exec(line.toString()) ?? [];
   try {
     return JSON.parse(json ?? "") as Partial<ServerInfo>;
   } catch {
@@ -110,7 +125,7 @@ function parseInfo(line: Buffer): Partial<ServerInfo> {
   }
 }
 
-function notNats(): Error {
+export function notNats(): Error {
   return new Error("the program that listens there does not speak the NATS protocol");
 }
 
