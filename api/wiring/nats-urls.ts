@@ -69,10 +69,11 @@ function withoutSecrets(urls: string): string {
 
 /** Returns the command line with its secrets masked. */
 export function formatCommandLine(words: readonly string[]): string {
-  const flag = "--nats=";
+  const flags = ["--nats", "--source-nats"];
   const shown = words.map((word, at) => {
-    if (words[at - 1] === "--nats") return withoutSecrets(word);
-    return word.startsWith(flag) ? flag + withoutSecrets(word.slice(flag.length)) : redact(word);
+    if (flags.includes(words[at - 1] ?? "")) return withoutSecrets(word);
+    const flag = flags.find((one) => word.startsWith(`${one}=`));
+    return flag === undefined ? redact(word) : `${flag}=${withoutSecrets(word.slice(flag.length + 1))}`;
   });
   return shown.join(" ");
 }

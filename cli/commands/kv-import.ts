@@ -1,6 +1,7 @@
 /** `quorate kv import`: reads a whole source, compares it with the ensemble, and then writes. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { descriptorOf } from "#api/wiring/input-files";
+import { type NatsTarget, natsTarget } from "#api/wiring/nats-target";
 import { QuorateError } from "#machines/protocol/errors";
 import { maxTtlMs } from "#machines/protocol/expiry";
 import type { EnsembleClient } from "#machines/protocol/public-types";
@@ -9,7 +10,14 @@ import { confirm, type ConfirmOptions, withYesFlag } from "../confirm.ts";
 import { escapeControls } from "../control-characters.ts";
 import { type Terminal, toJson, UsageError } from "../output.ts";
 import { duration, oneOf } from "../parse.ts";
-import { type Connect, findTarget, type TargetOptions, withClient, withTargetOptions } from "../target.ts";
+import {
+  type Connect,
+  connectionOf,
+  findTarget,
+  type TargetOptions,
+  withClient,
+  withTargetOptions,
+} from "../target.ts";
 import { fileEntries, type ImportFormat, importFormats } from "../transfer/file-source.ts";
 import { type ImportCounts, type ImportPlan, planImport, writeImport } from "../transfer/importer.ts";
 import type { SourceEntry, SourceOptions } from "../transfer/source.ts";
@@ -17,12 +25,15 @@ import { StagedEntries } from "../transfer/staged-entries.ts";
 import { checkStdinIsFree, nameOfInput, type ValueType, valueTypes } from "../value-input.ts";
 import { showText } from "../value-text.ts";
 import { Progress } from "./progress-bar.ts";
+import { refuseFlags } from "./unused-flags.ts";
 import { checkUserEnsemble } from "./user-data.ts";
 
 interface ImportOptions extends TargetOptions, ConfirmOptions {
   readonly timeout: number;
   readonly file?: string;
   readonly fromNatsKv?: string;
+  readonly sourceNats?: string;
+  readonly sourceConfig?: string;
   readonly format?: ImportFormat;
   readonly type?: ValueType;
   readonly keyField?: string;
@@ -46,10 +57,11 @@ Examples:
   quorate kv import demo people.csv --key-field id --add-prefix people/
   etcdctl get "" --prefix -w json | quorate kv import demo
   quorate kv import demo --from-nats-kv settings
+  quorate kv import demo --from-nats-kv settings --source-config app.json
 `;
 
 export function addKvImport(kv: Command, terminal: Terminal, connect: Connect): void {
-  const fromNats = new Option("--from-nats-kv <bucket>", "read a KV bucket of the same NATS server instead of a file");
+  const fromNats = new Option("--from-nats-kv <bucket>", "read a NATS KV bucket instead of a file");
   const command = kv
     .command("import")
     .description("write the entries of a JSON, JSON Lines or CSV file, of etcd, or of a NATS KV bucket")
@@ -57,6 +69,8 @@ export function addKvImport(kv: Command, terminal: Terminal, connect: Connect): 
     .argument("[file]", "the file; - or none is standard input")
     .option("--file <file>", "the same as the argument")
     .addOption(fromNats.argParser(bucketName).conflicts(["file", "format", "keyField", "valueField"]))
+    .option("--source-nats <urls>", "the NATS servers of the bucket, and its login (else: those of the cluster)")
+    .option("--source-config <file>", "a JSON file with the servers and credentials of the bucket")
     .option("--format <name>", `${importFormats.join(", ")} (else: recognized by the content)`, oneOf(importFormats))
     .option("--type <type>", "json, text or bytes: the type of all values", oneOf(valueTypes))
     .option("--key-field <name>", "the column or field with the key; alone, it makes the others an object")
@@ -65,13 +79,15 @@ export function addKvImport(kv: Command, terminal: Terminal, connect: Connect): 
     .option("--ttl <duration>", "the expiry of entries that have none, like 30s or 12h", duration(1, maxTtlMs))
     .addOption(new Option("--replace", "replace keys that exist with another value").conflicts("skipExisting"))
     .option("--skip-existing", "keep keys that exist with another value")
-    .option("--dry-run", "read and compare, but write nothing");
+    .option("--dry-run", "read, compare and check the rights, but write nothing");
   withTargetOptions(withYesFlag(command), 60_000)
     .addHelpText("after", help)
     .action(async (ensemble: string, file: string | undefined, options: ImportOptions) => {
       checkUserEnsemble(ensemble);
       if (file !== undefined && (options.file ?? options.fromNatsKv) !== undefined)
         throw new UsageError("an import has one source: a file, or --from-nats-kv");
+      if (options.fromNatsKv === undefined)
+        refuseFlags(command, ["sourceNats", "sourceConfig"], "without --from-nats-kv");
       const path = file ?? options.file ?? "-";
       const counts = await withClient(connect, options, terminal.env, async (client) => {
         // A wrong name is reported before a long source is read.
@@ -97,9 +113,11 @@ async function importInto(
   const { fromNatsKv, addPrefix = "", ttl, timeout: timeoutMs } = options;
   const progress = new Progress(terminal, options);
   const name = fromNatsKv === undefined ? nameOfInput(path) : `the bucket ${fromNatsKv}`;
-  const source: SourceOptions = { ...options, name, warn: warnOnce(terminal, progress) };
+  const warn = warnOnce(terminal, progress);
+  const doubts = new Set<string>();
+  const source: SourceOptions = { ...options, name, warn, doubt: (text) => void doubts.add(text) };
   const existing = options.replace === true ? "replace" : options.skipExisting === true ? "skip" : "refuse";
-  const to = { store, existing, timeoutMs } as const;
+  const to = { store, existing, timeoutMs, warn } as const;
   const staged = new StagedEntries(source, fromNatsKv !== undefined);
   try {
     progress.begin(`reading ${name}`);
@@ -111,6 +129,14 @@ async function importInto(
     progress.begin(`comparing with ${store.name}`);
     const plan = await progress.during(() => planImport(staged, to, progress));
     const { replaced } = plan.counts;
+    for (const doubt of doubts) {
+      if (replaced > 0)
+        throw new QuorateError(
+          "CONFIG",
+          `${doubt} Nothing was written, because ${replaced} stored entries would be replaced`,
+        );
+      warn(doubt);
+    }
     if (replaced > 0 && existing === "refuse") throw conflictError(store.name, plan);
     if (options.dryRun === true) return plan.counts;
     if (replaced > 0)
@@ -131,13 +157,30 @@ async function entriesOf(
 ): Promise<AsyncIterable<SourceEntry>> {
   if (options.fromNatsKv !== undefined) {
     const { bucketEntries } = await import("../transfer/nats-source.ts");
-    const target = { ...findTarget(options, terminal.env), timeoutMs: options.timeout };
-    return bucketEntries(options.fromNatsKv, target, terminal.env, source.name);
+    const target = bucketTarget(options, terminal.env);
+    return bucketEntries({ bucket: options.fromNatsKv, target, timeoutMs: options.timeout }, source);
   }
   checkStdinIsFree(path, options, terminal);
   if (descriptorOf(path, 0) === 0 && terminal.stdin === "terminal")
     throw new UsageError("standard input is a terminal: name a file, pipe the entries in, or use --from-nats-kv");
   return fileEntries(path, options.format, source);
+}
+
+/** A source that the user names gets none of the cluster's credentials, not even those of the environment. */
+function bucketTarget(options: ImportOptions, env: Terminal["env"]): NatsTarget {
+  const { sourceNats, sourceConfig } = options;
+  const cluster = natsTarget(findTarget(options, env), env);
+  if ((sourceNats ?? sourceConfig) === undefined) return cluster;
+  const named = connectionOf({
+    ...(sourceNats === undefined ? {} : { nats: sourceNats }),
+    ...(sourceConfig === undefined ? {} : { config: sourceConfig }),
+  });
+  const source = natsTarget({ servers: cluster.servers, ...named }, {});
+  // The cluster's own servers keep its TLS settings, so that a second login is as well protected as the first.
+  const { tls } = cluster.credentials;
+  const isSameServers = source.servers.every((url) => cluster.servers.includes(url));
+  if (!isSameServers || tls === undefined || named.nats?.tls !== undefined) return source;
+  return { ...source, credentials: { ...source.credentials, tls } };
 }
 
 function warnOnce(terminal: Terminal, progress: Progress): (text: string) => void {

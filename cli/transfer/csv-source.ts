@@ -10,8 +10,15 @@ import { at, malformed, type SourceEntry, type SourceOptions } from "./source.ts
 
 interface Header {
   readonly names: readonly string[];
-  readonly line: number;
   readonly dialect: Options;
+}
+
+interface FoundHeader extends Header {
+  readonly line: number;
+  /** The number of the first line below the header. */
+  readonly nextLine: number;
+  /** The lines below the header that the search has already read. */
+  readonly ahead: readonly string[];
 }
 
 interface Row {
@@ -21,6 +28,7 @@ interface Row {
 
 const separators = [",", ";", "\t", "|"];
 const maxTitleLines = 50;
+const maxHeaderLines = 1000;
 
 /** @throws MalformedText */
 export async function* csvEntries(lines: AsyncIterator<string>, options: SourceOptions): AsyncGenerator<SourceEntry> {
@@ -31,7 +39,7 @@ export async function* csvEntries(lines: AsyncIterator<string>, options: SourceO
     if (twice !== undefined) throw invalid(`two columns have the name ${formatArgument(twice)}`);
     return layoutOf(header.names, options);
   });
-  let line = header.line + 1;
+  let line = header.nextLine;
   // The parser runs ahead of this loop, and drops the rows that it has buffered when it fails.
   let parsedLine = line;
   const countLines = (row: Row): Row => {
@@ -45,7 +53,11 @@ export async function* csvEntries(lines: AsyncIterator<string>, options: SourceO
     on_record: countLines as never,
   });
   try {
-    for await (const row of pipeline(Readable.from(textOf(lines)), parser, () => undefined) as AsyncIterable<Row>) {
+    for await (const row of pipeline(
+      Readable.from(textOf(header.ahead, lines)),
+      parser,
+      () => undefined,
+    ) as AsyncIterable<Row>) {
       const place = `line ${line}`;
       line += row.raw.split("\n").length - 1;
       if (row.record.every((cell) => cell.trim() === "")) continue;
@@ -59,21 +71,25 @@ export async function* csvEntries(lines: AsyncIterator<string>, options: SourceO
   }
 }
 
-async function findHeader(lines: AsyncIterator<string>, options: SourceOptions): Promise<Header> {
+async function findHeader(lines: AsyncIterator<string>, options: SourceOptions): Promise<FoundHeader> {
   const { name, keyField, valueField, warn } = options;
   const wanted = keyField === undefined ? ["key", valueField ?? "value"] : [keyField, valueField ?? keyField];
   let hasTitle = false;
+  const ahead: string[] = [];
   for (let line = 1; line <= maxTitleLines; line += 1) {
-    const next = await lines.next();
-    if (next.done === true) break;
+    const row = await peekRow(ahead, lines);
+    const [first] = row;
+    if (first === undefined) break;
     const [header] = separators
-      .map((delimiter) => headerIn(next.value, line, delimiter))
+      .map((delimiter) => headerIn(row.join("\n"), delimiter))
       .filter(({ names }) => wanted.every((one) => fieldNamed(names, one) !== undefined))
       .sort((one, other) => other.names.length - one.names.length);
     if (header !== undefined && hasTitle)
       warn(`the header is in line ${line}, and the lines above it are not imported`);
-    if (header !== undefined) return header;
-    hasTitle ||= /[^\s,;|]/.test(next.value) && !/^"?sep=/i.test(next.value);
+    if (header !== undefined) return { ...header, line, nextLine: line + row.length, ahead: ahead.slice(row.length) };
+    hasTitle ||= /[^\s,;|]/.test(first) && !/^"?sep=/i.test(first);
+    // Only one line is dropped, because a stray quote in a title does not begin a cell.
+    ahead.shift();
   }
   const columns = [...new Set(wanted)].map(formatArgument).join(" and ");
   throw new MalformedText(
@@ -82,22 +98,40 @@ async function findHeader(lines: AsyncIterator<string>, options: SourceOptions):
   );
 }
 
-function headerIn(text: string, line: number, delimiter: string): Header {
-  // The cells of a file are trimmed only if its header is padded too.
-  const trim = text.includes(`${delimiter} `) || text.includes(` ${delimiter}`);
+/** Returns the lines of the row that begins with the first line of `ahead`, and reads more lines into `ahead` while a quote is open. */
+async function peekRow(ahead: string[], lines: AsyncIterator<string>): Promise<string[]> {
+  let [isOpen, length] = [false, 0];
+  for (let index = 0; index < maxHeaderLines && length <= maxLineLength; index += 1) {
+    if (index === ahead.length) {
+      const next = await lines.next();
+      if (next.done === true) break;
+      ahead.push(next.value);
+    }
+    const text = ahead[index] as string;
+    length += text.length;
+    for (let quote = text.indexOf('"'); quote !== -1; quote = text.indexOf('"', quote + 1)) isOpen = !isOpen;
+    if (!isOpen) return ahead.slice(0, index + 1);
+  }
+  return ahead.slice(0, 1);
+}
+
+function headerIn(text: string, delimiter: string): Header {
+  // The cells of a file are trimmed only if its header is padded too. What stands in quotes is part of a name.
+  const unquoted = text.replaceAll(/"[^"]*"/g, '""');
+  const trim = unquoted.includes(`${delimiter} `) || unquoted.includes(` ${delimiter}`);
   const dialect: Options = { delimiter, record_delimiter: "\n", relax_column_count: true, trim };
   try {
     const [names = []] = parseWhole(text, dialect) as string[][];
-    return { names: names.map((name) => name.trim()), line, dialect };
+    return { names: names.map((name) => name.trim()), dialect };
   } catch {
     // A title need not be valid CSV.
-    return { names: [], line, dialect };
+    return { names: [], dialect };
   }
 }
 
 /** Joins lines into chunks, because the parser is slow on tiny ones. */
-async function* textOf(lines: AsyncIterator<string>): AsyncGenerator<string> {
-  let text = "";
+async function* textOf(ahead: readonly string[], lines: AsyncIterator<string>): AsyncGenerator<string> {
+  let text = ahead.map((line) => `${line}\n`).join("");
   for (let next = await lines.next(); next.done !== true; next = await lines.next()) {
     text += `${next.value}\n`;
     if (text.length < 2 ** 16) continue;

@@ -9,6 +9,7 @@ import { describeError } from "../output.ts";
 import type { SourceEntry } from "./source.ts";
 import type { StagedEntries } from "./staged-entries.ts";
 import { toTagged } from "./tagged-json.ts";
+import { WriteProbe } from "./write-probe.ts";
 
 /** What happens to a key that exists with another value. */
 export type ExistingKeys = "refuse" | "replace" | "skip";
@@ -18,7 +19,7 @@ type Outcome = keyof ImportCounts;
 
 export interface ImportPlan {
   readonly counts: ImportCounts;
-  /** The first few keys that exist with another value. */
+  /** The first few keys whose value would be replaced. */
   readonly conflicts: readonly string[];
 }
 
@@ -26,26 +27,33 @@ export interface Destination {
   readonly store: EnsembleClient;
   readonly existing: ExistingKeys;
   readonly timeoutMs: number;
+  readonly warn: (text: string) => void;
 }
 
 const shownConflicts = 5;
 
-/** Counts what an import would do. It only reads. */
+/** Counts what an import would do, and fails if the nodes would refuse it. It writes nothing. */
 export async function planImport(staged: StagedEntries, to: Destination, progress: Progress): Promise<ImportPlan> {
   const counts = { created: 0, replaced: 0, skipped: 0, unchanged: 0 };
   const conflicts: string[] = [];
   const isEmpty = await isKnownEmpty(to);
+  const probe = new WriteProbe(to.store, to.timeoutMs);
   for (const batch of staged.batches()) {
+    await probe.add(batch);
     const outcomes = await Promise.all(
-      batch.map(async (entry) => (isEmpty ? "created" : repeat(() => outcomeOf(entry, to), to.timeoutMs))),
+      batch.map(async (entry) => {
+        if (hasExpired(entry, to)) return "skipped";
+        return isEmpty ? "created" : repeat(() => outcomeOf(entry, to), to.timeoutMs);
+      }),
     );
     for (const [index, outcome] of outcomes.entries()) {
       counts[outcome] += 1;
-      const isConflict = outcome === "replaced" || outcome === "skipped";
-      if (isConflict && conflicts.length < shownConflicts) conflicts.push((batch[index] as SourceEntry).key);
+      if (outcome === "replaced" && conflicts.length < shownConflicts)
+        conflicts.push((batch[index] as SourceEntry).key);
     }
     progress.add(batch.length);
   }
+  await probe.finish();
   return { counts, conflicts };
 }
 
@@ -79,10 +87,10 @@ export async function writeImport(staged: StagedEntries, to: Destination, progre
 /** It begins with `create`, so that a key which another client has written since the plan is replaced only if the user allows it. */
 async function write(entry: SourceEntry, to: Destination): Promise<Outcome> {
   const { store, existing, timeoutMs } = to;
-  const { key, value, ttlMs } = entry;
-  const options = { timeoutMs, ...(ttlMs === undefined ? {} : { ttlMs }) };
+  const { key, value } = entry;
+  if (hasExpired(entry, to)) return "skipped";
   try {
-    await store.create(key, value, options);
+    await store.create(key, value, { timeoutMs, ...expiryOf(entry) });
     return "created";
   } catch (error) {
     if (describeError(error).code !== "PRECONDITION_FAILED") throw error;
@@ -91,8 +99,20 @@ async function write(entry: SourceEntry, to: Destination): Promise<Outcome> {
   if (outcome === "created") return write(entry, to);
   if (outcome !== "replaced") return outcome;
   if (existing === "refuse") throw new QuorateError("PRECONDITION_FAILED", "another client has written it meanwhile");
-  await store.put(key, value, options);
+  await store.put(key, value, { timeoutMs, ...expiryOf(entry) });
   return outcome;
+}
+
+/** The time that an entry has waited for its write counts against a TTL that was running in the source. */
+function expiryOf({ ttlMs, endMs }: SourceEntry): { readonly ttlMs?: number } {
+  if (ttlMs === undefined) return {};
+  return { ttlMs: endMs === undefined ? ttlMs : Math.max(1, Math.ceil(endMs - performance.now())) };
+}
+
+function hasExpired({ endMs = Infinity }: SourceEntry, { warn }: Destination): boolean {
+  if (performance.now() < endMs) return false;
+  warn("some entries have expired during the import, and count as skipped");
+  return true;
 }
 
 async function outcomeOf(entry: SourceEntry, { store, existing, timeoutMs }: Destination): Promise<Outcome> {

@@ -41,12 +41,12 @@ async function shapeOf(cursor: JsonCursor, { keyField }: SourceOptions): Promise
 
 async function* recordEntries(cursor: JsonCursor, options: SourceOptions): AsyncGenerator<SourceEntry> {
   let known: { readonly names: string; readonly layout: Layout } | undefined;
+  const etcd = new EtcdOutput(options);
   const next = async (place: string): Promise<SourceEntry> => {
     const fields = await cursor.value();
     return at(options.name, place, () => {
       if (!isRecord(fields)) throw invalid('an entry must be an object such as {"key":"a","value":1}');
-      if ("create_revision" in fields && options.keyField === undefined)
-        return { place, ...etcdEntry(fields, options) };
+      if ("create_revision" in fields && options.keyField === undefined) return { place, ...etcd.entryOf(fields) };
       const names = JSON.stringify(Object.keys(fields));
       if (known?.names !== names) known = { names, layout: layoutOf(Object.keys(fields), options) };
       return { place, ...entryOf(fields, known.layout, options, false) };
@@ -57,6 +57,7 @@ async function* recordEntries(cursor: JsonCursor, options: SourceOptions): Async
     else yield await next(cursor.place);
     await cursor.skip(",");
   }
+  etcd.end();
 }
 
 async function* objectEntries(cursor: JsonCursor, { name, type }: SourceOptions): AsyncGenerator<SourceEntry> {
@@ -74,18 +75,52 @@ async function* objectEntries(cursor: JsonCursor, { name, type }: SourceOptions)
 
 async function* etcdEntries(cursor: JsonCursor, options: SourceOptions): AsyncGenerator<SourceEntry> {
   const { name, warn } = options;
+  const etcd = new EtcdOutput(options);
+  let count = 0;
   for await (const [field] of cursor.fields()) {
     if (field !== "kvs") {
       const value = await cursor.value();
       if (!["header", "count", "more"].includes(field))
         throw malformed(name, cursor.place, `the output of etcdctl get -w json has no field ${formatArgument(field)}`);
       if (field === "more" && value === true) warn("etcd has more keys than this output: etcdctl was given a --limit");
+      if (field === "count") count = Number(value);
       continue;
     }
     for await (const place of cursor.items("[")) {
       const fields = await cursor.value();
-      yield { place, ...at(name, place, () => etcdEntry(fields, options)) };
+      yield { place, ...at(name, place, () => etcd.entryOf(fields)) };
     }
+  }
+  if (count > 0 && etcd.keys === 0)
+    throw malformed(
+      name,
+      cursor.place,
+      `etcd counts ${count} keys, but this output has none: run etcdctl without --count-only`,
+    );
+  etcd.end();
+}
+
+/** Converts the entries of one response. The output of `--keys-only` looks exactly like that of keys whose values are all empty. */
+class EtcdOutput {
+  keys = 0;
+  #hasValue = false;
+  readonly #options: SourceOptions;
+
+  constructor(options: SourceOptions) {
+    this.#options = options;
+  }
+
+  entryOf(fields: unknown): Omit<SourceEntry, "place"> {
+    this.keys += 1;
+    this.#hasValue ||= isRecord(fields) && "value" in fields;
+    return etcdEntry(fields, this.#options);
+  }
+
+  end(): void {
+    if (this.keys > 0 && !this.#hasValue)
+      this.#options.doubt(
+        "no key of etcd's output has a value, so all values are empty: was etcdctl given --keys-only?",
+      );
   }
 }
 
@@ -95,6 +130,8 @@ function etcdEntry(fields: unknown, { type, warn }: SourceOptions): Omit<SourceE
   const [key, value] = [fromBase64(encodedKey), fromBase64(encodedValue)];
   if (key === undefined || value === undefined)
     throw invalid('an entry of etcd has "key" and "value" in base64; for other JSON, use --format object');
+  if (type === "json" && value.length === 0)
+    throw invalid("the value is empty, which is not JSON: was etcdctl given --keys-only?");
   if (!isUtf8(key)) throw invalid(`the key ${formatArgument(encodedKey)} (base64) is not UTF-8, which a key must be`);
   if (Number(lease) !== 0) warn("some keys have a lease in etcd, and are imported without an expiry");
   return { key: key.toString(), value: valueOfBytes(value, type) };

@@ -12,6 +12,10 @@ export interface SourceEntry {
   /** Undefined if the source has deleted the key. */
   readonly value: unknown;
   readonly ttlMs?: number | undefined;
+  /** When the entry expires in its source, on the clock `performance.now()`. Without it, `ttlMs` counts from the write. */
+  readonly endMs?: number | undefined;
+  /** Orders the entries of one key in a source that has a history. */
+  readonly revision?: number;
 }
 
 export interface SourceOptions {
@@ -22,6 +26,8 @@ export interface SourceOptions {
   readonly valueField?: string | undefined;
   /** Prints a warning. A repeated text is printed once. */
   readonly warn: (text: string) => void;
+  /** Reports that the values may be wrong. That is a warning, but it stops an import that would replace stored values. */
+  readonly doubt: (text: string) => void;
 }
 
 /** Runs `read`, and adds the source and the place to its complaint. @throws MalformedText */

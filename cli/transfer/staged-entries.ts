@@ -8,9 +8,14 @@ import { decodeValue, encodeValue } from "#services/rpc/values/values";
 import { SortedSpool } from "../commands/sorted-spool.ts";
 import { at, malformed, type SourceEntry, type SourceOptions, valueOfBytes } from "./source.ts";
 
+export interface StagedEntry extends SourceEntry {
+  /** The size of the encoded value. */
+  readonly bytes: number;
+}
+
 const maxBatchEntries = 500;
 const maxBatchBytes = 2 * 2 ** 20;
-const ordinalDigits = 12;
+const ordinalDigits = 16;
 
 export class StagedEntries {
   readonly #spool = new SortedSpool(tmpdir());
@@ -18,14 +23,14 @@ export class StagedEntries {
   readonly #isLog: boolean;
   #count = 0;
 
-  /** @param isLog whether the entries are revisions in bytes, of which the last wins. In a file, two different entries of a key are an error. */
+  /** @param isLog whether the entries are revisions in bytes, of which the highest wins. In a file, two different entries of a key are an error. */
   constructor(options: SourceOptions, isLog: boolean) {
     this.#options = options;
     this.#isLog = isLog;
   }
 
   /** @throws QuorateError CONFIG if a client would refuse the entry. */
-  add({ place, key, value, ttlMs }: SourceEntry): void {
+  add({ place, key, value, ttlMs, endMs, revision }: SourceEntry): void {
     const bytes = at(this.#options.name, place, () => {
       checkKey(key);
       if (ttlMs !== undefined && !(Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= maxTtlMs))
@@ -37,25 +42,29 @@ export class StagedEntries {
         `some values exceed ${defaultSettings.maxValueBytes} bytes, so the nodes need a larger maxValueBytes`,
       );
     this.#count += 1;
-    // No JSON string is a prefix of another, so the entries of one key are neighbours in the spool.
-    const ordinal = String(this.#isLog ? 0 : this.#count).padStart(ordinalDigits, "0");
-    const head = Buffer.from(`${JSON.stringify([place, ttlMs ?? null])}\n`);
+    // No JSON string is a prefix of another, so the entries of one key are neighbours in the spool. The highest revision comes first.
+    const rank = revision === undefined ? this.#count : Number.MAX_SAFE_INTEGER - revision;
+    const ordinal = String(rank).padStart(ordinalDigits, "0");
+    const head = Buffer.from(`${JSON.stringify({ place, ttlMs, endMs })}\n`);
     this.#spool.set(JSON.stringify(key) + ordinal, bytes && Buffer.concat([head, bytes]));
   }
 
   /** Yields each key once, in batches that can be in flight together. @throws QuorateError CONFIG if a key has two different entries. */
-  *batches(): Generator<SourceEntry[]> {
-    let [batch, batchBytes]: [SourceEntry[], number] = [[], 0];
-    let previous: { readonly entry: SourceEntry; readonly bytes: Buffer } | undefined;
+  *batches(): Generator<StagedEntry[]> {
+    let [batch, batchBytes]: [StagedEntry[], number] = [[], 0];
+    let previous: { readonly entry: StagedEntry; readonly bytes: Buffer } | undefined;
+    let lastKey: string | undefined;
     for (const spooled of this.#spool.entries()) {
+      const key = JSON.parse(spooled.key.slice(0, -ordinalDigits)) as string;
+      if (this.#isLog && key === lastKey) continue;
+      lastKey = key;
       const stored = spooled.value() as Buffer | null;
       if (stored === null) continue;
-      const key = JSON.parse(spooled.key.slice(0, -ordinalDigits)) as string;
       const headEnd = stored.indexOf("\n");
-      const [place, ttlMs] = JSON.parse(stored.toString("utf8", 0, headEnd)) as [string, number | null];
+      const { place, ttlMs, endMs } = JSON.parse(stored.toString("utf8", 0, headEnd)) as SourceEntry;
       const bytes = stored.subarray(headEnd + 1);
       if (previous?.entry.key === key) {
-        if (previous.bytes.equals(bytes) && previous.entry.ttlMs === (ttlMs ?? undefined)) continue;
+        if (previous.bytes.equals(bytes) && previous.entry.ttlMs === ttlMs) continue;
         const problem = `the key ${formatArgument(key)} has another entry in ${previous.entry.place}: remove one of the two`;
         throw malformed(this.#options.name, place, problem);
       }
@@ -63,7 +72,8 @@ export class StagedEntries {
         yield batch;
         [batch, batchBytes] = [[], 0];
       }
-      previous = { entry: { place, key, value: this.#valueOf(place, key, bytes), ttlMs: ttlMs ?? undefined }, bytes };
+      const value = this.#valueOf(place, key, bytes);
+      previous = { entry: { place, key, value, ttlMs, endMs, bytes: bytes.length }, bytes };
       batch.push(previous.entry);
       batchBytes += bytes.length;
     }

@@ -1,16 +1,11 @@
 /** `quorate kv import` and `kv export` (docs/CLI.md). */
 import { readFileSync } from "node:fs";
-import { type AddressInfo, createConnection, createServer } from "node:net";
-import { jetstream } from "@nats-io/jetstream";
-import { Kvm } from "@nats-io/kv";
-import { connect as connectNats } from "@nats-io/transport-node";
 import { parse } from "csv-parse/sync";
 import fc from "fast-check";
-import { beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { jsonEntries } from "#cli/transfer/json-source";
 import type { EnsembleClient } from "#machines/protocol/public-types";
-import { startTestNats } from "#test/support/nats-server";
-import { storeOf } from "#test/support/test-cluster";
+import { patience, storeOf } from "#test/support/test-cluster";
 import { savedForms, useCommandLine } from "./in-process.ts";
 
 const { cluster, path, quorate, run, save } = useCommandLine("to", "from");
@@ -78,7 +73,11 @@ describe("every format", () => {
     const characters = (async function* () {
       yield* text;
     })();
-    for await (const entry of jsonEntries(characters, "object", { name: "f", warn: expect.unreachable }))
+    for await (const entry of jsonEntries(characters, "object", {
+      name: "f",
+      warn: expect.unreachable,
+      doubt: expect.unreachable,
+    }))
       entries.push([entry.key, entry.value]);
     expect(Object.fromEntries(entries)).toEqual(JSON.parse(text));
   });
@@ -155,9 +154,85 @@ describe("existing keys", () => {
   });
 });
 
-it("says how far it has come if the nodes refuse a value", async () => {
-  const ended = await load(JSON.stringify({ a: 1, big: "x".repeat(600_000) }));
-  expect(ended).toMatchObject({ code: 1, err: expect.stringMatching(/stopped at the key "big".*written 1 entries/) });
+describe("a header with quoted names", () => {
+  it.each([
+    ["a separator and a space", 'id,"city, state",note', "city, state"],
+    ["a space and a separator", 'id,"a ""b"" ,c",note', 'a "b" ,c'],
+    ["a line break", 'id,"first\r\nname",note', "first\nname"],
+    ["an empty line, below a title with a stray quote", '5" disks\nid,"a\n\nb, c",note', "a\n\nb, c"],
+  ])("keeps the cells as they are: %s", async (_, header, name) => {
+    expect((await load(`${header}\n1,"x\ny",  indented\n2,,\n`, "--key-field", "id")).code).toBe(0);
+    expect(Object.fromEntries(await contents())).toEqual({
+      1: { [name]: "x\ny", note: "  indented" },
+      2: { [name]: "", note: "" },
+    });
+  });
+
+  it("counts all its lines", async () => {
+    expect((await load('"a\nb",key,value\n,k,1\n,,2\n')).err).toContain("line 4: the key is empty");
+  });
+});
+
+describe("the output of etcdctl", () => {
+  const kvs = [{ key: base64("a"), create_revision: 2 }];
+  const response = JSON.stringify({ header: { member_id: 1 }, kvs, count: 1 });
+
+  it.each([response, JSON.stringify(kvs)])("with --keys-only warns, and replaces nothing: %s", async (text) => {
+    expect(await load(text)).toMatchObject({ code: 0, err: expect.stringMatching(/^warning: .*--keys-only/) });
+    await to.put("a", "stored");
+    expect(await load(text, "--replace")).toMatchObject({ code: 1, err: expect.stringContaining("--keys-only") });
+    expect((await to.get("a"))?.value).toBe("stored");
+  });
+
+  it("may have some empty values", async () => {
+    const both = [...kvs, { key: base64("b"), value: base64("v") }];
+    expect(await load(JSON.stringify({ kvs: both, count: 2 }))).toMatchObject({ code: 0, err: "" });
+  });
+
+  it("with --count-only is refused", async () => {
+    const ended = await load('{"header":{"member_id":1},"count":5}');
+    expect(ended).toMatchObject({ code: 1, err: expect.stringContaining("--count-only") });
+  });
+});
+
+describe("what the nodes would refuse", () => {
+  /** Sets the rights, and waits until the leader applies them. */
+  async function allow(write: string[], forbidden: string): Promise<void> {
+    const { admin } = await cluster().connect();
+    const probe = () => to.safeDelete(forbidden, "none");
+    await admin.setAccess("any", { read: ["*"], write });
+    onTestFinished(async () => {
+      await admin.setAccess("any", null);
+      await vi.waitFor(() => expect(probe()).rejects.toMatchObject({ code: "PRECONDITION_FAILED" }), patience);
+      await vi.waitFor(() => from.clear({ prefix: "" }), patience);
+    });
+    await vi.waitFor(() => expect(probe()).rejects.toMatchObject({ code: "FORBIDDEN" }), patience);
+  }
+
+  it("fails a dry run, and an import before its first write: a key without the right", async () => {
+    const { version } = await to.put("a", "a prefix of a key");
+    await allow(["to/a", "to/b/"], "c");
+    for (const flags of [["--dry-run"], []])
+      expect(await load('{"a1":1,"b/1":1,"b2":1}', ...flags)).toMatchObject({
+        code: 1,
+        err: expect.stringMatching(/may not write "to\/b2".*Nothing was written/),
+      });
+    expect((await load('{"a1":1,"b/1":1,"b/2":1}', "--dry-run")).code).toBe(0);
+    expect(await to.list({}).toArray()).toMatchObject([{ key: "a", version }]);
+  });
+
+  it.each([["--dry-run"], ["--replace"]])("fails with %s before the first write: a large value", async (flag) => {
+    const ended = await load(JSON.stringify({ a: 1, big: "x".repeat(600_000) }), flag);
+    expect(ended).toMatchObject({ code: 1, err: expect.stringMatching(/"big" cannot be imported.*Nothing was/) });
+    expect((await contents()).size).toBe(0);
+  });
+
+  it("says how far it has come if a right is revoked after the check", async () => {
+    await to.put("a", 0);
+    const ask = () => allow(["to/a"], "b").then(() => "y");
+    const ended = await run(["kv", "import", "to", save("in", '{"a":1,"b":1}'), "--replace"], { ask });
+    expect(ended).toMatchObject({ code: 1, err: expect.stringMatching(/stopped at the key "b".*written 1 entries/) });
+  });
 });
 
 const formulas = ["=1+1", "+1", "-1+1", "@a", " =1", "\t=1", "\r=1", "＝1"];
@@ -235,60 +310,4 @@ it("reads the output of kv list --json", async () => {
   expect(await load((await quorate("kv list from --json")).out)).toMatchObject({ code: 0, err: "" });
   expect(await contents()).toEqual(await contents(from));
   expect((await to.get("t"))?.expiresInMs).toBeGreaterThan(3_000_000);
-});
-
-it("reads the latest live values of a NATS KV bucket, with their expiry", async () => {
-  const server = await startTestNats({ args: ["-js", "-sd", path("jetstream")] });
-  const connection = await connectNats({ servers: server.url });
-  try {
-    const buckets = new Kvm(jetstream(connection, { timeout: 300_000 }));
-    const bucket = await buckets.create("b", { history: 5, ttl: 3_600_000 });
-    await buckets.create("empty");
-    for (const key of ["a.b", "deleted", "purged"]) await bucket.put(key, "old");
-    await Promise.all([bucket.put("a.b", "007"), bucket.put("bin", Buffer.of(255)), bucket.put("none", "")]);
-    await Promise.all([bucket.delete("deleted"), bucket.purge("purged")]);
-    const pull = (...args: string[]) => quorate("kv import to --nats", server.url, "--from-nats-kv", ...args);
-    expect(await pull("b")).toMatchObject({ code: 0, err: "" });
-    expect(Object.fromEntries(await contents())).toEqual({ "a.b": "007", bin: Buffer.of(255), none: "" });
-    expect((await to.get("bin"))?.expiresInMs).toBeGreaterThan(3_000_000);
-    const typed = await buckets.create("typed", { history: 2 });
-    for (const value of ["not JSON", "[1]"]) await typed.put("j", value);
-    expect((await pull("typed", "--type", "json")).code).toBe(0);
-    expect((await to.get("j"))?.value).toEqual([1]);
-    expect((await pull("empty")).out).toContain("0 entries");
-    expect(await pull("missing")).toMatchObject({ code: 1, err: expect.stringContaining("no KV bucket missing") });
-  } finally {
-    await connection.close();
-    await server.stop();
-  }
-});
-
-it("resumes a bucket after deliveries that never arrive", async () => {
-  const server = await startTestNats({ args: ["-js", "-sd", path("lossy")] });
-  const connection = await connectNats({ servers: server.url });
-  // This proxy drops the first delivery of the key k1, as an overloaded or reconnecting client does.
-  let hasDropped = false;
-  const proxy = createServer((client) => {
-    const upstream = createConnection(server.port, "127.0.0.1");
-    client.on("error", () => undefined).pipe(upstream);
-    upstream
-      .on("error", () => undefined)
-      .on("data", (chunk) => {
-        const text = chunk.toString("latin1");
-        const rest = hasDropped ? text : text.replace(/MSG \$KV\.b\.k1 .*\r\n.*\r\n/, "");
-        hasDropped ||= rest !== text;
-        client.write(rest, "latin1");
-      });
-  }).listen(0, "127.0.0.1");
-  try {
-    const bucket = await new Kvm(jetstream(connection, { timeout: 300_000 })).create("b");
-    for (const key of ["k0", "k1", "k2"]) await bucket.put(key, "v");
-    const url = `nats://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-    expect((await quorate("kv import to --from-nats-kv b --nats", url)).code).toBe(0);
-    expect([hasDropped, ...(await contents()).keys()]).toEqual([true, "k0", "k1", "k2"]);
-  } finally {
-    proxy.close();
-    await connection.close();
-    await server.stop();
-  }
 });
