@@ -49,7 +49,7 @@ const maxWarnings = 20;
 
 const help = `
 Nothing is written until the whole source has been read. If a key exists with another value, the import fails, unless it has
---replace or --skip-existing.
+--replace or --skip-existing. The output of etcdctl must have the values: run it without --keys-only and --count-only.
 
 Examples:
   quorate kv import demo users.csv --dry-run
