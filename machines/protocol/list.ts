@@ -22,6 +22,8 @@ export interface ListRequest {
   readonly spans?: readonly SpanSum[];
   /** The client can read a `JoinedHead`. Older clients cannot, and older leaders never send one. */
   readonly joined?: boolean;
+  /** The page is the first of a listing, although it has `after`. Such a page does not end early. Older leaders ignore this field. */
+  readonly first?: boolean;
   /** The client will delete the listed keys, so it needs the right to write the whole selection. */
   readonly clears?: boolean;
   /** The page lists the stored locks, elections and semaphores instead of data, and never their values. Older leaders ignore this field. */

@@ -322,10 +322,15 @@ export interface ListOptions extends CallOptions {
   readonly values?: boolean;
 }
 
-/** The result of `list`. It reads pages on demand. Each page is consistent in itself, but two pages can show different points in time. */
+/**
+ * The result of `list`. It reads pages on demand. Each page is one point in time, but two pages can show different ones. A list of up to 200 entries,
+ * with up to 128 KiB of keys and values, is one page.
+ */
 export interface Listing<T> extends AsyncIterable<Entry<T>> {
   /** The position after the last entry that was read. Pass it as `ListOptions.cursor` to continue there. */
   readonly cursor: string;
+  /** Whether the entries that were read so far are from one point in time. It is false once a second page was read, because a write may lie between them. */
+  readonly isConsistent: boolean;
   /** Reads all entries into an array. It rejects with the errors of `EnsembleClient.list`. */
   toArray(): Promise<Entry<T>[]>;
 }

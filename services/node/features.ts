@@ -145,7 +145,15 @@ function createFeatureSet(
     visibleValue,
     whenIndexed: (operation, then) => lists.whenIndexed(operation, then),
   });
-  const record = new CommitRecord({ clock, leader, maxReplyBytes, publish: (written) => watches.committed(written) });
+  const record = new CommitRecord({
+    clock,
+    leader,
+    maxReplyBytes,
+    publish: (written) => {
+      lists.committed(written);
+      watches.committed(written);
+    },
+  });
   const commits = new Commits({
     clock,
     leader,
@@ -183,7 +191,7 @@ function writeObserver({ lists, watches }: FeatureSet): WriteObserver {
       watches.written(object);
     },
     reachedQuorum(object, purpose) {
-      lists.settled(object.key);
+      lists.settled(object);
       // Two kinds of write are not published here. A restamp only gives an object of an earlier epoch a new ballot, and watchers find changes of
       // earlier epochs by comparing keys. A `held` write belongs to a commit, which has already published its writes.
       if (purpose !== "restamp" && purpose !== "held") watches.settled(object, purpose === "expiry");

@@ -1,6 +1,7 @@
 /**
  * Serves the pages of lists on a leader. A page is a consistent snapshot, because it is assembled within one turn. If some of its keys are not
- * settled, the leader first _holds_ all keys of the page: it settles them and blocks other operations on them. See decision 0024.
+ * settled, the leader first _holds_ all keys of the page: it settles them and blocks other operations on them. The first page of a list must not end
+ * early, so it can take several reads (first-page.ts). See decision 0024.
  */
 import { isExpiring } from "#machines/protocol/expiry";
 import { afterAllKeys, compareKeys, isBetween, keyAfter } from "#machines/protocol/key-order";
@@ -8,10 +9,9 @@ import {
   encodePage,
   joinPages,
   maxKeysPerTurn,
+  openPage,
   readListRequest,
-  type ListPage,
   type ListRequest,
-  type ListedEntry,
   type SpanSum,
 } from "#machines/protocol/list";
 import { countersStart, isData, isHoldable, toJsonBytes } from "#machines/protocol/lock";
@@ -23,6 +23,7 @@ import { type FailedKey, holdAll, type Operation } from "../../consensus/leader/
 import type { PeerObjects } from "../../consensus/objects.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
+import { entryBytes, FirstPage, mayEndAfter, onePageEntries, type PagePart, type SizedEntry } from "./first-page.ts";
 import type { KeyIndex } from "./key-index.ts";
 import type { KeySlice } from "./key-slice.ts";
 import type { PageCache } from "./page-cache.ts";
@@ -34,6 +35,8 @@ interface PageRequest extends ListRequest {
   readonly operation: Operation;
   /** The page's key in the page cache. */
   readonly name: string;
+  /** The parts that were read before, if this request continues a first page. */
+  readonly earlier?: FirstPage;
 }
 
 export interface ListPorts {
@@ -52,8 +55,7 @@ export interface ListPorts {
 const maxPageBytes = 256 * 1024;
 /** The limit on the bytes that one page reads. A page without values still reads and verifies them, and blocks other pages meanwhile. */
 const maxReadBytes = 4 * 2 ** 20;
-/** Upper bounds for the encoded size of an entry without key and value, and of one character of a key. */
-const entryBytes = 48;
+/** An upper bound for the encoded size of one character of a key. */
 const characterBytes = 6;
 /**
  * The most attempts to read a page. Another attempt is needed if a new unsettled key has appeared that sorts before all held keys, because the page
@@ -65,6 +67,8 @@ const maxTries = 8;
  * (PROTOCOL R17). So a page with this many keys waits for the copies, for a limited time after the first such page.
  */
 const copyWait = { minKeys: 32, pollMs: 20, maxMs: 2000 };
+/** After this many deleted keys, a first page ends when half of its timeout has passed. Otherwise a long run of tombstones would fail the list. */
+const maxSkipped = 1000;
 
 export class Lists {
   readonly #ports: ListPorts;
@@ -75,6 +79,8 @@ export class Lists {
   #created: InFlight<string, true> | null = null;
   /** The time at which pages stop waiting for the followers' copies; null until the first page has waited. */
   #copyWaitEndMs: number | null = null;
+  /** The first pages that are being continued, each with its request. */
+  readonly #unfinished = new Map<FirstPage, PageRequest>();
   #isClosed = false;
 
   constructor(ports: ListPorts) {
@@ -91,9 +97,18 @@ export class Lists {
     this.#created?.set(key, true);
   }
 
-  /** Records that the latest write of this key has reached a quorum. */
-  settled(key: string): void {
-    this.#created?.delete(key);
+  /** Records that the latest write of a key has reached a quorum. */
+  settled(object: StoredObject): void {
+    this.#created?.delete(object.key);
+    if (this.#unfinished.size > 0) this.committed([object]);
+  }
+
+  /** Records writes that take effect together, and that no later leader can lose. */
+  committed(objects: readonly StoredObject[]): void {
+    for (const [page, wanted] of this.#unfinished)
+      for (const object of objects)
+        if (page.hasRead(object.key) && isOfKind(wanted, object.key))
+          page.change(object.key, this.#entryOf(wanted, object));
   }
 
   list(operation: Operation): void {
@@ -103,9 +118,24 @@ export class Lists {
     const { reverse, limit, values, unless, joined, spans, locks } = asked;
     if (spans !== undefined) return this.whenIndexed(operation, () => this.#compare(operation, spans, start, end));
     this.#created ??= new InFlight();
-    const name = JSON.stringify([this.#owner, start, end, reverse, limit, values, unless, joined === true, locks]);
-    if (this.#waiting.push({ ...asked, start, end, operation, name }) === 1) this.#nextPage();
-    return undefined;
+    const first = unless === undefined && (asked.after === "" || asked.first === true);
+    const name = JSON.stringify([
+      this.#owner,
+      start,
+      end,
+      reverse,
+      limit,
+      values,
+      unless,
+      joined === true,
+      locks,
+      first,
+    ]);
+    return this.#enqueue({ ...asked, start, end, first, operation, name });
+  }
+
+  #enqueue(wanted: PageRequest): void {
+    if (this.#waiting.push(wanted) === 1) this.#nextPage();
   }
 
   /** Calls `then` when the key index has been built. If the build fails or the epoch has ended, the operation gets an error response instead. */
@@ -138,7 +168,8 @@ export class Lists {
       if (this.#waiting.length > 0) clock.defer(() => this.#nextPage());
     };
     const refusal = this.#rejectReason(wanted);
-    const ready = refusal === null ? (this.#fromCache(wanted) ?? this.#fromBlocks(wanted)) : null;
+    const ready =
+      refusal === null && wanted.earlier === undefined ? (this.#fromCache(wanted) ?? this.#fromBlocks(wanted)) : null;
     if (refusal !== null) operation.respond(refusal);
     if (ready !== null) this.#send(operation, ready);
     if (refusal !== null || ready !== null) return goOn();
@@ -165,9 +196,13 @@ export class Lists {
 
   #fromBlocks(wanted: PageRequest): Uint8Array | null {
     if (!wanted.values || wanted.joined !== true || wanted.unless !== undefined) return null;
-    const maxBytes = Math.min(maxPageBytes, this.#ports.maxReplyBytes());
-    const found = this.#ports.index.readBlocks(this.#sliceFor(wanted, maxBytes));
-    return found && joinPages(found.blocks, found.end === wanted.end ? "" : found.end.slice(0, -1));
+    const found = this.#ports.index.readBlocks(this.#sliceFor(wanted, this.#maxPageBytes()));
+    const bytes = found && joinPages(found.blocks, found.end === wanted.end ? "" : found.end.slice(0, -1));
+    return wanted.first === true && (openPage(bytes)?.count ?? 0) <= onePageEntries ? null : bytes;
+  }
+
+  #maxPageBytes(): number {
+    return Math.min(maxPageBytes, this.#ports.maxReplyBytes());
   }
 
   #rejectReason({ operation }: PageRequest): Result | null {
@@ -196,7 +231,8 @@ export class Lists {
     const end = (result: ReadPage | Result): void => {
       release();
       if ("code" in result) operation.respond(result);
-      else this.#respond(wanted, result);
+      else if (isComplete(wanted, result)) this.#respond(wanted, result);
+      else this.#continue(this.#addPart(wanted, result));
     };
     const refusal = this.#rejectReason(wanted) ?? (triesLeft === 0 || slice.isStale ? alwaysWritten : null);
     if (refusal !== null) return end(refusal);
@@ -207,6 +243,10 @@ export class Lists {
     // The search for a copy of a damaged key lasts until its deadline. It gets half of the time, so that its failure reaches the client.
     const timeLeftMs = operation.deadline - this.#ports.clock.now();
     const deadline = operation.deadline - (first.hasDamage ? timeLeftMs / 2 : 0);
+    if (wanted.first === true) {
+      release();
+      return this.#settlePart(wanted, first, deadline);
+    }
     return holdAll(this.#ports.leader.hold, first.keys, deadline, (held) => {
       if ("failed" in held) return end(pageFailure(held));
       const page = this.#readPage(wanted, slice, held);
@@ -221,6 +261,54 @@ export class Lists {
     if (leader.replication.isCopied() || !leader.replication.isStable()) return false;
     this.#copyWaitEndMs ??= clock.now() + copyWait.maxMs;
     return clock.now() < Math.min(this.#copyWaitEndMs, deadline - request.timeoutMs / 2);
+  }
+
+  /** Adds a part with unsettled keys to a first page. Keys that appear while its keys are being held reach the page as changes. */
+  #settlePart(wanted: PageRequest, { keys, reached, taken }: ReadPage, deadline: number): void {
+    const page = this.#addPart(wanted, { entries: [], next: reached, taken });
+    const { operation } = this.#unfinished.get(page) as PageRequest;
+    holdAll(this.#ports.leader.hold, keys, deadline, (held) => {
+      if ("failed" in held) return operation.respond(pageFailure(held));
+      for (const [key, object] of held) page.change(key, this.#entryOf(wanted, object));
+      return this.#continue(page);
+    });
+  }
+
+  #addPart(wanted: PageRequest, part: PagePart): FirstPage {
+    const page = wanted.earlier ?? this.#open(wanted);
+    page.add(part);
+    return page;
+  }
+
+  /** Starts to join the parts of a first page. Changes are applied to it until its request has a response. */
+  #open(wanted: PageRequest): FirstPage {
+    const page = new FirstPage(wanted);
+    const respond = (result: Result): void => {
+      this.#unfinished.delete(page);
+      wanted.operation.respond(result);
+    };
+    this.#unfinished.set(page, { ...wanted, operation: { ...wanted.operation, respond } });
+    return page;
+  }
+
+  /** Sends a first page, or reads its next part. */
+  #continue(page: FirstPage): void {
+    const { clock } = this.#ports;
+    const wanted = this.#unfinished.get(page) as PageRequest;
+    const { operation } = wanted;
+    const isLate = page.skipped > maxSkipped && clock.now() >= operation.deadline - operation.request.timeoutMs / 2;
+    if (page.mayEnd || isLate)
+      return this.#send(operation, encodePage(page.page(this.#maxPageBytes()), wanted.joined === true));
+    const rest = { ...wanted, ...page.rest(), earlier: page };
+    // The next part waits for a new turn, because the keys of this one may still be held.
+    return clock.defer(() => this.#enqueue(rest));
+  }
+
+  /** Returns null for an absent or deleted key. */
+  #entryOf({ values }: PageRequest, object: StoredObject | null): SizedEntry | null {
+    if (object === null || object.value === null) return null;
+    const { key, version, value } = object;
+    return { key, version, value: values ? this.#ports.visibleValue(object) : null, valueBytes: value.length };
   }
 
   #respond(wanted: PageRequest, page: ReadPage): void {
@@ -242,17 +330,18 @@ export class Lists {
   #readPage(wanted: PageRequest, slice: KeySlice, held: ReadonlyMap<string, StoredObject | null>): ReadPage {
     const page = {
       keys: [] as string[],
-      entries: [] as ListedEntry[],
+      entries: [] as SizedEntry[],
       next: "",
+      reached: "",
+      taken: 0,
       isWhole: true,
       isStable: true,
       hasDamage: false,
     };
     const candidates = selected(slice, wanted);
-    let bytesLeft = Math.min(maxPageBytes, this.#ports.maxReplyBytes());
+    let bytesLeft = this.#maxPageBytes();
     let slowKeys = 0;
     let readBytes = 0;
-    let taken = 0;
     let withValue = 0;
     for (const found of candidates) {
       const { key } = found;
@@ -270,7 +359,8 @@ export class Lists {
       if (slowKeys > maxKeysPerTurn || isFull || (isListed && withValue === wanted.limit)) break;
       // A page with unsettled keys is kept small, because all its keys have to be held, and each held key is read a second time.
       if (page.keys.length >= maxKeysPerTurn && !(page.isWhole && isSettled)) break;
-      taken += 1;
+      page.taken += 1;
+      page.reached = key;
       if (isListed) page.keys.push(key);
       if (value !== null || object === undefined) withValue += 1;
       page.hasDamage ||= object === undefined;
@@ -278,14 +368,11 @@ export class Lists {
       if (!page.isWhole) continue;
       page.next = key;
       page.isStable &&= !isCreated && !isExpiring(value);
-      if (object !== null && object !== undefined && value !== null)
-        page.entries.push({
-          key,
-          version: object.version,
-          value: wanted.values ? this.#ports.visibleValue(object) : null,
-        });
+      const entry = this.#entryOf(wanted, object ?? null);
+      if (entry !== null) page.entries.push(entry);
     }
-    if (page.isWhole && taken === candidates.length) page.next = behind(slice, wanted);
+    if (page.taken === candidates.length) page.reached = behind(slice, wanted);
+    if (page.isWhole) page.next = page.reached;
     return page;
   }
 
@@ -301,9 +388,11 @@ export class Lists {
   }
 }
 
-interface ReadPage extends ListPage {
+interface ReadPage extends PagePart {
   /** The keys that fit into the page, without settled tombstones. */
   readonly keys: readonly string[];
+  /** The cursor after `keys`. */
+  readonly reached: string;
   /** Whether all keys are settled. If not, `entries` ends before the first unsettled key, and the next page starts with that key. */
   readonly isWhole: boolean;
   /** Whether the page may be cached, because only a write can change it. An expiring entry or a key's pending first write prevents that. */
@@ -325,11 +414,21 @@ function pageFailure({ key, failed }: FailedKey): Result {
   return failed.code === "CORRUPT" ? { ...failed, value: toJsonBytes(key) } : failed;
 }
 
+/** Whether the result of one read may be sent as the whole page. */
+function isComplete({ first, earlier, limit }: PageRequest, { entries, next }: ReadPage): boolean {
+  return earlier === undefined && (first !== true || next === "" || mayEndAfter(entries, limit));
+}
+
+/** Whether the key is of the kind that the request lists: locks, or data. */
+function isOfKind({ locks }: PageRequest, key: string): boolean {
+  return locks === true ? isHoldable(key) : isData(key);
+}
+
 /** Returns the slice's keys that the request selects, in the order of the list. */
-function selected(slice: KeySlice, { start, end, reverse, locks }: PageRequest): ScannedKey[] {
+function selected(slice: KeySlice, wanted: PageRequest): ScannedKey[] {
+  const { start, end, reverse } = wanted;
   const isInside = compareKeys(start, slice.start) <= 0 && compareKeys(slice.end, end) <= 0;
-  const isListed = locks === true ? isHoldable : isData;
-  const keys = slice.keys().filter(({ key }) => isListed(key) && (isInside || isBetween(key, start, end)));
+  const keys = slice.keys().filter(({ key }) => isOfKind(wanted, key) && (isInside || isBetween(key, start, end)));
   return reverse ? keys.reverse() : keys;
 }
 

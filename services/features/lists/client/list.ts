@@ -40,6 +40,7 @@ export interface PageOptions {
   readonly values: boolean;
   readonly unless?: string;
   readonly spans?: readonly SpanSum[];
+  readonly first?: boolean;
   readonly clears?: true;
   readonly locks?: true;
 }
@@ -99,24 +100,26 @@ export function listingOf<T>(
   const call = { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal === undefined ? {} : { signal }) };
   const first = cursor === undefined ? "" : decodeCursor(cursor, range, reverse);
   let after = first;
+  let pageCount = 0;
 
   const read = (from: string, remaining: number): Promise<PageReader> =>
     requestPage(
       requests,
       ensemble,
       range,
-      { after: from, reverse, limit: Math.min(remaining, maxListed), values, ...purpose },
+      { after: from, reverse, limit: Math.min(remaining, maxListed), values, first: from === first, ...purpose },
       call,
     );
 
   /** Yields the pages. With `readsAhead`, it requests the next page while the caller processes the current one. */
   async function* pages(readsAhead: boolean): AsyncGenerator<PageReader, void> {
     // Each iteration of the listing starts from the beginning.
-    after = first;
+    [after, pageCount] = [first, 0];
     let ahead: Promise<PageReader> | undefined;
     for (let remaining = limit; remaining > 0;) {
       const page = await (ahead ?? read(after, remaining));
       remaining -= page.count;
+      pageCount += 1;
       ahead = readsAhead && remaining > 0 && page.next !== "" ? read(page.next, remaining) : undefined;
       ahead?.catch(() => undefined);
       // Let the turn end, so that the request is sent. The leader then reads the next page while this one is decoded.
@@ -131,6 +134,9 @@ export function listingOf<T>(
   return {
     get cursor() {
       return encodeCursor(after, range, reverse);
+    },
+    get isConsistent() {
+      return pageCount <= 1;
     },
     async *[Symbol.asyncIterator]() {
       for await (const page of pages(false))
