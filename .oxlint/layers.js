@@ -38,6 +38,7 @@ export const layerTable = [
       "node:crypto",
       "node:net",
       "node:readline",
+      "node:timers",
       "node:worker_threads",
       "node:zlib",
       "node:path",

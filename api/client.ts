@@ -2,6 +2,7 @@
  * The entry `quorate/client`: connects a client to a cluster, without loading a node's storage or statecharts. The main entry re-exports every name
  * of this file.
  */
+import "./wiring/text-globals.ts";
 import "./wiring/bundled-require.ts";
 import type { ClientOptions, QuorateClient, WithServers } from "#machines/protocol/public-types";
 import { assembleClient } from "./wiring/assemble-client.ts";

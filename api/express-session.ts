@@ -1,4 +1,6 @@
 /** The entry `quorate/express-session`: a session store that all instances of a web application share. */
+import "./wiring/text-globals.ts";
+import { setImmediate } from "node:timers";
 import { type SessionData, Store } from "express-session";
 import type { QuorateError } from "#machines/protocol/errors";
 import { maxTtlMs } from "#machines/protocol/expiry";
@@ -133,10 +135,19 @@ function hasCode(error: unknown, code: QuorateError["code"]): boolean {
   return (error as Partial<QuorateError> | undefined)?.code === code;
 }
 
-/** Calls `done` outside the promise chain, so that an exception from the callback is not mistaken for a failure of the call. */
+/** Passes the outcome of `call` to `done`. It waits for no timer, because the application's tests may have replaced the timers with fakes. */
 function withCallback<T>(call: () => Promise<T>, done: StoreCallback<T> = () => undefined): void {
-  call().then(
-    (result) => setImmediate(done, null, result),
-    (error: unknown) => setImmediate(done, error),
-  );
+  call()
+    .then(
+      (result) => void done(null, result),
+      (error: unknown) => void done(error),
+    )
+    .catch(throwUncaught);
+}
+
+/** An exception from a callback is an uncaught exception, as with other stores, and neither a failure of the call nor an unhandled rejection. */
+function throwUncaught(error: unknown): void {
+  setImmediate(() => {
+    throw error;
+  });
 }

@@ -1,4 +1,5 @@
 /** The entry `quorate/inspector`: shows your own XState 5 actors on the inspector's page, and draws machines. See docs/INSPECTOR.md. */
+import "./wiring/text-globals.ts";
 import "./wiring/bundled-require.ts";
 import type { AnyActorRef } from "xstate";
 import { forApplications, type Inspector, startInspector } from "#visualizer/server";

@@ -4,6 +4,7 @@
  * - Keyv 5 assigns `namespace` to its store. It prefixes each key with `NAMESPACE:`, unless it has `useKeyPrefix: false`.
  * - Keyv 6 wraps its store. The wrapper prefixes each key with `NAMESPACE::`, and clears a namespace through `iterator`.
  */
+import "./wiring/text-globals.ts";
 import { EventEmitter } from "node:events";
 import { QuorateError } from "#machines/protocol/errors";
 import { maxTtlMs } from "#machines/protocol/expiry";

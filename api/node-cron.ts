@@ -1,4 +1,5 @@
 /** The entry `quorate/node-cron`: lets only one instance of a service run each tick of a scheduled job. See docs/LOCKS.md. */
+import "./wiring/text-globals.ts";
 import { randomUUID } from "node:crypto";
 import { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleClient } from "#machines/protocol/public-types";

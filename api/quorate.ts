@@ -1,4 +1,5 @@
 /** The main entry `quorate`: everything of `quorate/client`, and `startNode`. docs/API.md is the manual. */
+import "./wiring/text-globals.ts";
 import "./wiring/bundled-require.ts";
 import type { NodeOptions, QuorateNode, WithServers } from "#machines/protocol/public-types";
 import { natsBus } from "./wiring/client-wiring.ts";

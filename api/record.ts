@@ -7,6 +7,7 @@
  */
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { setInterval } from "node:timers";
 import { threadId } from "node:worker_threads";
 import { Actor } from "xstate";
 import { CoverageRecorder } from "#coverage/record/recorder";

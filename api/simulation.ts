@@ -2,6 +2,7 @@
  * The entry `quorate/simulation`: runs a whole cluster on virtual time, injects faults and checks the results. A seed gives the same run as `quorate
  * simulate --seed`.
  */
+import "./wiring/text-globals.ts";
 import { QuorateError } from "#machines/protocol/errors";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { givenNames } from "#services/rpc/shared-options";

@@ -1,4 +1,5 @@
 /** The package's entry `quorate/testing`: a cluster inside the test's process. It loads neither NATS nor LevelDB. See docs/TESTING.md. */
+import "./wiring/text-globals.ts";
 import { InProcessCluster } from "./test-cluster/cluster.ts";
 import { readOptions } from "./test-cluster/options.ts";
 import { checkRealTimers } from "./test-cluster/real-clock.ts";
@@ -19,7 +20,7 @@ export type { TestCluster } from "./test-cluster/types.ts";
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const { names, ensembles, settings } = readOptions(options);
-  checkRealTimers();
+  await checkRealTimers();
   const cluster = new InProcessCluster(names, settings);
   try {
     await cluster.form(ensembles);
@@ -33,7 +34,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
     connect: (...surplus: unknown[]) => cluster.connect(surplus),
     node: (name) => cluster.node(name),
     leader: (ensemble) => cluster.leader(ensemble),
-    kill: (node) => cluster.kill(node),
+    kill: (target) => cluster.kill(target),
     restart: (node) => cluster.restart(node),
     isolate: (...parts) => cluster.isolate(parts),
     heal: () => cluster.heal(),

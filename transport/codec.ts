@@ -18,6 +18,7 @@ import type { Message } from "#machines/protocol/messages";
 import type { BomString } from "#machines/protocol/msgpack";
 import type { Batch, Clock } from "#machines/protocol/ports";
 import { ownVersions } from "#machines/protocol/features";
+import { isBytes } from "#machines/protocol/realms";
 import { Malformed, takeExtraFields, unknownNumber } from "./fields.ts";
 import { packFrame, unpackFrame } from "./frame-pack.ts";
 import { maxElements, scanFrame } from "./frame-scan.ts";
@@ -46,7 +47,7 @@ function measure(wire: unknown, size: EncodedSize): void {
   size.elements += 1;
   if (typeof wire === "string") {
     size.bytes += (wire.length > 64 ? Buffer.byteLength(wire) : wire.length * 3) + 5;
-  } else if (wire instanceof Uint8Array) {
+  } else if (isBytes(wire)) {
     size.bytes += wire.length + 5;
   } else if (Array.isArray(wire)) {
     size.bytes += 5;

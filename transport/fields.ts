@@ -8,6 +8,7 @@ import type { Fact, Joined, Views } from "#machines/protocol/fact";
 import { isName, isPeerId } from "#machines/protocol/identifiers";
 import { hashBytes, maxKeyBytes, type LeafEntry, type StoredObject } from "#machines/protocol/object";
 import { maxMembers } from "#machines/protocol/quorum";
+import { isBytes } from "#machines/protocol/realms";
 import { isEscapedKey, maxStoredKeyBytes } from "#machines/protocol/stored-key";
 import { isInnerPage, segmentCount, treeHeight, type InnerPage, type SegmentPage } from "#machines/protocol/tree";
 
@@ -142,19 +143,19 @@ export const keyOrEmpty = checked<string>("a key or nothing", (wire) => wire ===
 
 /** Bytes as they lie in the frame: whoever keeps them keeps the network buffer of the whole batch. */
 export function viewIn(wire: unknown): Uint8Array | null {
-  if (wire !== null && !(wire instanceof Uint8Array)) throw new Malformed("bytes or null");
+  if (wire !== null && !isBytes(wire)) throw new Malformed("bytes or null");
   return wire;
 }
 
 /** Bytes of their own. */
 export function bytesIn(wire: unknown): Uint8Array {
-  if (!(wire instanceof Uint8Array)) throw new Malformed("bytes");
+  if (!isBytes(wire)) throw new Malformed("bytes");
   return wire.slice();
 }
 
 /** As it lies in the frame. */
 export function hashIn(wire: unknown): Uint8Array {
-  if (!(wire instanceof Uint8Array) || wire.length !== hashBytes) throw new Malformed("a hash");
+  if (!isBytes(wire) || wire.length !== hashBytes) throw new Malformed("a hash");
   return wire;
 }
 
@@ -188,7 +189,7 @@ export function bytes(length: number): Field<Uint8Array> {
   return {
     encode: (value) => value,
     decode: (wire) => {
-      if (!(wire instanceof Uint8Array) || wire.length !== length) throw new Malformed(`${length} bytes`);
+      if (!isBytes(wire) || wire.length !== length) throw new Malformed(`${length} bytes`);
       return wire.slice();
     },
   };
@@ -341,7 +342,7 @@ export const segment = checked<number>("a place in the tree", (wire) => isCount(
 export const innerPage: Field<InnerPage> = {
   encode: (page) => page,
   decode: (wire) => {
-    if (!(wire instanceof Uint8Array) || !isInnerPage(wire)) throw new Malformed("a page of the tree");
+    if (!isBytes(wire) || !isInnerPage(wire)) throw new Malformed("a page of the tree");
     return wire.slice();
   },
 };

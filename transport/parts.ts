@@ -5,6 +5,7 @@
  * The limit of frames is the server's `max_payload`. It can be lowered while larger values are stored: those must still reach new members.
  */
 import type { Batch, Clock } from "#machines/protocol/ports";
+import { isBytes } from "#machines/protocol/realms";
 
 /** The largest message, in bytes. `publish` refuses what is larger. */
 export const maxMessageBytes = 8 * 1024 * 1024;
@@ -39,7 +40,7 @@ export function partIn(wire: unknown): Part | undefined {
   const [, index, count, bytes] = wire as unknown[];
   const isPlace = Number.isSafeInteger(index) && Number.isSafeInteger(count);
   if (!isPlace || (index as number) < 0 || (index as number) >= (count as number)) return undefined;
-  if (!(bytes instanceof Uint8Array) || bytes.length === 0) return undefined;
+  if (!isBytes(bytes) || bytes.length === 0) return undefined;
   return { index: index as number, count: count as number, bytes };
 }
 

@@ -28,6 +28,7 @@ import {
   type RingVerdict,
 } from "#machines/protocol/ring-transfer";
 import { hashBytes } from "#machines/protocol/object";
+import { isBytes } from "#machines/protocol/realms";
 import * as f from "./fields.ts";
 
 const term: f.Field<RingTerm> = {
@@ -114,7 +115,7 @@ const maxKeyTextBytes = 4096;
 const keyText: f.Field<string> = {
   encode: (text) => Buffer.from(text, "latin1"),
   decode: (wire) => {
-    if (!(wire instanceof Uint8Array) || wire.length > maxKeyTextBytes) throw new f.Malformed("a key of the ring");
+    if (!isBytes(wire) || wire.length > maxKeyTextBytes) throw new f.Malformed("a key of the ring");
     return Buffer.from(wire.buffer, wire.byteOffset, wire.length).toString("latin1");
   },
 };

@@ -4,6 +4,7 @@
  */
 import type { Json } from "#machines/protocol/trace";
 import { QuorateError } from "#machines/protocol/errors";
+import { messageOf } from "#machines/protocol/realms";
 import type { CommandFrame, PageFrame } from "./stream.ts";
 
 export type CommandArgs = Readonly<Record<string, Json>>;
@@ -39,7 +40,7 @@ export class PageFrameError {
 
   static of(error: unknown): PageFrameError {
     if (error instanceof QuorateError) return new PageFrameError(error.code, error.message);
-    return new PageFrameError("FAILED", error instanceof Error ? error.message : String(error));
+    return new PageFrameError("FAILED", messageOf(error));
   }
 }
 

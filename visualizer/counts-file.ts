@@ -2,6 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
+import { isError } from "#machines/protocol/realms";
 import { placeOf } from "./active-state.ts";
 import type { MachineCounts } from "./stream.ts";
 
@@ -22,7 +23,7 @@ export async function readCountsFile(
   } catch (cause) {
     // The parser's error quotes the text, and the file may be one with credentials.
     if (cause instanceof SyntaxError) throw new QuorateError("CONFIG", `${path} cannot be read: it is not JSON`);
-    throw new QuorateError("CONFIG", `${path} cannot be read: ${cause instanceof Error ? cause.message : ""}`, {
+    throw new QuorateError("CONFIG", `${path} cannot be read: ${isError(cause) ? cause.message : ""}`, {
       cause,
     });
   }

@@ -7,6 +7,7 @@ import { readFile } from "node:fs/promises";
 import { createInterface } from "node:readline";
 import { catalogue } from "#machines/catalogue";
 import { QuorateError } from "#machines/protocol/errors";
+import { messageOf } from "#machines/protocol/realms";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { isChartList } from "./application-frames.ts";
 import { chartDefinition } from "./chart/definition.ts";
@@ -49,13 +50,9 @@ export async function readRecording(
     // The parser's error quotes the line, and the file may be one with credentials.
     if (cause instanceof SyntaxError)
       throw new QuorateError("CONFIG", `${path}${where} cannot be read: it is not JSON`);
-    throw new QuorateError(
-      "CONFIG",
-      `${path}${where} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`,
-      {
-        cause,
-      },
-    );
+    throw new QuorateError("CONFIG", `${path}${where} cannot be read: ${messageOf(cause)}`, {
+      cause,
+    });
   }
   return reader.end(path);
 }

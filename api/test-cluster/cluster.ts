@@ -22,6 +22,12 @@ const clusterName = "test";
 const formTimeoutMs = 60_000;
 const leaderPollMs = 10;
 
+/** A client's bus, and its sender name on that bus. */
+interface ClientLink {
+  readonly name: string;
+  readonly bus: Bus;
+}
+
 export class InProcessCluster {
   readonly clientOptions: ClientOptions;
   readonly #url = testClusterScheme + makeId("t", systemRandom);
@@ -29,8 +35,8 @@ export class InProcessCluster {
   readonly #settings: Settings;
   readonly #network: MemoryNetwork;
   readonly #nodes = new Map<NodeName, { readonly host: Host; process: NodeProcess }>();
-  /** The sender name of each client's bus. The map is weak, so `isolate` still accepts a closed client without keeping it in memory. */
-  readonly #clientNames = new WeakMap<QuorateClient, string>();
+  /** The map is weak, so `isolate` and `kill` still accept a closed client without keeping it in memory. */
+  readonly #clientLinks = new WeakMap<QuorateClient, ClientLink>();
   readonly #openClients = new Set<QuorateClient>();
   /** The partition of each isolated node or client, by the name of its bus. All others share one partition. */
   readonly #partitions = new Map<string, symbol>();
@@ -67,7 +73,11 @@ export class InProcessCluster {
     await Promise.all(ensembles.map((ensemble) => creator.createEnsemble(ensemble, { members }, wait)));
     // A node evaluates all its pending waits after each change, so waiting for all ensembles at once would take quadratic time.
     for (const ensemble of ensembles) await Promise.all(nodes.map((node) => node.ready(ensemble, wait)));
-    await Promise.all(nodes.map((node) => untilReady(node, AbortSignal.timeout(formTimeoutMs), this.#clock)));
+    // `AbortSignal.timeout` would use the global timers under jsdom, which may be fake.
+    const timeout = new AbortController();
+    const timer = this.#clock.setTimer(() => timeout.abort(), formTimeoutMs);
+    const ready = Promise.all(nodes.map((node) => untilReady(node, timeout.signal, this.#clock)));
+    await ready.finally(() => this.#clock.clearTimer(timer));
   }
 
   /**
@@ -94,8 +104,11 @@ export class InProcessCluster {
     return this.#leader(ensemble, Math.max(requestTimeoutMs, 5 * (followerTimeoutMs + electionJitterMs)));
   }
 
-  async kill(name: NodeName): Promise<void> {
-    this.#nodeNamed(name).process.kill();
+  async kill(target: NodeName | QuorateClient): Promise<void> {
+    if (typeof target === "string") return this.#nodeNamed(target).process.kill();
+    // The bus closes first, so that the client stops its timers and fails its calls without telling any node.
+    await this.#linkOf(target, "kill").bus.close();
+    return target.close();
   }
 
   async restart(name: NodeName): Promise<void> {
@@ -141,16 +154,15 @@ export class InProcessCluster {
       );
     // Take the user from the options only. The environment and the configuration file are ignored, because they describe a real cluster.
     const user = userOf(options.user, options.nats?.user);
-    let bus!: Bus;
-    let busName!: string;
+    let link!: ClientLink;
     const makeBus = async (name: string, boot: string): Promise<Bus> => {
-      busName = name;
-      return (bus = this.#network.bus(name, boot, user));
+      link = { name, bus: this.#network.bus(name, boot, user) };
+      return link.bus;
     };
     const client = await assembleClient(options, makeBus, this.#clock);
-    this.#clientNames.set(client, busName);
+    this.#clientLinks.set(client, link);
     this.#openClients.add(client);
-    bus.listen({ status: (status) => void (status === "closed" && this.#openClients.delete(client)) });
+    link.bus.listen({ status: (status) => void (status === "closed" && this.#openClients.delete(client)) });
     // The cluster may have been stopped while the client was assembled.
     if (this.#stopping !== undefined) await client.close();
     this.#requireRunning();
@@ -180,10 +192,14 @@ export class InProcessCluster {
   readonly #canReach = (from: string, to: string): boolean => this.#partitions.get(from) === this.#partitions.get(to);
 
   #busNameOf(part: NodeName | QuorateClient): string {
-    if (typeof part === "string") return this.#nodeNamed(part).host.name;
-    const name = this.#clientNames.get(part);
-    if (name === undefined) throw invalid("isolate takes node names, and clients that were connected to this cluster");
-    return name;
+    return typeof part === "string" ? this.#nodeNamed(part).host.name : this.#linkOf(part, "isolate").name;
+  }
+
+  #linkOf(client: QuorateClient, call: string): ClientLink {
+    this.#requireRunning();
+    const link = this.#clientLinks.get(client);
+    if (link === undefined) throw invalid(`${call} takes node names, and clients that were connected to this cluster`);
+    return link;
   }
 
   #nodeNamed(name: NodeName): { readonly host: Host; process: NodeProcess } {

@@ -1,31 +1,35 @@
 /** The time source of test clusters. It stays real, even while the test framework replaces the global timers and `Date`. */
+import { randomBytes } from "node:crypto";
 import { performance } from "node:perf_hooks";
-import process from "node:process";
-import { clearImmediate, clearTimeout, setImmediate, setTimeout } from "node:timers";
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock } from "#machines/protocol/ports";
 import { createClock } from "../wiring/system-ports.ts";
 
 /** The functions are copied when this module loads, because `node:test` and Sinon also replace the exports of `node:timers`. */
-const timers = { setTimeout, clearTimeout, setImmediate, clearImmediate };
+const timers = { setTimeout, clearTimeout, setImmediate };
 
 export const realClock: Clock = createClock(timers, () => Math.floor(performance.timeOrigin + performance.now()));
 
+const probeMs = 2;
+/** A turn takes at least some microseconds, so this many take far longer than `probeMs`. A slow machine needs fewer turns, not more. */
+const maxProbeTurns = 20_000;
+
 /**
- * Checks that the copied timer functions are real, because a cluster on fake timers would never elect a leader. It detects fake timers by the fact
- * that they do not appear among the active resources of the process.
+ * Checks that the clock runs, because a cluster on fake timers would never elect a leader. No timer can bound this wait, so it counts turns of the
+ * event loop. A call into the thread pool takes a turn, and no test framework replaces it.
  * @throws QuorateError CONFIG
  */
-export function checkRealTimers(): void {
-  const before = process.getActiveResourcesInfo().length;
-  const timeout = timers.setTimeout(() => undefined, 1);
-  const immediate = timers.setImmediate(() => undefined);
-  const added = process.getActiveResourcesInfo().length - before;
-  timers.clearTimeout(timeout);
-  timers.clearImmediate(immediate);
-  if (added >= 2) return;
+export async function checkRealTimers(): Promise<void> {
+  let hasFired = false;
+  const timer = realClock.setTimer(() => realClock.defer(() => (hasFired = true)), probeMs);
+  for (let turn = 0; turn < maxProbeTurns; turn += 1) {
+    await new Promise((resolve) => randomBytes(1, resolve));
+    if (hasFired) return;
+  }
+  realClock.clearTimer(timer);
   throw new QuorateError(
     "CONFIG",
-    "fake timers had replaced node:timers when quorate/testing was loaded: import it before you enable them",
+    "fake timers have stopped the test cluster's clock: import quorate/testing before you enable them, and under Bun use real timers",
   );
 }

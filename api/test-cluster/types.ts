@@ -24,8 +24,12 @@ export interface TestCluster extends AsyncDisposable {
    * @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE (no leader within the setting `requestTimeoutMs`).
    */
   leader(ensemble: string): Promise<string>;
-  /** Kills the node like `kill -9`, so that it keeps only its durable data. The call has no effect on a node that is down. */
-  kill(node: string): Promise<void>;
+  /**
+   * Kills a node or a client like `kill -9`. A node keeps only its durable data. A client releases nothing and sends nothing more, so its locks last
+   * until its sessions expire. The call has no effect on a node that is down, or on a closed client.
+   * @throws QuorateError INVALID_ARGUMENT for a client of another cluster.
+   */
+  kill(target: string | QuorateClient): Promise<void>;
   /** Starts the node on its data, after killing it if it runs. Resolves when it has started; `node(name).ready(ensemble)` waits until it has caught up. */
   restart(node: string): Promise<void>;
   /**

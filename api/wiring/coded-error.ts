@@ -1,5 +1,6 @@
 /** Reduces any error to a code and a message, which can cross a thread or be printed. */
 import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+import { isError, messageOf } from "#machines/protocol/realms";
 import { redact } from "#machines/protocol/secrets";
 
 export interface CodedError {
@@ -10,8 +11,8 @@ export interface CodedError {
 /** An unexpected error is `UNKNOWN_OUTCOME`, because it may have been thrown after a write was sent. */
 export function toCodedError(error: unknown): CodedError {
   if (error instanceof QuorateError) return { code: error.code, message: error.message };
-  const message = redact(error instanceof Error ? error.message : String(error));
+  const message = redact(messageOf(error));
   // A failed system call, such as for a directory or a port, is a problem of the configuration.
-  const isSystem = error instanceof Error && "syscall" in error;
+  const isSystem = isError(error) && "syscall" in error;
   return { code: isSystem ? "CONFIG" : "UNKNOWN_OUTCOME", message };
 }

@@ -1,5 +1,6 @@
 /** Logs a warning with the likely cause when the event loop has stalled, because other nodes may elect new leaders during a stall. */
 import { performance } from "node:perf_hooks";
+import { clearInterval, setInterval } from "node:timers";
 import type { Log } from "#machines/protocol/ports";
 
 const checkEveryMs = 50;

@@ -1,4 +1,5 @@
 /** Parses the JSON that people write, and locates its faults. No message quotes the text, which may hold a secret. */
+import { deserialize, serialize } from "node:v8";
 import type * as Jsonc from "jsonc-parser";
 import { QuorateError } from "#machines/protocol/errors";
 
@@ -91,8 +92,9 @@ function parseWithJsonc(
     const errors: Jsonc.ParseError[] = [];
     const tree = jsonc.parseTree(text, errors, options);
     const [first] = errors;
-    // The parser's objects have no prototype. A clone is made of ordinary ones.
-    if (first === undefined) return { value: tree && structuredClone(jsonc.getNodeValue(tree)), fault: undefined };
+    // The parser's objects have no prototype. A clone is made of ordinary ones. Jest's jsdom has no `structuredClone`.
+    if (first === undefined)
+      return { value: tree && deserialize(serialize(jsonc.getNodeValue(tree))), fault: undefined };
     const reason = reasons[jsonc.printParseErrorCode(first.error)] ?? "the character is unexpected";
     return { value: undefined, fault: faultAt(text, first.offset, reason) };
   } catch {

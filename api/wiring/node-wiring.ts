@@ -1,4 +1,5 @@
 /** Assembles a node from the production storage, clock and log, on the bus that the caller provides. */
+import { clearInterval, setInterval } from "node:timers";
 import { existsSync } from "node:fs";
 import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";

@@ -1,6 +1,7 @@
 /** The production clock and random numbers. machines/protocol/ports.ts specifies both ports. */
 import { randomBytes, randomInt } from "node:crypto";
 import { performance } from "node:perf_hooks";
+import { setImmediate } from "node:timers";
 import type { Clock, Random } from "#machines/protocol/ports";
 
 /** The longest delay that a timer of Node.js takes; a longer one would fire at once. */
@@ -12,7 +13,8 @@ interface SystemTimer {
   timeout: NodeJS.Timeout | null;
 }
 
-type Timers = Pick<typeof globalThis, "setTimeout" | "clearTimeout" | "setImmediate">;
+/** Jest's jsdom environment has no global `setImmediate`. */
+type Timers = Pick<typeof globalThis, "setTimeout" | "clearTimeout"> & { readonly setImmediate?: typeof setImmediate };
 
 /** Returns a clock on real time. It looks up the functions of `timers` at each call. */
 export function createClock(timers: Timers, wall: () => number): Clock {
@@ -41,7 +43,7 @@ export function createClock(timers: Timers, wall: () => number): Clock {
     },
     // setImmediate runs after the poll phase, so all frames that the sockets had ready share one turn and one disk write. A microtask would end the
     // turn after the first frame.
-    defer: (callback) => void timers.setImmediate(callback),
+    defer: (callback) => void (timers.setImmediate ?? setImmediate)(callback),
   };
 }
 

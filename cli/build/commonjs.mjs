@@ -28,6 +28,13 @@ const originalUrls = {
   },
 };
 
+/** The bundler may load an entry's chunks in another order than its imports, so an entry that imports this module requires it in its first line. */
+const textGlobals = "wiring/text-globals";
+const introOf = ({ name, isEntry }) =>
+  isEntry && readFileSync(join(dist, `${name}.js`), "utf8").includes(`import "./${textGlobals}.js"`)
+    ? `require("./${textGlobals}.js");`
+    : "";
+
 await build({
   root,
   configFile: false,
@@ -40,11 +47,12 @@ await build({
     target: "node20",
     minify: false,
     rolldownOptions: {
-      input: Object.fromEntries(entries.map((entry) => [entry, join(dist, `${entry}.js`)])),
+      input: Object.fromEntries([...entries, `api/${textGlobals}`].map((entry) => [entry, join(dist, `${entry}.js`)])),
       preserveEntrySignatures: "strict",
       output: {
         format: "cjs",
         exports: "named",
+        intro: introOf,
         entryFileNames: "[name].js",
         chunkFileNames: "chunks/[name].js",
         // Jest has no import().

@@ -92,6 +92,8 @@ export function createClient(options: ClientPorts): QuorateClient {
     connection.changed(now === "connected");
     if (now !== "closed") return [requests, locator].forEach((part) => part.connection(now === "connected"));
     watch.fail(closed());
+    // A closed bus carries nothing, so `close` must not wait for the leaders to confirm the end of the sessions.
+    requests.close();
     void close();
   };
   const undelivered = (channel: Channel, frame: number): void =>

@@ -10,6 +10,7 @@ import {
   type MembersRequest,
 } from "#machines/protocol/messages";
 import type { Bus } from "#machines/protocol/ports";
+import { messageOf } from "#machines/protocol/realms";
 import { isFirstEpoch, maxFirstEpoch } from "#machines/protocol/recovery";
 import type { ViewChange } from "#machines/protocol/views";
 import type { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
@@ -96,7 +97,7 @@ export class AdminRequests {
       (result) => done("ok", "", typeof result === "string" ? result : ""),
       (error: unknown) => {
         const known = error instanceof QuorateError && isAdminCode(error.code) ? error.code : "UNKNOWN_OUTCOME";
-        done(known, error instanceof Error ? error.message : String(error));
+        done(known, messageOf(error));
       },
     );
   }

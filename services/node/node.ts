@@ -39,6 +39,7 @@ import { AdminRequests } from "./admin-requests.ts";
 import { PeerCommands } from "./peer-commands.ts";
 import { countCopying, findingsOf, type NodeFacts, notLoaded } from "./status.ts";
 import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "#machines/protocol/public-types";
+import { messageOf } from "#machines/protocol/realms";
 import { publishAll } from "../runtime/publish.ts";
 import { Quota } from "../runtime/quota.ts";
 import { RequestMemories, RequestDedup } from "./request-dedup.ts";
@@ -483,7 +484,7 @@ class Node implements RunningNode {
   }
 
   #noteStoreFailure(error: unknown): void {
-    const cause = error instanceof Error ? error.message : String(error);
+    const cause = messageOf(error);
     this.#storeFailure = `${this.name} cannot write to its disk: ${cause.slice(0, 400)}`;
   }
 

@@ -5,6 +5,7 @@ import { maxKeyBytes } from "#machines/protocol/object";
 import { storedKey } from "#machines/protocol/stored-key";
 import { redact } from "#machines/protocol/secrets";
 import type { CallOptions } from "#machines/protocol/public-types";
+import { isAbortSignal } from "#machines/protocol/realms";
 import { givenNames, ignoredByAll } from "./shared-options.ts";
 
 /** The maximum length of a version token, in characters. */
@@ -94,8 +95,7 @@ export function checkOptions(
     if (!known.includes(name) && !ignored.includes(name))
       throw invalid(`there is no option ${formatArgument(name)}: this call takes ${known.join(", ")}`);
   const { timeoutMs, signal } = options;
-  if (signal !== undefined && !(signal instanceof AbortSignal))
-    throw invalid("the option signal must be an AbortSignal");
+  if (signal !== undefined && !isAbortSignal(signal)) throw invalid("the option signal must be an AbortSignal");
   return timeoutMs === undefined ? defaultTimeoutMs : checkTimeout(timeoutMs);
 }
 

@@ -2,6 +2,7 @@
 import type { Actor } from "xstate";
 import { supervisorMachine } from "#machines/supervisor/machine";
 import type { Clock, Log } from "#machines/protocol/ports";
+import { messageOf } from "#machines/protocol/realms";
 import type { Settings } from "#machines/protocol/settings";
 import { hosted, makeChart } from "./actors.ts";
 import type { Tracer } from "./tracer.ts";
@@ -71,7 +72,7 @@ export class Supervisor {
 
   failed(child: string, error: unknown): void {
     if (this.#actor.getSnapshot().status !== "active") return;
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     this.#options.log.write("error", `${child} failed`, { supervisor: this.#options.id, reason });
     this.#actor.send({ type: "childFailed", child, reason });
   }

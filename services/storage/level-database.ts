@@ -1,4 +1,5 @@
 /** Implements the store's `Database` with a database of the Level family. */
+import { setImmediate } from "node:timers";
 import { QuorateError } from "#machines/protocol/errors";
 import type { CompactionLimits, Database, DatabaseBatch, Range } from "./database.ts";
 import { isCorruption } from "./level-db.ts";

@@ -22,6 +22,7 @@
  */
 import { hash } from "node:crypto";
 import { QuorateError } from "#machines/protocol/errors";
+import { toError } from "#machines/protocol/realms";
 import type { Files, OpenFile } from "./files.ts";
 import { runAll } from "./run-all.ts";
 
@@ -227,7 +228,7 @@ export class MetadataFile {
   }
 
   #fail(pending: PendingSave, error: unknown): void {
-    this.#failure = error instanceof Error ? error : new Error(String(error));
+    this.#failure = toError(error);
     for (const reject of [...pending.reject, ...(this.#next?.reject ?? [])]) reject(error);
     this.#next = undefined;
   }

@@ -88,6 +88,30 @@ describe.concurrent("a test cluster", () => {
     expect((await store.get("k"))?.value).toBe(1);
   });
 
+  it("kills a client, which releases nothing and sends nothing more", async ({ expect, onTestFinished }) => {
+    const cluster = await startTestCluster({ settings });
+    onTestFinished(cluster.stop);
+    const [victim, other] = [await connect(cluster.clientOptions), await cluster.connect()];
+    const [dying, store] = [victim.ensemble("test"), other.ensemble("test")];
+    const session = await dying.session({ ttlMs: 3_600_000 });
+    const lock = await dying.acquire("long", { session });
+    await dying.put("registered", 1, { session });
+    await dying.acquire("short", { session: await dying.session({ ttlMs: 3000 }) });
+    await store.acquire("taken");
+    const waiting = codeOf(dying.acquire("taken", { session }));
+    await dying.get("registered");
+
+    await cluster.kill(victim);
+    const later = [() => dying.put("late", 1), () => victim.status(), () => cluster.kill(victim), victim.close];
+    expect(await Promise.all([waiting, ...later.map(codeOf)])).toEqual(["CLOSED", "CLOSED", "CLOSED", "ok", "ok"]);
+    expect([lock.isHeld, lock.signal.aborted]).toEqual([false, true]);
+    await Promise.allSettled([lock.release(), session.end()]);
+    // The short session expires, and the long one keeps its lock and its key.
+    await store.acquire("short");
+    expect(await store.acquire("long", { ifAvailable: true })).toBeUndefined();
+    expect((await store.list().toArray()).map(({ key }) => key)).toEqual(["registered"]);
+  });
+
   it("isolates a leader together with a client, and heals", async ({ expect, onTestFinished }) => {
     const cluster = await startTestCluster({ settings });
     onTestFinished(cluster.stop);
@@ -125,6 +149,8 @@ describe.concurrent("a test cluster", () => {
       ["NOT_IN_CLUSTER", () => cluster.restart("constructor")],
       ["NOT_IN_CLUSTER", () => cluster.isolate("n1", "n2")],
       ["INVALID_ARGUMENT", () => cluster.kill(undefined as never)],
+      ["INVALID_ARGUMENT", () => cluster.kill(foreign)],
+      ["INVALID_ARGUMENT", () => cluster.kill(client.ensemble("test") as never)],
       ["INVALID_ARGUMENT", () => cluster.leader("no name")],
       ["INVALID_ARGUMENT", () => cluster.isolate()],
       ["INVALID_ARGUMENT", () => cluster.isolate("n1", foreign)],

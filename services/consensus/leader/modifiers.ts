@@ -8,6 +8,7 @@ import type { Ballot } from "#machines/protocol/ballot";
 import { QuorateError, type ErrorCode } from "#machines/protocol/errors";
 import { isName } from "#machines/protocol/identifiers";
 import { responseCodes, type ResponseCode } from "#machines/protocol/messages";
+import { isBytes, messageOf } from "#machines/protocol/realms";
 
 /** The payload of a `modify` request. */
 export interface Modification {
@@ -52,11 +53,11 @@ export function runModifier(
     );
   try {
     const value = modifier(present ?? initial, argument, vsn);
-    if (!(value instanceof Uint8Array)) return refused("INVALID_ARGUMENT", `modifier ${name} returned no bytes`);
+    if (!isBytes(value)) return refused("INVALID_ARGUMENT", `modifier ${name} returned no bytes`);
     return { kind: present !== null && value === present ? "unchanged" : "changed", value };
   } catch (error) {
     if (error instanceof QuorateError && isRefusal(error.code)) return refused(error.code, error.message);
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     return refused("INVALID_ARGUMENT", `modifier ${name} failed: ${why}`);
   }
 }

@@ -1,5 +1,6 @@
 /** Converts between users' values and the opaque bytes that nodes store. docs/API.md lists the stored form of each kind of value. */
 import { QuorateError } from "#machines/protocol/errors";
+import { messageOf } from "#machines/protocol/realms";
 import { invalid, formatArgument } from "../arguments.ts";
 import { packValue, unpackValue } from "./value-pack.ts";
 import { Unstorable, ValueWalk } from "./value-walk.ts";
@@ -52,7 +53,7 @@ export function decodeValue(bytes: Uint8Array, key: string, mayShare = false): u
   try {
     return unpackValue(bytes);
   } catch (cause) {
-    throw corrupt(key, cause instanceof Error ? cause.message : String(cause), cause);
+    throw corrupt(key, messageOf(cause), cause);
   }
 }
 

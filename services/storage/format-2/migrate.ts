@@ -13,6 +13,7 @@
 import { realpath } from "node:fs/promises";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Storage } from "#machines/protocol/ports";
+import { isError } from "#machines/protocol/realms";
 import { openReadCopy } from "../check/read-copy.ts";
 import type { Files } from "../files.ts";
 import { checkGeneration, type Mark, readMark } from "../high-water.ts";
@@ -259,7 +260,7 @@ async function withMigrationError<T>(dir: string, step: () => Promise<T>): Promi
   } catch (error) {
     if (error instanceof QuorateError && error.code !== "CONFIG") throw error;
     const { message, cause } = error as Error;
-    const why = cause instanceof Error && !message.includes(cause.message) ? `${message}: ${cause.message}` : message;
+    const why = isError(cause) && !message.includes(cause.message) ? `${message}: ${cause.message}` : message;
     throw new QuorateError(
       "CONFIG",
       `the migration of ${dir} from format 2 has stopped: ${why}. Nothing is lost, and the next start completes it. ` +

@@ -10,6 +10,7 @@ import { existsSync } from "node:fs";
 import { readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { QuorateError } from "#machines/protocol/errors";
+import { messageOf } from "#machines/protocol/realms";
 import { nodeFiles } from "../node-files.ts";
 import { checkFormat } from "../record-codec.ts";
 import { orUndo, runAll } from "../run-all.ts";
@@ -181,7 +182,7 @@ export async function orConfig<T>(dir: string, work: () => Promise<T>): Promise<
     return await work();
   } catch (error) {
     if (error instanceof QuorateError) throw error;
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new QuorateError("CONFIG", `the data directory ${dir} cannot be used: ${why}`, { cause: error });
   }
 }

@@ -14,6 +14,7 @@
  */
 import { invariant } from "#machines/protocol/errors";
 import { hashBytes, type LeafEntry } from "#machines/protocol/object";
+import { isBytes } from "#machines/protocol/realms";
 import {
   type InnerPage,
   type SegmentPage,
@@ -62,7 +63,7 @@ const stepsPerPause = 256;
 type Found<T> = T | undefined | TreeDamage;
 
 function isDamage<T extends Uint8Array>(found: Found<T>): found is TreeDamage {
-  return found !== undefined && !(found instanceof Uint8Array);
+  return found !== undefined && !isBytes(found);
 }
 
 const scratchHash = new Uint8Array(hashBytes);

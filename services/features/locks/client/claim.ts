@@ -15,6 +15,7 @@ import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { CallOptions } from "#machines/protocol/public-types";
+import { toError } from "#machines/protocol/realms";
 import type { OpenSession, SessionPorts } from "./session.ts";
 
 export interface LockRequest {
@@ -65,7 +66,7 @@ export class ClientClaim {
       stepped: () => this.#onStep(),
       ended: () => this.#onStep(),
       crashed: (error) => {
-        this.#error = error instanceof Error ? error : new Error(String(error));
+        this.#error = toError(error);
         this.#onStep();
       },
     });
@@ -211,7 +212,7 @@ export class ClientClaim {
       if (isRetryable(error)) return this.#send({ type: "failed" });
       if (this.state === "claiming" && error instanceof QuorateError && error.code === "FORBIDDEN")
         return this.#revoke(error, 0);
-      if (this.state === "claiming") this.#error = error instanceof Error ? error : new Error(String(error));
+      if (this.state === "claiming") this.#error = toError(error);
       return this.#send({ type: "refused" });
     });
   }
