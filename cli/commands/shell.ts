@@ -179,6 +179,12 @@ function askIn(editor: Interface): (question: string) => Promise<string> {
     });
 }
 
+/** The line is masked as a whole first, because a configuration may contain spaces. */
+function withoutSecrets(line: string): string {
+  const closedUp = redact(line).replaceAll(/(--(?:source-)?nats)\s+/g, "$1 ");
+  return formatCommandLine(closedUp.split(" "));
+}
+
 /** History is kept beside `up.json`, where there is such a directory. */
 function openEditor(session: ShellSession, { data = upDirectory }: ShellOptions, input: ShellInput): Interface {
   const file = join(data, "shell-history");
@@ -192,7 +198,7 @@ function openEditor(session: ShellSession, { data = upDirectory }: ShellOptions,
     historySize: keptLines,
     completer: (line: string) => session.complete(line),
   });
-  const keep = (line: string): void => appendFileSync(file, `${formatCommandLine(line.split(" "))}\n`, { mode: 0o600 });
+  const keep = (line: string): void => appendFileSync(file, `${withoutSecrets(line)}\n`, { mode: 0o600 });
   if (isKept) lines.on("line", (line) => line.trim() !== "" && keep(line));
   // Ctrl-C leaves the statement, twice on an empty line the shell.
   lines.on("SIGINT", () => {

@@ -18,7 +18,9 @@ const forms: readonly (readonly [pattern: RegExp, replacement: string])[] = [
   // A query parameter, as in the inspector's address.
   [/([?&](?:token|password|pass)=)[^\s&"']+/g, `$1${mask}`],
   // A field of a configuration that was passed as text.
-  [/(\\?"(?:token|password|pass|passphrase)\\?":\s?\\?")(?:[^"\\]|\\[^"])*/g, `$1${mask}`],
+  [/("(?:token|password|pass|passphrase)"\s{0,256}:\s{0,256}")(?:[^"\\]|\\.)*/gs, `$1${mask}`],
+  // Such a field after a message has quoted the text as JSON, which escapes each quote, backslash and line break.
+  [/(\\"(?:token|password|pass|passphrase)\\"(?:[\s:]|\\[nrt]){1,512}\\")(?:[^"\\]|\\[^"\\]|\\\\\\?.)*/gs, `$1${mask}`],
 ];
 
 /** A cheap pre-check that matches whenever one of `forms` does. Errors are frequent under contention, so most texts should need only this test. */

@@ -10,6 +10,7 @@ import { runCli } from "#cli/program";
 import { connect, startNode } from "#api/quorate";
 import { natsTarget } from "#api/wiring/nats-target";
 import { formatCommandLine } from "#api/wiring/nats-urls";
+import { QuorateError } from "#machines/protocol/errors";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 
 const user = nkeys.createUser();
@@ -133,4 +134,14 @@ it.each<string[]>([
 it("the title of the process shows no secret", () => {
   const config = JSON.stringify({ nats: { pass: password } });
   expect(formatCommandLine(["--nats", `u:${password}`, "--config", config, ...withForm])).not.toMatch(secret);
+});
+
+it.each([
+  `{ "nats": { "pass" : "${password}" } }`,
+  `{ "nats": { "token":\n    "${password}" } }`,
+  `{ "nats": { "pass": "a\\"${password}" } }`,
+  `{ "nats": { "token": "a\\\\", "pass": "${password}" } }`,
+])("a configuration is masked however it is spaced and escaped (%#)", (config) => {
+  expect(formatCommandLine(["--config", config])).not.toMatch(secret);
+  expect(new QuorateError("CONFIG", `${JSON.stringify(config)} is wrong`).message).toMatch(/^[^T]* is wrong$/);
 });

@@ -222,6 +222,19 @@ describe("quorate shell and quorate ring", () => {
     expect(out).toContain("cluster  test");
   });
 
+  it("keeps no password in its history", async () => {
+    const data = mkdtempSync(join(tmpdir(), "quorate-shell-"));
+    const lines = [`help --config '{ "nats": { "pass": "hunter2" } }'`, "help --nats  app:hunter2@127.0.0.1:1"];
+    try {
+      await run(["shell", "--data", data], `${lines.join("\n")}\n`, { isTerminal: true });
+      expect(readFileSync(join(data, "shell-history"), "utf8")).toBe(
+        `help --config '{ "nats": { "pass": "***" } }'\nhelp --nats ***@127.0.0.1:1\n`,
+      );
+    } finally {
+      rmSync(data, { recursive: true });
+    }
+  });
+
   it("keeps its history for a person, who finds it again with the arrow key, and completes with Tab", async () => {
     const data = mkdtempSync(join(tmpdir(), "quorate-shell-"));
     const up = "\u001B[A";
