@@ -43,6 +43,13 @@ export interface Contender {
   readonly id: string;
   /** How long this attempt took, from its first read to its commit. */
   readonly attemptMs: number;
+  /**
+   * What the request is for. A client that omits it sends only attempts, and a leader that does not know it takes each request for one.
+   * - `attempt`: the reads and writes of an attempt.
+   * - `ask`: a `check` that asks whether the transaction's turn has come. Its one check names a claimed key, and is not evaluated.
+   * - `end`: the same kind of `check`, which ends the transaction's claim.
+   */
+  readonly step?: "attempt" | "ask" | "end" | undefined;
 }
 
 /** The value of a `commit` or `check` request. All keys are in their stored form. */
@@ -58,8 +65,10 @@ export interface Commit {
 export interface CommitConflict {
   /** The indexes of the failed checks. The list is empty if no check failed, but an older transaction has priority on one of the keys. */
   readonly failed: readonly number[];
-  /** How long a contender should wait before its next attempt. */
+  /** How long a contender should wait before its next request. */
   readonly pauseMs: number;
+  /** True if older transactions are ahead. After the pause, the contender asks for its turn instead of making an attempt. */
+  readonly isQueued?: boolean;
 }
 
 export function encodeCommit({ checks, writes, guard, contender }: Commit): Uint8Array {

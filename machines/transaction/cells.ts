@@ -7,6 +7,8 @@ export const transactionConfigurations = [
   "committing",
   "validating",
   "pausing",
+  "waiting",
+  "asking",
   "committed",
   "failed",
 ] as const;
@@ -23,6 +25,7 @@ const noRequest = ignored(
   "no request is in flight",
   "running",
   "pausing",
+  "waiting",
   "committed",
   "failed",
 );
@@ -32,9 +35,16 @@ export const transactionEmptyCells: { readonly [T in TransactionEvent["type"]]: 
   threw: noWork,
   accepted: noRequest,
   conflict: noRequest,
+  queued: noRequest,
   requestFailed: noRequest,
   interrupted: [
-    ...ignored("ignoreDuringRequest", "the request has the same deadline and signal", "committing", "validating"),
+    ...ignored(
+      "ignoreDuringRequest",
+      "the request has the same deadline and signal",
+      "committing",
+      "validating",
+      "asking",
+    ),
     ...ignored("ignoreAfterEnd", "the call has its outcome already", "committed", "failed"),
   ],
 };

@@ -13,6 +13,7 @@ import { ConnectionWatch } from "./connection-watch.ts";
 import { clusterHealth, clusterStatus, currentLeader, ensembleNames } from "./cluster-view.ts";
 import { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { DefaultTimeout } from "../rpc/timeouts/default-timeout.ts";
+import { OpenClaims } from "../features/transactions/client/open-claims.ts";
 import { type EnsemblePorts, makeEnsemble } from "./ensemble.ts";
 import { LeaderWatch } from "./leader-watch.ts";
 import { Locator } from "../rpc/discovery/locator.ts";
@@ -78,9 +79,11 @@ export function createClient(options: ClientPorts): QuorateClient {
   const watch = new LeaderWatch({ clock, deadlines, discovery, log, refusal });
   const locks = new LockAccess(timeout.addTo({ requests, clock, random, locator, host: options.host ?? "" }));
   const watches = new OpenWatches(clock);
+  const claims = new OpenClaims();
   const maxValueBytes = Math.min(options.maxValueBytes ?? Infinity, largestValueBytes);
   const warn = warnOnce(options.warnings ?? log);
-  const ports: EnsemblePorts = timeout.addTo({ log, warn, locks, watches, requests, clock, random, maxValueBytes });
+  const features = { locks, watches, claims };
+  const ports: EnsemblePorts = timeout.addTo({ ...features, log, warn, requests, clock, random, maxValueBytes });
   const rings = makeRings(timeout.addTo({ ...ports, bus, deadlines, nextId, refusal, writer: options.id }));
   const handlers = { requests, locator, discovery, admin, rings, locks, watches, failures };
 
@@ -104,7 +107,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => {
     closing ??= (async () => {
-      await locks.close();
+      await Promise.all([locks.close(), claims.close()]);
       [requests, admin, rings.requests].forEach((part) => part.close());
       for (const part of [watch, connection, watches, discovery, locator, deadlines, inbox, events]) part.close();
       await bus.close();

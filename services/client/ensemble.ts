@@ -20,6 +20,7 @@ import * as callErrors from "../rpc/call-errors.ts";
 import type { OpenWatches } from "../features/watches/client/open-watches.ts";
 import { lockCalls, type LockAccess } from "../features/locks/client/calls.ts";
 import { transactionCalls } from "../features/transactions/client/calls.ts";
+import type { OpenClaims } from "../features/transactions/client/open-claims.ts";
 import { guardOf } from "../features/locks/client/guarded-write.ts";
 import { type Command, commandOf, formatCommand, throwFailure } from "../rpc/command.ts";
 import type { Requests } from "../rpc/requests.ts";
@@ -46,6 +47,7 @@ export interface EnsemblePorts {
   readonly maxValueBytes: number;
   readonly locks: LockAccess;
   readonly watches: OpenWatches;
+  readonly claims: OpenClaims;
   readonly log?: Log | undefined;
   readonly warn: Warn;
 }

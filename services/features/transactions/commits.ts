@@ -1,5 +1,11 @@
 /** Serves `commit` and `check` requests on a leader: it holds their keys, and evaluates their checks. This is step 1 of decision 0028. */
-import { type Commit, type CommitCheck, type CommitConflict, decodeCommit } from "#machines/protocol/commit";
+import {
+  type Commit,
+  type CommitCheck,
+  type CommitConflict,
+  type Contender,
+  decodeCommit,
+} from "#machines/protocol/commit";
 import { isExpiring } from "#machines/protocol/expiry";
 import { toJsonBytes } from "#machines/protocol/lock";
 import type { StoredObject } from "#machines/protocol/object";
@@ -53,6 +59,8 @@ export class Commits {
     // Only a `commit` is deduplicated, so a `check` must not write.
     if (commit === null || (operation.request.op === "check" && commit.writes.length > 0))
       return operation.respond(malformed);
+    const { contender } = commit;
+    if (contender?.step === "ask" || contender?.step === "end") return this.#serveClaim(operation, commit, contender);
     const keys = new Set<string>();
     for (const { key } of commit.checks) keys.add(key);
     for (const { key } of commit.writes) keys.add(key);
@@ -66,6 +74,22 @@ export class Commits {
       return this.#ports.fence(commit.guard.lock, commit.guard.id, (fence) =>
         typeof fence === "function" ? this.#evaluate(held, fence) : refuse(held, fence),
       );
+    });
+  }
+
+  /** Serves a request about a claim. The response is only advice, so the leadership is not confirmed. */
+  #serveClaim(operation: Operation, { checks, writes }: Commit, { id, step }: Contender): void {
+    if (writes.length > 0) return operation.respond(malformed);
+    if (step === "ask") {
+      const advice = this.#claims.ask(id, operation.deadline);
+      return operation.respond(advice.isQueued === true ? conflict({ failed: [], ...advice }) : passed);
+    }
+    // The transaction's last commit may still wait for this key, and would claim it afterwards. So the request joins the key's queue.
+    const keys = checks.slice(0, 1).map(({ key }) => key);
+    return holdKeys(this.#ports.leader.hold, keys, operation.deadline, (_, release) => {
+      this.#claims.drop(id);
+      operation.respond(passed);
+      release();
     });
   }
 
@@ -93,12 +117,14 @@ export class Commits {
   }
 
   /** Returns the refusal of a commit whose checks fail, or that has to yield to an older transaction. */
-  #conflictOf({ commit: { checks, writes, contender }, objects }: HeldCommit): Result | null {
+  #conflictOf({ operation, commit: { checks, writes, contender }, objects }: HeldCommit): Result | null {
     const failed = checks.flatMap((check, index) => (holds(check, objects.get(check.key) ?? null) ? [] : index));
     if (contender === undefined) return failed.length === 0 ? null : conflict({ failed, pauseMs: 0 });
-    const written = writes.map(({ key }) => key);
-    if (failed.length > 0 || this.#claims.countAhead(contender.id, written) > 0)
-      return conflict({ failed, pauseMs: this.#claims.claim(contender, [...objects.keys()]) });
+    const written = new Set(writes.map(({ key }) => key));
+    if (failed.length > 0 || this.#claims.mustYield(contender.id, written)) {
+      const advice = this.#claims.claim(contender, { all: [...objects.keys()], written }, operation.deadline);
+      return conflict({ failed, ...advice });
+    }
     this.#claims.drop(contender.id);
     return null;
   }

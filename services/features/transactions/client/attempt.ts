@@ -1,4 +1,9 @@
-/** The `tx` of one attempt of a transaction. It records the version of each key that it reads, and buffers its writes. */
+/**
+ * The `tx` of one attempt of a transaction. It records the version of each key that it reads, and buffers its writes.
+ *
+ * It also notices work that the function has left unfinished. Whether the function has handled a rejection cannot be observed, so every failed call
+ * of the `tx` fails the attempt.
+ */
 import type { CommitCheck, CommitWrite } from "#machines/protocol/commit";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { ClientResponse } from "#machines/protocol/messages";
@@ -10,6 +15,9 @@ import { checkEntryCount, encodePut, refuseSurplus, type TransactionPorts } from
 
 type StoredEntry = Pick<ClientResponse, "value" | "version">;
 
+const unawaitedWork =
+  "the function of transaction() returned before its calls of tx had ended: await all its work. Nothing was written";
+
 export class Attempt<T> {
   readonly checks: CommitCheck[] = [];
   readonly #writes = new Map<string, CommitWrite>();
@@ -19,6 +27,10 @@ export class Attempt<T> {
   readonly #ports: TransactionPorts;
   readonly #callOptions: () => CallOptions;
   #isOver = false;
+  /** The number of calls of `get` and `getMany` that have not ended. */
+  #openCalls = 0;
+  /** The error of the first call of the `tx` that has failed. */
+  #failure: { readonly error: unknown } | null = null;
   /** The number of reads that have no response yet. */
   pendingReads = 0;
   /** The error of the first read that has failed, or null. */
@@ -26,22 +38,24 @@ export class Attempt<T> {
 
   /** The object that the transaction's function receives. Its methods do not use `this`, so they can be destructured. */
   readonly tx: Transaction<T> = {
-    get: (key) => this.#get(key),
-    getMany: async (keys) => {
-      this.#checkOpen();
-      if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
-      const distinct = new Set<unknown>();
-      for (const key of keys) checkEntryCount(distinct.add(key).size);
-      return Promise.all(Array.from(keys, (key: string) => this.#get(key)));
-    },
-    put: (key, value, options?: EntryOptions, surplus?: unknown) => {
-      refuseSurplus("put", surplus);
-      this.#write(key, () => encodePut(this.#ensemble, value, options, this.#ports.maxValueBytes));
-    },
-    delete: (key, surplus?: unknown) => {
-      refuseSurplus("delete", surplus);
-      this.#write(key, () => null);
-    },
+    get: (key) => this.#reading(() => this.#get(key)),
+    getMany: (keys) =>
+      this.#reading(() => {
+        if (!Array.isArray(keys)) throw invalid("getMany takes an array of keys");
+        const distinct = new Set<unknown>();
+        for (const key of keys) checkEntryCount(distinct.add(key).size);
+        return Promise.all(Array.from(keys, (key: string) => this.#get(key)));
+      }),
+    put: (key, value, options?: EntryOptions, surplus?: unknown) =>
+      this.#write(key, () => {
+        refuseSurplus("put", surplus);
+        return encodePut(this.#ensemble, value, options, this.#ports.maxValueBytes);
+      }),
+    delete: (key, surplus?: unknown) =>
+      this.#write(key, () => {
+        refuseSurplus("delete", surplus);
+        return null;
+      }),
   };
 
   /** @param callOptions returns the signal and the remaining time of the whole transaction. */
@@ -59,8 +73,40 @@ export class Attempt<T> {
     this.#isOver = true;
   }
 
+  /**
+   * Ends the attempt after its function has returned.
+   * @throws the error of a failed call, or INVALID_ARGUMENT if the function has left work behind. A commit would lack the writes of that work.
+   */
+  async finish(): Promise<void> {
+    this.end();
+    if (this.#failure !== null) throw this.#failure.error;
+    if (this.#openCalls > 0) throw invalid(unawaitedWork);
+    // Unawaited work that waits only for promise jobs calls the `tx` before the next turn of the event loop.
+    await this.#nextTurn();
+    if (this.#failure !== null) throw invalid(unawaitedWork);
+  }
+
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#ports.clock.defer(resolve));
+  }
+
+  /** Runs a call that reads. It never succeeds in the turn in which it began, so that a missing `await` is noticed even if no request is needed. */
+  async #reading<R>(read: () => Promise<R>): Promise<R> {
+    this.#openCalls += 1;
+    try {
+      this.#checkOpen();
+      const requests = this.#reads.size;
+      const result = read();
+      return this.#reads.size > requests ? await result : (await Promise.all([result, this.#nextTurn()]))[0];
+    } catch (error) {
+      this.#failure ??= { error };
+      throw error;
+    } finally {
+      this.#openCalls -= 1;
+    }
+  }
+
   async #get(userKey: string): Promise<Entry<T> | undefined> {
-    this.#checkOpen();
     const key = checkedStoredKey(userKey);
     const own = this.#writes.get(key);
     const { value, version } = own === undefined ? await this.#read(key) : { value: own.value, version: "" };
@@ -91,10 +137,15 @@ export class Attempt<T> {
   }
 
   #write(userKey: string, encode: () => Uint8Array | null): void {
-    this.#checkOpen();
-    const key = checkedStoredKey(userKey);
-    if (!this.#writes.has(key)) checkEntryCount(this.#reads.size + this.#writes.size + 1);
-    this.#writes.set(key, { key, value: encode() });
+    try {
+      this.#checkOpen();
+      const key = checkedStoredKey(userKey);
+      if (!this.#writes.has(key)) checkEntryCount(this.#reads.size + this.#writes.size + 1);
+      this.#writes.set(key, { key, value: encode() });
+    } catch (error) {
+      this.#failure ??= { error };
+      throw error;
+    }
   }
 
   #checkOpen(): void {

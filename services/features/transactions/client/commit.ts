@@ -21,9 +21,11 @@ import { givenNames } from "../../../rpc/shared-options.ts";
 import { encodeValue } from "../../../rpc/values/values.ts";
 import { withOptions } from "../../expiry/client/expiry.ts";
 import { guardOf } from "../../locks/client/guarded-write.ts";
+import type { OpenClaims } from "./open-claims.ts";
 
 export interface TransactionPorts {
   readonly requests: Requests;
+  readonly claims: OpenClaims;
   readonly clock: Clock;
   readonly random: Random;
   readonly timeoutMs: number;

@@ -1,20 +1,19 @@
 /** Runs the chart of one `transaction` call, and performs its effects. */
-import { requestError } from "#machines/protocol/errors";
+import type { CommitConflict } from "#machines/protocol/commit";
+import { type QuorateError, requestError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { TimerHandle } from "#machines/protocol/ports";
 import type { CallOptions, CommitOptions, Transaction } from "#machines/protocol/public-types";
 import { type TransactionEvent, transactionMachine } from "#machines/transaction/machine";
 import { onAbort } from "../../../rpc/abort.ts";
-import { invalid } from "../../../rpc/arguments.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { drawId } from "../../../runtime/draw-id.ts";
 import { Attempt } from "./attempt.ts";
+import { TransactionClaim } from "./claim.ts";
 import { conflictError, sendCommit, type TransactionPorts } from "./commit.ts";
 
 /** How long after its deadline a transaction waits for the error of a pending read. */
 const readGraceMs = 50;
-const unawaitedRead =
-  "the function of transaction() returned before its tx.get had ended: await all its work. Nothing was written";
 
 export class TransactionCall<T, R> {
   readonly #ensemble: EnsembleName;
@@ -22,12 +21,14 @@ export class TransactionCall<T, R> {
   readonly #work: (tx: Transaction<T>) => R | Promise<R>;
   readonly #options: CommitOptions;
   readonly #id: string;
+  readonly #claim: TransactionClaim;
   readonly #beganMs: number;
   #send: (type: TransactionEvent["type"]) => void = () => undefined;
   #attempt!: Attempt<T>;
   #attemptBeganMs = 0;
   #timer: TimerHandle | null = null;
   #pauseMs = 0;
+  /** When the leader last refused an attempt, or told the transaction to wait. */
   #conflictAtMs = 0;
   #result: R | undefined;
   /** The error with which the call rejects if its chart ends in `failed`. */
@@ -46,6 +47,7 @@ export class TransactionCall<T, R> {
     this.#work = work;
     this.#options = options;
     this.#id = drawId(ports.random, 16);
+    this.#claim = new TransactionClaim(ensemble, ports, this.#id);
     this.#beganMs = ports.clock.now();
   }
 
@@ -57,6 +59,7 @@ export class TransactionCall<T, R> {
         endAttempt: () => this.#attempt.end(),
         sendCommit: () => void this.#request(true),
         sendCheck: () => void this.#request(false),
+        askForTurn: () => void this.#askForTurn(),
       },
       delays: { conflictPause: () => this.#pauseMs },
     });
@@ -76,6 +79,9 @@ export class TransactionCall<T, R> {
     }).finally(() => {
       removeAbortListener();
       if (this.#timer !== null) clock.clearTimer(this.#timer);
+      // The leader ends a claim at the deadline by itself.
+      if (this.#leftMs() <= 0) this.#claim.forget();
+      else void this.#claim.end();
     });
     if (state === "failed") throw this.#error;
     return this.#result as R;
@@ -102,18 +108,28 @@ export class TransactionCall<T, R> {
     return this.#options.signal?.aborted === true || this.#leftMs() <= 0;
   }
 
+  /** Returns the error for the last conflict if earlier attempts and the wait for a turn have taken most of the time. Otherwise contention is not the cause. */
+  #contentionError(): Error | undefined {
+    const isContended = this.#conflictAtMs - this.#beganMs >= this.#ports.clock.now() - this.#conflictAtMs;
+    return isContended ? this.#conflict?.() : undefined;
+  }
+
   #interrupt(): void {
+    this.#error = this.#interruptionError();
+    this.#send("interrupted");
+  }
+
+  #interruptionError(): unknown {
     const what = `the transaction in ensemble ${this.#ensemble}`;
     const isCancelled = this.#options.signal?.aborted === true;
-    // Contention is the cause only if the earlier attempts have taken most of the time.
-    const nowMs = this.#ports.clock.now();
-    const isContended = this.#conflictAtMs - this.#beganMs >= nowMs - this.#conflictAtMs;
-    this.#error = isCancelled
+    return isCancelled
       ? requestError("CANCELLED", `${what} was cancelled: nothing was written`)
-      : ((isContended ? this.#conflict?.() : null) ??
-        this.#attempt.readError ??
-        requestError("TIMEOUT", `${what} did not reach its commit in time: nothing was written. Allow more timeoutMs`));
-    this.#send("interrupted");
+      : (this.#contentionError() ??
+          this.#attempt.readError ??
+          requestError(
+            "TIMEOUT",
+            `${what} did not reach its commit in time: nothing was written. Allow more timeoutMs`,
+          ));
   }
 
   async #runWork(): Promise<void> {
@@ -123,8 +139,7 @@ export class TransactionCall<T, R> {
     let error: unknown;
     try {
       this.#result = await this.#work(attempt.tx);
-      // The code that waits for such a read would write after the commit, which would then lack those writes.
-      if (attempt.pendingReads > 0) throw invalid(unawaitedRead);
+      await attempt.finish();
     } catch (thrown) {
       [end, error] = ["threw", thrown];
     }
@@ -138,21 +153,48 @@ export class TransactionCall<T, R> {
   async #request(withWrites: boolean): Promise<void> {
     const { checks } = this.#attempt;
     const writes = withWrites ? this.#attempt.writes : [];
-    if (checks.length + writes.length === 0) return this.#send("accepted");
+    const first = writes[0] ?? checks[0];
+    if (first === undefined) return this.#send("accepted");
     const { guard } = this.#options;
-    const contender = { id: this.#id, attemptMs: Math.ceil(this.#ports.clock.now() - this.#attemptBeganMs) };
+    const attemptMs = Math.ceil(this.#ports.clock.now() - this.#attemptBeganMs);
+    const contender = { id: this.#id, attemptMs, step: "attempt" } as const;
+    this.#claim.expect(first.key);
     try {
       const options = { ...this.#callOptions(), ...(withWrites && guard !== undefined && { guard }) };
       const outcome = await sendCommit(this.#ensemble, this.#ports, { checks, writes, contender }, options);
-      if ("versions" in outcome) return this.#send("accepted");
+      if ("versions" in outcome) {
+        this.#claim.forget();
+        return this.#send("accepted");
+      }
       const message = `others kept writing in ensemble ${this.#ensemble} until the transaction's timeout, and nothing was written`;
       this.#conflict = () => conflictError(message, checks, outcome.failed);
-      [this.#pauseMs, this.#conflictAtMs] = [outcome.pauseMs, this.#ports.clock.now()];
-      this.#send("conflict");
-      return this.#isInterrupted ? this.#interrupt() : undefined;
+      return this.#refused(outcome);
     } catch (error) {
+      // A first attempt can have got a claim only if the client has stopped waiting for the response.
+      if (this.#conflict === null && !this.#isInterrupted) this.#claim.forget();
       this.#error = error;
       return this.#send("requestFailed");
     }
+  }
+
+  async #askForTurn(): Promise<void> {
+    try {
+      const outcome = await this.#claim.ask(this.#callOptions());
+      if ("failed" in outcome) return this.#refused(outcome);
+      if (!this.#isInterrupted) return this.#send("accepted");
+      this.#error = this.#interruptionError();
+    } catch (error) {
+      const { code } = error as QuorateError;
+      const isLate = code === "TIMEOUT" || code === "UNAVAILABLE";
+      this.#error =
+        code === "CANCELLED" ? this.#interruptionError() : ((isLate ? this.#contentionError() : null) ?? error);
+    }
+    return this.#send("requestFailed");
+  }
+
+  #refused({ pauseMs, isQueued }: CommitConflict): void {
+    [this.#pauseMs, this.#conflictAtMs] = [pauseMs, this.#ports.clock.now()];
+    this.#send(isQueued === true ? "queued" : "conflict");
+    if (this.#isInterrupted) this.#interrupt();
   }
 }
