@@ -50,6 +50,7 @@ export type {
   RingCallOptions,
   RingClient,
   RingOptions,
+  RunOptions,
   Selector,
   Semaphore,
   Session,

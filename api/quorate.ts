@@ -43,6 +43,7 @@ export type {
   RingCallOptions,
   RingClient,
   RingOptions,
+  RunOptions,
   RingStatus,
   RingTransfer,
   Stamp,

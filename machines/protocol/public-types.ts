@@ -455,6 +455,17 @@ export interface Leader {
   readonly fencingToken: bigint;
 }
 
+/** The options of `Election.run`. */
+export interface RunOptions extends LockOptions {
+  /** What observers see while this candidate leads. */
+  readonly value?: unknown;
+  /**
+   * The lifetime of the candidate's session in milliseconds, from 3,000 to 86,400,000: how long its term outlasts a crash or a partition. `run` opens
+   * a new session after each loss. It cannot be combined with `session`. Default: the client's shared session, of 10,000.
+   */
+  readonly ttlMs?: number;
+}
+
 /** Elects one leader among many processes. docs/LOCKS.md describes it. */
 export interface Election {
   /** Tries to get elected without waiting. The result is `undefined` if another candidate leads. */
@@ -467,13 +478,13 @@ export interface Election {
   /**
    * Campaigns, runs `work` while elected, and campaigns again, until `signal` aborts. That also aborts `term.signal`. Without `timeoutMs`, it keeps
    * campaigning while the cluster is unavailable.
-   * @throws the error of `work`, unless the term was lost or stopped; otherwise the errors of `campaign`.
+   * @throws the error of `work`, unless the term was lost or stopped; otherwise the errors of `campaign`, such as LOCK_LOST once the option `session` has ended.
    * @example
    * await store.election("scheduler").run((term) => schedule(term.signal), { value: "host-7", signal });
    */
-  run(work: (term: Term) => Promise<void>, options?: LockOptions & { readonly value?: unknown }): Promise<void>;
+  run(work: (term: Term) => Promise<void>, options?: RunOptions): Promise<void>;
   /** Like `run(work, options)`, with the options first. */
-  run(options: LockOptions & { readonly value?: unknown }, work: (term: Term) => Promise<void>): Promise<void>;
+  run(options: RunOptions, work: (term: Term) => Promise<void>): Promise<void>;
   /**
    * Returns the current leader, or `undefined` if there is none.
    * @throws QuorateError UNAVAILABLE, TIMEOUT, NO_SUCH_ENSEMBLE.

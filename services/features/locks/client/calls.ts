@@ -15,6 +15,7 @@ import type {
   Leader,
   Lock,
   LockOptions,
+  RunOptions,
   Semaphore,
   Term,
 } from "#machines/protocol/public-types";
@@ -113,10 +114,13 @@ function refuseWork(call: string, args: readonly unknown[], advice: string): voi
 
 function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess, warn: Warn): Election {
   checkKey(name);
+  const check = (options: CampaignOptions, ...more: string[]): void => {
+    checkOptions(options, maxTimeoutMs, [...lockOptions, "value", ...more]);
+    if (options.mode === "shared") warn("an election ignores the option mode: it has one leader at a time");
+  };
   const campaign = async (options: CampaignOptions = {}, surplus?: unknown): Promise<Term | undefined> => {
     refuseWork("campaign", [options, surplus], "use run(work, options)");
-    checkOptions(options, maxTimeoutMs, [...lockOptions, "value"]);
-    if (options.mode === "shared") warn("an election ignores the option mode: it has one leader at a time");
+    check(options);
     const [client, { sizeOf }] = await Promise.all([locks.get(), loadLocks()]);
     const { value, ...rest } = options;
     return client.acquire(ensemble, "election", name, sizeOf({}), rest, value);
@@ -129,13 +133,13 @@ function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess, war
     campaign: campaign as Election["campaign"],
     leader,
     run: async (...args: unknown[]) => {
-      const [work, options = {}] = inEitherOrder<(term: Term) => Promise<void>, CampaignOptions>(
+      const [work, options = {}] = inEitherOrder<(term: Term) => Promise<void>, RunOptions>(
         args,
         "run takes a function that works while this candidate leads",
       );
       warnOfSurplus(warn, "run", args.slice(2), "it takes one object of options");
-      checkOptions(options, maxTimeoutMs, [...lockOptions, "value"]);
-      return (await locks.get()).run({ name, options, work, campaign: () => campaign(options) });
+      check(options, "ttlMs");
+      return (await locks.get()).run(ensemble, name, options, work);
     },
     observe: (options = {}) => observe(ensemble, name, locks, options),
   };

@@ -40,7 +40,9 @@ export async function runCandidate(
   // A lost session or a missing leader is transient, so the candidate campaigns again, unless the caller set a timeout or its own session has ended.
   const notElected = (error: unknown): void => {
     if (signal?.aborted === true) send("stop");
-    else if (timeoutMs === undefined && session?.signal.aborted !== true && isRetryable(error)) send("failed");
+    else if (!isRetryable(error)) fail(error);
+    else if (session?.signal.aborted === true) fail(withAdvice(error as QuorateError));
+    else if (timeoutMs === undefined) send("failed");
     else fail(error);
   };
   const lead = async (): Promise<void> => {
@@ -55,7 +57,8 @@ export async function runCandidate(
     send("termEnded");
   };
   const actions = {
-    campaign: () => void campaign().then(elected).catch(notElected),
+    // The campaign starts after this action, because XState warns if an action builds a machine, as the first session does.
+    campaign: () => void Promise.resolve().then(campaign).then(elected).catch(notElected),
     startWork: () => void lead(),
     interruptWork: () => claimOf(term).interrupt(),
   };
@@ -68,4 +71,9 @@ export async function runCandidate(
   actor.start();
   await ended.finally(onAbort(signal, () => send("stop")));
   if (errors.length > 0) throw errors[0];
+}
+
+function withAdvice({ code, message, cause }: QuorateError): QuorateError {
+  const advice = "run ends with the session that it was given: pass ttlMs instead, and it opens new sessions";
+  return new QuorateError(code, `${message}; ${advice}`, cause === undefined ? undefined : { cause });
 }

@@ -21,16 +21,23 @@ import { onAbort } from "../../../rpc/abort.ts";
 import { checkKey, checkOptions, formatArgument, formatNumber, invalid, maxTimeoutMs } from "../../../rpc/arguments.ts";
 import { closed, isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
-import type { CallOptions, Leader, Lock, LockOptions, Session, Term } from "#machines/protocol/public-types";
+import type {
+  CallOptions,
+  Leader,
+  Lock,
+  LockOptions,
+  RunOptions,
+  Session,
+  Term,
+} from "#machines/protocol/public-types";
 import { decodeValue, encodeValue } from "../../../rpc/values/values.ts";
 import type { CallTurn } from "./call-order.ts";
 import { type Candidacy, runCandidate } from "./candidate.ts";
 import { ClientClaim, type LockRequest } from "./claim.ts";
 import { registerLock } from "./guarded-write.ts";
-import { OpenSession, Sessions, type SessionPorts } from "./session.ts";
+import { defaultSessionMs, OpenSession, Sessions, type SessionPorts, type SessionSlot } from "./session.ts";
 import { optionsIn, Wait } from "./waits.ts";
 
-const defaultSessionMs = 10_000;
 /** The pause before the next attempt to open the shared session, after an attempt has failed. */
 const reopenMs = 100;
 
@@ -54,11 +61,7 @@ export class ClientLocks {
   session(ensemble: EnsembleName, options: CallOptions & { readonly ttlMs?: number } = {}): Promise<Session> {
     checkOptions(options, maxTimeoutMs, ["ttlMs"]);
     const { ttlMs = defaultSessionMs } = options;
-    if (!(Number.isInteger(ttlMs) && ttlMs >= minSessionMs && ttlMs <= maxSessionMs))
-      throw invalid(
-        `ttlMs takes whole milliseconds from ${minSessionMs} to ${maxSessionMs}, not ${formatNumber(ttlMs)}`,
-      );
-    return this.sessions.open(ensemble, ttlMs, callOptionsOf(options));
+    return this.sessions.open(ensemble, checkSessionTtl(ttlMs), callOptionsOf(options));
   }
 
   async acquire(
@@ -68,6 +71,7 @@ export class ClientLocks {
     size: Size | SizeInTurn,
     options: LockOptions,
     value: unknown = null,
+    slot?: SessionSlot,
   ): Promise<Term | undefined> {
     const { ifAvailable = false, session: given } = options;
     // Without `timeoutMs`, a claim waits in the lock's queue indefinitely. With `ifAvailable` it does not queue, so the client's default timeout
@@ -81,7 +85,8 @@ export class ClientLocks {
     for (;;) {
       wait.throwIfOver();
       const lockRequest: LockRequest = { ...fixed, ...("turn" in size ? size.read() : size) };
-      const session = given === undefined ? await this.#sharedSession(ensemble, wait) : checkSession(given, ensemble);
+      const session =
+        given === undefined ? await this.#sharedSession(slot ?? ensemble, wait) : checkSession(given, ensemble);
       if (session === null) continue;
       const claim = new ClientClaim(session, lockRequest, this.#ports);
       if ("turn" in size) void claim.placed().then(() => size.turn.end());
@@ -149,8 +154,22 @@ export class ClientLocks {
     });
   }
 
-  run(candidacy: Candidacy): Promise<void> {
-    return runCandidate(candidacy, this.#ports.clock, (term) => claims.get(term) as ClientClaim);
+  /** Implements `election.run`. With `ttlMs`, the candidate has a session of its own, which is replaced whenever it has expired. */
+  async run(ensemble: EnsembleName, name: string, options: RunOptions, work: Candidacy["work"]): Promise<void> {
+    const { ttlMs, value, ...rest } = options;
+    if (ttlMs !== undefined && rest.session !== undefined)
+      throw invalid("run takes ttlMs or session, not both: with ttlMs it opens its own sessions");
+    const slot = ttlMs === undefined ? undefined : { ensemble, ttlMs: checkSessionTtl(ttlMs) };
+    const campaign = () => this.acquire(ensemble, "election", name, sizeOf({}), rest, value, slot);
+    try {
+      await runCandidate(
+        { name, options, work, campaign },
+        this.#ports.clock,
+        (term) => claims.get(term) as ClientClaim,
+      );
+    } finally {
+      if (slot !== undefined) this.sessions.endSlot(slot);
+    }
   }
 
   /** Waits for `ms`, or until the signal aborts. */
@@ -168,11 +187,11 @@ export class ClientLocks {
   }
 
   /**
-   * Returns the client's shared session, or null if the caller has to try again. If this caller gives up, the attempt to open the session continues,
+   * Returns the shared session of `owner`, or null if the caller has to try again. If this caller gives up, the attempt to open the session continues,
    * because other calls may be waiting for it.
    */
-  async #sharedSession(ensemble: EnsembleName, wait: Wait): Promise<OpenSession | null> {
-    const opening = this.sessions.shared(ensemble, defaultSessionMs).catch((error: unknown) => {
+  async #sharedSession(owner: EnsembleName | SessionSlot, wait: Wait): Promise<OpenSession | null> {
+    const opening = this.sessions.shared(owner).catch((error: unknown) => {
       if (!isRetryable(error)) throw error;
       if (wait.hasTimeLeft) return this.pause(reopenMs, undefined).then(() => null);
       throw wait.unavailable(error);
@@ -234,6 +253,12 @@ export class ClientLocks {
 }
 
 const claims = new WeakMap<Lock, ClientClaim>();
+
+/** @throws QuorateError INVALID_ARGUMENT */
+function checkSessionTtl(ttlMs: number): number {
+  if (Number.isInteger(ttlMs) && ttlMs >= minSessionMs && ttlMs <= maxSessionMs) return ttlMs;
+  throw invalid(`ttlMs takes whole milliseconds from ${minSessionMs} to ${maxSessionMs}, not ${formatNumber(ttlMs)}`);
+}
 
 /** @throws QuorateError INVALID_ARGUMENT, FORBIDDEN, LOCK_LOST */
 function checkSession(given: Session, ensemble: EnsembleName): OpenSession {

@@ -52,6 +52,7 @@ export interface SessionClaim {
   sessionEnded(): void;
 }
 
+export const defaultSessionMs = 10_000;
 /** The interval between renewals: a third of the shortest session lifetime. */
 const renewIntervalMs = minSessionMs / 3;
 /** How long a closing client waits to end a session. It can be short, because the leader also expires the session. */
@@ -258,11 +259,17 @@ export class OpenSession implements Session {
   }
 }
 
+/** Describes a session that is opened on demand, and again after it has ended. Calls that pass the same object share that session. */
+export interface SessionSlot {
+  readonly ensemble: EnsembleName;
+  readonly ttlMs: number;
+}
+
 export class Sessions {
   readonly #ports: SessionPorts;
   readonly #open = new Map<string, OpenSession>();
-  /** The shared session of each ensemble, for locks without the option `session`. */
-  readonly #shared = new Map<EnsembleName, Promise<OpenSession>>();
+  /** The sessions of locks without the option `session`: one for each ensemble, and one for each `election.run` with `ttlMs`. */
+  readonly #shared = new Map<EnsembleName | SessionSlot, Promise<OpenSession>>();
   #timer: TimerHandle | null = null;
   #isClosed = false;
 
@@ -288,17 +295,26 @@ export class Sessions {
   }
 
   /**
-   * Returns the ensemble's shared session, and opens it if necessary. Many calls can wait for the same opening, so their timeouts and signals do not
-   * apply to it.
+   * Returns the shared session of an ensemble or a slot, and opens it if necessary. Many calls can wait for the same opening, so their timeouts and
+   * signals do not apply to it.
    */
-  shared(ensemble: EnsembleName, ttlMs: number): Promise<OpenSession> {
-    const known = this.#shared.get(ensemble);
+  shared(owner: EnsembleName | SessionSlot): Promise<OpenSession> {
+    const known = this.#shared.get(owner);
     if (known !== undefined) return known;
+    const { ensemble, ttlMs } = typeof owner === "string" ? { ensemble: owner, ttlMs: defaultSessionMs } : owner;
     const opening = this.open(ensemble, ttlMs, { timeoutMs: ttlMs });
-    this.#shared.set(ensemble, opening);
-    const remove = (): void => void (this.#shared.get(ensemble) === opening && this.#shared.delete(ensemble));
+    this.#shared.set(owner, opening);
+    const remove = (): void => void (this.#shared.get(owner) === opening && this.#shared.delete(owner));
     opening.then((session) => session.signal.addEventListener("abort", remove, { once: true }), remove);
     return opening;
+  }
+
+  /** Ends the slot's session in the background, also if it is still being opened. */
+  endSlot(slot: SessionSlot): void {
+    this.#shared.get(slot)?.then(
+      (session) => session.end({ timeoutMs: endTimeoutMs }),
+      () => undefined,
+    );
   }
 
   receive({ session: name, id, epoch, seq }: LockGranted): void {
