@@ -38,7 +38,7 @@ export class SessionStore extends Store {
   override get(id: string, done: StoreCallback<SessionData | null>): void {
     withCallback(async () => {
       const entry = await this.#ensemble.get(this.#prefix + id);
-      return entry === undefined ? null : sessionOf(entry);
+      return (liveSessionIn(entry) as SessionData | undefined) ?? null;
     }, done);
   }
 
@@ -58,13 +58,14 @@ export class SessionStore extends Store {
   async #touch(key: string, { cookie }: StoredSession): Promise<void> {
     for (let hasLost = false; ; hasLost = true) {
       const entry = await this.#ensemble.get(key);
-      if (entry === undefined) return;
-      const stored = decode(entry.value);
+      const stored = liveSessionIn(entry);
+      if (entry === undefined || stored === undefined) return;
       // The parallel requests of one page all touch the session. One of them has done the work of the others.
       if (hasLost && Math.abs(ttlOf(stored) - ttlOf({ cookie })) < toleranceMs) return;
       try {
-        if (JSON.stringify(stored.cookie) === JSON.stringify(cookie) && ttlOf(stored) > 0)
-          return await this.#ensemble.touch(key, ttlOf(stored));
+        const ttlMs = ttlOf(stored);
+        if (JSON.stringify(stored.cookie) === JSON.stringify(cookie) && ttlMs > 0)
+          return await this.#ensemble.touch(key, ttlMs);
         return await this.#write(key, { ...stored, cookie }, entry.version);
       } catch (error) {
         if (!hasCode(error, "PRECONDITION_FAILED")) throw error;
@@ -96,16 +97,22 @@ export class SessionStore extends Store {
     withCallback(async () => void (await this.#ensemble.clear({ prefix: this.#prefix })), done);
   }
 
-  /** Counts the sessions by listing their keys. */
+  /** Counts the sessions that have not expired. It reads all of them. */
   override length(done: StoreCallback<number>): void {
-    const list = this.#ensemble.list({ prefix: this.#prefix }, { values: false });
-    withCallback(async () => (await list.toArray()).length, done);
+    withCallback(async () => {
+      let count = 0;
+      for await (const entry of this.#ensemble.list({ prefix: this.#prefix }))
+        if (liveSessionIn(entry) !== undefined) count += 1;
+      return count;
+    }, done);
   }
 
-  /** Reads all sessions. */
+  /** Reads all sessions that have not expired. */
   override all(done: StoreCallback<SessionData[]>): void {
-    const list = this.#ensemble.list({ prefix: this.#prefix });
-    withCallback(async () => (await list.toArray()).map(sessionOf), done);
+    withCallback(async () => {
+      const entries = await this.#ensemble.list({ prefix: this.#prefix }).toArray();
+      return entries.flatMap((entry) => liveSessionIn(entry) ?? []) as SessionData[];
+    }, done);
   }
 }
 
@@ -113,16 +120,11 @@ function jsonFormOf(session: object): StoredSession {
   return JSON.parse(JSON.stringify(session)) as StoredSession;
 }
 
-function decode(value: unknown): StoredSession {
-  return (typeof value === "string" ? JSON.parse(value) : value) as StoredSession;
-}
-
-function sessionOf({ value, expiresInMs = 0 }: Entry<unknown>): SessionData {
-  const session = decode(value);
-  // Version 0.1.0 extends an entry without updating its cookie. With that cookie, `save()` would end the session.
-  if (session.cookie && ttlOf(session) <= 0 && expiresInMs > toleranceMs)
-    session.cookie.expires = new Date(Date.now() + expiresInMs).toISOString();
-  return session as SessionData;
+/** Returns the entry's session, unless its cookie has expired. The entry can outlive the cookie, because its time to live is only a minimum. */
+function liveSessionIn(entry: Entry<unknown> | undefined): StoredSession | undefined {
+  if (entry === undefined) return undefined;
+  const session = (typeof entry.value === "string" ? JSON.parse(entry.value) : entry.value) as StoredSession;
+  return ttlOf(session) > 0 ? session : undefined;
 }
 
 /** Returns the milliseconds until the cookie expires. A cookie for the browser's session has null or false as `expires`. */

@@ -14,7 +14,7 @@ import type { EnsembleClient, Entry } from "#machines/protocol/public-types";
 const bareSeparator = "\u001f";
 
 /**
- * Stores Keyv's entries in an ensemble. Each method rejects with the `QuorateError` of its ensemble call. With Keyv 5, each namespace needs its own
+ * Stores Keyv's entries in an ensemble. An entry whose `expires` has passed does not exist. Each method rejects with the `QuorateError` of its ensemble call. With Keyv 5, each namespace needs its own
  * `KeyvQuorate`. They can all use the same ensemble.
  * @example
  * const cache = new Keyv({ store: new KeyvQuorate(client.ensemble("cache")) });
@@ -128,7 +128,8 @@ export class KeyvQuorate extends EventEmitter {
   async *#entries(namespace: string | undefined, isAmbiguous: boolean): AsyncGenerator<[string, unknown], void> {
     if (isAmbiguous) throw sharedStoreError();
     for (const { prefix, hidden } of rangesOf(namespace))
-      for await (const { key, value } of this.#ensemble.list({ prefix })) yield [key.slice(hidden), value];
+      for await (const entry of this.#ensemble.list({ prefix }))
+        if (isLive(entry)) yield [entry.key.slice(hidden), entry.value];
   }
 
   /** Returns the key under which an entry is written, and then any other under which it may exist. Version 0.1.0 stores a bare key as it is. */
@@ -144,7 +145,10 @@ export class KeyvQuorate extends EventEmitter {
     const places = keys.map((key) => this.#placesOf(key));
     const entries = await this.#ensemble.getMany(places.flat());
     let end = 0;
-    return places.map(({ length }) => entries.slice(end, (end += length)).find((entry) => entry !== undefined));
+    return places.map(({ length }) => {
+      const found = entries.slice(end, (end += length)).find((entry) => entry !== undefined);
+      return found !== undefined && isLive(found) ? found : undefined;
+    });
   }
 
   async #deleteAt(place: string): Promise<boolean> {
@@ -153,13 +157,37 @@ export class KeyvQuorate extends EventEmitter {
       if (entry === undefined) return false;
       try {
         await this.#ensemble.safeDelete(place, entry.version);
-        return true;
+        return isLive(entry);
       } catch (error) {
         // PRECONDITION_FAILED means that another client has written the key since the read, so the loop reads it again.
         if (!(error instanceof QuorateError && error.code === "PRECONDITION_FAILED")) throw error;
       }
     }
   }
+}
+
+/** Whether Keyv's deadline has not passed. An entry can outlive it, because the time to live is only a minimum, and Keyv 5 leaves `has` to its store. */
+function isLive({ value }: Entry<unknown>): boolean {
+  const expires = typeof value === "string" ? deadlineInJson(value) : deadlineInObject(value);
+  return expires === undefined || Date.now() <= expires;
+}
+
+/** Without a serializer, Keyv stores `{ value, expires }` as it is. */
+function deadlineInObject(stored: unknown): number | undefined {
+  if (typeof stored !== "object" || stored === null || !("value" in stored && "expires" in stored)) return undefined;
+  return typeof stored.expires === "number" ? stored.expires : undefined;
+}
+
+/** The last field of the outermost object. It is also the first field if the value is `undefined`. */
+const lastExpires = /[{,]"expires":(-?\d[\d.e+]*)\}$/;
+/** No match of `lastExpires` is longer, because a number has at most 25 characters. */
+const maxTailLength = 40;
+
+/** Finds `expires` in the JSON of `{ value, expires }` without parsing the value, which Keyv parses anyway. */
+function deadlineInJson(text: string): number | undefined {
+  if (!text.startsWith('{"value":') && !text.startsWith('{"expires":')) return undefined;
+  const digits = lastExpires.exec(text.slice(-maxTailLength))?.[1];
+  return digits === undefined ? undefined : Number(digits);
 }
 
 function prefixOf(namespace: string | undefined): string {

@@ -2,12 +2,12 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import session from "express-session";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { SessionStore } from "#api/express-session";
 import type { EnsembleClient } from "#machines/protocol/public-types";
 import { storeOf, useTestCluster } from "#test/support/test-cluster";
 
-const cluster = useTestCluster("visits", "expiring", "touched");
+const cluster = useTestCluster("visits", "expiring", "touched", "overdue");
 const servers: Server[] = [];
 
 afterEach(() => {
@@ -74,17 +74,33 @@ test("a session expires in the ensemble with its cookie; counting, listing and c
 const expiringIn = (ms: number, data = {}) =>
   ({ cookie: { expires: new Date(Date.now() + ms) }, ...data }) as session.SessionData;
 
-test("saving a session that was extended by touch does not end it, also if version 0.1.0 has extended it", async () => {
+test("saving a session that was extended by touch does not end it", async () => {
   const ensemble = await storeOf(cluster(), "touched");
   const store = new SessionStore(ensemble);
   await answered<void>((done) => store.set("new", expiringIn(600_000), done));
   await answered<void>((done) => store.touch("new", expiringIn(3_600_000), done));
-  await ensemble.put("session/old", JSON.parse(JSON.stringify(expiringIn(-1000))), { ttlMs: 3_600_000 });
-  for (const id of ["new", "old"]) {
-    const read = await answered<session.SessionData | null>((done) => store.get(id, done));
-    await answered<void>((done) => store.set(id, read as session.SessionData, done));
-    expect((await ensemble.get(`session/${id}`))?.expiresInMs).toBeGreaterThan(3_000_000);
+  const read = await answered<session.SessionData | null>((done) => store.get("new", done));
+  await answered<void>((done) => store.set("new", read as session.SessionData, done));
+  expect((await ensemble.get("session/new"))?.expiresInMs).toBeGreaterThan(3_000_000);
+});
+
+test("a session ends with its cookie although its entry lives on, and the store answers under fake timers", async () => {
+  const ensemble = await storeOf(cluster(), "overdue");
+  const store = new SessionStore(ensemble);
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  // Half a surrogate pair makes the store keep the session as JSON text.
+  await answered<void>((done) => store.set("text", expiringIn(600_000, { name: "\ud83d" }), done));
+  await answered<void>((done) => store.set("object", expiringIn(600_000), done));
+  await answered<void>((done) => store.set("later", expiringIn(600_001, { name: "later" }), done));
+  vi.advanceTimersByTime(600_000);
+  for (const id of ["text", "object"]) {
+    await answered<void>((done) => store.touch(id, expiringIn(600_000), done));
+    expect(await answered((done) => store.get(id, done))).toBeNull();
   }
+  expect(await answered((done) => store.all(done))).toMatchObject([{ name: "later" }]);
+  expect(await answered((done) => store.length(done))).toBe(1);
+  expect(await ensemble.list().toArray()).toHaveLength(3);
 });
 
 test("touches that race with a save or a logout undo neither", async () => {

@@ -29,6 +29,33 @@ vitest.test("entries expire in the ensemble, too", async () => {
   vitest.expect(await ended(cluster, other.get("codes:alice"))).toBeUndefined();
 });
 
+vitest.test.for([{}, { useKeyPrefix: false }, { serialize: undefined, deserialize: undefined }])(
+  "an entry ends at Keyv's deadline although it lives on in the ensemble, with the options %o",
+  async (options, { onTestFinished }) => {
+    const adapter = made();
+    const keyv = new Keyv({ store: adapter, namespace: "overdue", ...options } as never);
+    vitest.vi.useFakeTimers();
+    onTestFinished(() => void vitest.vi.useRealTimers());
+    await keyv.clear();
+    await keyv.set("ended", "text", 600_000);
+    await keyv.set("empty", undefined, 600_000);
+    // A field of the application's value is no deadline.
+    await keyv.set("lasting", { name: "x", expires: 1 });
+    await keyv.set("later", 1, 600_001);
+    vitest.vi.advanceTimersByTime(600_001);
+
+    vitest.expect(await keyv.has("ended")).toBe(false);
+    vitest.expect(await keyv.hasMany(["ended", "empty", "lasting", "later"])).toEqual([false, false, true, true]);
+    const key = "useKeyPrefix" in options ? "ended" : "overdue:ended";
+    vitest.expect([await adapter.get(key), await adapter.getMany([key])]).toEqual([undefined, [undefined]]);
+    const listed: string[] = [];
+    for await (const [name] of adapter.iterator("overdue")) listed.push(name.replace("overdue:", ""));
+    vitest.expect(listed).toEqual(["lasting", "later"]);
+    vitest.expect(await store.list({ prefix: "overdue" }).toArray()).toHaveLength(4);
+    vitest.expect([await keyv.delete("ended"), await keyv.delete("later")]).toEqual([false, true]);
+  },
+);
+
 vitest.test("a client in the place of an ensemble is refused", () => {
   vitest.expect(() => new KeyvQuorate({ ensemble: () => store } as never)).toThrow("takes an ensemble");
 });
