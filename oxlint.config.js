@@ -53,6 +53,20 @@ const portFiles = [
   "bench/**",
 ];
 
+/** Files that may apply `instanceof` to built-in classes. Each entry has its reason. */
+const oneRealmFiles = [
+  "machines/protocol/{realms,msgpack}.ts", // fall back to a check that holds across realms
+  "services/rpc/values/value-walk.ts", // does the same
+  "services/rpc/values/value-pack.ts", // checks what it has just decoded
+  "api/inspection/plain-data.ts", // uses it only in a browser
+  "simulation/**", // checks only its own errors
+  "coverage/**", // shares a realm with the machine under test
+  "cli/**", // runs in a process of its own
+  "visualizer/page/**", // runs in a browser
+  "test/**",
+  "bench/**",
+];
+
 const layers = [
   "machines",
   "services",
@@ -82,6 +96,7 @@ export default {
   ignorePatterns: ["dist/**", "node_modules/**", "coverage-report/**"],
   rules: {
     "layers/imports": "error",
+    "layers/realms": "error",
     "import/no-cycle": ["error", { ignoreTypes: false }],
     "import/no-default-export": "error",
     "import/no-self-import": "error",
@@ -153,6 +168,7 @@ export default {
       excludeFiles: planted,
       rules: { "no-console": "off" },
     },
+    { files: oneRealmFiles, excludeFiles: planted, rules: { "layers/realms": "off" } },
     { files: ["test/**", "bench/**"], excludeFiles: planted, rules: { "max-lines-per-function": "off" } },
     { files: ["**/*.config.*", ".oxlint/**"], rules: { "import/no-default-export": "off" } },
   ],

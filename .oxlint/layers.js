@@ -202,4 +202,18 @@ const imports = {
   },
 };
 
-export default { meta: { name: "layers" }, rules: { imports } };
+/** The classes of which Node.js or an application can hand in an instance of another realm. The engine throws errors such as SyntaxError in our own. */
+const builtIn =
+  /^(\w*Array|\w*ArrayBuffer|DataView|Date|Map|Set|RegExp|Promise|Object|Function|Error|AggregateError|AbortSignal|URL)$/;
+
+const realms = {
+  create: (context) => ({
+    BinaryExpression({ operator, right }) {
+      if (operator !== "instanceof" || right.type !== "Identifier" || !builtIn.test(right.name)) return;
+      const message = `instanceof ${right.name} fails under Jest and jsdom: use machines/protocol/realms.ts`;
+      context.report({ node: right, message });
+    },
+  }),
+};
+
+export default { meta: { name: "layers" }, rules: { imports, realms } };

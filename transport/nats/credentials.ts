@@ -1,6 +1,7 @@
 /** Turns credentials into the fields of a login. */
 import { type Auth, credsAuthenticator, nkeyAuthenticator } from "@nats-io/transport-node";
 import { QuorateError } from "#machines/protocol/errors";
+import { isError } from "#machines/protocol/realms";
 
 /** Returns the fields of a login, or a promise of them. `signal` aborts when the attempt to connect is given up. */
 export type Authenticator = (nonce: string | undefined, signal: AbortSignal) => unknown;
@@ -47,7 +48,7 @@ function guarded(authenticator: Authenticator): Authenticator {
       // The copy runs the result's getters, which may throw too.
       return { ...((await authenticator(nonce, signal)) as object) };
     } catch (error) {
-      const name = error instanceof Error ? (/^[A-Za-z]{0,40}Error$/.exec(error.name)?.[0] ?? "an error") : "a value";
+      const name = isError(error) ? (/^[A-Za-z]{0,40}Error$/.exec(error.name)?.[0] ?? "an error") : "a value";
       throw new QuorateError("CONFIG", `nats.authenticator threw ${name}`);
     }
   };

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { type Auth, type ConnectionOptions, errors } from "@nats-io/transport-node";
 import { QuorateError } from "#machines/protocol/errors";
 import type { Clock, Random } from "#machines/protocol/ports";
+import { isError, toError } from "#machines/protocol/realms";
 import { connectOver, type LoggedIn } from "./connection.ts";
 import { authenticate, type Authenticator, authenticatorsOf, type NatsCredentials } from "./credentials.ts";
 import { type Endpoint, formatEndpoint, ServerPool } from "./server-pool.ts";
@@ -164,8 +165,8 @@ export class Dialer {
 }
 
 function causesOf(error: unknown): Error[] {
-  if (error instanceof AggregateError) return error.errors.flatMap(causesOf);
-  return [error instanceof Error ? error : new Error(String(error))];
+  if (isError(error) && error.name === "AggregateError") return (error as AggregateError).errors.flatMap(causesOf);
+  return [toError(error)];
 }
 
 const refusals = [
