@@ -13,11 +13,11 @@ const stopping = new WeakSet<ChildProcess>();
  * Says nothing, unless it ends by itself. In a process group of its own, so that Ctrl-C reaches the bench alone; the kernel
  * kills it with the process that started it, where there is `setpriv` (Linux).
  */
-export function startProcess(bin: string, args: readonly string[]): ChildProcess {
+export function startProcess(bin: string, args: readonly string[], env = process.env): ChildProcess {
   const [file, ...all] = existsSync(setpriv)
     ? ([setpriv, "--pdeathsig", "KILL", "--", bin, ...args] as const)
     : ([bin, ...args] as const);
-  const child = spawn(file, all, { stdio: ["ignore", "ignore", "pipe"], detached: true });
+  const child = spawn(file, all, { stdio: ["ignore", "ignore", "pipe"], detached: true, env });
   running.add(child);
   let output = "";
   child.stderr?.on("data", (chunk: Buffer) => {

@@ -69,13 +69,15 @@ class Watch implements Cluster {
 function startNodes(count: number, dir: string, url: string, entrance: (n: number) => readonly string[]): Member[] {
   const main = resolve(import.meta.dirname, "../../cli/main.js");
   const profile = process.env["BENCH_PROFILE"];
+  // A node that is killed during its start leaves a temporary folder, so that has to lie in the folder that the run removes.
+  const env = { ...process.env, TMPDIR: dir };
   return namesOf(count).map((name, n) => {
     const args = [
       ...(profile === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${join(profile, name)}`]),
       ...[main, "node", "--name", name, "--nats", url, "--cluster", cluster, "--data", join(dir, name)],
       ...["--log-level", "error", ...entrance(n)],
     ];
-    return new Member(name, () => startProcess(process.execPath, args));
+    return new Member(name, () => startProcess(process.execPath, args, env));
   });
 }
 

@@ -37,12 +37,12 @@ function bench(...args: string[]): Run {
   return { child, ended, said: () => said };
 }
 
-/** Pids of processes that were started with the test's folder for temporary files. */
+/** Pids of processes that were started with the test's folder, or one in it, for temporary files. */
 function left(): string[] {
   return readdirSync("/proc").filter((pid) => {
     if (!/^\d+$/.test(pid)) return false;
     try {
-      return readFileSync(`/proc/${pid}/environ`, "utf8").includes(`TMPDIR=${dir}\0`);
+      return readFileSync(`/proc/${pid}/environ`, "utf8").includes(`TMPDIR=${dir}`);
     } catch {
       return false;
     }
