@@ -2,13 +2,14 @@
  * The exploration as a script: `node dist/simulation/explore/main.js --help`. Progress goes to stderr, what was found to
  * stdout.
  */
+import { type ClockOptions, type ClockPart, clockParts, defaultClock, exploreClock } from "./clock-model.ts";
 import { commitParts, type CommitOptions, type CommitPart } from "./commit-rules.ts";
 import { defaultCommits, describeCommits, exploreCommits } from "./commits.ts";
 import { defaultData, describeData, ensembles, exploreData } from "./data.ts";
 import { parts, type DataOptions, type RulePart } from "./data-rules.ts";
 import { allRules, rules, type Rule } from "./rules.ts";
 import { defaultOptions, explore, type ExploreOptions } from "./explore.ts";
-import { describeExploration } from "./report.ts";
+import { describeExploration, describeSearch } from "./report.ts";
 import type { SearchProgress, SearchOptions } from "./search.ts";
 
 const help = `Explores every world of three peers that run the real peer chart, breadth first.
@@ -27,6 +28,7 @@ const help = `Explores every world of three peers that run the real peer chart, 
 
 "main.js data" explores the data of one key instead, while disks, members and leaders change: see "main.js data --help".
 "main.js commits" explores transactions on two keys: see "main.js commits --help".
+"main.js clock" explores the expiry clock: see "main.js clock --help".
 
 Ends with 0 when nothing was violated (it says whether everything within the bounds was seen), 1 when something was, with
 the shortest way there, 2 when an option is wrong.
@@ -65,6 +67,18 @@ const commitsHelp = `Explores every state of two keys and the commit record (doc
 Parts of the design, with the numbers of their steps:
 ${Object.entries(commitParts)
   .map(([part, what]) => `  ${part.padEnd(10)}${what}`)
+  .join("\n")}
+`;
+
+const clockHelp = `Explores every state of the expiry clock and one entry (docs/decisions/0020-expiry.md), breadth first.
+
+  --epochs N       leaders, 1 to 6 (${defaultClock.epochs})
+  --readings N     the highest reading of the clock, 1 to 6 (${defaultClock.readings})
+  --without A,B    leave out these parts of the design
+
+Parts of the design:
+${Object.entries(clockParts)
+  .map(([part, what]) => `  ${part.padEnd(11)}${what}`)
   .join("\n")}
 `;
 
@@ -162,6 +176,19 @@ function parseCommits(args: readonly string[]): CommitOptions & SearchOptions {
   return options;
 }
 
+function parseClock(args: readonly string[]): ClockOptions & SearchOptions {
+  let options = defaultClock;
+  for (let at = 0; at < args.length; at += 2) {
+    const [name = "", value = ""] = args.slice(at);
+    if (name === "--epochs") options = { ...options, epochs: numberOf(name, value, 1, 6) };
+    else if (name === "--readings") options = { ...options, readings: numberOf(name, value, 1, 6) };
+    else if (name === "--without" && value.split(",").every((part) => Object.hasOwn(clockParts, part)))
+      options = { ...options, without: value.split(",") as ClockPart[] };
+    else throw new ArgumentError(`no option ${name} ${value}; clock --help lists them`);
+  }
+  return options;
+}
+
 /** Seconds between two lines of progress. */
 const progressEveryS = 5;
 
@@ -190,6 +217,13 @@ function run(args: readonly string[]): number {
     const options = parseCommits(args.slice(1));
     const result = exploreCommits({ ...options, onProgress });
     return end(describeCommits(options, result, process.uptime() - start), result.violation === null);
+  }
+  if (args[0] === "clock") {
+    if (args.includes("--help")) return end(clockHelp, true);
+    const options = parseClock(args.slice(1));
+    const result = exploreClock({ ...options, onProgress });
+    const bounds = `epochs to ${options.epochs}, readings to ${options.readings}`;
+    return end(describeSearch(bounds, options.without, result, process.uptime() - start), result.violation === null);
   }
   const options = parseOptions(args);
   if (options === "help") return end(help, true);
