@@ -6,7 +6,7 @@ import type { Bus } from "#machines/protocol/ports";
 import type { ClientOptions, QuorateClient, QuorateNode } from "#machines/protocol/public-types";
 import type { Settings } from "#machines/protocol/settings";
 import { untilReady } from "#services/node/join-cluster";
-import { checkName, formatArgument, invalid } from "#services/rpc/arguments";
+import { checkName, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import { MemoryDisk } from "#services/storage/memory-disk";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { assembleClient } from "../wiring/assemble-client.ts";
@@ -21,6 +21,8 @@ const clusterName = "test";
 /** The timeout for forming the cluster, which normally takes under a second. It is reached only with unusable settings, or on a stalled machine. */
 const formTimeoutMs = 60_000;
 const leaderPollMs = 10;
+/** A stamp holds 100 years. */
+const maxSkippedMs = 99 * 365 * 86_400_000;
 
 /** A client's bus, and its sender name on that bus. */
 interface ClientLink {
@@ -40,6 +42,7 @@ export class InProcessCluster {
   readonly #openClients = new Set<QuorateClient>();
   /** The partition of each isolated node or client, by the name of its bus. All others share one partition. */
   readonly #partitions = new Map<string, symbol>();
+  #skippedMs = 0;
   #stopping: Promise<void> | undefined;
 
   constructor(members: readonly NodeName[], settings: Settings) {
@@ -55,6 +58,7 @@ export class InProcessCluster {
         network,
         disk: new MemoryDisk(),
         vnodeDisk: new Map(),
+        skippedMs: () => this.#skippedMs,
       };
       this.#nodes.set(name, { host, process: new NodeProcess(host) });
     }
@@ -99,9 +103,31 @@ export class InProcessCluster {
 
   async leader(ensemble: EnsembleName): Promise<NodeName> {
     checkName("the ensemble", ensemble);
+    return this.#leader(ensemble, this.#electionsMs());
+  }
+
+  async advance(ms: number): Promise<void> {
+    this.#requireRunning();
+    const maxMs = maxSkippedMs - this.#skippedMs;
+    if (typeof ms !== "number" || !(ms >= 0 && ms <= maxMs))
+      throw invalid(`advance takes milliseconds from 0 to ${Math.floor(maxMs)}, not ${formatNumber(ms)}`);
+    this.#skippedMs += ms;
+    for (;;) {
+      this.#requireRunning();
+      const running = [...this.#nodes.values()].flatMap(({ process }) => (process.isRunning ? process : []));
+      const statuses = running.map(({ node }) => node.status());
+      const ensembles = new Set([rootEnsemble, ...statuses.flatMap(({ membership }) => membership.ensembles)]);
+      const leaderless = [...ensembles].find((name) => findLeader(statuses, name, this.#canReach) === undefined);
+      if (leaderless !== undefined) await this.#leader(leaderless, this.#electionsMs());
+      else if (running.map((process) => process.catchUp()).every(Boolean)) return;
+      await new Promise<void>((resolve) => this.#clock.setTimer(resolve, leaderPollMs));
+    }
+  }
+
+  /** A wait that is long enough for several elections, even if the test has set `requestTimeoutMs` to less than one election takes. */
+  #electionsMs(): number {
     const { requestTimeoutMs, followerTimeoutMs, electionJitterMs } = this.#settings;
-    // Wait long enough for several elections, even if the test has set `requestTimeoutMs` to less than one election takes.
-    return this.#leader(ensemble, Math.max(requestTimeoutMs, 5 * (followerTimeoutMs + electionJitterMs)));
+    return Math.max(requestTimeoutMs, 5 * (followerTimeoutMs + electionJitterMs));
   }
 
   async kill(target: NodeName | QuorateClient): Promise<void> {

@@ -24,6 +24,7 @@ export interface Host {
   readonly network: MemoryNetwork;
   readonly disk: MemoryDisk;
   readonly vnodeDisk: VnodeDisk;
+  skippedMs(): number;
 }
 
 const debug = debuglog("quorate");
@@ -43,6 +44,7 @@ export class NodeProcess {
   readonly #running: RunningNode;
   /** One function for each pending call, which rejects that call when the node is killed. */
   readonly #onKill = new Set<() => void>();
+  readonly #leaders = new Set<() => boolean>();
   #isStopping = false;
   #isKilled = false;
 
@@ -59,6 +61,7 @@ export class NodeProcess {
     this.#running = createNode({
       ...{ name, cluster, boot, members, settings, ensembles: {}, log: logOf(name), stopsAtOnce: true },
       ...{ clock: this.#clock, random: systemRandom, bus: this.#bus, storage },
+      timeSkips: { skippedMs: host.skippedMs, leaders: this.#leaders },
       vnodes: new MemoryVnodeStore({ disk: vnodeDisk, defer }),
     });
     this.node = this.#killable(toPublicNode(this.#running, this.#bus, () => (this.#isStopping = true)));
@@ -79,6 +82,11 @@ export class NodeProcess {
       this.kill();
       throw error;
     }
+  }
+
+  /** Lets the node's leaders delete the entries that are due. @returns whether none is left. */
+  catchUp(): boolean {
+    return [...this.#leaders].map((catchUp) => catchUp()).every(Boolean);
   }
 
   /** Kills the node at once: it sends nothing more, and writes nothing more to its disk. */

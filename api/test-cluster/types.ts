@@ -39,6 +39,12 @@ export interface TestCluster extends AsyncDisposable {
   isolate(...parts: readonly (string | QuorateClient)[]): void;
   /** Ends all partitions. */
   heal(): void;
+  /**
+   * Moves the time of TTLs forward, by at most 99 years in all. It causes no election, ends no session, and does not move `Date.now()`. Resolves when
+   * each entry that has fallen due is deleted.
+   * @throws QuorateError UNAVAILABLE if an ensemble has no leader. The time has moved all the same, and the next leader deletes the entries.
+   */
+  advance(ms: number): Promise<void>;
   /** Closes all clients of this cluster, ends its nodes and discards their data. Safe to call twice. */
   stop(): Promise<void>;
 }

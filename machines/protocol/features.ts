@@ -11,6 +11,8 @@ export interface Versions {
   readonly release: string;
 }
 
+export const expiryClockFeature = "expiry-clock";
+
 /**
  * The versions of this code. Frame version 2 added runs of messages. Version 3 added the cluster id, and skips unknown
  * fields and messages.
@@ -21,6 +23,7 @@ export interface Versions {
  * - `ensemble-ids`: the names of deleted ensembles are reused and forgotten (decision 0031).
  * - `exact-copies`: a follower that copies its leader discards writes of earlier epochs that the leader does not have.
  * - `expiry`: entries that expire, by time or with a session.
+ * - `expiry-clock`: TTLs count on a replicated clock, and so go on through a change of leader (decision 0020).
  * - `nul-keys`: user keys that start with U+0000 (stored-key.ts).
  * - `parts`: messages larger than a frame.
  * - `reap-floor`: tombstones are reaped within their own epoch (decision 0029).
@@ -37,6 +40,7 @@ export const ownVersions: Versions = {
     "ensemble-ids",
     "exact-copies",
     "expiry",
+    "expiry-clock",
     "nul-keys",
     "parts",
     "reap-floor",

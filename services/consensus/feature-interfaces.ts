@@ -31,6 +31,8 @@ export interface PeerEnvironment {
   maxReplyBytes(): number;
   /** Whether all members support this feature. See machines/protocol/features.ts. */
   uses(feature: string): boolean;
+  /** Whether a member has announced a release without this feature. Only an ensemble with fixed members can go back to one. */
+  readonly lacks?: ((feature: string) => boolean) | undefined;
 }
 
 /** The request of an operation that the leader issues itself. Fields that are left out are those of a `get`. */
@@ -43,6 +45,8 @@ export interface LeaderContext {
   /** Queues an internal operation behind the other operations on its key. */
   submit(request: InternalRequest, respond: (result: Result) => void): void;
   readonly hold: Hold;
+  /** Whether the lease is valid, so that no later leader exists. */
+  hasLease(): boolean;
   readonly writer: HeldKeyWriter;
   /** Asks for the disk space of a write that adds data. @returns the refusal, or null if the write may begin. */
   admit(bytes: number): Result | null;
@@ -61,7 +65,8 @@ export interface LeaderContext {
 export interface HeldKeyWriter {
   /**
    * Builds the key's next object, with a new ballot. The key is unsettled from now on, so the feature must replicate the object before it releases it.
-   * @param version the object's version, if it is not to be derived from the ballot.
+   * @param version the version of a value that was written before. Without it the write is new: its version is derived from the ballot, and its TTL
+   * starts now.
    */
   reserve(key: string, value: Uint8Array | null, version?: string): StoredObject;
   /** Writes a reserved object, and sends it until a quorum has it. `hasQuorum` is false only if the epoch ends first. */
@@ -167,6 +172,10 @@ export interface WriteObserver {
 
 /** Decides which stored objects have expired, and what a read returns for the others. */
 export interface ExpiryPolicy {
+  /** Called once, when the leader has synced with a quorum. */
+  start(): void;
+  /** Called when the leader is about to hand over. The leader completes the writes that this call submits. */
+  handOver(): void;
   /** Whether the object's TTL has passed. If so, the leader replaces the object by a replicated tombstone before it runs an operation on the key. */
   isExpired(object: StoredObject): boolean;
   /** Returns the object's value in the form in which a client receives it. */
@@ -176,6 +185,8 @@ export interface ExpiryPolicy {
    * it.
    */
   delaysWrite(value: Uint8Array | null, then: (refusal: Result | null) => void): boolean;
+  /** Returns the value of a new write in the form in which it is stored. */
+  stamp(value: Uint8Array | null): Uint8Array | null;
   /** Starts the TTL of the key's new value. The leader calls this when a write begins, and again when that write has reached a quorum. */
   written(key: string, value: Uint8Array | null): void;
 }
@@ -197,7 +208,15 @@ export const noFeatures: PeerFeatures = {
       outcomeUnknown: ignore,
       respond: (operation, result) => operation.respond(result),
     },
-    expiry: { isExpired: () => false, visibleValue: ({ value }) => value, delaysWrite: () => false, written: ignore },
+    expiry: {
+      isExpired: () => false,
+      visibleValue: ({ value }) => value,
+      delaysWrite: () => false,
+      stamp: (value) => value,
+      start: ignore,
+      handOver: ignore,
+      written: ignore,
+    },
     startupRefusal: () => null,
     pinnedKeys: () => new Set(),
     close: ignore,

@@ -96,6 +96,7 @@ export interface PeerHostOptions {
   readonly modifiers: ModifierTable;
   /** Whether all members support this protocol feature. See machines/protocol/features.ts. */
   uses(feature: string): boolean;
+  readonly lacks?: PeerEnvironment["lacks"];
   settings(): Settings;
   crashed(error: unknown): void;
   /** Called when the peer's state, leader, epoch or readiness has changed. */
@@ -164,11 +165,12 @@ export class PeerHost {
     this.label = peerLabel(this.ensemble, self);
     this.#nextKvReq = options.firstReq + kvReqs;
     this.#objects = new PeerObjects(ensemble, storage, outbox);
-    const { settings, maxReplyBytes, uses } = options;
+    const { settings, maxReplyBytes, uses, lacks } = options;
     this.#features = options.createFeatures({
       label: this.label,
       ensembleId: this.id,
       uses,
+      lacks,
       clock,
       objects: this.#objects,
       settings,

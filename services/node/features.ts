@@ -1,4 +1,5 @@
 /** Connects locks, expiry, lists, watches and transactions to the consensus core, and to each other. See services/consensus/feature-interfaces.ts. */
+import { expiryClockFeature } from "#machines/protocol/features";
 import type { StoredObject } from "#machines/protocol/object";
 import type { Clock } from "#machines/protocol/ports";
 import type {
@@ -10,6 +11,7 @@ import type {
   WriteObserver,
 } from "../consensus/feature-interfaces.ts";
 import { decideTouch, Expiries } from "../features/expiry/expiries.ts";
+import type { TimeSkips } from "../features/expiry/time-skips.ts";
 import { backgroundWork, KeyIndex } from "../features/lists/key-index.ts";
 import { keySourceOf } from "../features/lists/key-source.ts";
 import { Lists } from "../features/lists/lists.ts";
@@ -44,10 +46,15 @@ interface FeatureSet {
 const startQuietMs = 3000;
 
 /** @returns the factory for the features of each peer. All peers of a node share one page cache, and one pacer for background work. */
-export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (peer: PeerEnvironment) => PeerFeatures {
+export function nodeFeatures(
+  clock: Clock,
+  tracer: Pick<Tracer, "report">,
+  skips?: TimeSkips,
+): (peer: PeerEnvironment) => PeerFeatures {
   const pages = new PageCache();
   const background = backgroundWork(clock);
   const quietUntilMs = clock.now() + startQuietMs;
+  const skippedMs = (): number => skips?.skippedMs() ?? 0;
   return (peer) => {
     const recent = new RecentWrites(() => hasWatchedKey(peer.objects));
     const index = new KeyIndex({
@@ -70,8 +77,10 @@ export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (pee
         },
       },
       lead(context, previousEpoch): LeaderFeatures {
-        const features = createFeatureSet(peer, { index, recent, pages }, context, previousEpoch);
+        const features = createFeatureSet(peer, { index, recent, pages }, context, previousEpoch, skippedMs);
         ({ locks } = features);
+        const catchUp = (): boolean => features.expiries.catchUp();
+        skips?.leaders.add(catchUp);
         return {
           operations: operationHandler(features, context),
           writes: writeObserver(features),
@@ -80,6 +89,7 @@ export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (pee
           pinnedKeys: () => features.record.namedKeys(),
           close() {
             locks = null;
+            skips?.leaders.delete(catchUp);
             features.record.close();
             features.locks.close();
             features.expiries.close();
@@ -97,10 +107,11 @@ export function nodeFeatures(clock: Clock, tracer: Pick<Tracer, "report">): (pee
 }
 
 function createFeatureSet(
-  { ensembleId, clock, objects, settings, maxReplyBytes, uses }: PeerEnvironment,
+  { ensembleId, clock, objects, settings, maxReplyBytes, uses, lacks }: PeerEnvironment,
   { index, recent, pages }: MemberState,
   leader: LeaderContext,
   previousEpoch: number,
+  skippedMs: () => number,
 ): FeatureSet {
   const visibleValue = (object: Pick<StoredObject, "key" | "value">): Uint8Array | null =>
     expiries.visibleValue(object);
@@ -112,6 +123,7 @@ function createFeatureSet(
     maxReplyBytes,
     ensembleId,
     read: (key) => objects.read(key),
+    wallMs: () => clock.wall() + skippedMs(),
     mayWriteReceipts: () => uses("counter-receipts"),
     entriesOf: (session) => expiries.entriesOf(session),
     readKeys: (...args) => index.readKeys(...args),
@@ -119,13 +131,14 @@ function createFeatureSet(
   const expiries: Expiries = new Expiries({
     clock,
     objects,
-    settings,
-    isServing: leader.replication.isServing,
+    leader,
+    skippedMs,
+    clockDrift: settings().clockDrift,
+    isSupported: () => uses(expiryClockFeature),
+    hasOlderMember: () => lacks?.(expiryClockFeature) === true,
     isPaused: () => recovery.refusal() !== null,
-    submit: leader.submit,
     isSessionAlive: (name, ttlMs) => locks.isSessionAlive(name, ttlMs),
   });
-  expiries.start();
   const lists = new Lists({
     clock,
     leader,

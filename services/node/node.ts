@@ -34,8 +34,9 @@ import { NodeWaits } from "./readiness.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { ObsoleteCopies } from "./obsolete-copies.ts";
 import { Outbox } from "../runtime/outbox.ts";
-import { PeerSet } from "./peer-set.ts";
+import { PeerSet, type PeerSetOptions } from "./peer-set.ts";
 import { AdminRequests } from "./admin-requests.ts";
+import { fixedMembersLack, fixedMembersUse, type MemberVersions } from "./fixed-features.ts";
 import { PeerCommands } from "./peer-commands.ts";
 import { countCopying, findingsOf, type NodeFacts, notLoaded } from "./status.ts";
 import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "#machines/protocol/public-types";
@@ -138,10 +139,8 @@ class Node implements RunningNode {
       modifiers: modifierTable(deps.modifiers ?? {}),
       maxFrameBytes: () => bus.maxFrameBytes,
       isBusy: () => this.#quota.isBusy,
-      // Ensembles with fixed members use no optional feature, because no cluster state records their members' versions.
-      // Fixed members have no list of enabled features. Reap floors need none, because each member reports its floor before a tombstone is reaped.
-      uses: (ensemble, feature) =>
-        this.#isFixed(ensemble) ? feature === "reap-floor" : this.#manager?.uses(feature) === true,
+      ...this.#featureChecks(),
+      timeSkips: deps.timeSkips,
       report: () => this.#report,
       changed: () => this.#peersChanged(),
       removed: (id, peer, fact) => {
@@ -675,6 +674,21 @@ class Node implements RunningNode {
 
   #isFixed(ensemble: EnsembleName): boolean {
     return Object.hasOwn(this.#deps.ensembles, ensemble);
+  }
+
+  #featureChecks(): Pick<PeerSetOptions, "uses" | "lacks"> {
+    const versionsOf = (ensemble: EnsembleName): MemberVersions => {
+      const announced = this.#identity.versions();
+      const members = this.#peers.get(ensemble)?.context.fact.views.flat().map(nodeOf) ?? [];
+      return members.map((node) => (node === this.name ? this.#versions : announced.get(node)));
+    };
+    return {
+      uses: (ensemble, feature) =>
+        this.#isFixed(ensemble)
+          ? fixedMembersUse(feature, () => versionsOf(ensemble))
+          : this.#manager?.uses(feature) === true,
+      lacks: (ensemble, feature) => this.#isFixed(ensemble) && fixedMembersLack(feature, versionsOf(ensemble)),
+    };
   }
 
   #placements(): readonly PeerPlacement[] {

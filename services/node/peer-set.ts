@@ -22,6 +22,7 @@ import { ByteBudget } from "../runtime/byte-budget.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import { leaderLog } from "../consensus/leader-log.ts";
+import type { TimeSkips } from "../features/expiry/time-skips.ts";
 import { nodeFeatures } from "./features.ts";
 import { ElectionQueue, maxElections } from "../consensus/election-queue.ts";
 import { PeerHost, type PeerHostOptions } from "../consensus/peer-host.ts";
@@ -43,6 +44,9 @@ export interface PeerSetOptions {
   maxFrameBytes(): number;
   /** Whether all members of the ensemble support this protocol feature. */
   uses(ensemble: EnsembleName, feature: string): boolean;
+  /** Whether a member of the ensemble has announced a release without this feature. */
+  lacks(ensemble: EnsembleName, feature: string): boolean;
+  readonly timeSkips?: TimeSkips | undefined;
   settings(): Settings;
   /** Whether the node is under heavy load from clients. See `Quota.isBusy`. */
   isBusy(): boolean;
@@ -81,7 +85,7 @@ export class PeerSet {
   constructor(options: PeerSetOptions) {
     this.#elections = new ElectionQueue(options.clock, options.random);
     this.#budget = new ByteBudget(options.clock, () => inFlightLimit(options.fullNodes.space));
-    this.#createFeatures = nodeFeatures(options.clock, options.tracer);
+    this.#createFeatures = nodeFeatures(options.clock, options.tracer, options.timeSkips);
     this.#options = options;
   }
 
@@ -266,6 +270,7 @@ export class PeerSet {
       firstReq: 1 + random.below(2 ** 5) * reqsPerPeer + random.below(2 ** 40),
       seed: random.below(2 ** 32),
       uses: (feature) => this.#options.uses(ensemble, feature),
+      lacks: (feature) => this.#options.lacks(ensemble, feature),
       maxReplyBytes: () => Math.floor(maxFrameBytes() / 2),
       modifiers: ensemble === rootEnsemble ? rootModifiers : modifiers,
       settings: () => settingsFor(ensemble, settings()),

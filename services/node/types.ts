@@ -9,6 +9,7 @@ import type { VnodeStore } from "#machines/protocol/vnode-store";
 import type { EnsembleConfig, Modifier, QuorateNode } from "#machines/protocol/public-types";
 import type { PeerChange, PeerMembership } from "../cluster/manager/membership.ts";
 import type { MembersOutcome } from "../consensus/member-changes.ts";
+import type { TimeSkips } from "../features/expiry/time-skips.ts";
 import type { DiskSpace } from "../storage/space/disk-space.ts";
 
 export interface NodeDeps {
@@ -34,6 +35,8 @@ export interface NodeDeps {
   readonly releaseDirectory?: (() => Promise<void>) | undefined;
   /** True if `stop` is not to wait out the node's leases, because its store is in memory. The next start waits instead (PROTOCOL R11). */
   readonly stopsAtOnce?: boolean;
+  /** Lets a test move the time of TTLs forward. */
+  readonly timeSkips?: TimeSkips;
   readonly log: Log;
   /** The frame versions and features that this node supports. Only a test of an older version passes fewer than all. */
   readonly versions?: Versions;

@@ -1,7 +1,10 @@
 /** What a release has stored opens, whole, in this version. Source: docs/UPGRADING.md. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import type { QuorateClient } from "#machines/protocol/public-types";
+import { Expiries } from "#services/features/expiry/expiries";
+import { eventually } from "#test/support/cluster";
 import { fingerprint } from "#test/support/fingerprint";
 import { contents, copyOf, factsOf, fixtures, offline, scratch, startOn } from "./fixtures.ts";
 
@@ -86,6 +89,28 @@ it.each([
   const { tokens } = factsOf(release);
   expect(held.map((one, at) => (one?.fencingToken ?? 0n) > BigInt(tokens[at] as string))).toEqual([true, true, true]);
   for (const one of held) await one?.release();
+});
+
+it.each(["format-3", "format-5"])("a TTL of %s counts down through a restart, and in a dump", async (release) => {
+  const dir = copyOf(release);
+  const leftOn = async (client: QuorateClient) => (await client.ensemble("main").get("expires"))?.expiresInMs ?? NaN;
+  const first = await startOn(dir);
+  const atFirst = await leftOn(first.client);
+  // The leader rewrites the entry in the background, which changes the header of the value but nothing that a client can see.
+  const stamped = vi.spyOn(Expiries.prototype, "written");
+  await first.client.admin.finalize();
+  await eventually("the entry has its stamp", () => stamped.mock.calls.some(([key]) => key === "expires"));
+  stamped.mockRestore();
+  await eventually("a second has passed", async () => (await leftOn(first.client)) < atFirst - 1000);
+  await first.stop();
+  const file = join(scratch(), "dump");
+  expect(await offline("dump", dir, "--out", file)).toMatchObject({ code: 0 });
+  const line =
+    readFileSync(file, "utf8")
+      .split("\n")
+      .find((text) => text.includes('"expires"')) ?? "";
+  expect(JSON.parse(line).ttlMs).toBeLessThan(ttlMs - 900);
+  expect(await leftOn((await startOn(dir)).client)).toBeLessThan(atFirst - 900);
 });
 
 it("a node of format-5 that was killed has its access rules, the size of its semaphore, and its fencing tokens", async () => {

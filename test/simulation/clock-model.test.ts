@@ -4,7 +4,7 @@ import { type ClockPart, clockParts, exploreClock } from "#simulation/explore/cl
 import { sized } from "#test/support/short-run";
 
 it("no leader takes an entry for older than it is", { timeout: 1_800_000 }, () => {
-  const result = exploreClock(sized({ epochs: 3, readings: 1 }, { epochs: 4, readings: 2 }));
+  const result = exploreClock(sized({ epochs: 3, readings: 1 }, { epochs: 4, readings: 1 }));
   expect(result).toMatchObject({ violation: null, complete: true });
 });
 

@@ -89,6 +89,7 @@ export class KvLeader {
   readonly #lost = new Set<string>();
   /** Whether the features refused the last request, because the work of an earlier epoch was not finished. */
   #hasRefused = false;
+  #hasServed = false;
   #seq = 0;
   /** The size of this leader's writes that are waiting for a quorum. These bytes count against the node's replication budget. */
   #replicatingBytes = 0;
@@ -162,6 +163,7 @@ export class KvLeader {
       },
       submit: (request, respond) => this.#submitInternal(request, respond),
       hold: (key, deadline, hold) => this.#hold(key, deadline, hold),
+      hasLease: () => this.#ports.lease.isValid(),
       writer: {
         reserve: (key, value, version) => this.#reserve(key, value, version),
         replicate: (object, done) => this.#replicateHeld(object, done),
@@ -182,7 +184,7 @@ export class KvLeader {
     return this.#rounds.reply(from, req, epoch, body);
   }
 
-  /** Called after each step of the chart: the views may have changed, and more members may have accepted them. */
+  /** Called after each step of the chart: the views may have changed, more members may have accepted them, and the sync may have ended. */
   changeViews(views: Views): void {
     if (views !== this.#views) {
       this.#views = views;
@@ -190,6 +192,9 @@ export class KvLeader {
       this.#rounds.changeViews(views);
     }
     this.#rounds.sendWithheld();
+    if (this.#hasServed || !this.#ports.chart.isServing()) return;
+    this.#hasServed = true;
+    this.#features.expiry.start();
   }
 
   get isDraining(): boolean {
@@ -204,6 +209,7 @@ export class KvLeader {
     this.#reaper.stop();
     for (const operation of this.#queues.takeWaiting()) operation.respond(steppedDown);
     this.#ports.budget.cancel(this);
+    if (this.#hasServed) this.#features.expiry.handOver();
     this.#drain.begin(drained);
   }
 
@@ -469,12 +475,12 @@ export class KvLeader {
     const need = value === null || request.id === 0 ? undefined : decision === undefined ? "grows" : decision.space;
     const shortage = need && this.#ports.admit?.(this.#views, need, diskBytesOf(request.key, value));
     if (shortage) return finish(shortage);
-    const object = this.#newObject(request.key, value, decision?.version);
-    expiry.written(request.key, value);
+    const object = this.#newObject(request.key, expiry.stamp(value), decision?.version);
+    expiry.written(request.key, object.value);
     return this.#replicate(object, deadline, "write", (end) => {
       if (end === "damaged") return finish(treeDamaged);
       if (end === "unknown") return finish(inDoubt);
-      expiry.written(request.key, value);
+      expiry.written(request.key, object.value);
       return finish(isSettle ? readResult(object) : { code: "ok", value: null, version: object.version, message: "" });
     });
   }
@@ -486,7 +492,7 @@ export class KvLeader {
   }
 
   #reserve(key: string, value: Uint8Array | null, version?: string): StoredObject {
-    const object = this.#newObject(key, value, version);
+    const object = this.#newObject(key, version === undefined ? this.#features.expiry.stamp(value) : value, version);
     this.#unsettled.set(key, object.ballot.seq);
     return object;
   }

@@ -2,23 +2,22 @@
  * Expiring entries. Only the leader measures their lifetime, with its monotonic clock. It replicates a tombstone for an expired entry like any other
  * delete, so a client sees the key as absent only after a quorum has that tombstone (decision 0020).
  *
- * A new leader does not know when entries were written, so it gives each one its full lifetime from the start of its epoch.
+ * Each entry has a _stamp_, the reading of the ensemble's expiry clock at its write, from which a later leader computes its deadline. An entry
+ * without a stamp counts from the start of the leader's term.
  */
 import { expiryIn, isExpiring, valueIn, withExpiry } from "#machines/protocol/expiry";
 import type { StoredObject } from "#machines/protocol/object";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
+import type { TimerHandle } from "#machines/protocol/ports";
 import type { PeerObjects } from "../../consensus/objects.ts";
 import type { Decision, ExpiryPolicy, LeaderContext } from "../../consensus/feature-interfaces.ts";
 import type { Operation } from "../../consensus/leader/operation.ts";
 import { invalidArgument, refused, type Result, unavailable } from "../../consensus/leader/results.ts";
+import { Backfill } from "./backfill.ts";
+import { ExpiryClock, type ExpiryClockPorts } from "./expiry-clock.ts";
 
-export interface ExpiryPorts {
-  readonly clock: Clock;
+export interface ExpiryPorts extends ExpiryClockPorts {
   readonly objects: PeerObjects;
-  settings(): Settings;
-  /** Whether the leader has synced with a quorum. */
-  isServing(): boolean;
+  readonly leader: Pick<LeaderContext, "submit" | "hasLease" | "hold" | "writer" | "admit">;
   /** Whether a session is still valid. @param ttlMs the lifetime to assume if this leader has seen no renewal of the session. */
   isSessionAlive(name: string, ttlMs: number): boolean;
   /**
@@ -26,11 +25,7 @@ export interface ExpiryPorts {
    * newer version than such a commit's write, and that write would be lost.
    */
   isPaused?(): boolean;
-  readonly submit: LeaderContext["submit"];
 }
-
-/** The presence of this key marks an ensemble that may hold expiring entries. Only then does a new leader scan for them. */
-export const markerKey = "\u0000expiring";
 
 const stepMs = 100;
 /** The most deletions that run at a time, so that clients' requests are served between them. */
@@ -38,22 +33,31 @@ const maxAtOnce = 128;
 /** The number of entries that a new leader's scan reads between two pauses. */
 const readAtOnce = 100;
 const readPauseMs = 10;
+/** A crash can leave a stamp this far ahead of the clock, or 1 % of its TTL. A stamp that is further ahead belongs to a clock that was lost. */
+const maxAheadMs = 1000;
+const notBegun = unavailable("the write was not begun; ask again");
 
 /** The conditions under which an entry expires. */
 interface ExpiryTime {
-  /** The deadline on the leader's clock, or null if the entry expires only with its session. */
+  /** The deadline in the time of `ExpiryClock.now`, or null if the entry expires only with its session. */
   readonly atMs: number | null;
+  /** The binary logarithm of the TTL, rounded down. */
+  readonly magnitude: number;
+  readonly needsStamp: boolean;
   readonly session: string;
   readonly sessionTtlMs: number;
 }
 
 export class Expiries implements ExpiryPolicy {
   readonly #ports: ExpiryPorts;
-  readonly #sinceMs: number;
+  readonly #time: ExpiryClock;
+  readonly #backfill: Backfill;
   readonly #entries = new Map<string, ExpiryTime>();
   /** Two indexes of the expiring keys: by the `stepMs` interval in which their deadline falls, and by their session. */
   readonly #bySteps = new Map<number, Set<string>>();
   readonly #bySession = new Map<string, Set<string>>();
+  /** The number of entries with a TTL, by `ExpiryTime.magnitude`. */
+  readonly #magnitudes = new Map<number, number>();
   /**
    * The sets of expired keys that are being deleted, each with an iterator at its next key. Deletion is spread over several turns, so that it does
    * not block requests.
@@ -62,71 +66,84 @@ export class Expiries implements ExpiryPolicy {
   readonly #deleting = new Set<string>();
   /** Expired keys whose deletion has failed. The next timer step tries them again. */
   #retries = new Set<string>();
-  #nextStep: number;
+  #nextStep = Infinity;
   #timer: TimerHandle | null = null;
   #isWorkDue = false;
-  #hasMarker = false;
+  /** Whether `#entries` lacks no entry of an earlier epoch. */
+  #isScanned = false;
   #isClosed = false;
 
   constructor(ports: ExpiryPorts) {
     this.#ports = ports;
-    this.#sinceMs = ports.clock.now();
-    this.#nextStep = stepOf(this.#sinceMs);
+    this.#time = new ExpiryClock(ports);
+    this.#backfill = new Backfill({ ...ports, stamped: (object) => this.#withMissingStamp(object) });
   }
 
-  /** Scans for the expiring entries of earlier epochs, as soon as this leader has synced with a quorum. */
+  /** Reads the clock, and scans for the expiring entries of earlier epochs. */
   start(): void {
-    const { clock, objects, isServing } = this.#ports;
-    if (this.#isClosed) return;
-    if (!isServing()) return void clock.setTimer(() => this.start(), stepMs);
-    if (objects.read(markerKey).kind === "absent") return;
-    this.#hasMarker = true;
-    this.#scan(null);
+    this.#time.start(() => {
+      this.#isScanned = !this.#time.isKeyStored;
+      if (this.#isScanned) return;
+      this.#schedule();
+      this.#scan(null);
+    });
+  }
+
+  handOver(): void {
+    if (this.#shortestTtlMs() < Infinity) this.#time.flush();
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#time.close();
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
+  }
+
+  /** Deletes the entries that are due without waiting for the timer. @returns whether none is left, and all others have their stamp. */
+  catchUp(): boolean {
+    const nowMs = this.#time.now();
+    const due = new Set([...this.#entries].flatMap(([key, { atMs }]) => (atMs !== null && atMs <= nowMs ? key : [])));
+    if (this.#overdue.size === 0) this.#markOverdue(due);
+    this.#ports.clock.defer(() => this.#work());
+    return this.#isScanned && due.size === 0 && this.#deleting.size === 0 && this.#backfill.keys.size === 0;
   }
 
   /** Whether the entry has expired. The leader must then delete it before it reports the key as absent. */
   isExpired({ key, value }: StoredObject): boolean {
     if (!isExpiring(value) || this.#ports.isPaused?.() === true) return false;
-    const due = this.#entries.get(key) ?? this.#dueOf(value, this.#sinceMs);
-    return this.#hasEnded(due);
+    return this.#hasEnded(this.#entries.get(key) ?? this.#dueOf(value, this.#time.inheritedMs));
   }
 
   #hasEnded(due: ExpiryTime | null): boolean {
     if (due === null) return false;
-    return (due.atMs !== null && this.#ports.clock.now() >= due.atMs) || !this.#isSessionAlive(due);
+    return (due.atMs !== null && this.#time.now() >= due.atMs) || !this.#isSessionAlive(due);
   }
 
-  /**
-   * Writes the marker key before the ensemble's first expiring entry, so that later leaders know that they have to scan.
-   * @returns true if the write has to wait. `then` is called later, with null or with a refusal.
-   */
   delaysWrite(value: Uint8Array | null, then: (failed: Result | null) => void): boolean {
-    if (this.#hasMarker || !isExpiring(value)) return false;
-    this.#ports.submit({ key: markerKey, op: "put", value: new Uint8Array() }, (result) => {
-      this.#hasMarker ||= result.code === "ok";
-      then(result.code === "ok" ? null : unavailable("the write was not begun; ask again"));
-    });
-    return true;
+    if (!isExpiring(value) || this.#time.isConfirmed) return false;
+    return this.#time.delaysWrite(expiryIn(value)?.ttlMs !== 0, (mayWrite) => then(mayWrite ? null : notBegun));
   }
 
-  /** Starts the lifetime of the key's value. It is called when a write begins, and again when that write has a quorum. */
+  stamp(value: Uint8Array | null): Uint8Array | null {
+    const expiry = expiryIn(value);
+    if (expiry === null || value === null) return value;
+    // Without a lease, a later leader may already have advanced the clock beyond this one's reading (PROTOCOL R27).
+    const stamp = expiry.ttlMs > 0 && this.#ports.leader.hasLease() ? this.#time.stampOf(this.#time.now()) : undefined;
+    return stamp === expiry.stamp && expiry.session === "" ? value : withExpiry({ ...expiry, stamp }, valueIn(value));
+  }
+
   written(key: string, value: Uint8Array | null): void {
     if (this.#entries.size === 0 && !isExpiring(value)) return;
-    this.#set(key, this.#dueOf(value, this.#ports.clock.now()));
+    this.#set(key, this.#dueOf(value, this.#time.now()));
   }
 
   /** Returns the value as a client receives it: with the remaining lifetime, and a flag if it belongs to a session, so that backups can omit it. */
   visibleValue({ key, value }: Pick<StoredObject, "key" | "value">): Uint8Array | null {
     if (!isExpiring(value)) return value;
-    const due = this.#entries.get(key) ?? this.#dueOf(value, this.#sinceMs);
+    const due = this.#entries.get(key) ?? this.#dueOf(value, this.#time.inheritedMs);
     if (due === null) return valueIn(value);
     const { atMs, session } = due;
-    const ttlMs = atMs === null ? 0 : Math.max(1, Math.round(atMs - this.#ports.clock.now()));
+    const ttlMs = atMs === null ? 0 : Math.max(1, Math.round(atMs - this.#time.now()));
     // A client that knows a session's name can end it, so readers learn only that the entry has a session.
     return withExpiry({ ttlMs, session: session && "hidden", sessionTtlMs: 0 }, valueIn(value));
   }
@@ -140,38 +157,73 @@ export class Expiries implements ExpiryPolicy {
     return session === "" || this.#ports.isSessionAlive(session, sessionTtlMs);
   }
 
-  #dueOf(value: Uint8Array | null, fromMs: number): ExpiryTime | null {
+  /** @param latestMs the latest time at which the value can have been written. */
+  #dueOf(value: Uint8Array | null, latestMs: number): ExpiryTime | null {
     const expiry = expiryIn(value);
     if (expiry === null) return null;
-    const { ttlMs, session, sessionTtlMs } = expiry;
-    // The lifetime is extended by the allowed drift, so that a fast clock on the leader expires nothing early.
-    const atMs = ttlMs === 0 ? null : fromMs + ttlMs * (1 + this.#ports.settings().clockDrift);
-    return { atMs, session, sessionTtlMs };
+    const { ttlMs, session, sessionTtlMs, stamp } = expiry;
+    if (ttlMs === 0) return { atMs: null, magnitude: 0, needsStamp: false, session, sessionTtlMs };
+    const stampedMs = this.#time.timeOf(stamp);
+    const atMs = Math.min(stampedMs, latestMs) + ttlMs * this.#time.stretch;
+    // The stamp of a session's entry is part of its `ttlMs`, so the remaining time stands in for the TTL.
+    const magnitude = Math.floor(Math.log2(session === "" ? ttlMs : Math.max(1, atMs - latestMs)));
+    const needsStamp = stampedMs - latestMs > Math.max(maxAheadMs, ttlMs / 100);
+    return { atMs, magnitude, needsStamp, session, sessionTtlMs };
+  }
+
+  /**
+   * Returns a settled object's value with the stamp that gives it its present deadline, or null while the clock is not in use. This needs no lease,
+   * because the quorum that settled the object had promised no later leader when the object was written.
+   */
+  #withMissingStamp({ key, value }: StoredObject): Uint8Array | null {
+    const [expiry, atMs = null] = [expiryIn(value), this.#entries.get(key)?.atMs];
+    if (expiry === null || value === null || atMs === null) return null;
+    const stamp = this.#time.stampOf(atMs - expiry.ttlMs * this.#time.stretch);
+    return stamp === undefined ? null : withExpiry({ ...expiry, stamp: Math.max(0, stamp) }, valueIn(value));
+  }
+
+  /** Returns a lower bound of all TTLs, which is 0 until the scan has ended. */
+  #shortestTtlMs(): number {
+    return this.#isScanned ? 2 ** Math.min(...this.#magnitudes.keys()) : 0;
   }
 
   #set(key: string, due: ExpiryTime | null): void {
     const before = this.#entries.get(key);
     if (before !== undefined) {
       this.#entries.delete(key);
-      if (before.atMs !== null) remove(this.#bySteps, stepOf(before.atMs), key);
+      if (before.atMs !== null) {
+        remove(this.#bySteps, stepOf(before.atMs), key);
+        count(this.#magnitudes, before.magnitude, -1);
+      }
       remove(this.#bySession, before.session, key);
+      if (before.needsStamp) this.#backfill.keys.delete(key);
     }
     if (due === null) return;
     this.#entries.set(key, due);
-    if (due.atMs !== null) add(this.#bySteps, stepOf(due.atMs), key);
-    // A new leader's scan can find an entry whose deadline is in an interval that the timer has already processed, so queue it as a retry.
-    if (due.atMs !== null && stepOf(due.atMs) < this.#nextStep) this.#retries.add(key);
+    this.#schedule();
     if (due.session !== "") add(this.#bySession, due.session, key);
-    if (this.#timer === null && !this.#isClosed) {
-      this.#nextStep = Math.min(this.#nextStep, stepOf(this.#ports.clock.now()));
-      this.#timer = this.#ports.clock.setTimer(() => this.#step(), stepMs);
-    }
+    if (due.atMs === null) return;
+    add(this.#bySteps, stepOf(due.atMs), key);
+    count(this.#magnitudes, due.magnitude, 1);
+    if (due.needsStamp) this.#backfill.keys.add(key);
+    // A new leader's scan can find an entry whose deadline is in an interval that the timer has already processed, so queue it as a retry.
+    if (stepOf(due.atMs) < this.#nextStep) this.#retries.add(key);
+  }
+
+  #schedule(): void {
+    if (this.#timer !== null || this.#isClosed) return;
+    this.#nextStep = Math.min(this.#nextStep, stepOf(this.#time.now()));
+    this.#timer = this.#ports.clock.setTimer(() => this.#step(), stepMs);
   }
 
   #step(): void {
-    const { clock } = this.#ports;
-    this.#timer = this.#entries.size === 0 ? null : clock.setTimer(() => this.#step(), stepMs);
-    const step = stepOf(clock.now());
+    this.#timer = null;
+    if (this.#entries.size > 0 || !this.#isScanned) this.#schedule();
+    const shortestTtlMs = this.#shortestTtlMs();
+    if (shortestTtlMs < Infinity) this.#time.keep(shortestTtlMs);
+    if (!this.#time.isConfirmed && this.#backfill.keys.size > 0) this.#time.flush();
+    else if (this.#ports.isPaused?.() !== true) this.#backfill.work();
+    const step = stepOf(this.#time.now());
     // After a long pause, iterating over the intervals that have keys is cheaper than iterating over all elapsed intervals.
     if (step - this.#nextStep > this.#bySteps.size) {
       for (const [of, keys] of this.#bySteps) if (of < step) this.#markOverdue(keys);
@@ -208,7 +260,7 @@ export class Expiries implements ExpiryPolicy {
   #delete(key: string): void {
     if (this.#deleting.has(key)) return;
     this.#deleting.add(key);
-    this.#ports.submit({ key }, () => {
+    this.#ports.leader.submit({ key }, () => {
       this.#deleting.delete(key);
       if (this.#hasEnded(this.#entries.get(key) ?? null)) this.#retries.add(key);
       if (this.#overdue.size === 0 || this.#isWorkDue) return;
@@ -223,17 +275,18 @@ export class Expiries implements ExpiryPolicy {
     objects.leaves(after, readAtOnce).then(
       (leaves) => {
         const last = leaves.at(-1);
+        this.#isScanned = last === undefined;
         if (this.#isClosed || last === undefined) return;
         for (const { key } of leaves) {
           if (this.#entries.has(key)) continue;
           const read = objects.read(key);
           if (read.kind === "found" && isExpiring(read.object.value))
-            this.#set(key, this.#dueOf(read.object.value, this.#sinceMs));
+            this.#set(key, this.#dueOf(read.object.value, this.#time.inheritedMs));
         }
         clock.setTimer(() => this.#scan(last.key), readPauseMs);
       },
       // If the tree is damaged, the scan just stops. The next read of an affected key detects the damage and starts the repair.
-      () => undefined,
+      () => void (this.#isScanned = true),
     );
   }
 }
@@ -251,6 +304,12 @@ export function decideTouch({ request }: Operation, object: StoredObject | null)
 
 function stepOf(ms: number): number {
   return Math.floor(ms / stepMs);
+}
+
+function count(counts: Map<number, number>, of: number, by: number): void {
+  const sum = (counts.get(of) ?? 0) + by;
+  if (sum === 0) counts.delete(of);
+  else counts.set(of, sum);
 }
 
 function add<K>(sets: Map<K, Set<string>>, of: K, key: string): void {

@@ -32,6 +32,8 @@ export interface CounterPorts {
   readonly clock: Clock;
   readonly leader: Pick<LeaderContext, "submit" | "repairKey">;
   read(key: string): ReadResult;
+  /** The wall clock, and the time that a test has skipped. */
+  wallMs(): number;
   /** Whether every possible leader looks for receipts. */
   mayWriteReceipts(): boolean;
 }
@@ -59,7 +61,7 @@ export class Counters {
 
   /** @param value the counter's settled record. */
   add(key: string, value: Uint8Array | null, { by, once }: LockCommand & { do: "add" }): Sum {
-    const wallMs = this.#ports.clock.wall();
+    const wallMs = this.#ports.wallMs();
     const isRecent = ([, , atMs]: Addition): boolean => wallMs - atMs < rememberedMs;
     const before = value === null ? { count: 0, once: [] } : (fromJsonBytes(value) as Counted);
     const recent = before.once.filter(isRecent);

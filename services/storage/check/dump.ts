@@ -3,7 +3,7 @@ import { QuorateError } from "#machines/protocol/errors";
 import { ensemblesIn, type Members, membersIn, rootEnsemble } from "#machines/protocol/cluster-state";
 import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#machines/protocol/commit";
 import { ensembleNameOf } from "#machines/protocol/ensemble-id";
-import { expiryIn, valueIn } from "#machines/protocol/expiry";
+import { decodeReading, expiryClockKey, expiryIn, valueIn } from "#machines/protocol/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
 import { fromJsonBytes, isLockKey, kindOfLock, nameOfLock } from "#machines/protocol/lock";
 import { isDeletedEnsemble, isRemovedMember, parseLabel, storedKnowledge } from "#machines/protocol/obsolete-copy";
@@ -140,7 +140,7 @@ async function* readAll(
 /**
  * Yields the data of one ensemble. The node may have stopped after it stored a transaction's commit record, but before it stored the keys that the
  * record lists. So the record's writes are applied here, as the next leader would apply them (decision 0028). One pass is enough, because the commit
- * record's key sorts before all users' keys.
+ * record's key sorts before all users' keys, as that of the expiry clock does.
  */
 async function* readEnsemble(
   ensemble: string,
@@ -148,6 +148,7 @@ async function* readEnsemble(
   isPreviousFormat: boolean,
 ): AsyncGenerator<DumpItem> {
   const recorded = new Map<string, RecordedWrite>();
+  let reading = 0;
   for await (const [stored, objectKey, record] of flatten(contents.records.scan(ensemble))) {
     const found = decodeVerified(stored, objectKey, record, contents.readValue);
     if (!found.ok) {
@@ -162,19 +163,24 @@ async function* readEnsemble(
     const { value } =
       write !== undefined && compareVersions(write.version, found.value.version) > 0 ? write : found.value;
     if (key === commitRecordKey) for (const one of decodeCommitRecord(value) ?? []) recorded.set(one.key, one);
-    else if (value !== null) yield* userDataIn(key, value);
+    else if (key === expiryClockKey) reading = decodeReading(value) ?? 0;
+    else if (value !== null) yield* userDataIn(key, value, reading);
   }
-  for (const { key, value } of recorded.values()) if (value !== null) yield* userDataIn(key, value);
+  for (const { key, value } of recorded.values()) if (value !== null) yield* userDataIn(key, value, reading);
 }
 
 /**
  * Yields the user data of one object. Locks and session-bound entries are skipped, because their sessions have ended.
+ * @param reading the stored reading of the expiry clock.
  */
-function* userDataIn(key: string, value: Uint8Array): Generator<DumpItem> {
+function* userDataIn(key: string, value: Uint8Array, reading: number): Generator<DumpItem> {
   const expiry = expiryIn(value);
   if (!isLockKey(key)) {
     if (expiry === null) yield { key: userKeyOf(key), value };
-    else if (expiry.session === "") yield { key: userKeyOf(key), value: valueIn(value), ttlMs: expiry.ttlMs };
+    else if (expiry.session === "") {
+      const ageMs = Math.max(0, reading - (expiry.stamp ?? reading));
+      yield { key: userKeyOf(key), value: valueIn(value), ttlMs: Math.max(1, expiry.ttlMs - ageMs) };
+    }
   } else if (kindOfLock(key) === "counter")
     yield { counter: nameOfLock(key), count: (fromJsonBytes(value) as { readonly count: number }).count };
 }

@@ -7,8 +7,7 @@ import { firstSeeds, isOf, scripted, type ScriptedRun } from "../script.ts";
 
 type LockSessions = typeof import("#services/features/locks/lock-sessions");
 type LockOperations = typeof import("#services/features/locks/lock-operations");
-type Expiries = typeof import("#services/features/expiry/expiries");
-type ExpiryPorts = import("#services/features/expiry/expiries").ExpiryPorts;
+type ExpiryClocks = typeof import("#services/features/expiry/expiry-clock");
 type Features = typeof import("#services/node/request-validation");
 type KeyIndex = typeof import("#services/features/lists/key-index");
 type RecentWrites = typeof import("#services/features/watches/recent-writes");
@@ -213,20 +212,11 @@ export const t1: Plant = {
   name: "T1",
   what: "a new leader treats entries that it has not seen yet as expired",
   variant: [
-    replace<Expiries>("#services/features/expiry/expiries", (original, ran) => ({
-      Expiries: class extends original.Expiries {
-        constructor(ports: ExpiryPorts) {
-          const { clock } = ports;
-          let isFirst = true;
-          const now = (): number => {
-            if (!isFirst) return clock.now();
-            isFirst = false;
-            ran();
-            return clock.now() - 60_000;
-          };
-          const defer = clock.defer.bind(clock);
-          const [setTimer, clearTimer] = [clock.setTimer.bind(clock), clock.clearTimer.bind(clock)];
-          super({ ...ports, clock: { now, defer, setTimer, clearTimer, wall: () => clock.wall() } });
+    replace<ExpiryClocks>("#services/features/expiry/expiry-clock", (original, ran) => ({
+      ExpiryClock: class extends original.ExpiryClock {
+        override get inheritedMs(): number {
+          ran();
+          return super.inheritedMs - 60_000;
         }
       },
     })),

@@ -24,16 +24,16 @@ describe("an entry with a time", () => {
     expect(await ended(cluster, b.create("k", "new"))).toMatchObject({ value: "new" });
   });
 
-  it("does not end early when the leader changes: its time begins anew (T1)", async () => {
+  it("does not end early, or a second late, when the leader crashes (T1, T4)", async () => {
     const cluster = await serving();
     const { store } = clientOf(cluster, "a");
     await ended(cluster, store.put("k", "v", { ttlMs: 10_000 }));
-    await cluster.clock.advance(9000);
+    await cluster.clock.advance(7000);
     cluster.kill((await cluster.serving()).name);
     await cluster.serving();
-    await cluster.clock.advance(5000);
+    await cluster.clock.advance(2900);
     expect(await ended(cluster, store.get("k"))).toMatchObject({ value: "v" });
-    await cluster.clock.advance(6000);
+    await cluster.clock.advance(1200);
     expect(await ended(cluster, store.get("k"))).toBeUndefined();
   });
 

@@ -1,9 +1,8 @@
 /** What a leader knows of entries that expire. */
 import { expect, it, vi } from "vitest";
-import { withExpiry } from "#machines/protocol/expiry";
+import { expiryClockKey, withExpiry } from "#machines/protocol/expiry";
 import type { StoredObject } from "#machines/protocol/object";
-import { makeSettings } from "#machines/protocol/settings";
-import { Expiries, markerKey } from "#services/features/expiry/expiries";
+import { Expiries, type ExpiryPorts } from "#services/features/expiry/expiries";
 import type { PeerObjects } from "#services/consensus/objects";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { objectOf } from "../core/fakes.ts";
@@ -14,42 +13,46 @@ const value = withExpiry({ ttlMs: 3000, session: "", sessionTtlMs: 0 }, Uint8Arr
 function newLeader(next: Uint8Array | null = null) {
   const clock = new VirtualClock();
   const stored = new Map<string, StoredObject>();
+  let scanned = Promise.resolve();
   const objects = {
     read: (key: string) => {
       const object = stored.get(key);
       return object === undefined ? { kind: "absent" } : { kind: "found", object };
     },
-    leaves: async (after: string | null) => (after === null ? [...stored.values()] : []),
+    leaves: (after: string | null) => scanned.then(() => (after === null ? [...stored.values()] : [])),
   } as unknown as PeerObjects;
   const looked: string[] = [];
-  let isSettled = false;
   const expiries = new Expiries({
     clock,
     objects,
-    settings: () => makeSettings({}),
-    isServing: () => isSettled,
+    clockDrift: 0.01,
+    isSupported: () => false,
+    hasOlderMember: () => false,
+    skippedMs: () => 0,
     isSessionAlive: () => true,
-    submit: ({ key }, respond) => {
-      looked.push(key);
-      expiries.written(key, next);
-      respond({ code: "absent", value: null, version: "", message: "" });
-    },
+    leader: {
+      submit: ({ key }, respond) => {
+        looked.push(key);
+        expiries.written(key, next);
+        respond({ code: "absent", value: null, version: "", message: "" });
+      },
+    } as ExpiryPorts["leader"],
   });
-  expiries.start();
-  const find = (): void => {
-    for (const key of [markerKey, "kept"]) stored.set(key, objectOf(key, 1, 1));
+  const find = (scanMs = 0): void => {
+    if (scanMs > 0) scanned = new Promise((resolve) => void clock.setTimer(resolve, scanMs));
+    for (const key of [expiryClockKey, "kept"]) stored.set(key, objectOf(key, 1, 1));
     stored.set("k", { ...objectOf("k", 1, 2), value });
-    isSettled = true;
+    expiries.start();
   };
   return { clock, expiries, looked, find };
 }
 
 it("an entry that a new leader finds after its time is deleted without a read", async () => {
   const { clock, expiries, looked, find } = newLeader();
+  find(4000);
   await clock.advance(3000);
   expiries.written("later", value);
   await clock.advance(1000);
-  find();
   await clock.advance(500);
   expect(looked).toEqual(["k"]);
 });
@@ -68,7 +71,7 @@ it("a leader that has to copy others first looks for expiring entries afterwards
   const { clock, expiries, looked, find } = newLeader();
   await clock.advance(1000);
   find();
-  await clock.advance(1500);
+  await clock.advance(2500);
   expect(looked).toEqual([]);
   await clock.advance(1000);
   expect(looked).toEqual(["k"]);

@@ -1,0 +1,18 @@
+/**
+ * The optional features of ensembles with fixed members. No cluster state lists their enabled features (decision 0022), so they go by the versions
+ * that their members have announced.
+ */
+import { expiryClockFeature, type Versions } from "#machines/protocol/features";
+
+/** The versions of each member, or undefined for one that has not announced itself since this node started. */
+export type MemberVersions = readonly (Versions | undefined)[];
+
+/** Reap floors need no announcement, because each member reports its floor before a tombstone is reaped. */
+export function fixedMembersUse(feature: string, members: () => MemberVersions): boolean {
+  if (feature !== expiryClockFeature) return feature === "reap-floor";
+  return members().every((versions) => versions?.features.includes(feature) === true);
+}
+
+export function fixedMembersLack(feature: string, members: MemberVersions): boolean {
+  return members.some((versions) => versions?.features.includes(feature) === false);
+}
