@@ -9,7 +9,8 @@ COPY --from=build /package /package
 RUN npm install --global --omit=dev /package/*.tgz && rm -r /package \
   && mkdir /data && chown node:node /data
 USER node
-VOLUME /data
+# Commands such as backup and restore write to /tmp, which this keeps writable under --read-only.
+VOLUME /data /tmp
 ENV QUORATE_DATA=/data QUORATE_METRICS=0.0.0.0:9464
 EXPOSE 9464
 # It is process 1 itself, so that it gets the signal to stop.

@@ -91,6 +91,11 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
+            # Commands that run in the pod, such as backup, restore and verify, keep temporary files here.
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        # It is on the machine's disk, because a file can be as large as an ensemble and must not count as the node's memory.
+        - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -45,6 +45,16 @@ it("Kubernetes starts all pods at once, and replaces one only by an eviction tha
   expect(parseServers(/name: NATS_URL\s+value: "([^"]+)"/.exec(manifest)?.[1]).urls).toHaveLength(3);
 });
 
+it("each deployment with a read-only root has a writable /tmp, which backup and restore need", () => {
+  const read = (file: string): string => readFileSync(join(folder, file), "utf8");
+  const [, volume] = /^ +- \{ name: (\w+), mountPath: \/tmp \}$/m.exec(read("kubernetes.yaml")) ?? [];
+  expect(read("kubernetes.yaml")).toMatch(
+    new RegExp(`^ {6}volumes:\\n(?: {8}.*\\n)* {8}- \\{ name: ${volume}, emptyDir: \\{\\} \\}$`, "m"),
+  );
+  expect(read("Dockerfile")).toMatch(/^VOLUME .*\/tmp\b/m);
+  expect(read("quorate.service")).toMatch(/^PrivateTmp=yes$/m);
+});
+
 it("the unit reads its configuration as a credential, so that the original can be private", () => {
   const unit = readFileSync(join(folder, "quorate.service"), "utf8");
   const [, name] = /^ExecStart=.* --config \$\{CREDENTIALS_DIRECTORY\}\/(\S+)$/m.exec(unit) ?? [];
