@@ -138,11 +138,28 @@ export interface HolderInfo {
   readonly value: string;
 }
 
+/** Who is behind a claim. */
+export interface Claimant {
+  /** The first characters of the session's id. The whole id would let a reader end the session. */
+  readonly session: string;
+  /** The client's machine and user. They are empty until this leader has seen a renewal of the session. */
+  readonly host: string;
+  readonly user: string;
+  readonly weight: number;
+  /** The wall-clock time of a holder's grant. Older versions do not store it. */
+  readonly grantedAtMs?: number;
+}
+
+/** A `holders` request with this text in place of a cursor asks for `LockHolders.claimants`. */
+export const withClaimants = "claimants";
+
 /** The current holders of a lock, and the number of waiting claims. */
 export interface LockHolders {
   readonly permits: number;
   readonly holders: readonly HolderInfo[];
   readonly waiting: number;
+  /** Who holds and who waits, in their order, as far as they fit into the response. It is sent on request only, and never by older nodes. */
+  readonly claimants?: { readonly holders: readonly Claimant[]; readonly waiters: readonly Claimant[] };
   /** An election's observer sends this cursor as the `version` of its next request. Older nodes send none. */
   readonly cursor?: string;
   /** The leaders since the request's cursor, oldest first. Null is a period without a leader. */

@@ -1,6 +1,7 @@
 /** The calls that only the command line uses. They are not part of the public interface, so they are kept under a symbol. */
 import { invariant } from "#machines/protocol/errors";
 import type { AdminClient, CallOptions, Selector } from "#machines/protocol/public-types";
+import type { ClaimedLock } from "../features/lists/client/claimed-locks.ts";
 import type { Occupancy } from "../features/lists/client/occupancy.ts";
 import type { SnapshotSink } from "../features/lists/client/snapshot.ts";
 
@@ -12,6 +13,8 @@ export interface BulkCalls {
   readSnapshot(begin: () => SnapshotSink, timeoutMs: number): Promise<number>;
   /** Looks for any entry, counter or held lock. @param ignored a key that does not count. */
   readOccupancy(ignored: string): Promise<Occupancy>;
+  /** Yields the locks, elections and semaphores that have a holder or a waiter: those with this name, or all. */
+  readClaimedLocks(name: string | undefined, options: CallOptions): AsyncIterable<ClaimedLock>;
   /** Like `EnsembleClient.clear`. @param onDeleted receives the number of entries in each deleted batch. */
   clear(selector: Selector, options: CallOptions | undefined, onDeleted: (count: number) => void): Promise<number>;
 }

@@ -3,6 +3,7 @@ import type { QuorateError } from "#machines/protocol/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";
 import type { CallOptions, EnsembleClient, Entry } from "#machines/protocol/public-types";
+import { readClaimedLocks } from "../features/lists/client/claimed-locks.ts";
 import { listingOf } from "../features/lists/client/list.ts";
 import { readOccupancy } from "../features/lists/client/occupancy.ts";
 import { mirrorOf } from "../features/watches/client/mirror.ts";
@@ -75,6 +76,7 @@ export function multiKeyCalls<T>(
     clear: (selector, options) => clear(selector, options, () => undefined),
     [bulkCallsKey]: {
       clear,
+      readClaimedLocks: (lock, options) => readClaimedLocks(ports.requests, name, lock, options),
       readOccupancy: (ignored) => readOccupancy(ports.requests, name, ignored, {}),
       readSnapshot: (begin, timeoutMs) => readSnapshot(name, ports, { timeoutMs, lateRestarts }, begin),
     },

@@ -14,7 +14,9 @@ import {
   nameOfLock,
   permitsMismatch,
   toJsonBytes,
+  withClaimants,
   type Claim,
+  type Claimant,
   type LockCommand,
   type LockHolders,
   type LockOutcome,
@@ -70,8 +72,13 @@ const maxWaiting = 100_000;
 const ticketsPerEpoch = 2 ** 21;
 /** The most holders of one lock or semaphore. They are stored as one value, which each grant and release writes again. */
 const maxHolders = 1500;
-/** An upper bound for the size of a holder in the record, without its session, its id and the value that it publishes. */
-const holderBytes = 140;
+/**
+ * An upper bound for the size of a holder in the record, without its session, its id and the value that it publishes. The largest takes 122 bytes.
+ * With a bound above 138, `maxHolders` would not fit.
+ */
+const holderBytes = 128;
+/** The most waiters of one lock that a response names. */
+const maxNamedWaiters = 1000;
 /** The most locks that are swept for expired holders in one timer step. */
 const maxSweeps = 128;
 
@@ -183,17 +190,34 @@ export class Locks {
   /**
    * Describes the holders and the queue of a lock.
    * @param cursor the cursor of an earlier response. The result then also lists the election's changes of holder since that response. With "", it
-   * lists none.
+   * lists none. With `withClaimants`, it names the holders and waiters instead.
    */
   holdersOf(key: string, value: Uint8Array | null, cursor = ""): LockHolders {
     const record = this.#read(key, value);
+    const isFirst = cursor === "" || cursor === withClaimants;
     return {
       permits: record.permits,
       holders: this.#liveHolders(record).map(publicHolder),
       waiting: this.#queues.get(key)?.length ?? 0,
       cursor: this.#elections.cursor,
-      missed: cursor === "" ? [] : this.#elections.since(key, cursor, this.#ports.maxBytes() / 2),
+      missed: isFirst ? [] : this.#elections.since(key, cursor, this.#ports.maxBytes() / 2),
+      ...(cursor === withClaimants && { claimants: this.#claimantsOf(key, record) }),
     };
+  }
+
+  /** Names the holders and the first waiters of a lock, as far as they fit into a response. */
+  #claimantsOf(key: string, record: LockRecord): NonNullable<LockHolders["claimants"]> {
+    let bytesLeft = this.#ports.maxBytes();
+    const named = (claims: readonly Pick<Holder, "session" | "weight" | "at">[]): Claimant[] =>
+      claims
+        .map(({ session, weight, at }): Claimant => {
+          const { host = "", user = "" } = this.#sessions.get(session) ?? {};
+          const grant = at === undefined ? {} : { grantedAtMs: at };
+          return { session: session.slice(0, reported.sessionLength), host, user, weight, ...grant };
+        })
+        .filter((claimant) => (bytesLeft -= toJsonBytes(claimant).length + 1) >= 0);
+    const holders = named(this.#liveHolders(record));
+    return { holders, waiters: named(this.#queues.get(key)?.slice(0, maxNamedWaiters) ?? []) };
   }
 
   /** Returns the write that removes expired holders, if there are any. Without it, the next leader would give their sessions a new lifetime. */

@@ -18,7 +18,7 @@ export interface Occupancy {
 
 const data: Range = { prefix: "", start: countersStart, end: "" };
 /** Of the keys that can have holders, those of elections sort first. */
-const locks: Range = { prefix: "", start: lockKey("election", ""), end: afterInternalKeys };
+export const lockRange: Range = { prefix: "", start: lockKey("election", ""), end: afterInternalKeys };
 
 /** @param ignored a stored key that does not count. */
 export async function readOccupancy(
@@ -46,7 +46,7 @@ export async function readOccupancy(
   const { epoch } = await holdersOf(lockKey("lock", ignored));
   for await (const key of keysIn(data, { limit: 2 })) if (key !== ignored) return { key, epoch };
   // The record of a lock can outlast its holders' sessions.
-  for await (const key of keysIn(locks, { limit: maxListed, locks: true }))
+  for await (const key of keysIn(lockRange, { limit: maxListed, locks: true }))
     if ((await holdersOf(key)).isHeld) return { key, epoch };
   return { key: undefined, epoch };
 }

@@ -1,0 +1,67 @@
+/** Reads who holds the locks, elections and semaphores of an ensemble, and who waits for them. */
+import { QuorateError } from "#machines/protocol/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { maxListed } from "#machines/protocol/list";
+import { fromJsonBytes, type LockHolders, lockKey, withClaimants } from "#machines/protocol/lock";
+import { maxKeyBytes } from "#machines/protocol/object";
+import type { CallOptions } from "#machines/protocol/public-types";
+import { checkKey } from "../../../rpc/arguments.ts";
+import { commandOf, throwFailure } from "../../../rpc/command.ts";
+import type { Requests } from "../../../rpc/requests.ts";
+import { readPage } from "./list.ts";
+import { lockRange } from "./occupancy.ts";
+
+/** A lock, an election or a semaphore that has a holder or a waiter. */
+export interface ClaimedLock extends Required<Pick<LockHolders, "permits" | "holders" | "waiting" | "claimants">> {
+  /** The stored key, which has the kind and the name. */
+  readonly key: string;
+}
+
+const kinds = ["election", "lock", "semaphore"] as const;
+/** This many locks are read concurrently. */
+const batchSize = 50;
+
+/**
+ * Yields the claimed locks, ordered by kind and name. Each is read at its own point in time.
+ * @param name selects the locks of this name, which needs the right to read only that name. Without it, the right for the whole ensemble is needed.
+ * @throws QuorateError CONFIG if the leader runs an older release.
+ */
+export async function* readClaimedLocks(
+  requests: Requests,
+  ensemble: EnsembleName,
+  name: string | undefined,
+  call: CallOptions,
+): AsyncGenerator<ClaimedLock> {
+  const read = (key: string): Promise<ClaimedLock> => {
+    const command = commandOf(ensemble, "holders", key, { version: withClaimants });
+    return requests.call(command, call, (response) => {
+      throwFailure(response, command);
+      const { permits, holders, waiting, claimants } = fromJsonBytes(response.value) as LockHolders;
+      if (claimants !== undefined) return { key, permits, holders, waiting, claimants };
+      throw new QuorateError(
+        "CONFIG",
+        `the leader of ensemble ${ensemble} is too old to name holders: upgrade its nodes`,
+      );
+    });
+  };
+  const readAll = async (keys: readonly string[]): Promise<ClaimedLock[]> =>
+    (await Promise.all(keys.map(read))).filter(({ holders, waiting }) => holders.length + waiting > 0);
+  if (name !== undefined) {
+    checkKey(name);
+    // The longest name depends on the kind.
+    return yield* await readAll(
+      kinds.map((kind) => lockKey(kind, name)).filter((key) => Buffer.byteLength(key) <= maxKeyBytes),
+    );
+  }
+  let [after, count] = ["", 0];
+  do {
+    const options = { after, reverse: false, values: false, limit: maxListed, locks: true } as const;
+    const { entries, next } = await readPage(requests, ensemble, lockRange, options, call);
+    for (let at = 0; at < entries.length; at += batchSize)
+      yield* await readAll(entries.slice(at, at + batchSize).map(({ key }) => key));
+    [after, count] = [next, count + entries.length];
+  } while (after !== "");
+  // An older leader lists no locks, even if it has some. This read tells it from an ensemble without locks.
+  if (count === 0) await read(lockKey("lock", "any"));
+  return undefined;
+}
